@@ -74,6 +74,10 @@ type Calibration struct {
 	Throughput float64       `json:"throughput"` // operations per second
 	Start      time.Duration `json:"start"`      // to start, stop and judge a run
 	Durable    bool          `json:"durable"`    // the system claims to keep its data when a process ends
+	// KeysVisible is true if the first write of a script was found in the files of a majority. That was KeysLag after its
+	// acknowledgement at the earliest.
+	KeysVisible bool          `json:"keysVisible,omitempty"`
+	KeysLag     time.Duration `json:"keysLag,omitempty"`
 }
 
 func (c Calibration) String() string {
@@ -84,6 +88,9 @@ func (c Calibration) String() string {
 	text += fmt.Sprintf(", latency %s, %.0f operations/s", duration(c.Latency), c.Throughput)
 	if !c.Durable {
 		text += ", no durable data"
+	}
+	if c.KeysVisible {
+		text += ", keys visible in the files"
 	}
 	return text
 }
@@ -303,7 +310,7 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	t.line("")
 	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
-	for i, f := range e.distinctFailures() {
+	for i, f := range e.Failures {
 		t.failure(i+1, f)
 	}
 	t.line("")
@@ -318,13 +325,14 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
 	b.WriteString("\n")
-	for i, f := range e.distinctFailures() {
+	for i, f := range e.Failures {
 		fmt.Fprintf(&b, "%d. **%s**\n", i+1, markdown(f.Title, 200))
 	}
 	b.WriteString("\n")
 	writeList(&b, e.covered(), 1000)
 	fmt.Fprintf(&b, "\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
-	for _, f := range e.distinctFailures() {
+	e.Rules.writeMarkdown(&b)
+	for _, f := range e.Failures {
 		if err := WriteSummary(&b, f.Run); err != nil {
 			return err
 		}
@@ -340,7 +348,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 func (e *Exploration) WriteAnnotations(w io.Writer) error {
 	e = mask.Record(e)
 	var b annotations
-	for _, f := range e.distinctFailures() {
+	for _, f := range e.Failures {
 		b.add("error", e.Name+": "+f.Title, f.Headline, "rerun: "+f.Command)
 	}
 	if len(e.Failures) == 0 && e.Status != 0 {
@@ -370,9 +378,9 @@ func (e *Exploration) WriteJUnit(w io.Writer) error {
 		whole.Error = newTrouble(e.Headline, e.Verdict, text.String())
 	}
 	suite.add("explore", e.Spent, whole)
-	for _, f := range e.distinctFailures() {
+	for i, f := range e.Failures {
 		what := newTrouble(f.Title, e.Verdict, f.Headline, "rerun: "+f.Command, "report: "+whereIn(f.Run.Job, f.Report))
-		suite.add(f.Kind+" "+f.Cause, f.After, testcase{Failure: what})
+		suite.add(e.caseName(i), f.After, testcase{Failure: what})
 	}
 	suite.addRules(e)
 	return writeSuites(w, []testsuite{suite})

@@ -25,7 +25,7 @@ var searchPage = sync.OnceValue(func() *template.Template {
 		"brief":  func(s string) string { return words.ShortAtWord(oneLine(s), 500) },
 		"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
 		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
-		"report": reportAddress, "topics": Checklist.byTopic, "label": RuleResult.label, "byCount": byCount,
+		"report": reportAddress, "topics": Checklist.byTopic, "label": Rule.label, "byCount": byCount,
 		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
 		"odd":    func(i int) bool { return i%2 == 1 },
 	}).Parse(pageFile("search.html.tmpl")))

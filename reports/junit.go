@@ -47,6 +47,7 @@ type testcase struct {
 	Failure *trouble `xml:"failure"`
 	Error   *trouble `xml:"error"`
 	Skipped *skipped `xml:"skipped"`
+	Out     string   `xml:"system-out,omitempty"`
 }
 
 type skipped struct {

@@ -6,11 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // Checklist has the rules of Raft that an exploration has tested with scripts.
@@ -23,31 +21,60 @@ type Rule struct {
 	Section   string        `json:"section" mask:"-"` // of the paper or the dissertation
 	Statement string        `json:"statement" mask:"-"`
 	Result    RuleResult    `json:"result" mask:"-"`
-	Why       string        `json:"why,omitempty"`             // unless it held
+	Why       string        `json:"why,omitempty"`             // unless it held and is confirmed
 	Story     []string      `json:"story,omitempty"`           // if it held: what the script did and observed
 	Took      time.Duration `json:"took,omitempty"`            // 0: its script did not run
 	Report    string        `json:"report,omitempty" mask:"-"` // if its run was kept
 	// Lack says who lacks something for a rule that is not applicable: "system", "machine" or "cluster".
 	Lack faultspec.Lack `json:"lack,omitempty" mask:"-"`
+
+	Situation string      `json:"situation,omitempty" mask:"-"` // the condition under which the rule is tested
+	Observed  Observation `json:"observed,omitempty" mask:"-"`  // empty unless its script ran and applies
+	Evidence  []string    `json:"evidence,omitempty"`           // that confirms the situation
+	// BlockedBy is the rule whose simpler script shows the bug that made this one fail, or "calibration".
+	BlockedBy string `json:"blockedBy,omitempty" mask:"-"`
 }
+
+// Observation is what a script has observed of the situation of its rule.
+type Observation string
+
+// The observations of a situation.
+const (
+	SituationConfirmed  Observation = "confirmed"
+	SituationUnobserved Observation = "unobserved" // the script has made its moves, but could not see all they did
+	SituationAbsent     Observation = "absent"
+)
+
+func (r Rule) isUnconfirmed() bool { return r.Result == RuleHeld && r.Observed == SituationUnobserved }
 
 // RuleResult is what the test of a rule has shown.
 type RuleResult string
 
 // The results of a rule.
 const (
-	RuleHeld          RuleResult = "held"           // its situation occurred, and the run is valid
-	RuleViolated      RuleResult = "violated"       // the run of its script is invalid
-	RuleNotReached    RuleResult = "not-reached"    // its situation did not occur, or the run is undecided
+	RuleHeld          RuleResult = "held"           // its situation occurred, or may have, and the run is valid
+	RuleViolated      RuleResult = "violated"       // its situation has caused a failure
+	RuleNotReached    RuleResult = "not-reached"    // its situation did not occur, or another bug was in the way
 	RuleNotApplicable RuleResult = "not-applicable" // the system or the cluster lacks what its script needs
 )
 
 func (r RuleResult) words() string { return strings.ReplaceAll(string(r), "-", " ") }
 
 // label returns the result with its sign.
-func (r RuleResult) label() string {
+func (r Rule) label() string {
+	if r.isUnconfirmed() {
+		return "~ unconfirmed"
+	}
 	signs := map[RuleResult]string{RuleHeld: "✓", RuleViolated: "✗", RuleNotReached: "?", RuleNotApplicable: "–"}
-	return signs[r] + " " + r.words()
+	return signs[r.Result] + " " + r.Result.words()
+}
+
+// grounds returns the reason for the result, or the evidence of a rule that is confirmed.
+func (r Rule) grounds() []string {
+	if r.Why != "" {
+		return []string{r.Why}
+	}
+	return r.Evidence
 }
 
 // Count returns the number of rules with a result.
@@ -58,8 +85,11 @@ func (c Checklist) Count(result RuleResult) int {
 // String counts the rules by their results.
 func (c Checklist) String() string {
 	results := []RuleResult{RuleHeld, RuleViolated, RuleNotReached, RuleNotApplicable}
-	counts := lists.Join(results, ", ", func(r RuleResult) string { return fmt.Sprint(c.Count(r), " ", r.words()) })
-	return plural(len(c), "rule") + ": " + counts
+	counts := lists.Map(results, func(r RuleResult) string { return fmt.Sprint(c.Count(r), " ", r.words()) })
+	if unconfirmed := lists.Filter(c, Rule.isUnconfirmed); len(unconfirmed) > 0 {
+		counts[0] += fmt.Sprintf(" (%d unconfirmed)", len(unconfirmed))
+	}
+	return plural(len(c), "rule") + ": " + strings.Join(counts, ", ")
 }
 
 // byTopic returns the rules of each topic, in the order in which the topics first occur.
@@ -75,17 +105,26 @@ func (c Checklist) byTopic() (topics []Checklist) {
 	return topics
 }
 
-// checklist writes a line for each rule. Consecutive rules with the same reason share it.
+// maxEvidenceLines bounds the evidence of a rule in a terminal or a summary. The other formats have all of it.
+const maxEvidenceLines = 3
+
+// checklist writes a line for each rule, and below it the reason or the evidence. Consecutive rules with the same
+// reason share it.
 func (t *terminal) checklist(c Checklist) {
 	colours := map[RuleResult]string{RuleHeld: green, RuleViolated: red, RuleNotReached: yellow, RuleNotApplicable: dim}
 	for _, topic := range c.byTopic() {
 		t.line("\n%s", words.Capitalized(topic[0].Topic))
 		for i, r := range topic {
-			label := t.paint(colours[r.Result], fmt.Sprintf("%-16s", r.Result.label()))
+			label := t.paint(colours[r.Result], fmt.Sprintf("%-16s", r.label()))
 			t.line("  %s  %-24s  %s", label, r.Name, t.paint(dim, r.Section))
 			shared := i+1 < len(topic) && topic[i+1].Why == r.Why && r.Report == ""
 			if r.Why != "" && !shared {
 				t.line("      %s", short(printable(oneLine(r.Why)), 300))
+			}
+			if r.Why == "" {
+				for _, observed := range r.Evidence[:min(len(r.Evidence), maxEvidenceLines)] {
+					t.line("      %s", t.paint(dim, short(printable(oneLine(observed)), 140)))
+				}
 			}
 			if r.Report != "" {
 				t.line("      %s", printable(r.Report))
@@ -94,11 +133,27 @@ func (t *terminal) checklist(c Checklist) {
 	}
 }
 
+// writeMarkdown writes the checklist as a table that a reader can unfold.
+func (c Checklist) writeMarkdown(b *strings.Builder) {
+	if len(c) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "<details><summary>%s</summary>\n\n| result | rule | reason or evidence |\n|---|---|---|\n", c)
+	for _, r := range c {
+		grounds := r.grounds()
+		text := strings.Join(grounds[:min(len(grounds), maxEvidenceLines)], "; ")
+		fmt.Fprintf(b, "| %s | %s | %s |\n", markdown(r.label(), 100), markdown(r.Name, 100), markdown(text, 400))
+	}
+	b.WriteString("\n</details>\n\n")
+}
+
 // addRules adds a case for each rule. The case of the whole search says whether too few were reached.
 func (s *testsuite) addRules(e *Exploration) {
 	for _, r := range e.Rules {
 		var c testcase
 		switch r.Result {
+		case RuleHeld:
+			c.Out = xmlText(fmt.Sprintf("%s: %s.\n%s", r.Observed, r.Situation, strings.Join(r.grounds(), "\n")))
 		case RuleViolated:
 			text := []string{fmt.Sprintf("%s (%s).", r.Statement, r.Section), r.Why}
 			if r.Report != "" {
@@ -113,42 +168,13 @@ func (s *testsuite) addRules(e *Exploration) {
 	}
 }
 
-// distinctFailures returns the first failure of each kind and cause. One bug often violates several rules.
-func (e *Exploration) distinctFailures() (distinct []Failure) {
-	for _, f := range e.Failures {
-		same := func(other Failure) bool { return other.Kind == f.Kind && other.Cause == f.Cause }
-		if f.Rule == "" || !slices.ContainsFunc(distinct, same) {
-			distinct = append(distinct, f)
-		}
+// caseName returns the name of a failure in JUnit. Different bugs may be of one kind, so a later one adds its rule.
+func (e *Exploration) caseName(position int) string {
+	f := e.Failures[position]
+	name := f.Kind + " " + f.Cause
+	same := func(other Failure) bool { return other.Kind == f.Kind && other.Cause == f.Cause }
+	if slices.ContainsFunc(e.Failures[:position], same) {
+		return strings.TrimSpace(name + " " + f.Rule)
 	}
-	return distinct
-}
-
-// maxStoryLines bounds the story at the top of a report. The evidence of the checker script has all of it.
-const maxStoryLines = 20
-
-// story returns what the script of an invalid run has done in its last attempt before the first wrong answer. If the
-// violation is no answer, that is the last attempt of the run.
-func (r *Run) story() []string {
-	if r.Verdict != string(checkers.Invalid) {
-		return nil
-	}
-	history := r.History
-	wrong := ""
-	for _, v := range evidence.Violations(r.Results) {
-		v.Subject = nil // that of a lost write is the write, but the story continues until a read misses it
-		if op, known := evidence.Subject(v); known && op.Returned >= 0 && op.Returned < len(history) {
-			history = history[:op.Returned]
-			wrong = fmt.Sprintf("%s gives a wrong answer to a %s of %s", op.Node, op.F, op.Key)
-		}
-	}
-	attempts := evidence.Attempts(history)
-	if len(attempts) == 0 {
-		return nil
-	}
-	lines := lists.Map(attempts[len(attempts)-1].Moves, func(m evidence.Move) string { return m.Text })
-	if wrong != "" {
-		lines = append(lines, wrong)
-	}
-	return lines[max(0, len(lines)-maxStoryLines):]
+	return name
 }

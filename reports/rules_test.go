@@ -2,13 +2,8 @@ package reports
 
 import (
 	"io"
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 func TestEveryFormatHasTheChecklist(t *testing.T) {
@@ -39,20 +34,37 @@ func TestEveryFormatHasTheChecklist(t *testing.T) {
 	}
 }
 
-func TestTheStoryIsThatOfTheAttemptWithTheWrongAnswer(t *testing.T) {
-	wrong := checkers.Violation{At: 9, Subject: new(0), Core: []histories.Operation{
-		{F: "write", Key: "k1", Returned: 1}, {F: "read", Key: "k1", Node: "n2", Returned: 4, Return: 9},
+func TestEveryFormatTellsConfirmedRulesFromOthers(t *testing.T) {
+	e := &Exploration{Verdict: "valid", OnlyRules: true, Rules: Checklist{
+		{Name: "first", Topic: "reads", Result: RuleHeld, Observed: SituationConfirmed, Evidence: []string{"n1 has <k1>"}},
+		{Name: "second", Topic: "reads", Result: RuleHeld, Observed: SituationUnobserved, Why: "a trace would show it"},
+		{Name: "third", Topic: "reads", Result: RuleNotReached, Observed: SituationAbsent, Why: "n1 has too few"},
 	}}
-	r := &Run{Verdict: "invalid", Results: []checkers.Result{
-		{Evidence: &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{wrong}}},
-	}}
-	for _, text := range []string{"first", "second", "third"} {
-		for _, key := range []string{evidence.ScriptBegan, evidence.ScriptMoved} {
-			e := histories.Event{Process: histories.Observer, F: evidence.ScriptEvent, Key: key, Error: text}
-			r.History = append(r.History, e)
+	text := func(w io.Writer) error { return e.WriteText(w, false) }
+	for name, c := range map[string]struct {
+		write func(io.Writer) error
+		want  []string
+	}{
+		"text":    {text, []string{"✓ held", "n1 has <k1>", "~ unconfirmed"}},
+		"page":    {e.WriteHTML, []string{"✓ held", "n1 has &lt;k1&gt;", "~ unconfirmed"}},
+		"summary": {e.WriteSummary, []string{"2 held (1 unconfirmed)", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
+		"junit":   {e.WriteJUnit, []string{"<system-out>confirmed: ", "<system-out>unobserved: ", `skipped="1"`}},
+	} {
+		var out strings.Builder
+		if err := c.write(&out); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range append(c.want, "a trace would show it", "n1 has too few") {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%s: %q is missing in:\n%s", name, want, &out)
+			}
 		}
 	}
-	if got := r.story(); !slices.Equal(got, []string{"second", "n2 gives a wrong answer to a read of k1"}) {
-		t.Errorf("the story is %q", got)
+}
+
+func TestDifferentBugsOfOneKindAreDifferentCases(t *testing.T) {
+	e := &Exploration{Failures: []Failure{{Kind: "lost-write", Rule: "a"}, {Kind: "lost-write", Rule: "b"}}}
+	if first, second := e.caseName(0), e.caseName(1); first != "lost-write " || first == second {
+		t.Errorf("the cases are %q and %q", first, second)
 	}
 }

@@ -52,7 +52,7 @@ func (d *Deployment) stopWatching(ctx context.Context) {
 type phasesCluster struct{ *Deployment }
 
 func (d phasesCluster) Begin(ctx context.Context) error {
-	if d.Phases.ReadsLogs() {
+	if d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots() {
 		d.watch(d.followLogs(ctx))
 	}
 	if d.Phases.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {

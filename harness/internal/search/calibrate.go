@@ -59,7 +59,8 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 		return err
 	}
 	decided := s.record(calm)
-	if !decided && (calm.operations().OK == 0 || len(calm.judgement.Failures) > 0) && ctx.Err() == nil {
+	cannotWork := calm.operations().OK == 0 || len(calm.judgement.Failures) > 0 || calm.judgement.Mistake != ""
+	if !decided && cannotWork && ctx.Err() == nil {
 		s.tally.Obstruct(max(calm.judgement.Status, harness.StatusUnknown), calm.judgement.Headline)
 		s.stop()
 	}

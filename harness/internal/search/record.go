@@ -125,8 +125,11 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	}
 	s.keep(o)
 	describe(added, o)
+	s.scripted = append(s.scripted, inspectFailure(o, *added))
 	s.reportProgress() // other workers can stop now
-	s.say("found after %s: %s", reports.Duration(added.After), added.Title)
+	if s.only == nil { // only the end of a checklist shows which failure to read first
+		s.say("found after %s: %s", reports.Duration(added.After), added.Title)
+	}
 	if !s.Collect || len(s.result.Failures) >= maxKept+len(s.only) {
 		s.stop()
 	}

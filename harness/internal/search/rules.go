@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/mistakes"
@@ -100,7 +102,8 @@ func newChecklist(own []rules.Rule) (reports.Checklist, []item) {
 	lines := lists.Map(own, func(rule rules.Rule) reports.Rule {
 		return reports.Rule{
 			Name: rule.Name, Topic: rule.Topic, Section: rule.Section, Statement: rule.Statement,
-			Result: reports.RuleNotReached, Why: "the search ended first",
+			Situation: rule.Situation,
+			Result:    reports.RuleNotReached, Why: "the search ended first",
 		}
 	})
 	return lines, lists.Map(runningOrder(own), func(i int) item { return item{own[i], &lines[i]} })
@@ -122,7 +125,9 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 			s.start(func() error { return s.testRuleEarly(scripts, next, calibrated) })
 		}
 	}
+	hasServed := false
 	err = s.calibrate(ctx, func(start time.Duration) {
+		hasServed = true
 		if s.followsLoad {
 			s.testers.load = newLoad(busyTime, availableMemory, start)
 		}
@@ -139,6 +144,12 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.result.Rules = checklist
+	if !hasServed {
+		for i := range checklist {
+			checklist[i].Why = "it was not run, because the search ended with its first test"
+		}
+		return nil, nil
+	}
 	return waiting, nil
 }
 
@@ -172,7 +183,7 @@ func runningOrder(all []rules.Rule) (order []int) {
 			p.group = 1
 		default:
 			p.group = 2
-			p.rounds = rule.Rounds
+			p.rounds = max(rule.Rounds, 1) * max(rule.Repeats, 1)
 		}
 		order = append(order, i)
 		priorities = append(priorities, p)
@@ -243,12 +254,17 @@ func (s *search) testRule(ctx context.Context, it item, t test) error {
 // recordRule adds the run of a script to the result, and fills in its line of the checklist.
 func (s *search) recordRule(it item, o *outcome) {
 	rule, line := it.Rule, it.line
-	reach := rule.ReachIn(o.run.History, o.run.Logs)
+	reach := rule.ReachIn(o.run.History)
 	line.Took = o.took
 	line.Result, line.Why = s.resultOf(rule, o, reach)
-	if line.Result == reports.RuleHeld {
-		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return m.Text })
+	if line.Result != reports.RuleNotApplicable {
+		observeSituation(line, reach)
 	}
+	if line.Result == reports.RuleHeld {
+		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
+		line.Why = reports.Lines(reach.Unobserved)
+	}
+	s.learnFrom(o, reach)
 	switch {
 	case reach.Why == "" || o.hasFindings():
 		s.record(o)
@@ -259,6 +275,42 @@ func (s *search) recordRule(it item, o *outcome) {
 		line.Report = o.report()
 	default: // the checklist says that it has tested nothing
 		discard(o.run.Dir)
+	}
+}
+
+// learnFrom adds to the result what a script has found out about the system. Only scripts write keys that can be found
+// in the files, so the first one that finds them completes the calibration.
+func (s *search) learnFrom(o *outcome, reach rules.Reach) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if reach.Serial != "" {
+		s.note("%s", reach.Serial)
+	}
+	measured := s.result.Calibration
+	if measured == nil || measured.KeysVisible {
+		return
+	}
+	var pairs histories.Pairing
+	for i := range o.run.History {
+		e := &o.run.History[i]
+		if invoke := pairs.Add(e); invoke != nil && e.Type == histories.OK {
+			key, _ := follow.KeyOf(histories.Operation{Key: invoke.Key, Input: invoke.Value})
+			measured.KeysLag, measured.KeysVisible = o.run.Keys.Lag(key, e.Time)
+			return
+		}
+	}
+}
+
+// observeSituation says in a line what its script has observed.
+func observeSituation(line *reports.Rule, reach rules.Reach) {
+	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
+	switch {
+	case reach.Why != "":
+		line.Observed = reports.SituationAbsent
+	case reach.Unobserved != "":
+		line.Observed = reports.SituationUnobserved
+	default:
+		line.Observed = reports.SituationConfirmed
 	}
 }
 
@@ -279,8 +331,8 @@ func (s *search) resultOf(rule rules.Rule, o *outcome, reach rules.Reach) (resul
 	switch {
 	case o.suspect(violation):
 		return reports.RuleNotReached, "the machine was overloaded: " + o.title()
-	case violation != nil:
-		return reports.RuleViolated, o.title()
+	case violation != nil: // [search.blameRules] corrects this if it is the first with its bug
+		return reports.RuleNotReached, "its run failed like an earlier test: " + o.title()
 	case o.hasKnown():
 		return reports.RuleNotReached, "a known finding occurred"
 	case o.interrupted && !o.decided():
@@ -289,7 +341,7 @@ func (s *search) resultOf(rule rules.Rule, o *outcome, reach rules.Reach) (resul
 		return reports.RuleNotReached, clustersOf(rule.Size()) + " do not start; `cluster-sizes` lists those that do"
 	case len(o.judgement.Failures) > 0:
 		return reports.RuleNotReached, o.title()
-	case reach.Unfit, reach.NoSnapshot && !slices.ContainsFunc(o.plan.Settings, snapshotSetting.MatchString):
+	case reach.Unfit, reach.NoSnapshot && !o.lowersSnapshots():
 		return reports.RuleNotApplicable, reach.Why
 	case reach.Why != "":
 		return reports.RuleNotReached, reports.Lines(reach.Why)
@@ -297,6 +349,11 @@ func (s *search) resultOf(rule rules.Rule, o *outcome, reach rules.Reach) (resul
 		return reports.RuleNotReached, reports.Lines(o.judgement.Headline)
 	}
 	return reports.RuleHeld, ""
+}
+
+// lowersSnapshots reports whether the test has a setting that makes snapshots frequent.
+func (t *test) lowersSnapshots() bool {
+	return slices.ContainsFunc(t.plan.Settings, snapshotSetting.MatchString)
 }
 
 // rule returns the rule of the test's script; "" if it has none.
@@ -311,13 +368,7 @@ func (t *test) rule() string {
 // make it unknown.
 func (s *search) concludeRules() {
 	r := &s.result
-	for _, f := range r.Failures {
-		if i := slices.IndexFunc(r.Rules, func(line reports.Rule) bool { return line.Name == f.Rule }); i >= 0 {
-			r.Rules[i].Result = reports.RuleViolated
-			r.Rules[i].Why = f.Title
-			r.Rules[i].Report = f.Report
-		}
-	}
+	s.blameRules()
 	held := r.Rules.Count(reports.RuleHeld)
 	tooFew := held == 0 || held < heldPerUnreached*r.Rules.Count(reports.RuleNotReached)
 	if s.only != nil && tooFew && len(r.Failures) == 0 {

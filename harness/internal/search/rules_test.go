@@ -77,11 +77,40 @@ func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) 
 		{checkers.Unknown, rules.Reach{}, reports.RuleNotReached},
 		{checkers.Valid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
 		{checkers.Valid, rules.Reach{Why: "no status", Unfit: true}, reports.RuleNotApplicable},
-		{checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleViolated},
+		{checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, reports.RuleHeld},
+		{checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
 	} {
 		if got, _ := s.resultOf(rules.All[0], ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
+	}
+}
+
+func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
+	s := calibratedWith(t, harness.DefaultPlan(), true)
+	s.only = rules.All
+	for _, f := range []scriptFailure{
+		{Failure: rules.Failure{Rule: "blocked", InSituation: true, Symptom: "lost", Circumstances: []string{"kill"}}},
+		{Failure: rules.Failure{Rule: "outside", Symptom: "exit"}, absent: "no snapshot"},
+		{Failure: rules.Failure{Rule: "simple", InSituation: true, Symptom: "lost"}},
+	} {
+		s.scripted = append(s.scripted, f)
+		s.result.Failures = append(s.result.Failures, reports.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"})
+		s.result.Rules = append(s.result.Rules, reports.Rule{Name: f.Rule})
+	}
+	s.concludeRules()
+	if f := s.result.Failures; len(f) != 2 || f[0].Rule != "simple" || f[0].Tests != 2 || f[1].Rule != "outside" {
+		t.Errorf("the failures are %+v", f)
+	}
+	blocked, outside, simple := s.result.Rules[0], s.result.Rules[1], s.result.Rules[2]
+	if blocked.Result != reports.RuleNotReached || blocked.BlockedBy != "simple" || blocked.Report != "blocked.html" {
+		t.Errorf("%+v", blocked)
+	}
+	if outside.Result != reports.RuleNotReached || !strings.Contains(outside.Why, "no snapshot") {
+		t.Errorf("%+v", outside)
+	}
+	if simple.Result != reports.RuleViolated {
+		t.Errorf("%+v", simple)
 	}
 }
 

@@ -81,6 +81,7 @@ type search struct {
 	reach    reach
 	storage  storage
 	suspects []*outcome      // violations that the load of the machine may explain, one of each kind
+	scripted []scriptFailure // for each of the failures of the result
 	timed    map[string]bool // the checkers of failures that depend on time
 	testing  time.Duration   // of all tests: from the first operation to the last final read
 	outside  time.Duration   // the rest of their time: starting, stopping and judging

@@ -1,9 +1,11 @@
 package evidence
 
 import (
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // ScriptEvent is F in the events of the observer that tell the story of a script. Their Key is one of the constants
@@ -12,9 +14,18 @@ const ScriptEvent = "script"
 
 // The keys of a [ScriptEvent].
 const (
-	ScriptBegan   = "began"   // an attempt begins
-	ScriptMoved   = "moved"   // the script has done or observed something
-	ScriptReached = "reached" // the attempt has produced the situation of its rule
+	ScriptBegan    = "began"     // an attempt begins; Value is its round, from 0
+	ScriptMoved    = "moved"     // the script has done or observed something
+	ScriptLeftOpen = "left-open" // it has sent writes that may stay uncommitted
+	ScriptSerial   = "serial"    // it continues with one request at a time, because concurrent ones got no answer
+
+	ScriptConfirmed  = "confirmed"   // it has observed a condition of its situation
+	ScriptUnobserved = "unobserved"  // it could not observe one
+	ScriptRefuted    = "refuted"     // it has observed that one does not hold
+	ScriptSnapshot   = "snapshot"    // it has observed that a node caught up by a snapshot
+	ScriptNoSnapshot = "no-snapshot" // a node caught up without any sign of one
+
+	ScriptReached = "reached" // the attempt has made all of its moves, and nothing refutes its situation
 	ScriptMissed  = "missed"  // it has not
 	ScriptUnfit   = "unfit"   // no attempt can, because the system lacks something
 )
@@ -22,6 +33,7 @@ const (
 // Attempt is one attempt of a script to produce its situation.
 type Attempt struct {
 	Began   time.Duration
+	Round   int
 	Moves   []Move
 	Outcome string // [ScriptReached], [ScriptMissed] or [ScriptUnfit]; empty if the run ended before
 	Why     string // the situation was not reached
@@ -30,8 +42,28 @@ type Attempt struct {
 // Move is a line of the story of an attempt.
 type Move struct {
 	At   time.Duration
+	Key  string // of its event
 	Text string
 }
+
+// String returns the sentence of a move. That of an observation begins with its result.
+func (m Move) String() string {
+	switch m.Key {
+	case ScriptConfirmed, ScriptSnapshot:
+		return "observed: " + m.Text
+	case ScriptUnobserved:
+		return "not observed: " + m.Text
+	}
+	return m.Text
+}
+
+// With returns the moves that have one of some keys.
+func (a Attempt) With(keys ...string) []Move {
+	return lists.Filter(a.Moves, func(m Move) bool { return slices.Contains(keys, m.Key) })
+}
+
+// Has reports whether a move has one of some keys.
+func (a Attempt) Has(keys ...string) bool { return len(a.With(keys...)) > 0 }
 
 // Attempts returns the attempts that a history has.
 func Attempts(events []histories.Event) (attempts []Attempt) {
@@ -41,15 +73,17 @@ func Attempts(events []histories.Event) (attempts []Attempt) {
 			continue
 		}
 		if e.Key == ScriptBegan || len(attempts) == 0 {
-			attempts = append(attempts, Attempt{Began: e.Time})
+			round, _ := e.Value.Int() // an older history has none
+			attempts = append(attempts, Attempt{Began: e.Time, Round: int(round)})
 		}
 		last := &attempts[len(attempts)-1]
 		switch e.Key {
-		case ScriptMoved:
-			last.Moves = append(last.Moves, Move{At: e.Time, Text: e.Error})
+		case ScriptBegan:
 		case ScriptReached, ScriptMissed, ScriptUnfit:
 			last.Outcome = e.Key
 			last.Why = e.Error
+		default:
+			last.Moves = append(last.Moves, Move{At: e.Time, Key: e.Key, Text: e.Error})
 		}
 	}
 	return attempts

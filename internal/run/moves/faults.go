@@ -39,7 +39,7 @@ var (
 	Stop      = Kind{fault: "term", begins: "%s is asked to stop, and exits", ends: Kill.ends}
 	PowerLoss = Kind{fault: "power-failure", begins: "the power of %s fails", ends: "the power of %s returns"}
 	TornWrite = Kind{
-		fault: "disk", params: schedule.Params{"kind": "torn", "count": "1"},
+		fault: "disk", params: schedule.Params{"kind": "torn-last"},
 		begins: "a write of %s fails after a part of it has reached the disk",
 	}
 	PowerLossAtSync = Kind{
@@ -90,10 +90,18 @@ type Fault struct {
 	end   func() // nil if it has not begun, or was called
 
 	effective, over bool
-	problem         string // why it did not take effect, or was not healed
+	since           time.Duration // when it took effect
+	proof           []string      // of that
+	problem         string        // why it did not take effect, or was not healed
 }
 
 func (f *Fault) isDecided() bool { return f.effective || f.over }
+
+// stateOf returns a fault as it is now.
+func (s *Stage) stateOf(f *Fault) (state Fault) {
+	s.locked(func() { state = *f })
+	return state
+}
 
 // linkDelay returns the usual delay of [Stage.Delay]. A cut fits into it, and elections still succeed. It has an upper
 // bound, because a system with slow elections may have other timeouts of a second, which a round trip must not exceed.
@@ -140,7 +148,7 @@ func (s *Stage) writeUntilDecided(f *Fault, leader string) {
 // SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
 // The script also continues if the node calls no fsync, because any answer is early then.
 func (s *Stage) SlowDown(node, leader string) *Fault {
-	f := s.begin(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), []string{node})
+	f := s.begin(SlowSync.With("delay", s.SyncDelay()), []string{node})
 	s.writeUntilDecided(f, leader)
 	if s.await(0, func() bool { return f.effective }) {
 		s.tell(f.kind.begins, node)
@@ -150,12 +158,16 @@ func (s *Stage) SlowDown(node, leader string) *Fault {
 	return f
 }
 
+// SyncDelay returns how much longer an fsync takes after [Stage.SlowDown].
+func (s *Stage) SyncDelay() time.Duration { return min(s.timeOf(0.15), 200*time.Millisecond) }
+
 // Delay delays all messages between nodes, so that a later move fits between two of them.
 func (s *Stage) Delay() *Fault {
 	by := time.Duration(float64(s.linkDelay()) * delayFactors[s.misses]).Round(time.Millisecond)
 	by = max(by, time.Millisecond)
 	f := s.Inject(Delay.With("by", by).With("pairs", pairList(schedule.AllPairs(s.cluster.Nodes))), s.cluster.Nodes...)
 	s.tell("all messages take %s longer", by)
+	s.attempt.delay = by
 	return f
 }
 
@@ -240,6 +252,19 @@ func (s *Stage) Deafen(node string) {
 	s.tell("the messages to %s are held back", node)
 }
 
+// Hold also holds back what one node sends to another one.
+func (s *Stage) Hold(from, to string) {
+	s.setCuts(append(slices.Clone(s.attempt.cuts), faultspec.Pair{From: from, To: to}))
+	s.tell("the messages from %s to %s are held back", from, to)
+}
+
+// Release lets arrive what one node has sent to another one. The opposite direction stays as it is.
+func (s *Stage) Release(from, to string) {
+	released := faultspec.Pair{From: from, To: to}
+	s.setCuts(lists.Filter(s.attempt.cuts, func(pair faultspec.Pair) bool { return pair != released }))
+	s.tell("the messages from %s to %s arrive", from, to)
+}
+
 // pairsBetween returns the pairs of nodes that share no group.
 func (s *Stage) pairsBetween(groups ...[]string) []faultspec.Pair {
 	return lists.Filter(schedule.AllPairs(s.cluster.Nodes), func(pair faultspec.Pair) bool {
@@ -260,6 +285,7 @@ func (s *Stage) replacePartition(kind Kind, pairs []faultspec.Pair) {
 	}
 	former := s.attempt.partition
 	s.attempt.partition = nil
+	s.attempt.cuts = pairs
 	if len(pairs) > 0 {
 		s.attempt.partition = s.Inject(kind.With("pairs", pairList(pairs)))
 	}
@@ -276,16 +302,18 @@ func (s *Stage) begin(kind Kind, nodes []string) *Fault {
 	}
 	s.attempt.faults = append(s.attempt.faults, f)
 	f.end = s.cluster.Perform(kind.Step(nodes...), func(e histories.Event) {
-		s.locked(func() { f.note(e) })
+		s.locked(func() { f.note(e, s.now()) })
 	})
 	return f
 }
 
-func (f *Fault) note(e histories.Event) {
+func (f *Fault) note(e histories.Event, now time.Duration) {
 	switch phase := e.Fault.Phase; {
 	case f.over:
 	case phase == histories.TookEffect:
 		f.effective = true
+		f.since = now
+		f.proof = e.Fault.Proof
 	case phase == histories.Missed && f.effective: // it is still to be healed
 	case phase == histories.Missed, phase == histories.Healed, phase == histories.Stuck:
 		f.over = true

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -27,8 +28,11 @@ func (s *Stage) Begin() []string {
 		leader = s.findLeader()
 	}
 	s.tell("%s leads%s", leader, histories.InTerm(" in term %d", s.Term(leader)))
-	s.Write(leader, window)
+	s.writeFirst(leader)
 	s.Wait(0.25) // for the followers to learn of the commit
+	status := s.Status(leader)
+	s.hasTerms = hasCurrentTerm(status)
+	s.hasLastIndex = status.Last > 0
 	followers := s.Others(leader)
 	s.Random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
 	return append([]string{leader}, followers...)
@@ -61,7 +65,8 @@ func (s *Stage) Serve(nodes ...string) string {
 		s.tell("%s commit %s", lists.And(nodes), committed)
 		return nodes[0]
 	}
-	s.tell("%s leads%s, and commits %s", leader, histories.InTerm(" in term %d", s.Term(leader)), committed)
+	s.attempt.latest.term = s.Term(leader)
+	s.tell("%s leads%s, and commits %s", leader, histories.InTerm(" in term %d", s.attempt.latest.term), committed)
 	return leader
 }
 
@@ -72,7 +77,7 @@ func (s *Stage) serve(nodes []string) (leader, key string) {
 		return "", ""
 	}
 	s.keep(first.key)
-	s.attempt.latestKey = first.key
+	s.attempt.latest = *first
 	if s.cluster.OnlyLeaderWrites {
 		leader = first.node
 	} else if s.cluster.Status != nil {
@@ -123,18 +128,29 @@ func (s *Stage) AwaitVictory(nodes ...string) string {
 }
 
 // Transfer asks for a transfer of the leadership, for the time of some elections at most. It does not wait.
-func (s *Stage) Transfer(to string, elections float64) {
+// The result observes, when it is called, that the request was not refused at once.
+func (s *Stage) Transfer(to string, elections float64) (accepted func() Observation) {
 	s.require(s.cluster.Transfer != nil, "`transfer` in the system file")
-	if !s.isActive() {
-		return
+	o := Seen("the request for a transfer to %s was not refused", to)
+	accepted = func() (now Observation) {
+		s.locked(func() { now = o })
+		return now
 	}
+	if !s.isActive() {
+		return accepted
+	}
+	began := s.now()
 	s.tell("a transfer of the leadership to %s is requested", to)
 	s.work.Go(func(ctx context.Context) error {
 		ctx, cancel := s.cluster.Clock.WithTimeout(ctx, s.timeOf(elections))
 		defer cancel()
-		_ = s.cluster.Transfer(ctx, to) // a system may refuse it, and the script observes who leads
+		err := s.cluster.Transfer(ctx, to) // a system may refuse it, and the script observes who leads
+		if err != nil && s.now()-began < s.timeOf(0.25) {
+			s.locked(func() { o = Hidden("the request for the transfer failed at once, so none may have begun") })
+		}
 		return nil
 	})
+	return accepted
 }
 
 // NeedRoles ends a script unless the nodes say who leads.
@@ -147,19 +163,44 @@ func (s *Stage) NeedReferenceNodes() {
 	s.require(s.cluster.IsReference, "`checker simulate` without a system")
 }
 
-// NeedTerms ends a script unless the nodes report their terms.
+// NeedTerms ends a script unless the nodes report their terms. It waits for their first statuses, because a client
+// program that reports them may still be starting.
 func (s *Stage) NeedTerms() {
-	reports := func(node string) bool {
-		status := s.Status(node)
-		return status.Term > 0 && !status.AppliedTerm
+	var statuses []histories.Status
+	isDown := func(status histories.Status) bool { return !status.Up }
+	if s.cluster.Status != nil {
+		s.watchFor(s.cluster.Patience, func() bool {
+			statuses = lists.Map(s.cluster.Nodes, s.Status)
+			return !slices.ContainsFunc(statuses, isDown)
+		})
 	}
-	s.require(slices.ContainsFunc(s.cluster.Nodes, reports),
-		"`status` with the current `term` in the system file, as a request or with `program: true`")
+	reports := slices.ContainsFunc(statuses, hasCurrentTerm)
+	if !reports && slices.ContainsFunc(statuses, isDown) {
+		s.Expect(false, "the nodes did not report their statuses")
+		s.misses = maxMisses - 1 // further attempts would only wait as long
+	}
+	s.require(reports, "`status` with the current `term` in the system file, as a request or with `program: true`")
+}
+
+func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !status.AppliedTerm }
+
+// AwaitRecordedTerm returns the term of a node when the history has it too, so that the checkers can compare it with
+// other ones. It returns 0 if the node reports none.
+func (s *Stage) AwaitRecordedTerm(node string) (term uint64) {
+	s.Watch(1, func() bool {
+		term = s.Term(node)
+		return term == 0 || s.cluster.Recorded(node).Term == term
+	})
+	return term
 }
 
 // Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.
 func (s *Stage) Watch(elections float64, holds func() bool) bool {
-	for end := s.now() + s.timeOf(elections); s.isActive() && s.now() < end; {
+	return s.watchFor(s.timeOf(elections), holds)
+}
+
+func (s *Stage) watchFor(limit time.Duration, holds func() bool) bool {
+	for end := s.now() + limit; s.isActive() && s.now() < end; {
 		if holds() {
 			return true
 		}

@@ -4,7 +4,10 @@
 //
 // Each move waits until it has observed its effect, and records a sentence about it. If it does not observe that, the
 // attempt has missed its situation: the remaining moves do nothing, and [Stage.Play] heals the cluster and tries again.
-// So a script handles no errors, and one that reaches its end has evidence for every move. No move judges an answer.
+// So a script handles no errors. No move judges an answer.
+//
+// A move that was made is not a situation that occurred. So a script also looks into the nodes, and passes what it has
+// found to [Stage.Confirm], as an [Observation].
 package moves
 
 import (
@@ -16,9 +19,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -34,6 +39,11 @@ type Cluster struct {
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 	// Status returns the status of a node, whose term is 0 if it is unknown. Nil: neither a status nor a log has roles.
 	Status func(ctx context.Context, node string) histories.Status
+	// Recorded returns the last status of a node that the history has.
+	Recorded func(node string) histories.Status
+	// Follow looks where the keys are stored. It may be nil.
+	Follow    func(context.Context) *follow.Record
+	Snapshots *SnapshotLog
 	// Transfer asks the cluster to transfer its leadership. It may be nil.
 	Transfer func(ctx context.Context, to string) error
 	Record   func(histories.Event) // of the observer
@@ -50,7 +60,7 @@ type Cluster struct {
 // Stage is a cluster on which a script plays. Its moves are for one goroutine.
 type Stage struct {
 	Random *rand.Rand // for the choices of a script
-	Round  int        // how many attempts have reached their end
+	Round  int        // which of its situations the script is to produce, from 0
 
 	cluster Cluster
 	ctx     context.Context // of [Stage.Play]
@@ -58,7 +68,11 @@ type Stage struct {
 	attempt attempt
 	misses  int   // the attempts that have missed their situation
 	stuck   bool  // a connected quorum did not serve, so further attempts would only wait as long
+	unfit   bool  // the system lacks something that the script needs
 	written int64 // the number of keys so far
+	window  int   // how many requests of [Stage.Write] and [Stage.Read] are open at a time
+
+	hasTerms, hasLastIndex bool // the statuses have them
 
 	mu   sync.Mutex // guards the rest, and the states of requests and faults; it is never held while time passes
 	wake func()     // of the script, while it waits
@@ -68,54 +82,80 @@ type Stage struct {
 
 // attempt is the state of one attempt.
 type attempt struct {
-	outcome, why string // empty as long as every move has had its effect
-	firstKey     int    // its position in [Stage].keys
-	latestKey    int64  // of the last acknowledged write
+	outcome, why string      // empty as long as every move has had its effect
+	firstKey     int         // its position in [Stage].keys
+	latest       request     // the last acknowledged write
+	situation    Observation // all that was passed to [Stage.Confirm]
 	requests     []*request
 	faults       []*Fault
-	partition    *Fault // nil: all nodes are connected
+	partition    *Fault           // nil: all nodes are connected
+	cuts         []faultspec.Pair // of the partition
+	delay        time.Duration    // of all messages
 }
 
 // maxMisses is how many attempts may miss their situation.
 const maxMisses = 5
 
+// maxTries is how often a round is played to its end until its situation is observed.
+const maxTries = 3
+
 // New returns a stage.
 func New(c Cluster) *Stage {
 	c.Election = cmp.Or(c.Election, time.Second)
-	return &Stage{cluster: c, Random: rand.New(rand.NewPCG(c.Seed, 0))}
+	return &Stage{cluster: c, window: window, Random: rand.New(rand.NewPCG(c.Seed, 0))}
 }
 
-// Play repeats a script until it has reached its end in a number of rounds, at least one, or has missed too often. An
-// error is a failure of the harness.
-func (s *Stage) Play(ctx context.Context, script func(*Stage), rounds int) error {
+// Play plays a number of rounds of a script, each a number of times. Both numbers are at least 1. An error is a failure
+// of the harness.
+func (s *Stage) Play(ctx context.Context, script func(*Stage), rounds, repeats int) error {
 	s.ctx = ctx
 	s.work = clock.NewGroup(ctx, s.cluster.Clock)
 	lastBegin := s.now() + s.cluster.TimeLimit/2
-	outcomes := make(map[string]int)
-	for s.isActive() && !s.stuck && s.now() < lastBegin {
-		outcomes[s.try(script)]++
-		s.Round = outcomes[evidence.ScriptReached]
-		s.misses = outcomes[evidence.ScriptMissed]
-		done := s.Round >= max(rounds, 1)
-		if done || s.misses == maxMisses || outcomes[evidence.ScriptUnfit] > 0 {
-			break
-		}
+	for s.Round = range max(rounds, 1) {
+		s.playRound(script, max(repeats, 1), lastBegin)
 	}
 	s.work.Stop()
 	_, _ = s.work.Await(context.Background()) // its functions return no errors, and the caller limits the time
 	return s.err
 }
 
-// try makes an attempt and returns its outcome. Afterwards it heals the cluster, and reads what the attempt has
-// written.
-func (s *Stage) try(script func(*Stage)) (outcome string) {
-	s.record(evidence.ScriptBegan, "")
-	script(s)
-	if s.ctx.Err() != nil {
-		return ""
+// playRound repeats a script until it has come to its end often enough, and another attempt would show no more.
+func (s *Stage) playRound(script func(*Stage), repeats int, lastBegin time.Duration) {
+	ended := 0
+	isSettled := false
+	for ended < repeats || !isSettled && ended < maxTries {
+		if !s.isActive() || s.stuck || s.unfit || s.misses == maxMisses || s.now() >= lastBegin {
+			return
+		}
+		switch a := s.try(script); a.outcome {
+		case evidence.ScriptUnfit:
+			s.unfit = true
+		case evidence.ScriptMissed:
+			s.misses++
+		default:
+			ended++
+			isSettled = isSettled || a.situation.sight == seen || a.situation.sight == hidden
+		}
 	}
-	outcome = cmp.Or(s.attempt.outcome, evidence.ScriptReached)
-	s.record(outcome, s.attempt.why)
+}
+
+// try makes an attempt, and returns it as it was after its last move. Afterwards it heals the cluster, and reads what
+// the attempt has written.
+func (s *Stage) try(script func(*Stage)) attempt {
+	round := histories.Int(int64(s.Round))
+	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: evidence.ScriptBegan, Value: round})
+	script(s)
+	ended := s.attempt
+	switch {
+	case s.ctx.Err() != nil:
+		return ended
+	case ended.outcome != "":
+		s.record(ended.outcome, ended.why)
+	case ended.situation.sight == refuted:
+		s.record(evidence.ScriptMissed, ended.situation.text)
+	default:
+		s.record(evidence.ScriptReached, "")
+	}
 
 	s.attempt.outcome = ""
 	s.Heal()
@@ -126,7 +166,7 @@ func (s *Stage) try(script func(*Stage)) (outcome string) {
 	}
 	cancelAll(s.attempt.requests)
 	s.attempt = attempt{firstKey: len(s.keys)}
-	return outcome
+	return ended
 }
 
 // Expect ends the attempt unless an observation is as the script needs it. The text says what has happened instead.
@@ -160,9 +200,11 @@ func (s *Stage) isActive() bool {
 }
 
 // tell adds a sentence to the story of an attempt that continues.
-func (s *Stage) tell(format string, args ...any) {
+func (s *Stage) tell(format string, args ...any) { s.tellAs(evidence.ScriptMoved, format, args...) }
+
+func (s *Stage) tellAs(key, format string, args ...any) {
 	if s.isActive() {
-		s.record(evidence.ScriptMoved, fmt.Sprintf(format, args...))
+		s.record(key, fmt.Sprintf(format, args...))
 	}
 }
 

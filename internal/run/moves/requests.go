@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -21,8 +22,11 @@ import (
 
 const (
 	read, write = "read", "write"
-	// window is how many requests of [Stage.Write] and [Stage.Read] are open at a time.
+	// window is how many requests of [Stage.Write] and [Stage.Read] are open at a time, if the system
+	// answers them.
 	window = 4
+	// openTime is the timeout of a request that is left open, in elections.
+	openTime = 10
 	// Of many writes in a row, the first and last few are read again, and a sample of those in between.
 	sampleEnds, sampleEvery = 3, 16
 )
@@ -33,9 +37,10 @@ type request struct {
 	key    int64
 	cancel context.CancelFunc
 
-	sent, ended bool
-	sentAt      time.Duration
-	result      histories.Operation
+	sent, ended     bool
+	sentAt, endedAt time.Duration
+	result          histories.Operation
+	term            uint64 // in which it was acknowledged, if a move has asked for that
 }
 
 func (r *request) isOpen() bool     { return !r.ended }
@@ -59,12 +64,48 @@ func describeKeys(keys []int64) string {
 }
 
 // Write writes new keys at a node, and returns at the last acknowledgement.
-func (s *Stage) Write(node string, count int) {
+func (s *Stage) Write(node string, count int) Writes {
+	w := s.newWrites(node)
 	keys := s.newKeys(count)
-	s.completeAll(write, node, keys)
-	s.attempt.latestKey = keys[count-1]
+	w.requests = s.completeAll(write, node, keys)
+	if s.isActive() {
+		s.attempt.latest = *w.requests[count-1]
+	}
 	s.tell("%s acknowledges %s", node, describeKeys(keys))
+	return w
 }
+
+// writeFirst is [Stage.Write] at a healthy leader. If that answers some concurrent writes but lets others time out, the
+// script continues with one request at a time, because the same would end every attempt.
+func (s *Stage) writeFirst(leader string) {
+	term := s.Term(leader)
+	timeout := s.requestTimeout()
+	keys := s.newKeys(s.window)
+	requests := lists.Map(keys, func(key int64) *request { return s.send(write, leader, key, timeout) })
+	if !s.await(timeout+s.cluster.Patience, func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) }) {
+		s.Expect(false, "a client of %s did not return", leader)
+		return
+	}
+	failed := lists.Filter(requests, func(r *request) bool { return !r.succeeded() })
+	wasAnswered := func(r *request) bool { return r.endedAt-r.sentAt < timeout/2 }
+	switch {
+	case len(failed) == 0:
+		s.attempt.latest = *requests[len(requests)-1]
+		s.tell("%s acknowledges %s", leader, describeKeys(keys))
+	case s.window > 1 && !slices.ContainsFunc(failed, wasAnswered) && s.Term(leader) == term:
+		s.Write(leader, 1)
+		if s.isActive() {
+			s.window = 1
+		}
+		s.tellAs(evidence.ScriptSerial, "a healthy leader left concurrent writes unanswered, but answered a single one, "+
+			"so the script continues with one request at a time")
+	default:
+		s.Expect(false, "a write at %s did not succeed: %s", leader, failed[0].result.Error)
+	}
+}
+
+// requestTimeout returns the timeout of a request that is to succeed.
+func (s *Stage) requestTimeout() time.Duration { return max(s.cluster.OpTimeout, s.timeOf(3)) }
 
 // Read reads the keys of the attempt at a node, whether or not their writes were acknowledged.
 func (s *Stage) Read(node string) {
@@ -97,7 +138,7 @@ func (s *Stage) Glance(node string) {
 // OpenClients opens the clients for a long [Stage.Tail] at a leader that still has its quorum. Client programs could
 // otherwise take so long to start that the leader has stepped down.
 func (s *Stage) OpenClients(leader string, count int) {
-	if count <= window {
+	if count <= window || s.window == 1 {
 		return
 	}
 	requests := s.sendAll(write, leader, s.newKeys(count))
@@ -105,37 +146,41 @@ func (s *Stage) OpenClients(leader string, count int) {
 }
 
 // Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
-func (s *Stage) Tail(leader string, count int) {
-	requests := s.offer(leader, count)
+func (s *Stage) Tail(leader string, count int) Writes {
+	w := s.offer(leader, count)
 	s.Wait(0.1)
-	taken := s.await(0, func() bool { return 2*len(lists.Filter(requests, (*request).wasRefused)) <= count })
+	taken := s.await(0, func() bool { return 2*len(lists.Filter(w.requests, (*request).wasRefused)) <= count })
 	s.Expect(taken, "%s refused the writes that were to stay uncommitted", leader)
+	return w
 }
 
 // Offer sends a few writes to each of some nodes, which may refuse them or leave them open.
-func (s *Stage) Offer(nodes ...string) {
+func (s *Stage) Offer(nodes ...string) (all Writes) {
 	for _, node := range nodes {
-		s.offer(node, 2)
+		all.requests = append(all.requests, s.offer(node, 2).requests...)
 	}
+	return all
 }
 
-func (s *Stage) offer(node string, count int) []*request {
+func (s *Stage) offer(node string, count int) Writes {
+	w := s.newWrites(node)
 	keys := s.newKeys(count)
-	s.tell("%s gets writes of %s, which are left open", node, describeKeys(keys))
-	return s.sendAll(write, node, keys)
+	s.tellAs(evidence.ScriptLeftOpen, "%s gets writes of %s, which are left open", node, describeKeys(keys))
+	w.requests = s.sendAll(write, node, keys)
+	return w
 }
 
 // Ask sends a read of the last acknowledged key to a node, which may refuse it or leave it open.
 func (s *Stage) Ask(node string) {
-	s.tell("%s gets a read of %s", node, keyName(s.attempt.latestKey))
-	s.sendAll(read, node, []int64{s.attempt.latestKey})
+	s.tell("%s gets a read of %s", node, keyName(s.attempt.latest.key))
+	s.sendAll(read, node, []int64{s.attempt.latest.key})
 	s.Wait(0.05) // for the request to arrive
 }
 
 // AskUntilAnswered keeps reading the last acknowledged key at some nodes, so that it gets the very first answer.
 func (s *Stage) AskUntilAnswered(nodes ...string) {
-	s.tell("%s is read at %s until there is an answer", keyName(s.attempt.latestKey), lists.And(nodes))
-	s.insist(read, nodes, func() int64 { return s.attempt.latestKey })
+	s.tell("%s is read at %s until there is an answer", keyName(s.attempt.latest.key), lists.And(nodes))
+	s.insist(read, nodes, func() int64 { return s.attempt.latest.key })
 }
 
 // readEverywhere reads a key at each node of a healed cluster. The checker of liveness measures the time until every
@@ -146,7 +191,7 @@ func (s *Stage) readEverywhere() {
 	}
 	ctx, cancel := s.cluster.Clock.WithTimeout(s.ctx, s.cluster.Patience)
 	defer cancel()
-	op := s.opOf(read, s.attempt.latestKey)
+	op := s.opOf(read, s.attempt.latest.key)
 	err := s.cluster.Callers.ReadEverywhere(ctx, op, op) // twice, so that the checker of sessions has a pair to compare
 	s.stuck = ctx.Err() != nil
 	s.locked(func() { s.err = cmp.Or(s.err, err) })
@@ -201,8 +246,8 @@ func (s *Stage) keep(key int64) { s.locked(func() { s.keys = append(s.keys, key)
 
 // completeAll performs an operation on each key, and expects that all succeed.
 func (s *Stage) completeAll(f, node string, keys []int64) (completed []*request) {
-	timeout := max(s.cluster.OpTimeout, s.timeOf(3))
-	for part := range slices.Chunk(keys, window) {
+	timeout := s.requestTimeout()
+	for part := range slices.Chunk(keys, s.window) {
 		for _, r := range lists.Map(part, func(key int64) *request { return s.send(f, node, key, timeout) }) {
 			ended := s.await(timeout+s.cluster.Patience, func() bool { return r.ended })
 			if !ended {
@@ -218,7 +263,7 @@ func (s *Stage) completeAll(f, node string, keys []int64) (completed []*request)
 
 // sendAll returns when an operation on each key is on its way.
 func (s *Stage) sendAll(f, node string, keys []int64) []*request {
-	requests := lists.Map(keys, func(key int64) *request { return s.send(f, node, key, s.timeOf(10)) })
+	requests := lists.Map(keys, func(key int64) *request { return s.send(f, node, key, s.timeOf(openTime)) })
 	sent := s.await(s.cluster.Patience, func() bool { return !slices.ContainsFunc(requests, (*request).isUnsent) })
 	s.Expect(sent, "a client of %s did not start", node)
 	return requests
@@ -286,6 +331,7 @@ func (s *Stage) send(f, node string, key int64, timeout time.Duration) *request 
 		})
 		s.locked(func() {
 			r.ended = true
+			r.endedAt = s.now()
 			r.result = result
 			if !errors.Is(err, clientloop.ErrStop) { // the history has the loss of that node
 				s.err = cmp.Or(s.err, err)

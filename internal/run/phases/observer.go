@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -22,6 +23,8 @@ type Observer struct {
 	inferred leaders.Inferred              // the leader, if the nodes have no status
 	crashes  atomic.Int64                  // see [load.ExtraClients]
 	faultAt  atomic.Pointer[time.Duration] // see [Observer.lastFault]
+
+	snapshots moves.SnapshotLog // for a script that awaits them
 
 	mu      sync.Mutex
 	notify  func(schedule.Event) // nil until the test begins
@@ -186,10 +189,14 @@ func (r *Run) ReadsLogs() bool {
 	return r.status.ask == nil && (r.Can.LeaderLine != nil || r.Can.RoleLine != nil)
 }
 
-// Logged looks for the leader in a line of a node's log. An old line was logged before the history began. Logged is
-// safe for concurrent use.
+// Logged looks for the leader and for snapshots in a line of a node's log. An old line was logged before the history
+// began. Logged is safe for concurrent use.
 func (r *Run) Logged(node, line string, old bool) {
 	if r.ReadsLogs() {
 		r.Observer.inferred.ReadLine(&r.Can, node, line, old)
+	}
+	if r.AwaitsSnapshots() {
+		defer hooks.Leave().Enter() // a simulated process must not be killed with a lock
+		r.Observer.snapshots.Add(node, line, old)
 	}
 }

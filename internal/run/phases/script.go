@@ -52,9 +52,16 @@ func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())
 	defer cancel()
 	playing := clock.Start(working, r.Clock, func(ctx context.Context) error {
-		return stage.Play(ctx, rule.Script, rule.Rounds)
+		return stage.Play(ctx, rule.Script, rule.Rounds, rule.Repeats)
 	})
 	return r.awaitClients(ctx, working, playing)
+}
+
+// AwaitsSnapshots reports whether the script of the run looks for snapshots in the logs of the nodes, so that
+// [Run.Logged] needs their lines.
+func (r *Run) AwaitsSnapshots() bool {
+	cluster, can := r.Cluster.(scriptedCluster)
+	return can && cluster.Script() != nil && rules.AwaitsSnapshots(cluster.Script().Rule)
 }
 
 // addExtraClients adds the extra clients to a loop that has not started, if the plan has them.
@@ -88,7 +95,8 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		Nodes: r.Nodes, Clock: r.Clock, Seed: r.ProbeSeed, Callers: callers, Perform: cluster.Perform,
 		Marks:    marks.In(r.Workload.Name(), r.Can.Queues),
 		Election: cluster.Script().Election, OpTimeout: r.OpTimeout, Patience: r.probeLimit(), TimeLimit: r.End,
-		Resets:           cluster.Script().Resets,
+		Resets: cluster.Script().Resets,
+		Follow: r.Follow, Recorded: r.Observer.latestOf, Snapshots: &r.Observer.snapshots,
 		OnlyLeaderWrites: followers.Refuse, Record: func(e histories.Event) { Observed(r.History, e) },
 	}
 	if transparent, is := r.Cluster.(transparentCluster); is {

@@ -7,29 +7,34 @@ var membership = []Rule{
 		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp,
 		Early:     true,
 		Statement: "A new member gets the whole state",
+		Situation: "C is removed, and a write is committed without it",
 		faults:    []moves.Kind{moves.Remove},
 	},
 	{
 		Name: "members-survive-restart", Section: "paper 6", Script: membersSurviveRestart, Nodes: 4,
 		Statement: "A removal survives a restart",
+		Situation: "A node is removed, and the other three crash after a later write",
 		faults:    []moves.Kind{moves.Remove, moves.Kill},
 	},
 	{
 		Name: "removed-leader-retires", Section: "paper 6", Script: removedLeaderRetires, Nodes: 4,
 		Statement: "A removed leader counts for nothing",
+		Situation: "A is removed and keeps running",
 		faults:    []moves.Kind{moves.RemoveRunning},
 	},
 	{
 		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 5,
 		Statement: "A learner counts for no majority",
+		Situation: "A and two learners have a tail that the other voters lack",
 		faults:    []moves.Kind{moves.Demote},
 	},
 }
 
 func newMemberCatchesUp(s *moves.Stage) {
 	a, b, c := three(s)
-	s.Inject(moves.Remove, c)
+	removal := s.Inject(moves.Remove, c)
 	s.Write(s.Serve(a, b), longTail)
+	s.Confirm(s.TookEffect(removal), s.Acknowledged())
 	s.Heal()
 	s.Inspect(c, a)
 }
@@ -38,10 +43,11 @@ func newMemberCatchesUp(s *moves.Stage) {
 // committed later entries, so it knows that the removal is committed.
 func membersSurviveRestart(s *moves.Stage) {
 	n := s.Begin()
-	s.Inject(moves.Remove, n[3])
+	removal := s.Inject(moves.Remove, n[3])
 	s.Write(s.Serve(n[:3]...), longTail)
 	s.Wait(0.5)
-	s.Restart(moves.Kill, n[:3]...)
+	s.Confirm(s.TookEffect(removal))
+	restartAll(s, moves.Kill, n[:3]...)
 	s.Serve(n[:3]...)
 	s.Wait(1)
 	s.Connect(n[1:3]...)
@@ -52,7 +58,7 @@ func membersSurviveRestart(s *moves.Stage) {
 func removedLeaderRetires(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d := n[0], n[1], n[2], n[3]
-	s.Inject(moves.RemoveRunning, a)
+	s.Confirm(s.TookEffect(s.Inject(moves.RemoveRunning, a)))
 	s.Serve(b, c, d)
 	s.Wait(0.5)
 	s.Split([]string{a, b}, []string{c, d})
@@ -71,7 +77,8 @@ func learnerDoesNotCount(s *moves.Stage) {
 	s.Write(a, 1)
 	s.Wait(0.5)
 	s.Split([]string{a, d, e}, []string{b, c})
-	s.Tail(a, shortTail)
+	tail := s.Tail(a, shortTail)
+	s.Confirm(s.Has(d, tail, 1), s.Has(e, tail, 1), s.Lacks(tail, b, c))
 	leader := s.Serve(b, c)
 	s.Ask(a)
 	s.Wait(2)

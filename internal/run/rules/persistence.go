@@ -7,57 +7,67 @@ var persistence = []Rule{
 		Name: "log-survives-restart", Section: "paper, figure 2", Script: logSurvives(moves.Kill),
 		Early:     true,
 		Statement: "The log survives a restart of all nodes",
+		Situation: "All nodes crash after an acknowledgement",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
 		Name: "log-survives-power-loss", Section: "paper, figure 2", Script: logSurvives(moves.PowerLoss),
 		Early:     true,
 		Statement: "The log survives a power failure of all nodes",
+		Situation: "The power of all nodes fails after an acknowledgement",
 		faults:    []moves.Kind{moves.PowerLoss},
 	},
 	{
-		Name: "follower-syncs-first", Section: "paper, figure 2", Script: followerSyncsFirst, Rounds: 2,
+		Name: "follower-syncs-first", Section: "paper, figure 2", Script: followerSyncsFirst, Repeats: 2,
 		Statement: "A follower syncs before it acknowledges",
+		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
 	{
-		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst, Rounds: 2,
+		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst, Repeats: 2,
 		Statement: "A leader counts itself only after its sync",
+		Situation: "C lacks a write, and A's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
 	{
 		Name: "failed-sync", Section: "dissertation 3.8", Script: failedSync, Rounds: 2, Early: true,
 		Statement: "A failed fsync neither counts nor denies a write",
+		Situation: "An fsync of A fails while it gets writes",
 		faults:    []moves.Kind{moves.FailedSync, moves.PowerLoss},
 	},
 	{
-		Name: "vote-survives-restart", Section: "paper, figure 2", Script: voteSurvives(moves.Kill), Rounds: 2,
+		Name: "vote-survives-restart", Section: "paper, figure 2", Script: voteSurvives(moves.Kill), Repeats: 2,
 		Timed:     true,
 		Statement: "A vote survives a restart",
+		Situation: "A voter restarts, and another candidate is in the term of its vote",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
-		Name: "vote-survives-power-loss", Section: "paper, figure 2", Script: voteSurvives(moves.PowerLoss), Rounds: 2,
+		Name: "vote-survives-power-loss", Section: "paper, figure 2", Script: voteSurvives(moves.PowerLoss), Repeats: 2,
 		Timed:     true,
 		Statement: "A vote survives a power failure",
+		Situation: "The power of a voter fails, and another candidate is in the term of its vote",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill, moves.PowerLoss},
 	},
 	{
 		Name: "term-survives-restart", Section: "paper, figure 2", Script: termSurvivesRestart, Timed: true,
 		Rounds:    2,
 		Statement: "A term survives a restart",
+		Situation: "A node reports its term before a crash, and again before it hears from another node",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
 		Name: "repair-survives-restart", Section: "paper 5.3", Script: repairSurvivesRestart,
 		Early:     true,
 		Statement: "Replaced entries do not return at a restart",
+		Situation: "A crashes after its long tail has been replaced",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
 		Name: "torn-write", Section: "dissertation 3.8", Script: tornWrite, Rounds: 2,
 		Early:     true,
 		Statement: "A node recovers from an incomplete write",
+		Situation: "B writes nothing after a torn write, and later loses its power at an fsync",
 		faults:    []moves.Kind{moves.TornWrite, moves.PowerLossAtSync, moves.Kill},
 	},
 }
@@ -66,9 +76,16 @@ func logSurvives(crash moves.Kind) func(*moves.Stage) {
 	return func(s *moves.Stage) {
 		a, b, c := three(s)
 		s.Write(a, longTail)
-		s.Restart(crash, a, b, c)
+		restartAll(s, crash, a, b, c)
 		s.Read(s.Serve(a, b, c))
 	}
+}
+
+// restartAll crashes nodes after an acknowledgement, confirms that as the situation, and lets them start again.
+func restartAll(s *moves.Stage, kind moves.Kind, nodes ...string) {
+	crash := s.Inject(kind, nodes...)
+	s.Confirm(s.Acknowledged(), s.TookEffect(crash))
+	s.End(crash)
 }
 
 func followerSyncsFirst(s *moves.Stage) {
@@ -87,8 +104,9 @@ func onlyCopyLosesPower(s *moves.Stage, leader, holder, absent string) {
 	slow := s.SlowDown(holder, leader)
 	s.Connect(s.Others(absent)...)
 	s.Wait(0.5) // or an earlier fsync, which is still delayed, would make the next write durable too
-	s.Write(leader, 1)
+	last := s.Write(leader, 1)
 	failure := s.Inject(moves.PowerLoss, holder)
+	s.Confirm(s.Lacks(last, absent), s.Followed(failure, s.SyncDelay()))
 	s.Connect(holder, absent)
 	s.End(slow)
 	s.End(failure)
@@ -101,6 +119,7 @@ func failedSync(s *moves.Stage) {
 	a, b, c := three(s)
 	s.Connect(a, b)
 	failing := s.InjectAtWrite(moves.FailedSync, a, a)
+	s.Confirm(s.TookEffect(failing))
 	s.Wait(0.1)
 	failure := s.Crash(moves.PowerLoss, a)
 	survivor := []string{a, b}[s.Round]
@@ -130,6 +149,7 @@ func voteSurvives(crash moves.Kind) func(*moves.Stage) {
 		s.Offer(winner)
 		s.End(delay)
 		failure := s.Inject(crash, voter)
+		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, first+1, voter), s.TookEffect(failure))
 		s.Connect(voter, c)
 		restartAndAwait(s, failure, voter)
 		campaignFirst(s, c, pause, voter, first+1)
@@ -147,6 +167,8 @@ func campaignFirst(s *moves.Stage, candidate string, pause *moves.Fault, voter s
 	s.Watch(0.75, isInTerm)
 	s.End(waiting)
 	s.Expect(s.Watch(2, isInTerm), "%s was not seen in the term of the vote", candidate)
+	s.Wait(0.05) // for its request to arrive
+	s.Confirm(moves.Saw(isInTerm() && s.Term(voter) == term, "another candidate and the voter were both in that term"))
 }
 
 // A node learns a term either from a candidate or from a leader.
@@ -168,10 +190,21 @@ func restartLatecomer(s *moves.Stage) {
 	s.End(down)
 	s.Connect(leader, c)
 	s.Serve(leader, c)
-	s.Wait(0.25) // for the history to get its term
 	s.Connect()
-	restartAndAwait(s, s.Inject(moves.Kill, c), c)
-	s.Wait(0.25)
+	restartAlone(s, c)
+}
+
+// restartAlone restarts a node that hears from no other one, and lets the history have its term before and after that.
+func restartAlone(s *moves.Stage, node string) {
+	before := s.AwaitRecordedTerm(node)
+	down := s.Inject(moves.Kill, node)
+	s.Confirm(s.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
+	restartAndAwait(s, down, node)
+	if after := s.AwaitRecordedTerm(node); after > 0 {
+		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
+	} else {
+		s.Confirm(moves.Hidden("a status that a node gives without a quorum would show its term after the restart"))
+	}
 }
 
 // A voter that forgets its term follows A again, although the winner can overwrite what these two commit.
@@ -183,9 +216,8 @@ func restartVoter(s *moves.Stage) {
 	winner, voter := s.StopAtVictory(b, c)
 	s.Tail(winner, 1)
 	s.End(delay)
-	down := s.Inject(moves.Kill, voter)
+	restartAlone(s, voter)
 	s.Connect(a, voter)
-	restartAndAwait(s, down, voter)
 	s.End(pause)
 	s.Serve(a, voter)
 	s.Connect(winner, voter)
@@ -202,24 +234,29 @@ func restartAndAwait(s *moves.Stage, crash *moves.Fault, node string) {
 // Fewer entries replace A's tail than it had, so its file must really become shorter. A has missed the request for its
 // vote, so it learns the new term from the leader.
 func repairSurvivesRestart(s *moves.Stage) {
-	a, b, c := diverge(s, longTail, s.ConnectAndReset)
+	a, b, c, diverged := diverge(s, longTail, longTail/2, s.ConnectAndReset)
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Connect()
+	s.Confirm(diverged)
 	s.Restart(moves.Kill, a)
 	s.Elect(a, c)
 	s.Read(a)
 }
 
 // A power failure seldom tears a short record, so the first round waits for a write that crosses the end of a sector.
+// No later write succeeds, because a node that survived the error could repair the record, which a crash prevents.
 // The second restart shows whether the node has appended behind the torn record, instead of removing it.
 func tornWrite(s *moves.Stage) {
 	a, b, c := three(s)
 	if s.Round == 0 {
-		s.InjectAtWrite(moves.TornWrite, b, a)
+		torn := s.InjectAtWrite(moves.TornWrite, b, a)
+		s.Confirm(s.TookEffect(torn))
 		s.Crash(moves.Kill, b)
+		s.End(torn)
+		s.AwaitHealed(torn)
 	} else {
-		s.InjectAtWrite(moves.PowerLossAtSync, b, a)
+		s.Confirm(s.TookEffect(s.InjectAtWrite(moves.PowerLossAtSync, b, a)))
 	}
 	s.Heal()
 	s.Connect(a, b)

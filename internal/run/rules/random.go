@@ -23,7 +23,7 @@ const randomRounds, randomTurns = 4, 8
 
 func randomRule(name string, crashes ...moves.Kind) Rule {
 	return Rule{
-		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Rounds: randomRounds,
+		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Repeats: randomRounds,
 		Script: func(s *moves.Stage) {
 			leader := s.Begin()[0]
 			for range randomTurns {

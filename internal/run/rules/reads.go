@@ -4,34 +4,40 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 
 var reads = []Rule{
 	{
-		Name: "deposed-leader-read", Section: "paper 8", Script: deposedLeaderRead, Reads: true, Rounds: 2,
+		Name: "deposed-leader-read", Section: "paper 8", Script: deposedLeaderRead, Reads: true, Repeats: 2,
 		Early:     true,
 		Statement: "A deposed leader serves no read",
+		Situation: "A takes itself for the leader, and gets a read after its successor has committed a write",
 	},
 	{
 		Name: "paused-leader-read", Section: "paper 8", Script: pausedLeaderRead, Reads: true,
 		Statement: "Late heartbeats confirm no read after a pause",
+		Situation: "A was paused as the leader, gets a read after its successor has committed, and then hears from C",
 		faults:    []moves.Kind{moves.Pause},
 	},
 	{
-		Name: "new-leader-read", Section: "paper 8", Script: newLeaderRead, Timed: true, Reads: true, Rounds: 2,
+		Name: "new-leader-read", Section: "paper 8", Script: newLeaderRead, Timed: true, Reads: true, Repeats: 2,
 		Statement: "A new leader reads only after its first commit",
+		Situation: "B has a write that C lacks, and is cut off from A before it hears of the commit",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
 		Name: "follower-read", Section: "dissertation 6.4", Script: followerRead, Reads: true,
 		Statement: "A follower that lags serves no old value",
+		Situation: "C lacks a committed write, and gets reads of it",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "restarted-node-read", Section: "paper 8", Script: restartedNodeRead, Rounds: 3, Reads: true,
+		Name: "restarted-node-read", Section: "paper 8", Script: restartedNodeRead, Repeats: 3, Reads: true,
 		Statement: "A node reads only after it has replayed its log",
+		Situation: "All nodes have crashed after a write, and get reads from their restart on",
 		faults:    []moves.Kind{moves.Delay, moves.Kill},
 	},
 	{
 		Name: "lease-ignores-wall-clock", Section: "dissertation 6.4.1", Script: leaseIgnoresWallClock, Reads: true,
 		Early:     true,
 		Statement: "A read lease does not depend on the wall clock",
+		Situation: "A's clock is set back just after it is cut off, and its successor commits a write",
 		faults:    []moves.Kind{moves.ClockBack},
 	},
 }
@@ -41,26 +47,33 @@ func deposedLeaderRead(s *moves.Stage) {
 	a, b, c := three(s)
 	s.Connect(b, c)
 	s.Serve(b, c)
+	s.Confirm(s.Acknowledged())
 	s.Ask(a)
+	s.Confirm(s.StillLeads(a))
 	s.Wait(0.25)
 }
 
 // A wakes up to a read, and then to answers that its followers gave while it still led.
 func pausedLeaderRead(s *moves.Stage) {
 	a, b, c := three(s)
+	first := s.Term(a)
 	s.Deafen(a)
 	s.Ask(a)
 	s.Wait(0.15)
+	led := s.StillLeads(a)
 	pause := s.Inject(moves.Pause, a)
 	s.Connect(b, c)
 	if s.Serve(b, c) == c {
 		c = b
 	}
+	s.Confirm(led, s.Acknowledged())
 	s.Ask(a)
 	s.End(pause)
 	s.Ask(a)
 	s.Connect(a, c)
 	s.Wait(0.5)
+	heard := s.Watch(1, func() bool { return s.Term(a) > first || first == 0 })
+	s.Confirm(s.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
 }
 
 // B has the last write, but has not heard of its commit. Its own first commit takes a while, because C lags.
@@ -69,8 +82,9 @@ func newLeaderRead(s *moves.Stage) {
 	s.Connect(a, b)
 	s.Write(a, longTail)
 	s.Delay()
-	s.Write(a, 1)
+	last := s.Write(a, 1)
 	s.Connect(b, c)
+	s.Confirm(s.Lacks(last, c), s.CutInTime())
 	s.AskUntilAnswered(b, c)
 }
 
@@ -78,8 +92,10 @@ func newLeaderRead(s *moves.Stage) {
 func followerRead(s *moves.Stage) {
 	a, b, c := three(s)
 	s.Delay()
-	leaveBehind(s, a, c)
+	last := leaveBehind(s, a, c)
+	s.Confirm(s.Acknowledged())
 	s.Ask(b)
+	s.Confirm(s.Lacks(last, c))
 	s.Ask(c)
 	s.Wait(1.5)
 	s.Ask(c)
@@ -93,7 +109,7 @@ func restartedNodeRead(s *moves.Stage) {
 	a, b, c := three(s)
 	s.Delay()
 	s.Write(a, 1)
-	s.Restart(moves.Kill, a, b, c)
+	restartAll(s, moves.Kill, a, b, c)
 	s.AskUntilAnswered(a, b, c)
 }
 
@@ -102,8 +118,9 @@ func leaseIgnoresWallClock(s *moves.Stage) {
 	a, b, c := three(s)
 	s.Ask(a)
 	s.Connect(b, c)
-	s.Inject(moves.ClockBack, a)
+	inTime := s.FollowedCut(s.Inject(moves.ClockBack, a), 0.2)
 	s.Serve(b, c)
+	s.Confirm(inTime, s.Acknowledged())
 	s.Ask(a)
 	s.Wait(0.25)
 }

@@ -21,8 +21,10 @@ type Rule struct {
 	Topic     string
 	Section   string // where it is stated
 	Statement string // a sentence without its full stop
+	Situation string // likewise: the condition that the script passes to [moves.Stage.Confirm]
 	Script    func(*moves.Stage)
-	Rounds    int // how often the script is to reach its situation, if a bug shows only by chance; 0: once
+	Rounds    int // how many different situations the script has, one for each [moves.Stage].Round; 0: one
+	Repeats   int // how often it is to reach each of them, if a bug shows only by chance; 0: once
 	Nodes     int // 0: three
 
 	Reads     bool // only a system with linearizable reads promises it
@@ -63,6 +65,11 @@ func Named(name string) (Rule, bool) {
 	return Rule{}, false
 }
 
+// AwaitsSnapshots reports whether the rule with a name is one of snapshots. It is fast enough for each line of a log.
+func AwaitsSnapshots(name string) bool {
+	return slices.ContainsFunc(snapshots, func(r Rule) bool { return r.Name == name })
+}
+
 // Size returns the number of nodes that the script needs.
 func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
 
@@ -86,19 +93,32 @@ func three(s *moves.Stage) (a, b, c string) {
 }
 
 // leaveBehind isolates a follower and commits a write without it, so that it cannot win the next election.
-func leaveBehind(s *moves.Stage, leader, follower string) {
+func leaveBehind(s *moves.Stage, leader, follower string) moves.Writes {
 	s.Connect(s.Others(follower)...)
-	s.Write(leader, 1)
+	return s.Write(leader, 1)
 }
 
-// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. connect is
-// the move that isolates A, and so decides whether the messages of that time arrive later or never.
-func diverge(s *moves.Stage, tail int, connect func(...string)) (a, b, c string) {
+// leaveTail sends writes to a leader without a quorum, and observes that it has a number of them and others have none.
+func leaveTail(s *moves.Stage, leader string, count, least int, others ...string) moves.Observation {
+	tail := s.Tail(leader, count)
+	return moves.All(s.Has(leader, tail, least), s.Lacks(tail, others...))
+}
+
+// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. The tail
+// must have the least number of entries. connect is the move that isolates A, and so decides whether the messages of
+// that time arrive later or never.
+func diverge(s *moves.Stage, tail, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
 	a, b, c = three(s)
 	s.OpenClients(a, tail)
 	leaveBehind(s, a, c)
 	connect(b, c)
-	s.Tail(a, tail)
+	diverged = leaveTail(s, a, tail, least, b, c)
 	s.AwaitElected(b, c)
-	return a, b, c
+	return a, b, c, moves.All(diverged, s.Acknowledged())
+}
+
+// unseenArrival is the observation that a message has arrived late. A correct node ignores it, so it leaves no trace,
+// and a node that has closed its connection meanwhile never gets it.
+func unseenArrival(message string) moves.Observation {
+	return moves.Hidden("only the messages between the nodes would show that %s arrived", message)
 }

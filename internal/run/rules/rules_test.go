@@ -3,9 +3,13 @@ package rules
 import (
 	"fmt"
 	"os"
-	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -13,32 +17,110 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// storyOf returns the history of a script. A word is the key of an event, and a number begins an attempt of that round.
+// Each event takes a second, and its text is its key.
+func storyOf(story string) (history []histories.Event) {
+	for i, key := range strings.Fields(story) {
+		e := histories.Event{
+			Time: time.Duration(i) * time.Second, Process: histories.Observer, F: evidence.ScriptEvent, Key: key, Error: key,
+		}
+		if round, err := strconv.ParseInt(key, 10, 64); err == nil {
+			e.Key = evidence.ScriptBegan
+			e.Value = histories.Int(round)
+		}
+		history = append(history, e)
+	}
+	return history
+}
+
+const oneRound, twoRounds, snapshot = "late-vote", "failed-sync", "snapshot-is-complete"
+
 func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
-	const plain, snapshot = "late-vote", "snapshot-is-complete"
 	for _, c := range []struct {
-		rule, story, log string
-		want             checkers.Verdict
+		rule, story string
+		want        checkers.Verdict
 	}{
-		{plain, "", "", checkers.Unknown},
-		{plain, "began moved", "", checkers.Unknown},
-		{plain, "began missed began missed", "", checkers.Unknown},
-		{plain, "began unfit", "", checkers.Unknown},
-		{plain, "began missed began reached", "", checkers.Valid},
-		{plain, "began reached began missed", "", checkers.Valid},
-		{snapshot, "began reached", "took a snapshot\nrestored from snapshot 7", checkers.Unknown},
-		{snapshot, "began reached", "Installed remote snapshot", checkers.Valid},
-		{snapshot, "began missed", "Installed remote snapshot", checkers.Unknown},
+		{oneRound, "", checkers.Unknown},
+		{oneRound, "0 moved", checkers.Unknown},
+		{oneRound, "0 missed 0 refuted missed", checkers.Unknown},
+		{oneRound, "0 unfit", checkers.Unknown},
+		{oneRound, "0 missed 0 unobserved reached", checkers.Valid},
+		{oneRound, "began reached began missed", checkers.Valid},
+		{snapshot, "0 confirmed no-snapshot reached", checkers.Unknown},
+		{snapshot, "0 confirmed snapshot reached", checkers.Valid},
+		{snapshot, "0 confirmed snapshot missed", checkers.Unknown},
 	} {
-		run := &checkers.Run{Logs: map[string]string{"n1": filepath.Join(t.TempDir(), "log")}}
-		if err := os.WriteFile(run.Logs["n1"], []byte(c.log), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		for key := range strings.FieldsSeq(c.story) {
-			e := histories.Event{Process: histories.Observer, F: evidence.ScriptEvent, Key: key, Error: "text"}
-			run.History = append(run.History, e)
-		}
+		run := &checkers.Run{History: storyOf(c.story)}
 		if got := (Checker{&schedule.Script{Rule: c.rule}}).Check(t.Context(), run); got.Verdict != c.want {
 			t.Errorf("%+v: %s, %s", c, got.Verdict, got.Summary)
+		}
+	}
+}
+
+func TestARuleIsConfirmedOnlyIfEachRoundHasAnAttemptThatObservedEverything(t *testing.T) {
+	for _, c := range []struct {
+		rule, story string
+		confirmed   bool
+	}{
+		{oneRound, "0 confirmed reached", true},
+		{oneRound, "began reached", false},
+		{oneRound, "0 confirmed unobserved reached", false},
+		{oneRound, "0 unobserved reached 0 confirmed reached", true},
+		{oneRound, "0 confirmed missed 0 unobserved reached", false},
+		{twoRounds, "0 confirmed reached", false},
+		{twoRounds, "0 confirmed reached 1 confirmed missed", false},
+		{twoRounds, "0 confirmed reached 1 confirmed reached", true},
+	} {
+		rule, _ := Named(c.rule)
+		reach := rule.ReachIn(storyOf(c.story))
+		if reach.Why != "" || (len(reach.Evidence) > 0) != c.confirmed || (reach.Unobserved == "") != c.confirmed {
+			t.Errorf("%+v: %+v", c, reach)
+		}
+	}
+}
+
+func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
+	for _, c := range []struct {
+		rule, story string
+		at          time.Duration
+		blamed      bool
+	}{
+		{oneRound, "", time.Hour, false},
+		{oneRound, "0 moved missed", time.Hour, false},
+		{oneRound, "0 moved confirmed missed", time.Hour, true},
+		{oneRound, "0 moved unobserved", time.Hour, true},
+		{oneRound, "0 moved confirmed reached", time.Second, false},
+		{oneRound, "0 confirmed refuted missed", time.Hour, false},
+		{snapshot, "0 confirmed no-snapshot reached", time.Hour, false},
+		{snapshot, "0 confirmed missed", time.Hour, false},
+		{snapshot, "0 confirmed snapshot missed", time.Hour, true},
+	} {
+		rule, _ := Named(c.rule)
+		if why := rule.AbsentAt(storyOf(c.story), c.at, false); (why == "") != c.blamed {
+			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}
+
+func TestEveryRuleHasASituationAndAMutant(t *testing.T) {
+	text, err := os.ReadFile("../../../ci/e2e/testdata/rule-mutants.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct{ Mutants []struct{ Rules []string } }
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		t.Fatal(err)
+	}
+	var found []string
+	for _, mutant := range file.Mutants {
+		found = append(found, mutant.Rules...)
+	}
+	for _, r := range All {
+		if r.Situation == "" {
+			t.Errorf("%s states no situation", r.Name)
+		}
+		if !slices.Contains(found, r.Name) {
+			t.Errorf("rule-mutants.yaml has no bug that %s finds", r.Name)
 		}
 	}
 }

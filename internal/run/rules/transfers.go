@@ -6,11 +6,13 @@ var transfers = []Rule{
 	{
 		Name: "transfer-loses-nothing", Section: "dissertation 3.10", Script: transferLosesNothing,
 		Statement: "A transfer to a node that lags loses nothing",
+		Situation: "C lacks a committed write when the transfer to it is requested",
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
 	},
 	{
 		Name: "failed-transfer-ends", Section: "dissertation 3.10", Script: failedTransferEnds, Rounds: 2,
 		Statement: "A leader gives up a transfer that fails",
+		Situation: "The cluster does not refuse a transfer to a node that is cut off",
 		faults:    []moves.Kind{moves.Transfer},
 	},
 }
@@ -22,7 +24,7 @@ func transferLosesNothing(s *moves.Stage) {
 	s.Delay()
 	s.ConnectAndReset(a, b) // a link that holds the missing entries delivers them ahead of the request to campaign
 	s.Write(a, shortTail)
-	leaveBehind(s, a, c)
+	s.Confirm(s.Lacks(leaveBehind(s, a, c), c))
 	s.Transfer(c, 10)
 	s.Offer(a)
 	s.Connect(a, b, c)
@@ -41,8 +43,9 @@ func failedTransferEnds(s *moves.Stage) {
 	if s.Round == 0 {
 		s.Write(a, 1)
 	}
-	s.Transfer(c, 1)
+	accepted := s.Transfer(c, 1)
 	s.Wait(1)
+	s.Confirm(accepted())
 	s.Write(s.Serve(a, b), longTail)
 	s.Connect(a, b, c)
 	s.Wait(0.5)

@@ -1,0 +1,99 @@
+package search
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// scriptFailure is what a failure says about the rules.
+type scriptFailure struct {
+	rules.Failure
+	absent string // why the situation of its rule cannot have caused it; empty if it can
+}
+
+// inspectFailure returns what the run of a failure says about the rules.
+func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
+	f := scriptFailure{Failure: rules.Failure{
+		Rule: failure.Rule, Symptom: failure.Kind, Exit: failure.Cause, Mechanism: o.run.Cause().Mechanism,
+	}}
+	rule, known := rules.Named(failure.Rule)
+	if !known {
+		return f
+	}
+	at := time.Duration(math.MaxInt64)
+	for _, v := range evidence.Violations(o.judgement.Results) {
+		at = min(at, cmp.Or(v.At, at))
+	}
+	history := o.run.History
+	f.absent = rule.AbsentAt(history, at, o.lowersSnapshots())
+	f.InSituation = f.absent == ""
+	f.Circumstances = rules.CircumstancesAt(history, o.plan.Nodes, at)
+	if attempts := evidence.Attempts(history); len(attempts) > 0 {
+		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
+	}
+	return f
+}
+
+// blameRules leaves one failure for each bug, in the order in which to read them, and enters them in the checklist. A
+// search with drawn tests has only one failure of each kind anyway.
+func (s *search) blameRules() {
+	found := s.result.Failures
+	bugs := make([]rules.Bug, len(found))
+	for i := range bugs {
+		bugs[i].Shown = i
+	}
+	if s.only != nil {
+		bugs = rules.Bugs(lists.Map(s.scripted, func(f scriptFailure) rules.Failure { return f.Failure }))
+	}
+	s.result.Failures = nil
+	for _, bug := range bugs {
+		shown := found[bug.Shown]
+		s.blame(shown, s.scripted[bug.Shown].absent)
+		for _, i := range bug.Repeats {
+			shown.Tests += found[i].Tests
+			s.block(found[i], s.scripted[i].absent, shown)
+		}
+		s.result.Failures = append(s.result.Failures, shown)
+	}
+}
+
+// blame enters a failure in the line of its rule, and returns that line. absent is as in [scriptFailure].
+func (s *search) blame(f reports.Failure, absent string) *reports.Rule {
+	i := slices.IndexFunc(s.result.Rules, func(line reports.Rule) bool { return line.Name == f.Rule })
+	if i < 0 {
+		return new(reports.Rule)
+	}
+	line := &s.result.Rules[i]
+	line.Report = f.Report
+	if absent != "" {
+		line.Result = reports.RuleNotReached
+		line.Observed = reports.SituationAbsent
+		line.Evidence = nil
+		line.Why = reports.Lines("its run failed outside its situation (" + absent + "): " + f.Title)
+		return line
+	}
+	line.Result = reports.RuleViolated
+	line.Why = f.Title
+	if line.Observed != reports.SituationConfirmed { // the failure may have ended the script early
+		line.Observed = reports.SituationUnobserved
+	}
+	return line
+}
+
+// block says in the line of a rule that its run has failed because of a bug that another failure shows.
+func (s *search) block(f reports.Failure, absent string, shown reports.Failure) {
+	if f.Rule == shown.Rule {
+		return
+	}
+	line := s.blame(f, absent)
+	line.Result = reports.RuleNotReached
+	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
+	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"
+}

@@ -1,0 +1,135 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Failure is a run that has failed, with what tells its bug from others.
+type Failure struct {
+	Rule        string // whose script it has run; empty: it is a run of the calibration
+	InSituation bool   // the situation of the rule had occurred
+	Symptom     string // is equal for failures of one kind
+	Exit        string // the words with which a node has exited; empty if none has
+	Mechanism   evidence.Mechanism
+	// Circumstances are what the run had done to the cluster, as in [CircumstancesAt].
+	Circumstances []string
+	Moves         int // of the script's first attempt
+}
+
+// rulesOf has the rules that exist to prevent a mechanism. It decides only which of several failures is described.
+var rulesOf = map[evidence.Mechanism][]string{
+	evidence.CommitWithoutMajority: {"commit-needs-majority", "half-commits-nothing", "learner-does-not-count"},
+	evidence.StaleMatchIndex:       {"progress-is-reset"},
+	evidence.OverwrittenRequest:    {"overwritten-request"},
+	evidence.OldEntryCounted:       {"old-entries-not-counted"},
+	evidence.OutdatedLeader:        {"vote-for-complete-log", "vote-for-newer-log", "late-vote", "votes-do-not-add-up"},
+	evidence.EntryRemoved:          {"overtaken-append", "late-append"},
+	evidence.OldLeaderAccepted:     {"old-leader-is-rejected"},
+	evidence.Unsynced:              {"log-survives-power-loss", "follower-syncs-first", "leader-syncs-first"},
+	evidence.UnsyncedSnapshot:      {"snapshot-is-durable"},
+	evidence.LostAtRestart:         {"log-survives-restart", "repair-survives-restart"},
+	evidence.NotApplied:            {"log-is-repaired", "commit-only-matching"},
+	evidence.UnconfirmedRead:       {"deposed-leader-read", "paused-leader-read", "follower-read"},
+	evidence.ClockLease:            {"lease-ignores-wall-clock"},
+	evidence.EarlyRead:             {"new-leader-read", "follower-read", "restarted-node-read"},
+	evidence.DeniedWrite:           {"open-request-not-denied", "failed-sync"},
+	evidence.TwoLeaders:            {"minority-elects-nobody", "one-vote-per-term", "late-vote", "votes-do-not-add-up"},
+	evidence.ForgottenVote:         {"vote-survives-restart", "vote-survives-power-loss"},
+	evidence.ForgottenTerm:         {"term-survives-restart"},
+	evidence.FailedStart:           {"log-survives-restart", "torn-write", "snapshot-is-durable", "crash-during-snapshot"},
+	evidence.StalledReplication:    {"follower-catches-up", "log-is-repaired", "lost-append"},
+	evidence.StalledElection:       {"leader-is-replaced", "candidate-learns-term"},
+}
+
+// fitsRule reports whether the failure is the one that its rule exists to prevent.
+func (f Failure) fitsRule() bool {
+	return f.InSituation && slices.Contains(rulesOf[f.Mechanism], f.Rule)
+}
+
+// CircumstancesAt returns what a run had done to its cluster by some time, besides cutting links, which every script
+// does. A bug that shows under some circumstances is expected to show under more of them too.
+func CircumstancesAt(history []histories.Event, nodes int, at time.Duration) (all []string) {
+	add := func(applies bool, name string) {
+		if applies && !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	add(nodes != Rule{}.Size(), "another size")
+	for i := 0; i < len(history) && history[i].Time <= at; i++ {
+		e := &history[i]
+		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptLeftOpen, "open writes")
+		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptSnapshot, "snapshot")
+		if e.Fault == nil || e.Fault.Phase != histories.TookEffect || e.Fault.Name == "partition" {
+			continue
+		}
+		about := schedule.Planned{Fault: e.Fault.Name}.About()
+		add(about.Effect.Process == histories.ProcessEnded, "kill")
+		add(about.LosesUnsynced != nil && about.LosesUnsynced(e.Fault.Params), "power-failure")
+		add(true, e.Fault.Name)
+		add(e.Fault.Params["kind"] != "", e.Fault.Name+" "+e.Fault.Params["kind"])
+	}
+	return all
+}
+
+// Bug is a failure that is to be described, and those that it explains. The numbers are positions in a list of failures.
+type Bug struct {
+	Shown   int
+	Repeats []int
+}
+
+// Bugs groups failures by their bugs, in the order in which to read them: what the calibration has found, then the
+// simplest scripts, and last the runs that failed outside the situation of their rule.
+func Bugs(failures []Failure) (bugs []Bug) {
+	order := make([]int, len(failures))
+	for i := range order {
+		order[i] = i
+	}
+	yields := func(f Failure) bool { // another script is about this very mechanism
+		fitsBetter := func(other Failure) bool { return other.Mechanism == f.Mechanism && other.fitsRule() }
+		return !f.fitsRule() && slices.ContainsFunc(failures, fitsBetter)
+	}
+	slices.SortFunc(order, func(i, j int) int {
+		a, b := failures[i], failures[j]
+		return cmp.Or(
+			lists.TrueFirst(a.Rule == "", b.Rule == ""),
+			lists.TrueFirst(a.InSituation, b.InSituation),
+			lists.TrueFirst(!yields(a), !yields(b)),
+			len(a.Circumstances)-len(b.Circumstances),
+			lists.TrueFirst(a.fitsRule(), b.fitsRule()),
+			a.Moves-b.Moves,
+			cmp.Compare(a.Rule, b.Rule),
+			i-j,
+		)
+	})
+	for _, i := range order {
+		known := slices.IndexFunc(bugs, func(bug Bug) bool { return failures[bug.Shown].explains(failures[i]) })
+		if known < 0 {
+			bugs = append(bugs, Bug{Shown: i})
+		} else {
+			bugs[known].Repeats = append(bugs[known].Repeats, i)
+		}
+	}
+	return bugs
+}
+
+// explains reports whether the bug of a failure would cause another one too. Equal symptoms are not enough, because
+// most bugs end as a lost write, unless they are the last words of a node.
+func (f Failure) explains(other Failure) bool {
+	isSimpler := f.Rule == "" || !slices.ContainsFunc(f.Circumstances, func(circumstance string) bool {
+		return !slices.Contains(other.Circumstances, circumstance)
+	})
+	if f.Exit != "" || other.Exit != "" {
+		return f.Exit == other.Exit
+	}
+	if f.Mechanism == "" || other.Mechanism == "" {
+		return f.Symptom == other.Symptom && isSimpler
+	}
+	return f.Mechanism == other.Mechanism && (isSimpler || f.fitsRule() && !other.fitsRule())
+}

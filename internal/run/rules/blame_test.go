@@ -1,0 +1,89 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
+)
+
+func lostWrite(rule string, mechanism evidence.Mechanism, circumstances ...string) Failure {
+	return Failure{Rule: rule, InSituation: true, Symptom: "lost-write", Mechanism: mechanism, Circumstances: circumstances}
+}
+
+func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
+	outside := lostWrite("snapshot-is-complete", "")
+	outside.InSituation = false
+	exit := lostWrite("torn-write", "", "kill")
+	exit.Exit = "bad record"
+	otherExit := lostWrite("snapshot-is-durable", "", "kill", "snapshot")
+	otherExit.Exit = "bad snapshot"
+	for name, c := range map[string]struct {
+		failures []Failure
+		want     string // each bug, with the rules that it blocks after a plus sign
+	}{
+		"the calibration blocks every script": {
+			[]Failure{lostWrite("lost-append", ""), lostWrite("", "")}, "+lost-append",
+		},
+		"a simpler script blocks another one": {
+			[]Failure{lostWrite("torn-write", "", "kill", "disk"), lostWrite("log-survives-restart", "", "kill")},
+			"log-survives-restart+torn-write",
+		},
+		"neither script is simpler": {
+			[]Failure{lostWrite("failed-sync", "", "kill", "disk"), lostWrite("late-append", "", "open writes")},
+			"late-append failed-sync",
+		},
+		"the symptoms differ": {[]Failure{exit, lostWrite("lost-append", "")}, "lost-append torn-write"},
+		"the exits differ":    {[]Failure{exit, otherExit}, "torn-write snapshot-is-durable"},
+		"the mechanisms differ": {
+			[]Failure{lostWrite("late-append", evidence.EntryRemoved), lostWrite("log-is-repaired", evidence.NotApplied)},
+			"late-append log-is-repaired",
+		},
+		"the rule of the mechanism wins over a simpler script": {
+			[]Failure{
+				lostWrite("new-leader-read", evidence.EntryRemoved), lostWrite("overtaken-append", evidence.EntryRemoved, "pause"),
+			},
+			"overtaken-append+new-leader-read",
+		},
+		"a failure outside its situation comes last": {
+			[]Failure{outside, lostWrite("failed-sync", "", "disk")}, "failed-sync snapshot-is-complete",
+		},
+	} {
+		for range 2 { // the order in which the scripts have ended does not matter
+			slices.Reverse(c.failures)
+			got := lists.Join(Bugs(c.failures), " ", func(bug Bug) string {
+				return lists.Join(append([]int{bug.Shown}, bug.Repeats...), "+", func(i int) string { return c.failures[i].Rule })
+			})
+			if got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		}
+	}
+}
+
+func TestTheRulesOfTheMechanismsExist(t *testing.T) {
+	for mechanism, names := range rulesOf {
+		for _, name := range names {
+			if _, known := Named(name); !known {
+				t.Errorf("%s: there is no rule %s", mechanism, name)
+			}
+		}
+	}
+}
+
+func TestTheCircumstancesEndWithTheFailure(t *testing.T) {
+	history := storyOf("0 left-open")
+	for i, name := range []string{"partition", "power-failure", "pause"} {
+		fault := &histories.Fault{Name: name, Phase: histories.TookEffect}
+		history = append(history, histories.Event{Time: time.Duration(2+i) * time.Second, Fault: fault})
+	}
+	got := strings.Join(CircumstancesAt(history, 3, 3*time.Second), ", ")
+	if got != "open writes, kill, power-failure" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -1,0 +1,112 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// Reach is how far a script has come.
+type Reach struct {
+	Story      []evidence.Move // of the first attempt that has reached its end
+	Why        string          // the situation did not occur; empty if it did, or may have
+	Unfit      bool            // the system lacks something that the script needs
+	NoSnapshot bool            // only the evidence of a snapshot is missing
+
+	Evidence   []string // that confirms the situation of each round; nil if one is not confirmed
+	Unobserved string   // why one is not, although the script has come to its end
+	Serial     string   // why the script has sent one request at a time; empty if it has not
+}
+
+// ReachIn returns how far the rule's script has come in a run.
+func (r Rule) ReachIn(history []histories.Event) Reach {
+	attempts := evidence.Attempts(history)
+	reach := r.reachOf(attempts)
+	for _, attempt := range attempts {
+		for _, move := range attempt.With(evidence.ScriptSerial) {
+			reach.Serial = move.Text
+		}
+	}
+	if reach.Why != "" {
+		return reach
+	}
+	for round := range max(r.Rounds, 1) {
+		found, missing := r.evidenceOf(lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round }))
+		if missing != "" {
+			reach.Evidence = nil
+			reach.Unobserved = missing
+			return reach
+		}
+		reach.Evidence = append(reach.Evidence, found...)
+	}
+	return reach
+}
+
+// reachOf returns the story of the first attempt that has reached the situation, or else why none has.
+func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
+	reach := Reach{Why: "the run ended first"}
+	for _, attempt := range attempts {
+		switch {
+		case attempt.Outcome == "":
+		case attempt.Outcome == evidence.ScriptReached && (!r.Snapshots || attempt.Has(evidence.ScriptSnapshot)):
+			return Reach{Story: attempt.Moves}
+		case attempt.Outcome == evidence.ScriptReached:
+			reach = Reach{Why: noSnapshot, NoSnapshot: true}
+		case !reach.NoSnapshot:
+			reach = Reach{Why: attempt.Why, Unfit: attempt.Outcome == evidence.ScriptUnfit}
+		}
+	}
+	return reach
+}
+
+var noSnapshot = fmt.Sprintf("no log line and no file shows a snapshot for a node that missed %d writes; "+
+	"`vary` may lack a low threshold", backlog)
+
+// evidenceOf returns the evidence of the first attempt of a round that has observed all of its situation, or else what
+// is missing.
+func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing string) {
+	var unobserved, missed string
+	for _, attempt := range attempts {
+		gaps := attempt.With(evidence.ScriptUnobserved, evidence.ScriptNoSnapshot)
+		confirmed := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot)
+		switch {
+		case attempt.Outcome != evidence.ScriptReached:
+			missed = cmp.Or(attempt.Why, missed)
+		case len(gaps) > 0:
+			unobserved = gaps[0].Text
+		case len(confirmed) > 0:
+			return lists.Map(confirmed, func(m evidence.Move) string { return m.Text }), ""
+		default:
+			unobserved = "the history has no observations of the situation"
+		}
+	}
+	return nil, cmp.Or(unobserved, "one of its situations did not occur: "+cmp.Or(missed, "the run ended first"))
+}
+
+// AbsentAt returns why the situation of the rule had not occurred by some time, so that it cannot have caused a failure
+// then. It returns "" if it had, or if that could not be observed. mayHaveSnapshots is whether a node that has not yet
+// caught up can be expected to need a snapshot.
+func (r Rule) AbsentAt(history []histories.Event, at time.Duration, mayHaveSnapshots bool) (why string) {
+	why = "the script had not come that far"
+	for _, attempt := range evidence.Attempts(history) {
+		observed := attempt.With(evidence.ScriptConfirmed, evidence.ScriptUnobserved)
+		contrary := attempt.With(evidence.ScriptRefuted, evidence.ScriptNoSnapshot)
+		switch {
+		case attempt.Began > at:
+		case len(contrary) > 0:
+			why = contrary[0].Text
+		case !slices.ContainsFunc(observed, func(m evidence.Move) bool { return m.At <= at }):
+			why = cmp.Or(attempt.Why, why)
+		case r.Snapshots && !mayHaveSnapshots && !attempt.Has(evidence.ScriptSnapshot):
+			why = "nothing shows a snapshot"
+		default:
+			return ""
+		}
+	}
+	return why
+}
