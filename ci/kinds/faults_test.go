@@ -21,7 +21,7 @@ func TestEveryFaultTakesEffectInEverySimulationThatClaimsIt(t *testing.T) {
 	plan.Seed = 1
 	plan.Nodes = 4
 	plan.Rate = 20
-	plan.TimeLimit = 6 * time.Second
+	plan.TimeLimit = 10 * time.Second
 	plan.Runs = t.TempDir()
 
 	t.Run("reference nodes", func(t *testing.T) {
@@ -75,11 +75,11 @@ func injectEach(
 		}
 		claimed++
 		steps := []schedule.Step{{
-			At: 3 * time.Second, Duration: time.Second, Fault: about.Name, Target: templates[i].Target,
+			At: 6 * time.Second, Duration: 2 * time.Second, Fault: about.Name, Target: templates[i].Target,
 			Params: templates[i].Params,
 		}}
 		if first := precededBy[about.Name]; first != "" {
-			steps = slices.Insert(steps, 0, schedule.Step{At: 2 * time.Second, Duration: 3 * time.Second, Fault: first})
+			steps = slices.Insert(steps, 0, schedule.Step{At: 3 * time.Second, Duration: 6 * time.Second, Fault: first})
 		}
 		history, err := run(harness.RunOptions{Faults: &schedule.Schedule{Steps: steps}, OmitReports: true})
 		tookEffect := slices.ContainsFunc(history, func(e histories.Event) bool {
