@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 )
 
 // Verdict is the decision of a checker. Its values are ordered by severity: see [Worse].
@@ -45,6 +46,7 @@ type Run struct {
 	// Unfinished: the checker was killed. The nodes may have been running when their traces were copied.
 	Unfinished bool
 	Breaches   []BrokenAssumption     // in order of time
+	Traits     traits.Declared        // what the system file says about the behaviour of the nodes
 	Checksums  bool                   // the system promises to detect damaged files and messages
 	Faults     histories.FaultEffects // by name
 	// JoinErrors matches the log lines with which a correct node of this system may exit while it joins the cluster; nil:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 )
 
 // quorums follows the recorded faults, and finds the quorum that must serve.
@@ -13,12 +14,15 @@ import (
 // That is an undisturbed quorum: its members are affected by no fault, all reach each other, and no other node can send
 // them anything. For them the cluster is one without faults, some of whose nodes are down.
 //
+// A node that never campaigns does not count for it, because that node may refuse every vote for its newer log.
+//
 // Beside a node that reaches only a part of a quorum, a correct Raft may depose one leader after the other, unless it
 // has PreVote and CheckQuorum (https://decentralizedthoughts.github.io/2020-12-12-raft-liveness-full-omission/). Only a
 // system that claims to withstand this is judged then. Beside a slow node none is, since that node may lead.
 type quorums struct {
 	nodes   []string
 	effects histories.FaultEffects
+	traits  traits.Declared
 	copies  int  // how many nodes hold a copy of the data
 	partial bool // the system serves although other nodes reach a part of the quorum
 
@@ -47,7 +51,7 @@ func (s serving) continues(before serving) bool {
 func newQuorums(run *Run, copies int, partial bool) *quorums {
 	copies = cmp.Or(copies, len(run.Nodes))
 	return &quorums{
-		nodes: run.Nodes, effects: run.Faults, copies: min(copies, len(run.Nodes)), partial: partial,
+		nodes: run.Nodes, effects: run.Faults, traits: run.Traits, copies: min(copies, len(run.Nodes)), partial: partial,
 		faults: make(map[int]*histories.Event), exited: make(map[string]bool), mixed: make(map[string]bool),
 	}
 }
@@ -146,7 +150,7 @@ func (q *quorums) serving() serving {
 	if !q.partial || len(c.unsure) > 0 || slices.ContainsFunc(running, isAffected) {
 		return serving{}
 	}
-	return serving{members: q.connected(nil, running, &c), asked: running}
+	return serving{members: q.connected(nil, q.traits.MayLead(running), &c), asked: running}
 }
 
 func mark(set map[string]bool, nodes []string) {
@@ -185,7 +189,7 @@ func (q *quorums) sendersTo(node string, c *condition) []string {
 
 // isUndisturbed reports whether nodes are a quorum that no fault affects, and to which no other node sends anything.
 func (q *quorums) isUndisturbed(group []string, c *condition) bool {
-	return q.isQuorum(len(group)) && !slices.ContainsFunc(group, func(member string) bool {
+	return q.isQuorum(len(q.traits.MayLead(group))) && !slices.ContainsFunc(group, func(member string) bool {
 		return c.affected[member] || !slices.Equal(q.sendersTo(member, c), group) ||
 			slices.ContainsFunc(group, func(other string) bool { return c.unsure[link{member, other}] })
 	})

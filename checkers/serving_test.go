@@ -11,6 +11,7 @@ import (
 
 // outageOf is a history of 30 s with a fault at 2 s, under which the clients of some nodes get no answer.
 type outageOf struct {
+	neverLead []string
 	timeline
 	nodes []string
 }
@@ -58,6 +59,7 @@ func (o *outageOf) judged(t *testing.T, checker *QuorumServes) (Result, *Serving
 		o.events[i].Index = i
 	}
 	run := &Run{Nodes: o.nodes, History: o.events, Faults: effects}
+	run.Traits.NeverLead = o.neverLead
 	result := checker.Check(t.Context(), run)
 	return result, Find[*ServingEvidence](result)
 }
@@ -104,6 +106,14 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 			o.injects(1, 1, "custom", "", "n3")
 			o.injects(2, 2, "kill", "", "n3")
 		}, false},
+		"one of them is a witness": {func(o *outageOf) {
+			o.neverLead = []string{"n2"}
+			o.injects(2, 1, "kill", "", "n3")
+		}, false},
+		"the node that is down is a witness": {func(o *outageOf) {
+			o.neverLead = []string{"n3"}
+			o.injects(2, 1, "kill", "", "n3")
+		}, true},
 		"two nodes are down":               {func(o *outageOf) { o.injects(2, 1, "kill", "", "n2", "n3") }, false},
 		"the fault is of another program":  {func(o *outageOf) { o.injects(2, 1, "meteor", "", "n3") }, false},
 		"the fault may have had no effect": {func(o *outageOf) { o.phase(2, 1, histories.Inject, "pause", "", "n3") }, false},

@@ -274,10 +274,8 @@ func (p *resolvedPlan) phasesPlan() phases.Plan {
 	plan := phases.Plan{
 		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
-		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: promises.ServeWithin,
-		ProbeEachNode: p.ProbeEachNode, AppliedTerms: promises.AppliedTerms,
-		ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Copies: promises.Copies,
-		ReadsAreLatest: promises.ReadsAreLatest(), StableLeader: promises.StableLeader,
+		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.system.file.Traits,
+		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed,
 		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
 	}
 	if promises.Consistency == consistency.Eventual {

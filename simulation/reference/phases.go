@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
@@ -28,7 +29,7 @@ func (c *cluster) phases() phases.Config {
 			OpTimeout: o.OpTimeout, RecoveryLimit: o.RecoveryLimit,
 			ReadyLimit: -c.now, ClientsWait: -c.now, GroupWriters: o.Groups.Count,
 			AnswerTimeout: max(o.OpTimeout, 2*maxSync), // a write must not fail because of a slow disk
-			ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, ServeWithin: o.RecoveryLimit, ReadsAreLatest: true,
+			ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, Promises: rundir.Promises{ServeWithin: o.RecoveryLimit},
 			MembersMayDiffer: true, ExtraClients: o.ExtraClients,
 		},
 		System: phases.System{

@@ -53,6 +53,11 @@ func (s *Spec) compile() (err error) {
 	if s.Trace != "" && !filepath.IsLocal(s.Trace) {
 		return fmt.Errorf("trace: %q: want a file below the node's directory", s.Trace)
 	}
+	for _, node := range s.Traits.NeverLead {
+		if !nodeName.MatchString(node) {
+			return fmt.Errorf("never-lead: %q: want the name of a node, such as n3", node)
+		}
+	}
 	if s.ServeWithin != "" {
 		if _, err := systems.ParseServeWithin(s.ServeWithin); err != nil {
 			return fmt.Errorf("serve-within: %q: %w", s.ServeWithin, err)
@@ -354,3 +359,5 @@ func expression(where, pattern string) (*regexp.Regexp, error) {
 	}
 	return compiled, nil
 }
+
+var nodeName = lazy.Compile(`^n[1-9]\d*$`)

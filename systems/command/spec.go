@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
 )
@@ -135,6 +136,8 @@ type Spec struct {
 	AnyQuorum bool `yaml:"any-quorum"`
 	// StableLeader is true if a follower that returns from a partition causes no election, as with PreVote.
 	StableLeader bool `yaml:"stable-leader,omitempty"`
+	// Traits are further keys that say how the system behaves.
+	Traits traits.Declared `yaml:",inline"`
 	// Restore and Rebuild are what operators do in an emergency, for the faults of these names.
 	Restore *Restore `yaml:"restore,omitempty"`
 	Rebuild *Rebuild `yaml:"rebuild,omitempty"`

@@ -92,8 +92,11 @@ func (p *prober) spare() int {
 	if p.ServeWithin == 0 || len(p.absences()) == 0 {
 		return 0
 	}
-	return (copies - 1) / 2
+	return max(0, (copies-1)/2-p.neverLeading())
 }
+
+// neverLeading returns the number of nodes that never campaign. A quorum that needs one of them may not serve.
+func (r *Run) neverLeading() int { return len(r.Nodes) - len(r.Traits.MayLead(r.Nodes)) }
 
 func (p *prober) present() []string {
 	return schedule.Without(p.Nodes, slices.Collect(maps.Keys(p.absent)))

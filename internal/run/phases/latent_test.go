@@ -245,7 +245,6 @@ func probeModel(t *testing.T, bug string, seed uint64, prepare func(*Run)) (even
 		r.ServeWithin = 4 * time.Second
 		r.OpTimeout = time.Second
 		r.Backoff.Min, r.Backoff.Max = time.Second, time.Second
-		r.ReadsAreLatest = true
 		r.StableLeader = true
 		prepare(r)
 		r.loop = r.newLoop()

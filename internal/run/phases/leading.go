@@ -118,7 +118,7 @@ func onlyUnfinished(err error) error {
 // demandReads repeats the final reads on a node, for the checkers of the workload. The node is accused only if it
 // answers none for a whole limit.
 func (p *prober) demandReads(ctx context.Context, node, story string) bool {
-	if !p.ReadsAreLatest {
+	if !p.ReadsAreLatest() {
 		return true
 	}
 	// A watch of changes that were compacted is refused, which is an answer too.

@@ -38,7 +38,7 @@ func wrong(format string, args ...any) error { return wrongAnswer{fmt.Errorf(for
 // probeLimits sends requests at and around the limits, in some runs while a node is absent. It then reads their results
 // from every node, and again after a restart.
 func (p *prober) probeLimits(ctx context.Context) bool {
-	if !p.may(faultspec.ProbeLimits) || !p.ReadsAreLatest || p.Can.Limits == (systems.Limits{}) {
+	if !p.may(faultspec.ProbeLimits) || !p.ReadsAreLatest() || p.Can.Limits == (systems.Limits{}) {
 		return true
 	}
 	w := p.newWriter()

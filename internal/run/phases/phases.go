@@ -24,10 +24,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/marks"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -72,6 +74,9 @@ type Config struct {
 
 // Plan has the values of a run. It is plain data, so that it can be sent to another process.
 type Plan struct {
+	rundir.Promises
+	Traits traits.Declared
+
 	Nodes   []string
 	Clients int
 	// ExtraClients adds those of [load.ExtraClients]. The workload must be a register workload.
@@ -89,7 +94,6 @@ type Plan struct {
 
 	ReadyLimit    time.Duration // for the nodes to serve, and for each Raft group to accept its first write
 	RecoveryLimit time.Duration // for the final reads, and for the states to agree
-	ServeWithin   time.Duration // for a connected quorum to serve; 0: the system promises nothing
 	// Convergence is the time after which the final reads are repeated; 0: they are not.
 	Convergence time.Duration
 	// AnswerTimeout is the first timeout of a request outside of the workload; 0: a second. It doubles when it expires.
@@ -104,15 +108,8 @@ type Plan struct {
 	// [faultspec.ProbeFaults]. ProbeSeed determines their order and their nodes.
 	ProbeFaults []string
 	ProbeSeed   uint64
-	Copies      int // the largest number of nodes that hold a copy of the data; 0: all do
-	// StableLeader is true if the system promises that a node which returns from a partition causes no election.
-	StableLeader bool
-	// ReadsAreLatest is true if no read may miss a write, even on a node that has just restarted.
-	ReadsAreLatest bool
 	// MembersMayDiffer is true if the nemesis changes the members in another way than through [Run.Members].
 	MembersMayDiffer bool
-	// AppliedTerms is true if the term in a status is that of the last change that the node has applied.
-	AppliedTerms bool
 
 	NodeEnv               []string // of every process, as NAME=VALUE
 	LogPattern, LogIgnore string   // of the checker of logs

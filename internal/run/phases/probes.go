@@ -54,7 +54,7 @@ func (r *Run) probeEachNode(ctx context.Context) (met bool) {
 	} else if !r.probeWithoutEach(ctx) {
 		return false
 	}
-	for _, node := range r.Nodes {
+	for _, node := range r.Traits.MayLead(r.Nodes) {
 		if r.transfer(ctx, node) && !r.demandWrite(ctx, histories.WriteLeading, node, r.Nodes) {
 			return false
 		}
@@ -64,7 +64,8 @@ func (r *Run) probeEachNode(ctx context.Context) (met bool) {
 
 // canSpareNode reports whether the system promises to serve while one of its nodes is stopped.
 func (r *Run) canSpareNode() bool {
-	return len(r.Nodes)-len(r.initialLearners) > 2 && r.ServeWithin > 0
+	tolerated := (len(r.Nodes) - len(r.initialLearners) - 1) / 2
+	return tolerated > r.neverLeading() && r.ServeWithin > 0
 }
 
 // probeWithoutEach demands a write while each node in turn is stopped. A new leader would repair a follower to which

@@ -13,7 +13,7 @@ import (
 )
 
 func (p *prober) demotes() bool {
-	return p.may(faultspec.ProbeDemote) && p.canDemote() && p.Groups.Count <= 1
+	return p.may(faultspec.ProbeDemote) && p.canDemote() && p.Groups.Count <= 1 && p.neverLeading() == 0
 }
 
 // allVote reports whether every node is a voter. Otherwise it is unknown which nodes are a quorum.

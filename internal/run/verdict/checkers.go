@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -24,6 +25,7 @@ type Options struct {
 	// Invariants is the evidence of a simulation that checked Raft's invariants as it ran, and wrote no traces.
 	Invariants *checkers.InvariantsEvidence
 
+	Traits                traits.Declared
 	AppliedTerms          bool                   // see [checkers.Invariants]
 	Documented            func(text string) bool // see [checkers.Errors]
 	LogPattern, LogIgnore *regexp.Regexp         // see [checkers.Logs]
@@ -100,6 +102,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
 		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
+		Traits: o.Traits,
 		Groups: run.Facts.Groups, Known: o.Known.Has, LinksUnused: run.Facts.LinksUnused,
 		SetupFailed: run.Facts.SetupFailed,
 	})

@@ -29,7 +29,7 @@ func Classify(j *rundir.Judgement, waived ...string) Test {
 		test.Outcome = Violation
 	case HarnessFailed(j):
 		test.Outcome = Failed
-	case len(j.Failures) > 0 || FirstUndecided(j, waived...) != nil:
+	case len(j.Failures) > 0 || firstUndecided(j, waived...) != nil:
 		test.Outcome = Undecided
 	case slices.Contains(j.Missing, rundir.NeedAfterFault):
 		test.Outcome = Calm
@@ -47,9 +47,9 @@ func HarnessFailed(j *rundir.Judgement) bool {
 	})
 }
 
-// FirstUndecided returns the first result that leaves a test undecided, or nil. waived is as for [Classify]. A test
+// firstUndecided returns the first result that leaves a test undecided, or nil. waived is as for [Classify]. A test
 // whose faults left the clients no quorum is decided, like one whose faults had no effect, but it is only [Calm].
-func FirstUndecided(j *rundir.Judgement, waived ...string) *checkers.Result {
+func firstUndecided(j *rundir.Judgement, waived ...string) *checkers.Result {
 	for i, result := range j.Results {
 		isWaived := slices.Contains(waived, result.Checker) && doubtOf(result) == ""
 		if result.Verdict != checkers.Valid && !isWaived && result.Checker != rundir.NeedAfterFault {

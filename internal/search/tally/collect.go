@@ -41,7 +41,7 @@ func UndecidedOf(j *rundir.Judgement, waived ...string) reports.Undecided {
 		first := j.Failures[0]
 		return reports.Undecided{Reason: "harness: " + string(first.Kind), Tests: 1, Example: reports.Lines(first.Text)}
 	}
-	if result := FirstUndecided(j, waived...); result != nil {
+	if result := firstUndecided(j, waived...); result != nil {
 		return reports.Undecided{Reason: result.Checker, Tests: 1, Example: reports.Lines(result.Summary)}
 	}
 	return reports.Undecided{Reason: j.Verdict, Tests: 1, Example: reports.Lines(j.Headline)}

@@ -1,0 +1,22 @@
+// Package traits has the keys of a system file that say how its Raft behaves. The file, the phases of a run and the
+// checkers all have the same struct, so a new key needs a field here and its use, and nothing copies it on the way.
+// The comment of a field is the description that checker schema shows.
+package traits
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Declared is what a system file says. The zero value is an ordinary Raft.
+type Declared struct {
+	// NeverLead names the nodes that vote but never campaign, such as witnesses: n3, or n4 and n5. A quorum that needs
+	// one of them does not have to serve, because only that node may have the newest log.
+	NeverLead []string `yaml:"never-lead,omitempty"`
+}
+
+// MayLead returns those of some nodes that campaign.
+func (d Declared) MayLead(nodes []string) []string {
+	return lists.Filter(nodes, func(node string) bool { return !slices.Contains(d.NeverLead, node) })
+}
