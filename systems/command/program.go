@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -48,6 +49,10 @@ type answer struct {
 	Leader string `json:"leader"` // its name or address; also with not-leader
 	Role   string `json:"role"`
 	Term   uint64 `json:"term"`
+	// The indexes of a status. Anything but a natural number counts as none, because older programs may use these names.
+	Last     json.RawMessage `json:"last"`
+	Commit   json.RawMessage `json:"commit"`
+	Snapshot json.RawMessage `json:"snapshot"`
 
 	At    uint64            `json:"at"`
 	Parts map[string]string `json:"parts"`
@@ -149,12 +154,21 @@ func (c *programClient) status(ctx context.Context) (histories.Status, error) {
 func (c *programClient) statusOf(r answer) histories.Status {
 	status := histories.Status{
 		Up: true, Loose: !c.spec.Status.Consistent, Term: r.Term, Role: cmp.Or(strings.ToLower(r.Role), "follower"),
-		Leader: c.nodeAt(r.Leader),
+		Leader: c.nodeAt(r.Leader), Last: indexIn(r.Last), Commit: indexIn(r.Commit), Snapshot: indexIn(r.Snapshot),
 	}
 	if status.Role == "leader" || r.Role == "" && status.Leader == c.node {
 		status.Role, status.Leader = "leader", c.node
 	}
 	return status
+}
+
+// indexIn returns the index in a field of an answer, as a number or as text; 0 if it has none.
+func indexIn(field json.RawMessage) uint64 {
+	index, err := strconv.ParseUint(strings.Trim(string(field), `"`), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return index
 }
 
 // stateByProgram starts a client program to ask it for the state of its node.

@@ -149,10 +149,11 @@ func TestAProgramThatDoesNotStartIsReported(t *testing.T) {
 
 func TestAProgramReportsTheStatusOfItsNode(t *testing.T) {
 	for answer, want := range map[string]histories.Status{
-		`"role":"Leader","term":4`:         {Up: true, Loose: true, Role: "leader", Leader: "n1", Term: 4},
-		`"leader":"n1"`:                    {Up: true, Loose: true, Role: "leader", Leader: "n1"},
-		`"leader":"n2"`:                    {Up: true, Loose: true, Role: "follower", Leader: "n2"},
-		`"role":"candidate","leader":"n1"`: {Up: true, Loose: true, Role: "candidate", Leader: "n1"},
+		`"last":9,"commit":"7","snapshot":[]`: {Up: true, Loose: true, Role: "follower", Last: 9, Commit: 7},
+		`"role":"Leader","term":4`:            {Up: true, Loose: true, Role: "leader", Leader: "n1", Term: 4},
+		`"leader":"n1"`:                       {Up: true, Loose: true, Role: "leader", Leader: "n1"},
+		`"leader":"n2"`:                       {Up: true, Loose: true, Role: "follower", Leader: "n2"},
+		`"role":"candidate","leader":"n1"`:    {Up: true, Loose: true, Role: "candidate", Leader: "n1"},
 	} {
 		script := `echo ready; read -r line; case $line in *'"f":"status"'*) echo '{"id":1,"type":"ok",` + answer + `}';; esac; read -r line`
 		client := &programClient{
