@@ -120,6 +120,25 @@ jobs:
         path: runs/soak
         retention-days: 14
 
+  # A long search of a correct system must be valid.
+  false-alarms:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 355
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with: {go-version: 1.26.8}
+    - name: Search correct systems
+      run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/false-alarms
+    - uses: actions/upload-artifact@v6
+      if: failure()
+      with:
+        name: false-alarms
+        path: |
+          runs/false-alarms
+          !runs/**/cluster
+        retention-days: 14
+
   # Which deliberate bugs of the reference node do the checkers detect? The newest
   # runs/power/*/index.html has the table and its history.
   power:
