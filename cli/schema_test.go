@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -151,6 +152,32 @@ func TestASchemaRejectsMistakes(t *testing.T) {
 	for kind, description := range map[string]string{"system": `"description": "start is `, "plan": plankey.Nodes.Help} {
 		if !bytes.Contains(schemaOf(kind), []byte(description)) {
 			t.Errorf("the schema of a %s lacks %q", kind, description)
+		}
+	}
+}
+
+// goWords matches a link to Go's documentation, nil, a package, a name with inner capitals, and a capitalized word
+// inside a sentence. The names of a template's data begin with a dot.
+var goWords = regexp.MustCompile(`\[\w*\.?[A-Z][\w.]*\]|\b[Nn]il\b|package \w+/|(^|[ (])[A-Z][a-z]+[A-Z]\w*|[a-z,;] [A-Z][a-z]+\b`)
+
+var properNames = regexp.MustCompile(`\b(Capsize|Raft|Go|Docker|Java|Kubernetes|Linux|OpenSSH|PreVote|Location|Maelstrom|Ctrl|KiB|Swarm Testing)\b`)
+
+func TestDescriptionsHaveNoNamesOfGo(t *testing.T) {
+	for _, text := range []string{"see [Spec.Set]", "Nil: true", "like Start", "MaxKeySize is", "of package a/b"} {
+		if !goWords.MatchString(text) {
+			t.Errorf("%q would pass", text)
+		}
+	}
+	for kind := range fileTypes {
+		for line := range strings.Lines(string(schemaOf(kind))) {
+			if _, text, found := strings.Cut(line, `"description": "`); found {
+				if name := goWords.FindString(properNames.ReplaceAllString(text, "it")); name != "" {
+					t.Errorf("%s: %q in %s", kind, name, text)
+				}
+			}
+			if _, name, found := strings.Cut(line, "#/definitions/"); found && name != strings.ToLower(name) {
+				t.Errorf("%s: a definition has the name %s", kind, name)
+			}
 		}
 	}
 }

@@ -40,7 +40,7 @@ type Case struct {
 	By     []string      `yaml:"by"`     // checkers of which one must find a violation
 	Budget time.Duration `yaml:"budget"` // for all runs until then
 	Plan   harness.Plan  `yaml:"plan"`   // overrides the defaults of checker run
-	// Signs tell the bug from others of the same release. [Case.Explore] counts only a run that has all of them.
+	// Signs tell the bug from others of the same release. A search counts only a run that has all of them.
 	Signs []Sign `yaml:"signs"`
 	// Control selects a system without the bug, whose run must be valid. Nil: there is none.
 	Control *Control `yaml:"control"`

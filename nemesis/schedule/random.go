@@ -22,7 +22,7 @@ type RandomSteps struct {
 	Overlap int `yaml:"overlap,omitempty"`
 	// Swarm chooses from a random part of the faults, parameters and targets, at a random pace. Each run then is a
 	// different test, and many runs reach rare combinations that a choice from everything never does (Groce et al.,
-	// Swarm Testing, ISSTA 2012).
+	// "Swarm Testing", ISSTA 2012).
 	Swarm bool `yaml:"swarm,omitempty"`
 }
 

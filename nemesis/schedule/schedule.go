@@ -35,7 +35,7 @@ type Schedule struct {
 	// OutageLimit is how long faults may prevent every majority from working: then the newest of them are healed early.
 	// 0 sets no limit.
 	OutageLimit time.Duration `yaml:"outage-limit,omitempty"`
-	// Random are the parts that [Schedule.Expand] replaces by steps. A saved schedule has none.
+	// Random are the parts that a run replaces by steps. A saved schedule has none.
 	Random []RandomSteps `yaml:"draw,omitempty"`
 	Steps  []Step        `yaml:"steps"`
 	// Coverage is what must take effect, or the run is unknown.

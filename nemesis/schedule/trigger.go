@@ -13,7 +13,7 @@ import (
 type Trigger struct {
 	Log   string `yaml:"log,omitempty"`   // a node logs a line that this regular expression matches
 	Trace string `yaml:"trace,omitempty"` // a node records this kind of event in its trace: "Leader"
-	State string `yaml:"state,omitempty"` // the cluster enters this state, one of [States] or [Acknowledged]
+	State string `yaml:"state,omitempty"` // the cluster enters this state, which docs/faults.md lists
 }
 
 // States of a cluster that can be a trigger.

@@ -75,7 +75,10 @@ type Refinements map[string]func(s *Schema, of func(reflect.Type) *Schema)
 
 // For returns the schema of a file that is decoded into a struct.
 func For(file reflect.Type, title string, refine Refinements) *Schema {
-	g := generator{refine: refine, definitions: make(map[string]*Schema), sources: make(map[string]*source)}
+	g := generator{
+		refine: refine, definitions: make(map[string]*Schema), names: make(map[reflect.Type]string),
+		sources: make(map[string]*source),
+	}
 	root := g.object(file)
 	root.Draft = "http://json-schema.org/draft-07/schema#"
 	root.Title = title
@@ -86,8 +89,9 @@ func For(file reflect.Type, title string, refine Refinements) *Schema {
 
 type generator struct {
 	refine      Refinements
-	definitions map[string]*Schema // of structs
-	sources     map[string]*source // by import path
+	definitions map[string]*Schema      // of structs
+	names       map[reflect.Type]string // of their definitions
+	sources     map[string]*source      // by import path
 }
 
 const durationPattern = `^[-+]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$`
@@ -122,18 +126,28 @@ func (g generator) of(t reflect.Type) *Schema {
 	case t.Name() == "":
 		return g.object(t)
 	}
-	if _, known := g.definitions[nameOf(t)]; !known {
-		g.definitions[nameOf(t)] = nil // the type may contain itself
-		g.definitions[nameOf(t)] = g.object(t)
+	if g.names[t] == "" {
+		g.define(t)
 	}
-	return &Schema{Ref: "#/definitions/" + nameOf(t)}
+	return &Schema{Ref: "#/definitions/" + g.names[t]}
+}
+
+// define adds the definition of a struct, under a name in the style of a key.
+func (g generator) define(t reflect.Type) {
+	name := hyphenate(t.Name())
+	for g.definitions[name] != nil {
+		name = "other-" + name
+	}
+	g.names[t] = name
+	g.definitions[name] = new(Schema) // the type may contain itself
+	g.definitions[name] = g.object(t)
 }
 
 func nameOf(t reflect.Type) string { return path.Base(t.PkgPath()) + "." + t.Name() }
 
 func (g generator) object(t reflect.Type) *Schema {
 	s := Object(make(map[string]*Schema))
-	s.Description = g.source(t).comments[t.Name()]
+	s.Description = g.source(t).describe(t.Name(), "")
 	g.addFields(s, t)
 	if refine := g.refine[nameOf(t)]; refine != nil {
 		refine(s, g.of)
@@ -159,10 +173,7 @@ func (g generator) addFields(s *Schema, t reflect.Type) {
 			if values := declared.values[name]; values != nil {
 				value = Text(values...)
 			}
-			value.Description = declared.comments[name]
-			if rest, named := strings.CutPrefix(value.Description, field.Name+" "); named {
-				value.Description = key + " " + rest
-			}
+			value.Description = declared.describe(t.Name(), field.Name)
 			s.Properties[key] = value
 		}
 	}

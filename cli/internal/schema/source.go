@@ -6,6 +6,8 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +19,7 @@ import (
 // source is what the declarations of a package say beyond their types.
 type source struct {
 	comments map[string]string // by "Type" and "Type.Field"
+	keys     map[string]string // in YAML, by "Type.Field" and by "Field"
 	// values are the constants of a string type, by "Type", and those of a block with the comment "The values of
 	// Type.Field.", by "Type.Field".
 	values map[string][]string
@@ -26,7 +29,7 @@ var valuesOf = lazy.Compile(`^The values of (\w+\.\w+)\.\s`)
 
 // readSource reads a package of Capsize. For any other package the result is empty.
 func readSource(importPath string) *source {
-	s := &source{comments: make(map[string]string), values: make(map[string][]string)}
+	s := &source{comments: make(map[string]string), keys: make(map[string]string), values: make(map[string][]string)}
 	dir, ours := strings.CutPrefix(importPath, self.Module+"/")
 	if !ours {
 		return s
@@ -53,11 +56,7 @@ func (s *source) add(block *ast.GenDecl) {
 		case *ast.TypeSpec:
 			s.comments[spec.Name.Name] = oneLine(block.Doc.Text())
 			if fields, ok := spec.Type.(*ast.StructType); ok {
-				for _, field := range fields.Fields.List {
-					for _, name := range field.Names {
-						s.comments[spec.Name.Name+"."+name.Name] = oneLine(cmp.Or(field.Doc.Text(), field.Comment.Text()))
-					}
-				}
+				s.addFields(spec.Name.Name, fields.Fields.List)
 			}
 		case *ast.ValueSpec:
 			owner := ""
@@ -75,6 +74,36 @@ func (s *source) add(block *ast.GenDecl) {
 		}
 	}
 	delete(s.values, "") // constants without a type
+}
+
+func (s *source) addFields(owner string, fields []*ast.Field) {
+	previous := ""
+	for _, field := range fields {
+		comment := oneLine(cmp.Or(field.Doc.Text(), field.Comment.Text()))
+		for _, name := range field.Names {
+			if comment == "" && slices.Contains(word.FindAllString(previous, maxSubjects), name.Name) {
+				comment = previous // as in "Low and High bound it."
+			}
+			s.comments[owner+"."+name.Name] = comment
+			if key := keyOf(field); key != "" {
+				s.keys[owner+"."+name.Name] = key
+				s.keys[name.Name] = key
+			}
+		}
+		previous = comment
+	}
+}
+
+// maxSubjects is the number of words at the beginning of a comment among which it names its fields.
+const maxSubjects = 4
+
+// keyOf returns the key in the tag of a field, if it has one.
+func keyOf(field *ast.Field) string {
+	if field.Tag == nil {
+		return ""
+	}
+	key, _, _ := strings.Cut(reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("yaml"), ",")
+	return strings.TrimPrefix(key, "-")
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
