@@ -8,6 +8,8 @@ type Member struct {
 	ID    uint64
 	Voter bool // false for a learner
 	Joint bool // its vote is being changed (joint consensus)
+	// Unnumbered is true if the system has no such number as ID, so that messages omit it.
+	Unnumbered bool
 }
 
 // MemberChange is one change of the members.
@@ -22,8 +24,8 @@ type MemberLimits struct {
 	NoLearners bool // a node is added only as a voter
 	NoDemotion bool // a voter cannot become a learner
 	NoTransfer bool // the leadership cannot be transferred
-	// JoinsByItself is true if a node without data asks the cluster to add it. It is then started before the change, which
-	// only waits until the node is a member.
+	// JoinsByItself is true if a node without data is started before the change that adds it. If it asks the cluster
+	// itself to be added, that change only waits until the node is a member.
 	JoinsByItself bool
 	// CallTimeout is how long it may take to list or to change the members, if that is slow; 0: it is not.
 	CallTimeout time.Duration

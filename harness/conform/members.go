@@ -45,6 +45,8 @@ func changesOf(target *Target) (all []guarantee) {
 		keepsWrite(schedule.Step{Fault: "transfer"}))
 	add(demotes, "demote", "a voter becomes a learner, and a voter again", ofVoter("demote"))
 	add(!limits.NoRemoval, "remove", "a node is removed, joins without data, and becomes a voter", ofVoter("remove"))
+	add(!limits.NoRemoval && !limits.NoLearners, "add", "a removed node joins as a voter at once, instead of as a learner",
+		ofVoter("add"))
 	add(replaces, "replace", "a voter is replaced by a new one without data", ofVoter("replace"))
 	return all
 }

@@ -66,7 +66,7 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 		},
 	}
 	all := changesOf(&target)
-	if len(all) != 6 {
+	if len(all) != 7 {
 		t.Fatalf("%d guarantees", len(all))
 	}
 	b := &bench{Target: target}
@@ -87,6 +87,7 @@ func TestOnlyAChangeThatFailsIsBroken(t *testing.T) {
 		{"transfer", "no effect", "transfer"},
 		{"demote", "no effect", "demote"},
 		{"remove", "no effect", "remove"},
+		{"add", "no effect", "add"},
 		{"replace", "no effect", "replace"},
 	} {
 		t.Run(c.fault+" "+c.bug, func(t *testing.T) {

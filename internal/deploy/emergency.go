@@ -110,7 +110,8 @@ func (d *Deployment) endTraces(ctx context.Context) error {
 }
 
 // Try performs one step on a cluster without clients, and heals it at once. It returns the events of the step, its
-// probes and the exits of nodes, or else why the fault is not supported.
+// probes and the exits of nodes, or else why the fault is not supported. The fault add needs a removed node, so it is
+// tried as a removal after which the node joins as a voter.
 func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error) {
 	step.Duration = time.Millisecond
 	about := schedule.Planned{Fault: step.Fault}.About()
@@ -118,6 +119,10 @@ func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []hist
 		return nil, support.Why, nil
 	}
 	config := d.nemesisConfig()
+	if step.Fault == "add" {
+		step.Fault = "remove"
+		config.Members = withoutLearners{config.Members, d.Can.MemberLimits}
+	}
 	config.Schedule.Steps = []schedule.Step{step}
 	config.Say = nil
 	if err := d.installTools(ctx, config.Schedule); err != nil {
@@ -134,4 +139,16 @@ func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []hist
 	mu.Lock()
 	defer mu.Unlock()
 	return slices.Clone(events), "", err
+}
+
+// withoutLearners makes a node that joins a voter at once.
+type withoutLearners struct {
+	nemesis.Members
+	limits clusters.MemberLimits
+}
+
+// Limits is what package membership asks for.
+func (w withoutLearners) Limits() clusters.MemberLimits {
+	w.limits.NoLearners = true
+	return w.limits
 }

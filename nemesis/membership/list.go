@@ -37,8 +37,22 @@ func votersIn(list []clusters.Member) int {
 // Describe lists members for people.
 func Describe(list []clusters.Member) string {
 	return lists.Join(list, ", ", func(m clusters.Member) string {
+		if m.Unnumbered && m.Voter {
+			return m.Node
+		}
+		if m.Unnumbered {
+			return m.Node + " learner"
+		}
 		return faultspec.DescribeMember(m.Node, m.ID, m.Voter)
 	})
+}
+
+// numberOf returns the number of a member as a further part of a sentence, if the system has one.
+func numberOf(m clusters.Member) string {
+	if m.Unnumbered {
+		return ""
+	}
+	return fmt.Sprintf(", member %d", m.ID)
 }
 
 // condition is what a list must show.

@@ -217,7 +217,7 @@ func (m *Members) addSecondVoter(ctx context.Context, name string, step int, cha
 	return errors.Join(<-changed, startErr)
 }
 
-// startJoining starts a node without its data that asks the cluster itself to be added. It may be added at any moment
+// startJoining starts a node without its data before it is a member. It may ask to be added at any moment
 // from then on, so a later attempt must leave its new data alone, and only starts it again if it has given up.
 func (m *Members) startJoining(ctx context.Context, name string, step int) error {
 	if m.stateOf(name).joining {
@@ -295,17 +295,17 @@ func (m *Members) describe(ctx context.Context, name string, o outcome) (string,
 	case o.after.ID == 0 && o.before.ID == 0:
 		return fmt.Sprintf("%s stays removed%s; %s", name, listed, o.process), nil
 	case o.after.ID == 0:
-		return fmt.Sprintf("%s, member %d, removed%s; %s", name, o.before.ID, listed, o.process), nil
+		return fmt.Sprintf("%s%s, removed%s; %s", name, numberOf(o.before), listed, o.process), nil
 	case !o.after.Voter:
-		return fmt.Sprintf("%s %s a learner, member %d%s", name, is, o.after.ID, listed), nil
+		return fmt.Sprintf("%s %s a learner%s%s", name, is, numberOf(o.after), listed), nil
 	}
 	err := m.processes.AwaitServing(ctx, name)
 	if by := m.processes.DownBy(name); by != 0 {
-		return fmt.Sprintf("%s %s a voter, member %d%s; its process is down, by step %d", name,
-			is, o.after.ID, listed, by), nil
+		return fmt.Sprintf("%s %s a voter%s%s; its process is down, by step %d", name,
+			is, numberOf(o.after), listed, by), nil
 	}
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s %s a voter, member %d, and answers%s", name, is, o.after.ID, listed), nil
+	return fmt.Sprintf("%s %s a voter%s, and answers%s", name, is, numberOf(o.after), listed), nil
 }

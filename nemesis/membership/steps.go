@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/internal/each"
@@ -90,8 +91,8 @@ func (m *Members) Add(ctx context.Context, name string, as State, r Request) (st
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s joins as %s, member %d: a majority of the voters lists %s", name, as,
-		o.after.ID, Describe(o.list)), nil
+	return fmt.Sprintf("%s joins as %s%s: a majority of the voters lists %s", name, as,
+		numberOf(o.after), Describe(o.list)), nil
 }
 
 // Promote makes a voter of a node that is a learner because of another step.
@@ -141,40 +142,40 @@ func (m *Members) Replace(ctx context.Context, name string, r Request) (string, 
 	}
 	r.Replace = true
 	o, err := m.reconcile(ctx, name, r)
-	if err == nil && (o.after.ID == 0 || o.after.ID == before) {
+	if err == nil && (o.after.ID == 0 || o.after.ID == before.ID) {
 		err = fmt.Errorf("replace %s: another step has removed it", name)
 	}
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s, member %d, replaced: a majority of the voters lists %s", name, before, Describe(o.list)), nil
+	return fmt.Sprintf("%s%s, replaced: a majority of the voters lists %s", name, numberOf(before), Describe(o.list)), nil
 }
 
-// forgetVoter ends the process of a voter and puts its data aside. It returns the ID of that member.
-func (m *Members) forgetVoter(ctx context.Context, name string, step int) (uint64, error) {
+// forgetVoter ends the process of a voter and puts its data aside. It returns that member.
+func (m *Members) forgetVoter(ctx context.Context, name string, step int) (member clusters.Member, err error) {
 	if err := m.turn.take(ctx); err != nil {
-		return 0, err
+		return member, err
 	}
 	defer m.turn.pass()
 	list, err := m.present(ctx)
 	if err != nil {
-		return 0, err
+		return member, err
 	}
 	if err := m.startOthers(ctx, name, list); err != nil {
-		return 0, err
+		return member, err
 	}
 	state := m.note(name, list)
 	if want, by := state.wanted(); state.listed != Voter || want != Voter {
-		return 0, fmt.Errorf("replace %s: it is %s, and should be %s by step %d", name, state.listed, want, by)
+		return member, fmt.Errorf("replace %s: it is %s, and should be %s by step %d", name, state.listed, want, by)
 	}
 	if by := m.processes.DownBy(name); by != 0 {
-		return 0, fmt.Errorf("%s is down: step %d killed it", name, by)
+		return member, fmt.Errorf("%s is down: step %d killed it", name, by)
 	}
-	member, _ := memberOf(list, name)
+	member, _ = memberOf(list, name)
 	if err := m.checkData("replace", member, list, votersIn(list)); err != nil {
-		return 0, err
+		return member, err
 	}
-	return state.id, m.forget(ctx, name, step)
+	return member, m.forget(ctx, name, step)
 }
 
 // Transfer makes a voter the leader.

@@ -17,8 +17,10 @@ import (
 // templates see the node that is changed.
 type Members struct {
 	List *MemberList `yaml:"list"`
-	// Add adds a voter before its process is started. If there is only Remove, a node joins by itself when it is started.
+	// Add adds a voter. If there is only Remove, a node joins by itself when it is started.
 	Add *MemberCall `yaml:"add,omitempty"`
+	// StartFirst is true if a node must run before Add or AddLearner. Otherwise it is started afterwards.
+	StartFirst bool `yaml:"start-first,omitempty"`
 	// AddLearner adds a member without a vote.
 	AddLearner *MemberCall `yaml:"add-learner,omitempty"`
 	Promote    *MemberCall `yaml:"promote,omitempty"` // gives a vote to a learner
@@ -79,6 +81,9 @@ func (m *Members) changes() map[string]*MemberCall {
 		"replace": m.Replace,
 	}
 }
+
+// startsFirst reports whether a node that joins is started before it is a member.
+func (m *Members) startsFirst() bool { return m.Add == nil || m.StartFirst }
 
 // changesMembers reports whether the file has the key members or transfer.
 func (s *Spec) changesMembers() bool { return s.Members != nil || s.Transfer != nil }
@@ -165,6 +170,8 @@ func (m *Members) check(hasData bool) error {
 			"replaces the member with the same address, write that call as members.replace")
 	case m.AddLearner != nil && m.Add == nil:
 		return errors.New("members.add: want it with add-learner; it may be the same call")
+	case m.StartFirst && m.Add == nil:
+		return errors.New("members.start-first: it applies only to add; without add a node is always started first")
 	case m.Remove == nil && m.Replace == nil && m.Demote == nil:
 		return errors.New("members: want remove, replace or demote")
 	case !hasData && (m.Remove != nil || m.Replace != nil):

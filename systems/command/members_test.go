@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
+	memberfaults "github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -77,6 +78,35 @@ func TestANodeThatIsAddedAgainIsAnotherMember(t *testing.T) {
 		if env := can.Membership.Joining(cluster, "n2", "n1").Env; !slices.Equal(env, []string{want}) {
 			t.Errorf("it joins with %q, want %q", env, want)
 		}
+	}
+}
+
+func TestANodeThatMustRunFirstIsAddedAsTheIncarnationThatWasStarted(t *testing.T) {
+	const add = "  add: {method: PUT, path: '/members/{{.Incarnation}}/{{.Node}}'}\n  start-first: true\n"
+	can, cluster := membersServer(t, withMembers+add)
+	if !can.MemberLimits.JoinsByItself {
+		t.Error("the node would be started after it was added")
+	}
+	list := func() []systems.Member {
+		listed, err := can.Membership.Members(t.Context(), cluster, "n1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return listed
+	}
+	if err := can.Membership.Change(t.Context(), cluster, systems.MemberChange{Op: systems.RemoveMember, Node: "n2"}); err != nil {
+		t.Fatal(err)
+	}
+	list()
+	if env := can.Membership.Joining(cluster, "n2", "n1").Env; !slices.Equal(env, []string{"JOIN=n1  1 1"}) {
+		t.Errorf("it starts with %q", env)
+	}
+	if err := can.Membership.Change(t.Context(), cluster, systems.MemberChange{Op: systems.AddVoter, Node: "n2"}); err != nil {
+		t.Fatal(err)
+	}
+	// The ID of n1 is "a", so its number is made up.
+	if got := memberfaults.Describe(list()); got != "n1, n2 (1)" {
+		t.Errorf("the members are %s", got)
 	}
 }
 

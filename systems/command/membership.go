@@ -65,7 +65,7 @@ func (s *System) addMembership(can *systems.Capabilities) {
 	can.JoinErrors = m.exits
 	can.MemberLimits = clusters.MemberLimits{
 		NoRemoval: m.Remove == nil, NoLearners: m.AddLearner == nil, NoDemotion: m.Demote == nil,
-		NoTransfer: s.spec.Transfer == nil, JoinsByItself: m.Remove != nil && m.Add == nil,
+		NoTransfer: s.spec.Transfer == nil, JoinsByItself: m.Remove != nil && m.startsFirst(),
 		CallTimeout: s.spec.memberTimeout(),
 	}
 }
@@ -116,7 +116,8 @@ func (m membership) Change(ctx context.Context, c clusters.Cluster, changes ...s
 	}
 	node, op := changes[0].Node, changes[len(changes)-1].Op
 	adds := op == systems.AddVoter || op == systems.AddLearner
-	if adds && call != nil { // a node that joins by itself has been started already
+	isStarted := len(changes) == 1 && m.spec.Members.Remove != nil && m.spec.Members.startsFirst()
+	if adds && !isStarted {
 		m.roster.with(node, (*nodeHistory).renew)
 	}
 	var asked string
@@ -220,7 +221,7 @@ func (m membership) Transfer(ctx context.Context, c clusters.Cluster, to string)
 func (m membership) Joining(c clusters.Cluster, node, through string) clusters.Process {
 	isListed := m.roster.idOf(through, node) != ""
 	m.roster.with(node, func(h *nodeHistory) {
-		if h.leaving && !isListed && m.spec.Members.Add == nil {
+		if h.leaving && !isListed && m.spec.Members.startsFirst() {
 			h.renew()
 		}
 		h.unstarted = false
@@ -321,6 +322,7 @@ func (r *roster) note(by string, list []listedMember) []systems.Member {
 		}
 		numbered[i] = member.Member
 		numbered[i].ID = r.numbers[member.id]
+		numbered[i].Unnumbered = strconv.FormatUint(numbered[i].ID, 10) != member.id
 	}
 	return numbered
 }

@@ -9,9 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
 // listPause is the time between two questions for the members of a cluster that is still forming.
@@ -53,8 +53,7 @@ type incompleteList struct {
 }
 
 func (l *incompleteList) Error() string {
-	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
-	return fmt.Sprintf("not every node has become a voter: %s lists %s", l.node, lists.Join(l.members, ", ", describe))
+	return fmt.Sprintf("not every node has become a voter: %s lists %s", l.node, membership.Describe(l.members))
 }
 
 // acceptLearners lets the run begin with the learners of a list, if all nodes are members and most of them vote.

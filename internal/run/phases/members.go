@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
 // Members changes the members of a system, and demands that each acknowledged change has its result. A nemesis calls
@@ -55,9 +56,8 @@ func (r *Run) checkList(ctx context.Context, node string) error {
 	if err != nil {
 		return errUndecided
 	}
-	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
 	if err := r.requested.compare(r.Nodes, list); err != nil {
-		listed := cmp.Or(lists.Join(list, ", ", describe), "no members at all")
+		listed := cmp.Or(membership.Describe(list), "no members at all")
 		return fmt.Errorf("on %s %w (it lists %s)", node, err, listed)
 	}
 	return nil
