@@ -28,6 +28,8 @@ func (s *starterStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.mu.Unlock()
 	held, exists := s.values[r.URL.Path]
 	switch {
+	case r.URL.Path == "/status":
+		_, _ = io.WriteString(w, `{"role": "leader", "term": 7}`)
 	case r.Method != http.MethodPut && !exists:
 		w.WriteHeader(http.StatusNotFound)
 	case r.Method == http.MethodGet:
@@ -50,14 +52,19 @@ func TestTheClientProgramsOfInitWork(t *testing.T) {
 			if err := initIn(t, nil, "init", "--client", language); err != nil {
 				t.Fatal(err)
 			}
-			for losesWrites, want := range map[bool]string{false: "6 of 6 operations", true: "WRONG: want the value 41"} {
+			file, _ := os.ReadFile("system.yaml")
+			if err := os.WriteFile("system.yaml", bytes.ReplaceAll(file, []byte("# status:"), []byte("status:")), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			for losesWrites, want := range map[bool]string{false: "7 of 7 operations", true: "WRONG: want the value 41"} {
 				server := httptest.NewServer(&starterStore{values: make(map[string]string), losesWrites: losesWrites})
 				defer server.Close()
 				var out bytes.Buffer
 				root := newRoot(new(harness.Status))
 				root.SetArgs([]string{"init", "--node", server.URL})
 				root.SetOut(&out)
-				if err := root.Execute(); err != nil || !strings.Contains(out.String(), want) {
+				if err := root.Execute(); err != nil || !strings.Contains(out.String(), want) ||
+					!strings.Contains(out.String(), "leader in term 7") {
 					t.Errorf("want %q: %v\n%s", want, err, &out)
 				}
 			}

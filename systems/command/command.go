@@ -253,11 +253,12 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 
 // newProgram returns a client whose program is not started yet.
 func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
-	view := &clientView{
+	own := nodeView{
 		Node: node, Index: slices.Index(c.Nodes(), node), Groups: s.spec.groupCount(), settings: s.spec.settings,
-		ports: slices.Sorted(maps.Keys(s.spec.Ports)), dial: dialer(c, node),
+		all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)), listen: c.Listen,
 		kept: &kept{values: s.kept.of(node), optional: true},
 	}
+	view := clientViewOf(own, func(to, port string) string { return c.Dial(clusters.Client, to, port) })
 	var err error
 	if s.spec.usesTLS() {
 		view.tlsDir, err = s.tls.write()

@@ -53,12 +53,13 @@ type Spec struct {
 	// Env are environment variables of the process, NAME=value. Each is a template. The file may have a map instead.
 	Env []string `yaml:"env"`
 	// Vary has the system's own settings by name, each with the values to test. The first value is the default.
-	// Templates get the value of a run from .Setting: see [Spec.Set].
+	// Templates get the value of a run from .Setting, and --settings chooses one.
 	Vary map[string][]string `yaml:"vary,omitempty"`
 	// ClusterSizes are the numbers of nodes that the system supports. A search tests these and no others, and reports a
 	// size with which the system does not start. Empty: a search tries 1 to 7 nodes, and leaves out those that fail.
 	ClusterSizes []int `yaml:"cluster-sizes,omitempty"`
-	// StartAfter makes the nodes start one after the other: see [systems.Capabilities].
+	// StartAfter makes the nodes start one after the other. With "serving" each waits until the one before it serves
+	// requests, and with a duration such as "2s" for that long. Empty: all start at once.
 	StartAfter string `yaml:"start-after,omitempty"`
 	// Ready succeeds once a node that has started accepts requests. Until then nothing else is sent to it.
 	Ready *Call `yaml:"ready,omitempty"`
@@ -80,18 +81,20 @@ type Spec struct {
 	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
 	// must then work with text as well as with integers. 0: values are integers.
 	MaxValueSize int64 `yaml:"max-value-size,omitempty"`
-	// MaxKeySize and MaxBatchSize are further limits in bytes: see [systems.Limits].
+	// MaxKeySize and MaxBatchSize are the bytes of the largest key, and of the largest unit in which the system sends,
+	// stores or applies several writes.
 	MaxKeySize   int `yaml:"max-key-size,omitempty"`
 	MaxBatchSize int `yaml:"max-batch-size,omitempty"`
 	// Consistency has the models that the system promises. Each workload is checked for the first one that it has.
 	// Empty: each for its strictest.
 	Consistency Models `yaml:"consistency,omitempty"`
-	// Checksums is true if a node detects damaged files and messages: see [systems.Capabilities].
+	// Checksums is true if a node detects damaged files and messages, so that it must never answer wrongly after them.
 	Checksums bool `yaml:"checksums,omitempty"`
-	// WALFiles is the pattern of the segments of the log: see [clusters.Process].WAL.
+	// WALFiles is the pattern of the segments of the log, the only files in Data that a crash can leave incomplete.
+	// Empty: any file can be.
 	WALFiles string `yaml:"wal-files,omitempty"`
 	// Trace is the file, below the node's directory, to which a node appends the events of the protocol in the format
-	// of package raftnode/trace.
+	// of docs/logs-and-traces.md.
 	Trace  string   `yaml:"trace,omitempty"`
 	Client Requests `yaml:"client"`
 	Status *Status  `yaml:"status"`
@@ -130,7 +133,7 @@ type Spec struct {
 	Expected string `yaml:"expected-errors"`
 	// Known are findings that runs and searches count and go past.
 	Known []Known `yaml:"known,omitempty"`
-	// ServeWithin is how long a connected quorum may take until it serves: see [systems.ParseServeWithin].
+	// ServeWithin is how long a connected quorum may take until it serves: a duration, or "none" for no limit.
 	ServeWithin string `yaml:"serve-within"`
 	// AnyQuorum is true if it serves even when other nodes reach a part of the quorum.
 	AnyQuorum bool `yaml:"any-quorum"`
@@ -185,7 +188,8 @@ type Port struct {
 // Requests are how clients read and write keys: with HTTP requests or with a program.
 type Requests struct {
 	// Program is a command line that runs on the checker's machine, in the file's directory, once for each
-	// client. Each argument is a template, in which .Dial returns the address of a port of the client's node.
+	// client. Each argument is a template, in which .Dial returns the address of a port of the client's node,
+	// and .Peers all nodes.
 	// The program reads operations as JSON lines and prints an answer to each: see docs/client-programs.md.
 	Program []string `yaml:"program"`
 	// Workloads are the workloads that the program supports besides those with reads, writes and
@@ -410,15 +414,12 @@ func (s *Spec) try(first, nodes int) error {
 		templates = append(templates, s.Stop.command...)
 	}
 	view := s.sampleView(nodes)
-	client := clientView{
-		Node: "n1", Groups: view.Groups, settings: s.settings, ports: view.ports,
-		dial: func(string) string { return "127.0.0.1:1" },
-	}
+	client := clientViewOf(view, view.listen)
 	if view.hasTLS {
 		client.tlsDir = "/"
 	}
 	for _, t := range s.Client.program {
-		if err := t.try(&client); err != nil {
+		if err := t.try(client); err != nil {
 			return err
 		}
 	}

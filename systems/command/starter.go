@@ -37,6 +37,9 @@ func StarterWith(path, keys string) string {
 	if strings.Contains(keys, "\ninstall:") {
 		before = installExample.ReplaceAllString(before, "")
 	}
+	if strings.Contains(keys, "# status:") {
+		_, after, _ = strings.Cut(after, "\n\n")
+	}
 	return before + keys + "\n" + after
 }
 
@@ -213,6 +216,10 @@ func (t *trying) reports(s *System, c clusters.Cluster) {
 			roles = append(roles, status.Role+histories.InTerm(" in term %d", status.Term)+spec.describeIndexes(answers[i]))
 		}
 		t.report("status", excerpt([]byte(strings.Join(roles, ", "))), err)
+	}
+	if spec := s.spec.Status; spec != nil && spec.Program {
+		status, err := s.statusByAnyMeans(ctx, c, "node")
+		t.report("status", status.Role+histories.InTerm(" in term %d", status.Term), err)
 	}
 	if s.spec.State != nil {
 		state, err := s.state(ctx, c, "node")

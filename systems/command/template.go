@@ -275,18 +275,26 @@ type clientView struct {
 	settings
 	*kept
 
-	ports  []string
-	dial   func(port string) string
-	tlsDir string // empty: the system has no TLS
+	nodes  *nodeView // whose addresses to dial are those for clients
+	tlsDir string    // empty: the system has no TLS
 }
 
-// Dial returns the address at which the client reaches a port of its node.
-func (v *clientView) Dial(port string) (string, error) {
-	if !slices.Contains(v.ports, port) {
-		return "", &unknownPort{port, v.ports}
+// clientViewOf returns the data for the client program of a node. dial returns the address of any node's port.
+func clientViewOf(node nodeView, dial func(node, port string) string) *clientView {
+	node.dial = func(_, to, port string) string { return dial(to, port) }
+	return &clientView{
+		Node: node.Node, Index: node.Index, Groups: node.Groups, settings: node.settings, kept: node.kept, nodes: &node,
 	}
-	return v.dial(port), nil
 }
+
+// Peers returns all nodes, including that of the client.
+func (v *clientView) Peers() []Peer { return v.nodes.Peers() }
+
+// Others returns all other nodes.
+func (v *clientView) Others() []Peer { return v.nodes.Others() }
+
+// Dial returns the address at which the client reaches a port of its node.
+func (v *clientView) Dial(port string) (string, error) { return v.nodes.Dial(port) }
 
 // operation is the data of the templates of a client's request.
 type operation struct {

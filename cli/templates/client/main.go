@@ -1,7 +1,7 @@
 // Command client is a client program for Capsize, which reads operations as JSON lines and prints the outcome of each.
 //
-// Replace the calls in connect, close and perform by those of your own library, and turn its retries off. The rest can
-// stay. docs/client-programs.md in Capsize's repository has the operations of all workloads.
+// Replace the calls in connect, close, perform and status by those of your own library, and turn its retries off. The
+// rest can stay. docs/client-programs.md in Capsize's repository has the operations of all workloads.
 package main
 
 import (
@@ -68,6 +68,20 @@ func (c *client) perform(workload, f, key string, value any) (result any, err er
 	return nil, fmt.Errorf("%w: the client program does not perform %s of the workload %s", errFailed, f, workload)
 }
 
+// status returns the role of this node, such as "leader" or "follower", and its term.
+func (c *client) status() (role string, term uint64, err error) {
+	_, body, err := c.request(http.MethodGet, "/status", "")
+	if err != nil {
+		return "", 0, err
+	}
+	var status struct {
+		Role string
+		Term uint64
+	}
+	err = json.Unmarshal([]byte(body), &status)
+	return status.Role, status.Term, err
+}
+
 // request sends a request once, whereas an http.Client may repeat it. Any status but 2xx is also an error.
 func (c *client) request(method, path, body string) (status int, answer string, err error) {
 	if c.answers == nil { // the node has closed the connection after its last answer
@@ -123,7 +137,9 @@ type request struct {
 type answer struct {
 	ID     int    `json:"id"`
 	Type   string `json:"type"`
-	Value  any    `json:"value,omitempty"`
+	Value  any    `json:"value"`
+	Role   string `json:"role,omitempty"`
+	Term   uint64 `json:"term,omitempty"`
 	Leader string `json:"leader,omitempty"`
 	Error  string `json:"error,omitempty"`
 }
@@ -142,11 +158,17 @@ func (s *session) outcome(r request) answer {
 		}
 		s.client = connected
 	}
-	result, err := s.client.perform(cmp.Or(r.Workload, "register"), r.F, r.Key, r.Value)
+	success := answer{ID: r.ID, Type: "ok"}
+	var err error
+	if r.F == "status" {
+		success.Role, success.Term, err = s.client.status()
+	} else {
+		success.Value, err = s.client.perform(cmp.Or(r.Workload, "register"), r.F, r.Key, r.Value)
+	}
 	var leader notLeader
 	switch {
 	case err == nil:
-		return answer{ID: r.ID, Type: "ok", Value: result}
+		return success
 	case errors.Is(err, errRefused):
 		return answer{ID: r.ID, Type: "refused"}
 	case errors.As(err, &leader):
