@@ -32,11 +32,13 @@ func (r *Run) Cause() causes.Cause {
 	return c
 }
 
+const findingAbove = "the finding above"
+
 // causeBelowHeadline returns the likely cause with a text that is on one line, and does not repeat the headline.
 func (r *Run) causeBelowHeadline() causes.Cause {
 	c := r.Cause()
 	if c.Text != "" && strings.Contains(oneLine(r.Headline), oneLine(cmp.Or(c.Finding, c.Text))) {
-		c.Text = "the finding above"
+		c.Text = findingAbove
 	}
 	c.Text = strings.TrimSuffix(oneLine(c.Text), ".") // the certainty may follow
 	return c

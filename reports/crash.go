@@ -215,6 +215,35 @@ func (c *crash) text() string {
 	return strings.TrimRight(t.String(), "\n")
 }
 
+// shortened returns the crash with only the lines that fit into a failure on one screen: the message, and those around
+// the own frame, or else the last ones.
+func (c *crash) shortened() *crash {
+	const around = 2
+	if len(c.Lines) <= 4*around {
+		return c
+	}
+	centre := len(c.Lines) - 1 - around
+	for i, line := range c.Lines {
+		if line.IsFrame {
+			centre = i
+		}
+	}
+	short := *c
+	short.Lines = nil
+	isGap := false
+	for i, line := range c.Lines {
+		isShown := i == 0 || centre-around <= i && i <= centre+around || c.HasMessage(line)
+		if isShown {
+			short.Lines = append(short.Lines, line)
+		} else if !isGap {
+			line.Text = "…"
+			short.Lines = append(short.Lines, line)
+		}
+		isGap = !isShown
+	}
+	return &short
+}
+
 // endsWithCrash reports whether an exit gives the run its title. The run then stops without that node, so what other
 // checkers could not decide says nothing more.
 func (r *Run) endsWithCrash() bool {

@@ -44,7 +44,9 @@ func crashedRun(t *testing.T, first bool) *Run {
 
 func TestACrashIsShownAsItWasWrittenWithTheOwnFrameFirst(t *testing.T) {
 	r := crashedRun(t, true)
-	block := "  ValueError: the log has a gap\n  at replay (raft.py:81)\n\n  | " + pythonCrash[0] + "\n  > " + pythonCrash[1] + "\n"
+	wants(t, written(t, WriteSummary, r), "  ValueError: the log has a gap\n  at replay")
+	wants(t, written(t, plainText, r), "  | …\n  | ValueError: the log has a gap\n")
+	block := "  at replay (raft.py:81)\n\n  | " + pythonCrash[0] + "\n  > " + pythonCrash[1] + "\n"
 	for _, text := range []string{Wrap(written(t, plainText, r), 50), written(t, WriteSummary, r)} {
 		wants(t, text, block, "  | "+pythonCrash[3]+"\n")
 		lacks(t, text, "Its last log lines", "context canceled", "not linearizable (key", "swordfish", "note")

@@ -57,7 +57,9 @@ func (t *terminal) violation(r *Run) {
 	t.line("")
 	t.setup(r)
 	steps := r.failureStory().Steps
-	if len(steps) > 0 && r.decidingCrash() == nil { // the story has the faults and the leaders
+	if crash := r.decidingCrash(); crash != nil {
+		t.line("%s\n", crash.shortened().text())
+	} else if len(steps) > 0 { // the story has the faults and the leaders
 		before := t.Len()
 		t.operations(r.provingResults())
 		if t.Len() > before {
@@ -127,7 +129,7 @@ func (t *terminal) failure(number int, f Failure) {
 	t.setup(run)
 	crash := run.decidingCrash()
 	if crash != nil {
-		t.line("\n%s\n", crash.text())
+		t.line("\n%s\n", crash.shortened().text())
 	}
 	steps := run.failureStory().Steps
 	if len(steps) == 0 || len(evidence.Violations(run.provingResults())) == 0 { // else the story says the same
@@ -155,7 +157,9 @@ func (t *terminal) setup(r *Run) {
 func (t *terminal) explanation(r *Run, steps []story.Step) {
 	if c := r.causeBelowHeadline(); c.Text != "" {
 		degree := strings.FieldsFunc(c.Certainty, func(r rune) bool { return !unicode.IsLetter(r) })[0]
-		t.sentences("cause", degree+": "+c.Text)
+		if c.Text != findingAbove {
+			t.sentences("cause", degree+": "+c.Text+".")
+		}
 		t.sentences("look at", strings.TrimSuffix(strings.TrimPrefix(c.Advice(), "Look at "), "."))
 	}
 	for _, condition := range r.conditions() {

@@ -127,7 +127,7 @@ func (r *Run) stall() Cause {
 	text, p, mechanism := r.leadership(from, c.At, silent)
 	c = c.in(p)
 	c.Mechanism = mechanism
-	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), text)
+	c.Text = fmt.Sprintf("from %s on %s.", checkers.Clock(from), text)
 	if lacking := r.cluster().Unreplicated(silent, from, c.At); len(lacking) > 0 && mechanism != evidence.StalledElection {
 		c.Text += " None of its new entries reached the files of " + lists.And(lacking) + "."
 		c.Mechanism = evidence.StalledReplication

@@ -21,7 +21,7 @@ var mechanismPlaces = map[evidence.Mechanism]place{
 		replication),
 	evidence.OverwrittenRequest: part("whether a waiting request checks the term of the entry that is applied at its index",
 		server),
-	evidence.OldEntryCounted: part("whether a leader commits an entry of an earlier term by counting replicas (figure 8)",
+	evidence.OldEntryCounted: part("whether a leader commits entries of earlier terms by counting, as in figure 8",
 		replication),
 	evidence.OldLeaderAccepted: part("whether a follower keeps its term, and rejects the appends of an earlier one",
 		consensus, storage),
@@ -59,7 +59,7 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if !found || w.IsFollowed != isFollowed || slices.Contains(w.ReturnedLater(), w.Missed.Node) {
 		return Cause{}
 	}
-	mayOnlyLag := v.Anomaly == checkers.StaleRead && !w.IsSkipped()
+	mayOnlyLag := v.Anomaly == checkers.StaleRead && !w.IsSkipped() && !w.IsLost()
 	if mayOnlyLag || !w.IsFollowed && w.Op.Attempts > 1 {
 		return Cause{}
 	}
@@ -90,10 +90,13 @@ func describeStores(w *story.Write) string {
 		group := lists.Filter(stores, func(s story.Change) bool { return s.At <= stores[0].At+together })
 		verb := ""
 		if len(parts) == 0 {
-			verb = " stored " + w.Name()
+			verb = " stored " + w.Name() + histories.InTerm(" in term %d", w.Term)
 		}
 		parts = append(parts, lists.And(story.NodesOf(group))+verb+" at "+checkers.Clock(group[len(group)-1].At))
 		stores = stores[len(group):]
+	}
+	if len(parts) == 1 && len(w.Stores(w.Missed.Call)) == 1 {
+		return "Only " + parts[0] + "."
 	}
 	return strings.Join(parts, ", and ") + "."
 }
@@ -109,7 +112,11 @@ func (r *Run) describeAnswer(w *story.Write) string {
 		did = " acknowledged " + name
 	}
 	term := ""
-	if status := r.cluster().StatusAt(w.Shown.Node, w.Shown.Return); status.Role == "leader" {
+	status := r.cluster().StatusAt(w.Shown.Node, w.Shown.Return)
+	mayHaveYielded := slices.ContainsFunc(r.cluster().ElectionsIn(w.Op.Call, w.Shown.Return), func(e story.Election) bool {
+		return e.Term > status.Term && r.cluster().Reaches(e.Node, w.Shown.Node, e.At, w.Shown.Return)
+	})
+	if status.Role == "leader" && !mayHaveYielded {
 		term = histories.InTerm(" in term %d", status.Term)
 	}
 	return w.Shown.Node + did + term + " at " + checkers.Clock(w.Shown.Return)
@@ -131,8 +138,8 @@ func (r *Run) prematureAnswer(w *story.Write) Cause {
 	if !hasRival {
 		return Cause{}
 	}
-	took := rival.Node + " took over" + histories.InTerm(" in term %d", rival.Term) + " while " + w.Leader +
-		" was cut off with it"
+	took := rival.Node + " took over" + histories.InTerm(" in term %d", rival.Term) + ", while " + w.Leader +
+		" was cut off"
 	own := lists.Filter(cluster.ElectionsIn(rival.At, w.Shown.Return), func(e story.Election) bool {
 		return w.IsOn(e.Node, e.At) == follow.Yes || !w.IsFollowed && e.Node == w.Leader
 	})
@@ -143,7 +150,7 @@ func (r *Run) prematureAnswer(w *story.Write) Cause {
 		}
 		return Cause{
 			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return,
-			Text: took + ". " + answer + ", after the new leader could replace the entry.",
+			Text: took + ". " + answer + ", when the new leader could already have replaced the entry.",
 		}
 	case len(own) == 0 || cluster.HasCommitted(own[len(own)-1]):
 		return Cause{}
@@ -288,9 +295,18 @@ func (r *Run) notApplied(w *story.Write) Cause {
 			return c
 		}
 	}
-	if tail, hasTail := r.cluster().TailOf(node, stored); hasTail {
-		c.Text += fmt.Sprintf(" It had uncommitted writes%s, which it may have applied instead.",
-			histories.InTerm(" of term %d", tail.Term))
+	tail, hasTail := r.cluster().TailOf(node, stored)
+	if !hasTail {
+		return c
 	}
+	c.Text += " It may have applied its uncommitted writes" + histories.InTerm(" of term %d", tail.Term) + " instead"
+	for _, e := range r.cluster().ElectionsIn(tail.At, stored) {
+		if e.Node == node {
+			c.Mechanism = evidence.OldEntryCounted
+			c.Text += ", when it led again" + histories.InTerm(" in term %d", e.Term)
+			break
+		}
+	}
+	c.Text += "."
 	return c
 }

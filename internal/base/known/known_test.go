@@ -57,3 +57,34 @@ func FuzzSuggest(f *testing.F) {
 		}
 	})
 }
+
+func TestASuggestedEntryHasNoTimestamp(t *testing.T) {
+	for first, later := range map[string]string{
+		"7:M 01 Jan 00:00:01.123 # no log":           "90:M 30 Dec 23:59:59.000 # no log",
+		"Sat Jan  1 00:00:01 UTC 2000 no log":        "Wed Dec 30 13:00:00 CET 2026 no log",
+		"[01/Jan/2000:00:00:01 +0000] no log":        "[30/Dec/2026:10:00:01 -0800] no log",
+		"E Jan 01, 2000 1:00:01 AM no log":           "E May 30, 2026 11:00:01 PM no log",
+		"level=fatal ts=2000-01-01T00:00:01Z no log": "level=fatal ts=2026-12-30T10:00:01.5+01:00 no log",
+	} {
+		entry := Suggest(Crash, first, nil)
+		if !entry.Matches(Crash, later) || entry.Matches(Crash, strings.Replace(first, "no log", "no disk", 1)) {
+			t.Errorf("%q gives %s", first, entry)
+		}
+	}
+}
+
+func TestAnEntryAppliesOnlyToRunsWithItsRuleAndItsFault(t *testing.T) {
+	list := List{{Kind: "a", Rule: "late-vote"}, {Kind: "b", Fault: "kill"}, {Kind: "c", Fault: NoFault}, {Kind: "d"}}
+	for want, applying := range map[string]List{
+		"abd": list.In("late-vote", []string{"pause", "kill"}), "d": list.In("torn-write", []string{"pause"}),
+		"cd": list.In("", nil),
+	} {
+		got := ""
+		for _, entry := range applying {
+			got += entry.Kind
+		}
+		if got != want {
+			t.Errorf("%s apply, want %s", got, want)
+		}
+	}
+}

@@ -37,7 +37,17 @@ func (w *Write) events(m evidence.Mechanism) (events []event) {
 		add(at, w.Leader, verb+name+histories.InTerm(" in term %d", w.Term), essential, false)
 		name = "the write"
 	}
-	add(w.Shown.Return, w.Shown.Node, w.showing(name), essential, slices.Contains(wrongAnswers, m))
+	hasIt := w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes
+	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt)
+	showing := w.showing(name)
+	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
+		showing += ", before an fsync on " + lists.And(unsynced)
+		isPremature = true
+	}
+	add(w.Shown.Return, w.Shown.Node, showing, essential, isPremature)
+	if m == evidence.OverwrittenRequest { // the answer follows the message that deposes the node
+		events[len(events)-1].seenAt = w.Shown.Return + PollDelay/2
+	}
 	for _, store := range w.Stores(w.Missed.Call) {
 		if store.Node == w.Missed.Node && store.At > w.Shown.Return {
 			add(store.At, store.Node, "stores the write", relevant, false)
@@ -49,11 +59,16 @@ func (w *Write) events(m evidence.Mechanism) (events []event) {
 		}
 	}
 	missing := "answers a " + w.Missed.F + " without the write"
-	if w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes {
+	if hasIt {
 		missing += ", although it has stored it"
 	}
 	add(w.Missed.Return, w.Missed.Node, missing, essential, true)
 	return events
+}
+
+// unsyncedCopies returns the nodes that had stored the write, but not synced it, when it took effect.
+func (w *Write) unsyncedCopies() []string {
+	return lists.Filter(w.c.Nodes, func(node string) bool { return w.copyOn(node, w.Shown.Return) == Unsynced })
 }
 
 // tailOwner returns the node whose uncommitted entries matter to a mechanism; "" if there is none.
@@ -61,7 +76,7 @@ func (w *Write) tailOwner(m evidence.Mechanism) string {
 	switch m {
 	case evidence.StaleMatchIndex:
 		return w.Leader
-	case evidence.NotApplied:
+	case evidence.NotApplied, evidence.OldEntryCounted:
 		return w.Missed.Node
 	case evidence.OutdatedLeader:
 		successor, _ := w.Successor()
@@ -108,7 +123,7 @@ func (c *Cluster) ending(f Failure) []event {
 			if s.Updates {
 				what = "write"
 			}
-			last.at, last.nodes = s.From+(s.To-s.From)/2, s.Quorum
+			last.at, last.nodes = min(s.From+e.Bound, s.To), s.Quorum
 			last.text = fmt.Sprintf("No %s succeeds at %s from %s to %s", what, lists.And(s.Quorum), checkers.Clock(s.From),
 				checkers.Clock(s.To))
 			return append(c.tails(s.Quorum, s.From), last)
@@ -203,7 +218,8 @@ func (w *Write) aboutElection(e event, election Election, m evidence.Mechanism) 
 	}
 	successor, _ := w.Successor()
 	rival, _ := w.Rival()
-	if election == successor || election == rival || election.At <= w.Shown.Return {
+	isOfActor := election == successor || election == rival || election.Node == w.Missed.Node
+	if isOfActor || election.At <= w.Shown.Return {
 		e.importance = relevant
 	}
 	if election == successor && m == evidence.OutdatedLeader {
@@ -220,11 +236,11 @@ func (w *Write) aboutFault(e event, m evidence.Mechanism) event {
 		return e
 	}
 	e.text += ", and the write disappears from " + lists.And(NodesOf(losses))
-	e.filesAt = losses[len(losses)-1].At
+	e.seenAt = losses[len(losses)-1].At
 	e.importance = relevant
 	if m == evidence.Unsynced || m == evidence.UnsyncedSnapshot || m == evidence.LostAtRestart {
 		e.importance = essential
-		e.isWrong = true
+		e.isWrong = m != evidence.Unsynced || len(w.unsyncedCopies()) == 0 // else the acknowledgement was
 	}
 	return e
 }

@@ -83,7 +83,7 @@ func (c *Cluster) Tell(f Failure) Story {
 	}
 	events = mostImportant(append(events, c.background(events, w, f.Mechanism)...))
 	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.cutAt(e.at)) > 0 })
-	if len(events) < 2 || !isEventful {
+	if !isEventful {
 		return Story{}
 	}
 	s := Story{Steps: c.steps(events, w)}
@@ -112,7 +112,7 @@ type event struct {
 	importance importance
 	isWrong    bool
 	isChange   bool          // it is an election or a fault
-	filesAt    time.Duration // when its effect on the files was seen, if that was later
+	seenAt     time.Duration // when its effect on the nodes was seen, if that was later
 }
 
 // mostImportant sorts events by their times, and drops the least important ones, of those the earliest first.
@@ -137,15 +137,15 @@ func (c *Cluster) steps(events []event, w *Write) (steps []Step) {
 			links = now
 			step.Text = now + ". " + step.Text
 		}
-		polled := e.at + PollDelay/2 // by then each node has been polled again
+		seen := max(e.at, e.seenAt)
 		if i+1 < len(events) {
-			polled = max(e.at, min(polled, events[i+1].at-1))
+			seen = max(e.at, min(seen, events[i+1].at-1))
 		}
 		for _, name := range c.Nodes {
-			node := c.nodeAt(name, e.at, polled)
+			node := c.nodeAt(name, e.at, seen)
 			node.Acts = slices.Contains(e.nodes, name)
 			if w != nil && w.IsFollowed {
-				node.Copy = w.copyOn(name, max(e.at, e.filesAt))
+				node.Copy = w.copyOn(name, max(e.at, e.seenAt))
 			}
 			step.Nodes = append(step.Nodes, node)
 		}
@@ -154,11 +154,15 @@ func (c *Cluster) steps(events []event, w *Write) (steps []Step) {
 	return steps
 }
 
-// nodeAt returns the role of a node at a time. A follower or candidate has that of a poll a moment later, because an
-// election changes the voters before any poll can show it.
-func (c *Cluster) nodeAt(name string, at, polled time.Duration) Node {
-	status := c.StatusAt(name, at)
-	if later := c.StatusAt(name, polled); later.Up && !leads(later) && !leads(status) {
+// nodeAt returns the role of a node at an event whose effect was seen at a time. A voter has that of the next poll,
+// because it has reached the term of the new leader before any poll can show it.
+func (c *Cluster) nodeAt(name string, at, seen time.Duration) Node {
+	status := c.StatusAt(name, seen)
+	later := c.StatusAt(name, at+PollDelay)
+	hasVoted := slices.ContainsFunc(c.ElectionsIn(at-PollDelay, at), func(e Election) bool {
+		return e.Node != name && e.Term == later.Term && e.Term > status.Term && c.Reaches(name, e.Node, e.At, e.At)
+	})
+	if hasVoted && !leads(later) {
 		status = later
 	}
 	node := Node{Name: name, Role: status.Role, Term: status.Term}

@@ -166,9 +166,26 @@ func (w *Write) IsSkipped() bool {
 	})) > 0
 }
 
+// IsLost reports whether the evidence shows that the write was lost, and not only missed. Nothing has overwritten it,
+// the node that missed it never returned it again, and two of these hold: no other node did either, a final read missed
+// it too, and the node had skipped it.
+func (w *Write) IsLost() bool {
+	later := w.ReturnedLater()
+	if slices.Contains(later, w.Missed.Node) || w.isOverwritten() {
+		return false
+	}
+	isMissedAtEnd := len(w.c.Completed(func(op histories.Operation) bool {
+		return op.Final && op.Type == histories.OK && keyOf(op) == keyOf(w.Op) && !w.isSeenBy(op)
+	})) > 0
+	if len(later) == 0 {
+		return isMissedAtEnd || w.IsSkipped()
+	}
+	return isMissedAtEnd && w.IsSkipped()
+}
+
 // IsKept reports whether the evidence shows that the write was only missed, and not lost. That is so if the node which
 // missed it returned it later, if that node was cut off from the majority or had been deposed, or if no node was
-// elected or crashed in between. In the last two cases no later read may show a loss.
+// elected or crashed in between. In the last two cases another node must have returned it, unless it was overwritten.
 func (w *Write) IsKept() bool {
 	c, node := w.c, w.Missed.Node
 	later := w.ReturnedLater()
@@ -313,8 +330,10 @@ func (c *Cluster) TailOf(node string, before time.Duration) (Tail, bool) {
 	since, _ := c.beginning(before)
 	writes := c.Completed(func(op histories.Operation) bool {
 		_, isWrite := valueOf(op)
-		isOpen := isWrite && op.Type == histories.Info && op.Node == node && since <= op.Call && op.Call < before
-		return isOpen && leads(c.StatusAt(node, op.Call)) && c.IsIsolated(node, op.Call, op.Call)
+		// A write also fails when its entry is replaced, but a node that refuses one does so at once.
+		hasWaited := isWrite && op.Type != histories.OK && op.Return-op.Call > PollDelay/2
+		isRecent := op.Node == node && since <= op.Call && op.Call < before
+		return hasWaited && isRecent && leads(c.StatusAt(node, op.Call)) && c.IsIsolated(node, op.Call, op.Call)
 	})
 	if len(writes) == 0 {
 		return Tail{}, false

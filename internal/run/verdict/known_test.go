@@ -157,6 +157,7 @@ func TestTheHintAfterAStaleReadRelaxesOnlyReads(t *testing.T) {
 		s.do("write", "n1", 1)
 		s.do("write", "n1", 2)
 		s.do("read", "n2", 1)
+		s.do("read", "n2", 2)
 		for _, swap := range swaps {
 			for _, step := range []histories.Type{histories.Invoke, histories.OK} {
 				s.add(histories.Event{Type: step, F: "cas", Key: "k", Node: "n1", Value: histories.Ints(swap[0], swap[1])})

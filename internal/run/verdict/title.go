@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // SetTitle gives a concluded judgement its title and its kind.
@@ -42,7 +44,7 @@ func TitleOf(verdict string, results []checkers.Result, run *checkers.Run) (titl
 		return words.SafeLine(undecidedTitle(result), maxTitle), "undecided-" + slug(result.Checker)
 	}
 	wall := evidence.NewWallClock(run.Started, run.History, results)
-	f := failureOf(result, wall)
+	f := failureOf(withLoss(result, run), wall)
 	if group := wall.GroupOf(result); group != "" {
 		f.place = " in group " + histories.GroupName(group) + f.place
 	}
@@ -56,6 +58,25 @@ func TitleOf(verdict string, results []checkers.Result, run *checkers.Run) (titl
 		}
 	}
 	return words.SafeLine(title, maxTitle), f.kind
+}
+
+// withLoss returns a result whose first stale read is a lost write, if the rest of the run shows that. The checker says
+// so only after a wait of several seconds, which most runs do not have.
+func withLoss(result *checkers.Result, run *checkers.Run) *checkers.Result {
+	e, isOfRegisters := result.Evidence.(*checkers.LinearizabilityEvidence)
+	if !isOfRegisters || len(e.Violations) == 0 || e.Violations[0].Anomaly != checkers.StaleRead {
+		return result
+	}
+	v := e.Violations[0]
+	write, found := story.NewCluster(run.History, run.Nodes, run.Faults, nil).DecisiveWrite(v)
+	if !found || !write.IsLost() {
+		return result
+	}
+	v.Anomaly = checkers.LostWrite
+	v.Subject = new(slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Invoked == write.Op.Invoked }))
+	lost := *result
+	lost.Evidence = &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{v}}
+	return &lost
 }
 
 func undecidedTitle(result *checkers.Result) string {

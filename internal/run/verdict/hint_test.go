@@ -1,0 +1,108 @@
+package verdict
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// hint returns the title of a run and its hint.
+func (s *script) hint(t *testing.T, rule string, checker checkers.Checker, added ...checkers.Checker) string {
+	s.Nodes = []string{"n1", "n2", "n3"}
+	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), WithFaults(&s.Run), []checkers.Checker{checker})}
+	Conclude(j)
+	SetTitle(j, &s.Run)
+	return j.Title + "\n" + hintFor(j, &s.Run, rule, Options{Registered: added}, nil)
+}
+
+func (s *script) fault(name, node string, phases ...histories.Phase) {
+	id := len(s.History)
+	for _, phase := range phases {
+		fault := &histories.Fault{ID: id, Name: name, Nodes: []string{node}, Phase: phase}
+		s.add(histories.Event{Process: histories.Nemesis, Type: histories.Info, Fault: fault})
+	}
+}
+
+func TestStaleReadsAreOfferedOnlyIfNothingWasLost(t *testing.T) {
+	for name, c := range map[string]struct {
+		rule, fault, node string
+		later             int64 // the answer of that node to a final read
+		title, entry      string
+	}{
+		"the node catches up":     {"a-rule", "", "n2", 2, "Stale read", "{kind: stale-read}"},
+		"only another one has it": {"a-rule", "", "n1", 2, "Stale read", "{kind: stale-read, rule: a-rule}"},
+		"no node has it":          {"a-rule", "kill", "n3", 1, "Lost write", "{kind: lost-write, rule: a-rule}"},
+		"without a script":        {"", "power-failure", "n3", 1, "Lost write", "{kind: lost-write, fault: power-failure}"},
+		"without a fault":         {"", "", "n3", 1, "Lost write", "{kind: lost-write, fault: none}"},
+	} {
+		s := new(script)
+		s.do("write", "n1", 1)
+		s.do("write", "n1", 2)
+		if c.fault != "" {
+			s.fault(c.fault, "n1", histories.TookEffect, histories.Healed)
+			s.fault("partition", "n1", histories.TookEffect, histories.Healed)
+		}
+		s.do("read", "n2", 1)
+		s.do("read", c.node, c.later)
+		s.History[len(s.History)-2].Final = true
+		s.History[len(s.History)-1].Final = true
+		got := s.hint(t, c.rule, &linearizability.Checker{Object: linearizability.Register})
+		offers := strings.Contains(got, "allow stale reads")
+		if !strings.HasPrefix(got, c.title) || !strings.HasSuffix(got, c.entry) || offers != (name == "the node catches up") {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+func TestAnExitAfterARemovalLeadsToItsKey(t *testing.T) {
+	for name, c := range map[string]struct{ fault, output, want string }{
+		"a removal":    {"remove-running", "node 7 was removed", "on n1 after its removal\n"},
+		"its key":      {"remove-running", "node 7 was removed", "members:\n  exits: 'node \\d+ was removed'"},
+		"a panic":      {"remove-running", "panic: no such peer", "{kind: crash, match: 'panic: no such peer'}"},
+		"another step": {"partition", "node 7 was removed", "{kind: crash, "},
+	} {
+		s := new(script)
+		s.do("write", "n1", 1)
+		s.fault(c.fault, "n1", histories.Inject, histories.TookEffect)
+		s.exit("n1", c.output)
+		if got := s.hint(t, "", new(checkers.Exits)); !strings.Contains(got, c.want) {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+// ownCheck reports its lines as findings.
+type ownCheck []string
+
+func (ownCheck) Name() string { return "check-a" }
+
+func (c ownCheck) Check(context.Context, *checkers.Run) checkers.Result {
+	var findings []checkers.Finding
+	for _, line := range c {
+		findings = append(findings, checkers.Finding{Class: checkers.ClassSafety, To: time.Second, Text: line, Title: "Finding"})
+	}
+	return checkers.Result{Verdict: checkers.Invalid, Title: "Finding", Summary: c[0]}.WithFindings(findings...)
+}
+
+func TestTheHintForAnOwnCheckCoversOneMessage(t *testing.T) {
+	const entry = `{kind: check-a, match: '^n\d+ leaked \d+ files$'}`
+	check := ownCheck{"n1 leaked 3 files", "n2 has no lock"}
+	if got := new(script).hint(t, "a-rule", check, check); !strings.HasSuffix(got, entry) {
+		t.Fatal(got)
+	}
+	list := known.List{entryForMessage("check-a", check[0])}
+	for line, want := range map[string]checkers.Verdict{
+		"n2 leaked 12 files": checkers.Valid, "n2 leaked 12 files twice": checkers.Invalid, check[1]: checkers.Invalid,
+	} {
+		if got, _, _ := new(script).judge(t, list, ownCheck{check[0], line}); got != want {
+			t.Errorf("%q is %s", line, got)
+		}
+	}
+}
