@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Availability measures outages, and the recovery time after each fault. It is never invalid, since a cluster without a
@@ -171,13 +172,13 @@ func (e *AvailabilityEvidence) summary() string {
 	parts := []string{fmt.Sprintf("available %.1f %% of the time", 100*e.Share)}
 	if len(e.Outages) > 0 {
 		longest := slices.MaxFunc(e.Outages, func(a, b Outage) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
-		parts = append(parts, fmt.Sprintf("%s of more than %s, the longest %s from %s", plural(len(e.Outages), "outage"),
-			e.Bound, rounded(longest.To-longest.From), Clock(longest.From)))
+		parts = append(parts, fmt.Sprintf("%s over %s, the longest %s", plural(len(e.Outages), "outage"),
+			words.Duration(e.Bound), words.Duration(longest.To-longest.From)))
 	}
 	if len(e.Recoveries) > 0 {
 		slowest := slices.MaxFunc(e.Recoveries, func(a, b Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
 		if slowest.AfterHit >= 0 {
-			parts = append(parts, fmt.Sprintf("longest recovery after a fault %s (fault %d, %s)", rounded(slowest.AfterHit),
+			parts = append(parts, fmt.Sprintf("slowest recovery %s (fault %d, %s)", words.Duration(slowest.AfterHit),
 				slowest.ID, histories.FaultTitle(slowest.Fault)))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Stats counts the clients' operations. A run with too few successful ones is unknown. If there is a minimum, so is
@@ -51,8 +52,9 @@ func (s *Stats) result(statistics *Statistics, onlyReads string) Result {
 	statistics.MinimumOK = s.MinimumOK
 	all := statistics.Operations[""]
 	result := Result{Evidence: statistics, Verdict: Valid}
-	result.Summary = fmt.Sprintf("%d operations: %d ok, %d fail%s, %d info; latency p50 %s, p99 %s",
-		all.OK+all.Fail+all.Info, all.OK, all.Fail, statistics.explainRefused(), all.Info, rounded(all.P50), rounded(all.P99))
+	result.Summary = fmt.Sprintf("%d operations: %d ok%s, %d fail, %d info; latency p50 %s, p99 %s",
+		all.OK+all.Fail+all.Info, all.OK, statistics.countRefused(), all.Fail-all.Refused, all.Info,
+		words.Duration(all.P50), words.Duration(all.P99))
 	if all.OK < s.MinimumOK {
 		result.Verdict = Unknown
 		result.Summary = fmt.Sprintf("only %s, the minimum is %d: the run tested too little",
@@ -64,23 +66,17 @@ func (s *Stats) result(statistics *Statistics, onlyReads string) Result {
 	return result
 }
 
-// explainRefused says how many failed operations are no errors of the system; "" if none is.
-func (s *Statistics) explainRefused() string {
+// countRefused says how many operations found their condition false; "" if none did. They are counted apart from the
+// other failed ones, because they are no errors, and are checked like those that succeed.
+func (s *Statistics) countRefused() string {
 	switch refused := s.Operations[""].Refused; refused {
 	case 0:
 		return ""
 	case s.Operations["cas"].Refused:
-		return fmt.Sprintf(" (including %s that found another value, which is no error)", plural(refused, "compare-and-swap"))
+		return fmt.Sprintf(", %d cas that found another value", refused)
 	default:
-		return fmt.Sprintf(" (including %d refused by a false condition, which is no error)", refused)
+		return fmt.Sprintf(", %d with a false condition", refused)
 	}
-}
-
-func rounded(d time.Duration) string {
-	if d > time.Second {
-		return d.Round(10 * time.Millisecond).String()
-	}
-	return d.Round(10 * time.Microsecond).String()
 }
 
 // counter counts operations by name.

@@ -61,8 +61,8 @@ func TestOutcomesAndLatenciesAreCounted(t *testing.T) {
 
 func TestRefusedOperationsAreExplained(t *testing.T) {
 	for failed, want := range map[string]string{
-		"cas":     "2 fail (including 1 compare-and-swap that found another value, which is no error), 0 info",
-		"acquire": "2 fail (including 1 refused by a false condition, which is no error), 0 info",
+		"cas":     "ok, 1 cas that found another value, 1 fail, 0 info",
+		"acquire": "ok, 1 with a false condition, 1 fail, 0 info",
 		"write":   "2 fail, 0 info",
 	} {
 		result := statisticsOf(t, 0, func(l *timeline) {

@@ -18,6 +18,9 @@ import (
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -70,7 +73,10 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			*status = judgement.Status
 			notifyRun(cmd, to, report)
 			defer reportToGitHub(cmd, report)
-			return show(cmd, judgement, report)
+			if err := show(cmd, judgement, report); err != nil {
+				return err
+			}
+			return suggestNext(cmd, judgement, &plan)
 		},
 	}
 	addJSONFlag(cmd, "print the verdict as JSON")
@@ -262,6 +268,21 @@ func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run)
 		return err
 	}
 	return printWrapped(out, text.String())
+}
+
+// suggestNext ends a valid run with the command to try next. A saved plan has none, because it is a repetition.
+func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness.Plan) error {
+	if judgement.Status != harness.StatusValid || wantsJSON(cmd) || isQuiet(cmd) || cmd.Flags().Changed("config") {
+		return nil
+	}
+	next := self.Command() + " rules"
+	if plan.SystemFile != "" {
+		next += " --system " + rundir.ShellPath(plan.SystemFile)
+	} else if plan.System != harness.DefaultPlan().System {
+		next += " --system " + words.Shell(plan.System)
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "  next     %s    # a short test for each rule of Raft\n", next)
+	return err
 }
 
 // printWrapped wraps a text at words if out is a terminal. Continued lines are indented to their column.

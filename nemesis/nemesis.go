@@ -28,6 +28,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/scheduler"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
@@ -178,7 +179,7 @@ func (n *Nemesis) runStep(ctx context.Context, s *liveStep, planned Planned) {
 	if err == nil {
 		n.record(planned, histories.TookEffect, proof, nil)
 		n.update(func(now time.Duration) { n.scheduler.Activate(now, &s.Step) })
-		n.config.Say("%s: active after %s", titleOf(planned), proof.Took.Round(100*time.Microsecond))
+		n.config.Say("%s: %sactive after %s", titleOf(planned), n.linksOf(planned), words.Duration(proof.Took))
 		lines = n.sustain(ctx, fault, planned)
 	} else {
 		if s.Entry != "" && n.run.Err() != nil { // without requests, a random fault of the disk meets nothing

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"fmt"
 
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -12,4 +13,14 @@ func titleOf(p Planned) string {
 		return fmt.Sprintf("%s (%s of group %s)", p, p.Target, p.Group)
 	}
 	return fmt.Sprintf("%s (%s)", p, p.Target)
+}
+
+// linksOf says who cannot reach whom under a step, as a clause before another one; "" if it cuts no link between nodes
+// for good.
+func (n *Nemesis) linksOf(p Planned) string {
+	text := words.Links(n.config.Nodes, schedule.PairNames(p.Pairs))
+	if p.Fault != "partition" || p.Flaps || text == words.Links(n.config.Nodes, nil) {
+		return ""
+	}
+	return text + "; "
 }

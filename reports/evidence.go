@@ -265,7 +265,7 @@ func statisticsSection(e *checkers.Statistics) Section {
 		}
 		row := []string{name, grouped(c.OK), grouped(c.Fail), grouped(c.Info), "–", "–", "–", "–"}
 		if c.Refused > 0 {
-			row[2] += " (" + grouped(c.Refused) + " refused)"
+			row[2] += " (" + grouped(c.Refused) + " with a false condition)"
 			operations.Text = "Latencies are those of ok operations. A refused operation is no error: its condition was " +
 				"false, as when a compare-and-swap finds another value."
 		}

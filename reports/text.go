@@ -96,7 +96,10 @@ func (t *terminal) everything(r *Run) {
 	}
 	t.explanation(r, r.failureStory().Steps)
 	shown := r.setupProblems()
-	t.ending(r, lists.Filter(r.furtherNotes(), func(note string) bool { return !slices.Contains(shown, note) }))
+	isNew := func(note string) bool {
+		return !slices.Contains(shown, note) && !strings.HasPrefix(note, checkers.NotChecked) // see [terminal.skipped]
+	}
+	t.ending(r, lists.Filter(r.furtherNotes(), isNew))
 }
 
 // ending writes the problems of the harness, some notes, and how to go on.
@@ -246,12 +249,12 @@ func (t *terminal) item(name, text string) {
 // checkers names the checkers without a finding in one line. The others have a line each, failed ones last.
 func (t *terminal) checkers(r *Run) {
 	var found []checkers.Result
-	var skipped, quiet, cutShort []string
+	var quiet, cutShort []string
 	width := 0
+	t.skipped(r.Results)
 	for _, result := range r.Results {
 		switch {
 		case result.Skipped():
-			skipped = append(skipped, printable(oneLine(result.Checker)))
 		case result.Verdict == checkers.Valid && !hasFigures(result):
 			quiet = append(quiet, printable(oneLine(result.Checker)))
 		case result.Verdict == checkers.Unknown && r.endsWithCrash():
@@ -264,9 +267,10 @@ func (t *terminal) checkers(r *Run) {
 	for _, row := range []struct {
 		colour, verdict string
 		names           []string
-	}{{dim, "– skipped", skipped}, {green, "✓ valid  ", quiet}, {yellow, "? unknown", cutShort}} {
+	}{{green, "✓ valid  ", quiet}, {yellow, "? unknown", cutShort}} {
 		if len(row.names) > 0 {
-			t.line("  %s  %s", t.paint(row.colour, row.verdict), strings.Join(row.names, ", "))
+			names := strings.Join(breakLines(strings.Join(row.names, ", ")), "\n             ")
+			t.line("  %s  %s", t.paint(row.colour, row.verdict), names)
 		}
 	}
 	slices.SortStableFunc(found, func(a, b checkers.Result) int { return cmp.Compare(badnessOf(a), badnessOf(b)) })
@@ -276,6 +280,30 @@ func (t *terminal) checkers(r *Run) {
 		t.line("  %s  %-*s  %s", t.paint(colourOf(string(result.Verdict)), verdict), width,
 			printable(oneLine(result.Checker)), printable(oneLine(summary)))
 		t.WriteString(table)
+	}
+}
+
+// skipped writes a line for each thing that checkers have lacked.
+func (t *terminal) skipped(results []checkers.Result) {
+	var reasons []string
+	names := make(map[string][]string) // by reason
+	for _, result := range results {
+		name, reason := result.Checker, "needs "+result.Needs.Advice()
+		switch {
+		case result.Skipped() && result.Needs == "":
+			reason = strings.TrimPrefix(result.Summary, checkers.NotChecked)
+		case result.Needs == "":
+			continue
+		case !result.Skipped():
+			name = "part of " + name
+		}
+		if names[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		names[reason] = append(names[reason], name)
+	}
+	for _, reason := range reasons {
+		t.line("  %s  %s", t.paint(dim, "– skipped"), printable(oneLine(strings.Join(names[reason], ", ")+": "+reason)))
 	}
 }
 

@@ -6,14 +6,13 @@ package story
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
@@ -195,35 +194,12 @@ func (w *Write) copyOn(node string, at time.Duration) Copy {
 	return Stored
 }
 
-// describeLinks says in a sentence who cannot reach whom.
+// describeLinks says who cannot reach whom, as a sentence without its full stop.
 func (c *Cluster) describeLinks(cut []string) string {
-	isCut := func(from, to string) bool { return slices.Contains(cut, from+">"+to) }
-	var groups [][]string // of nodes that reach the same nodes
-	var oneWay []string
-	for _, node := range c.Nodes {
-		reached := lists.Filter(c.Nodes, func(other string) bool { return !isCut(node, other) })
-		if !slices.ContainsFunc(groups, func(group []string) bool { return slices.Equal(group, reached) }) {
-			groups = append(groups, reached)
-		}
-		if unreached := lists.Filter(c.Nodes, func(other string) bool { return isCut(node, other) }); len(unreached) > 0 {
-			oneWay = append(oneWay, node+" cannot reach "+strings.Join(unreached, " or "))
-		}
+	text := words.Links(c.Nodes, cut)
+	first, _, _ := strings.Cut(text, " ")
+	if slices.Contains(c.Nodes, strings.TrimSuffix(first, ",")) {
+		return text
 	}
-	alone := slices.Concat(lists.Filter(groups, func(group []string) bool { return len(group) == 1 })...)
-	joined := lists.Filter(groups, func(group []string) bool { return len(group) > 1 })
-	switch isSplit := len(slices.Concat(groups...)) == len(c.Nodes); {
-	case len(oneWay) == 0:
-		return "All nodes are connected"
-	case !isSplit && len(oneWay) <= 2:
-		return strings.Join(oneWay, ", and ")
-	case !isSplit:
-		return "Some links are cut"
-	case len(joined) == 0:
-		return "All links are cut"
-	case len(joined) == 1 && len(alone) == 1:
-		return alone[0] + " is cut off"
-	case len(joined) == 2 && len(alone) == 0:
-		return fmt.Sprintf("%s are cut off from %s", lists.And(joined[0]), lists.And(joined[1]))
-	}
-	return "Only " + lists.Join(joined, ", and ", lists.And) + " are connected"
+	return words.Capitalized(text)
 }

@@ -34,7 +34,9 @@ func TestTheLinksAreDescribedByWhoCannotReachWhom(t *testing.T) {
 		"n1 and n2 are cut off from n3, n4 and n5": split("n1 n2|n3 n4 n5"),
 		"Only n2 and n4 are connected":             split("n2 n4"),
 		"n1 cannot reach n2 or n3":                 {"n1>n2", "n1>n3"},
-		"Some links are cut":                       split("n1 n2 n3|n3 n4 n5"),
+		"n1, n2 and n3 cannot reach n4":            {"n1>n4", "n2>n4", "n3>n4"},
+		"n1 and n2 cannot reach n4 or n5, and n4 and n5 cannot reach n1 or n2": split("n1 n2 n3|n3 n4 n5"),
+		"Most nodes reach only some of the others":                             split("n1 n2|n2 n3|n3 n4|n4 n5|n5 n1"),
 	} {
 		if got := (&Cluster{Nodes: five}).describeLinks(cut); got != want {
 			t.Errorf("%q, want %q", got, want)
