@@ -92,6 +92,7 @@ func TestTheVerdictOfASearch(t *testing.T) {
 	inData, nowhere := histories.Storage{Node: "n1", Used: true}, histories.Storage{Node: "n2"}
 	outside := histories.Storage{Node: "n1", Used: true, ReadBack: []string{"/wal"}}
 	weakened := ran(t, "", checkers.Result{Checker: "system-file", Verdict: checkers.Unknown})
+	weakened.judgement.Mistake = "a template fails"
 	excused := invalid("linearizability")
 	excused.Beyond = "amnesia"
 	for name, c := range map[string]struct {

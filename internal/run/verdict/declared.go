@@ -43,50 +43,56 @@ func (d Declared) judge(n usage, hasTraces bool) rundir.Features {
 	return features
 }
 
-// usage counts the operations that got an answer. The others say nothing about the system file, because faults can keep
-// any request from its answer.
+// usage counts the operations that say something about the system file. Those without an answer do not, and neither do
+// the errors of an outage, because faults can cause both for any request.
 type usage struct {
 	ok, writes, revisions                  int
 	swaps, swapped, refused, refusedInVain int
-	unansweredSwaps                        int
+	starvedSwaps                           int
 }
 
 func usageOf(operations []histories.Operation) (n usage) {
+	serves := true // the latest write has succeeded
 	for i := range operations {
-		n.add(&operations[i])
+		op := &operations[i]
+		if op.Type == histories.OK {
+			n.ok++
+		}
+		switch op.F {
+		case "write":
+			serves = op.Type == histories.OK
+			n.addWrite(op)
+		case "cas":
+			n.addSwap(op, serves)
+		}
 	}
 	return n
 }
 
-func (n *usage) add(op *histories.Operation) {
-	switch {
-	case op.Type == histories.OK:
-		n.ok++
-	case op.Refused:
-	case op.Returned < 0 || answers.Lost.MatchString(op.Error):
-		if op.F == "cas" {
-			n.unansweredSwaps++
-		}
+func (n *usage) addWrite(op *histories.Operation) {
+	if op.Type != histories.OK {
 		return
 	}
+	n.writes++
+	if op.Revision != 0 {
+		n.revisions++
+	}
+}
+
+func (n *usage) addSwap(op *histories.Operation, serves bool) {
 	switch {
-	case op.F == "write" && op.Type == histories.OK:
-		n.writes++
-		if op.Revision != 0 {
-			n.revisions++
-		}
-	case op.F == "cas":
-		n.swaps++
-		if op.Type == histories.OK {
-			n.swapped++
-		}
-		if op.Refused {
-			n.refused++
-		}
-		if pair, _ := op.Input.Ints(); op.Refused && len(pair) == 2 && op.Output.Equal(histories.Int(pair[0])) {
+	case op.Type == histories.OK:
+		n.swapped++
+	case op.Refused:
+		n.refused++
+		if pair, _ := op.Input.Ints(); len(pair) == 2 && op.Output.Equal(histories.Int(pair[0])) {
 			n.refusedInVain++
 		}
+	case !serves || op.Returned < 0 || answers.Lost.MatchString(op.Error):
+		n.starvedSwaps++
+		return
 	}
+	n.swaps++
 }
 
 func (n *usage) doubtOfRevisions() string {
@@ -115,10 +121,10 @@ func (n *usage) doubtOfSwaps() string {
 	return ""
 }
 
-// noteUnansweredSwaps says so if no compare-and-swap was tested. A search repeats that only if no fault explains it.
-func (t *trial) noteUnansweredSwaps(j *rundir.Judgement) {
-	const caveat = "no compare-and-swap got an answer, so none was checked"
-	if t.usage.swaps > 0 || t.usage.unansweredSwaps == 0 {
+// noteStarvedSwaps says so if no compare-and-swap was tested. A search repeats that only if no fault explains it.
+func (t *trial) noteStarvedSwaps(j *rundir.Judgement) {
+	const caveat = "no compare-and-swap got an answer while the cluster served, so none was checked"
+	if t.usage.swaps > 0 || t.usage.starvedSwaps == 0 {
 		return
 	}
 	j.Notes = append(j.Notes, caveat)

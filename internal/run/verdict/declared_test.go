@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,19 @@ func TestADeclaredCheckMustGetItsInput(t *testing.T) {
 		got := doubtIn(c.declared.judge(usageOf(histories.Operations(events)), len(c.traces) > 0))
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestTheErrorsOfAnOutageRaiseNoDoubtAboutSwaps(t *testing.T) {
+	written := histories.Operation{F: "write", Type: histories.OK}
+	rejected := histories.Operation{F: "cas", Type: histories.Fail, Error: "503 no leader"}
+	for lastWrite, isDoubted := range map[histories.Type]bool{histories.OK: true, histories.Fail: false} {
+		operations := slices.Repeat([]histories.Operation{written}, minSample)
+		operations = append(operations, histories.Operation{F: "write", Type: lastWrite})
+		operations = append(operations, slices.Repeat([]histories.Operation{rejected}, minSample)...)
+		if got := doubtIn(Declared{Swaps: true}.judge(usageOf(operations), false)); (got != "") != isDoubted {
+			t.Errorf("after a write that is %s: %q", lastWrite, got)
 		}
 	}
 }

@@ -155,6 +155,6 @@ func (t *trial) addCaveats(j *rundir.Judgement) {
 	if j.Status == rundir.StatusValid {
 		t.noteLateFault(j)
 		t.notePassedOn(j)
-		t.noteUnansweredSwaps(j)
+		t.noteStarvedSwaps(j)
 	}
 }
