@@ -48,7 +48,7 @@ func (r *run) conform(
 		return nil, err
 	}
 	var storage func(context.Context, string) (histories.Storage, error)
-	if process := d.Process(d.Cluster.Nodes()[0]); process.Data != "" && !r.plan.system.isExercise {
+	if process := d.Process(d.Cluster.Nodes()[0]); process.Data != "" && r.plan.claimsDurability() {
 		storage = func(ctx context.Context, node string) (histories.Storage, error) {
 			return nemesis.Storage(ctx, d.Controller, node, process.Name)
 		}

@@ -113,7 +113,7 @@ func (realTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (de
 		}
 		described = Description{
 			Traits: traitsOf(d.Can), Name: p.systemName(), Survey: survey, Checksums: d.Can.Checksums,
-			Durable: !p.system.isExercise && d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).Data != "",
+			Durable: p.claimsDurability() && d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).Data != "",
 		}
 		return nil
 	})

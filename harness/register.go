@@ -58,7 +58,7 @@ type System struct {
 	// revisions, its traces have one order, and it promises to work on any POSIX file system.
 	isReference bool
 	// isExercise is true for a program that Maelstrom runs. It implements one workload, may need no quorum, and claims
-	// nothing about its working directory, because Maelstrom never ends a node.
+	// nothing about its working directory unless a setting says so, because Maelstrom never ends a node.
 	isExercise bool
 	// simulatedVersion is the default release in virtual time, if that of real runs is an installed program.
 	simulatedVersion string

@@ -85,7 +85,10 @@ var systemsByName = newRegistry("system", map[string]System{
 	// Systems of the user.
 	plankey.SystemOfFile: {}, // see [systemOfFile]
 	"example":            {Client: exampleClient, New: makeExample},
-	"maelstrom":          {Client: maelstromClient, New: makeMaelstrom, Arguments: true, isExercise: true},
+	"maelstrom": {
+		Client: maelstromClient, New: makeMaelstrom, Arguments: true, isExercise: true,
+		Vary: maelstromSettings, fixedSettings: func(*Plan) []string { return []string{isDurable, hasStatus} },
+	},
 })
 
 // makeSystem returns the system of the plan. It may build its program, unless that is installed.
@@ -268,6 +271,35 @@ func systemOfFile(spec *command.Spec) System {
 	}
 }
 
+// The settings by which the author of a Maelstrom program says what it can do. No search draws them.
+const (
+	isDurable = "durable" // it keeps its state in its working directory
+	hasStatus = "status"  // it reports its role and term
+)
+
+func maelstromSettings(p *Plan) (map[string][]string, error) {
+	values := []string{"false", "true"}
+	for _, setting := range p.Settings {
+		if _, value, _ := strings.Cut(setting, "="); !slices.Contains(values, value) {
+			return nil, InvalidValue("settings", setting, isDurable+"=true or "+hasStatus+"=true")
+		}
+	}
+	return map[string][]string{isDurable: values, hasStatus: values}, nil
+}
+
+// declares reports whether the last value of a setting is true.
+func (p *Plan) declares(setting string) (is bool) {
+	for _, given := range p.Settings {
+		if name, value, _ := strings.Cut(given, "="); name == setting {
+			is = value == "true"
+		}
+	}
+	return is
+}
+
+// claimsDurability reports whether the system claims that a node keeps what is in its data directory.
+func (p *resolvedPlan) claimsDurability() bool { return !p.system.isExercise || p.declares(isDurable) }
+
 func maelstromClient(p *Plan) (systems.KV, error) {
 	if p.NodeBinary == "" {
 		return nil, &UsageError{"node-binary", "", "want a program that implements Maelstrom's protocol (docs/maelstrom.md)"}
@@ -282,6 +314,7 @@ func makeMaelstrom(_ context.Context, p *Plan) (systems.System, error) {
 	}
 	return maelstrom.New(maelstrom.Options{
 		Node: p.NodeBinary, Args: p.NodeArgs, Bridge: bridge.Path, BridgeArgs: bridge.Args, Workload: p.Workload,
+		Status: p.declares(hasStatus),
 	})
 }
 

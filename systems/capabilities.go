@@ -27,6 +27,9 @@ type Capabilities struct {
 	StatusCommand *StatusCommand
 	// ClientStatus is true if the clients ask for the status instead: see [ClientCapabilities].Status.
 	ClientStatus bool
+	// StatusAdvice says what a user needs for a status, if no system file could describe the system. Advice then names no
+	// such file.
+	StatusAdvice string
 	// ClientPrograms is true if Open starts a program. The time that this takes then counts towards no limit of the
 	// system.
 	ClientPrograms bool

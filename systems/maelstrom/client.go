@@ -25,6 +25,7 @@ type client struct {
 	url      string
 	nodes    []string // as the programs know them
 	node     string   // the one that gets the requests
+	host     string   // that node as the cluster knows it
 	name     string
 	requests int64 // number of requests so far
 	closed   func()
@@ -39,6 +40,9 @@ type answer struct {
 	Echo  json.RawMessage     `json:"echo"`
 	ID    json.RawMessage     `json:"id"` // of generate
 	Txn   [][]json.RawMessage `json:"txn"`
+
+	Role string `json:"role"` // of status
+	Term uint64 `json:"term"`
 
 	Messages []int64 `json:"messages"` // of read in the workload broadcast
 
@@ -56,7 +60,23 @@ func (c *client) Close() error {
 
 // Capabilities returns the capabilities of the client.
 func (c *client) Capabilities() systems.ClientCapabilities {
-	return systems.ClientCapabilities{Probe: c.probe, Documented: documented}
+	return systems.ClientCapabilities{Probe: c.probe, Documented: documented, Status: c.status}
+}
+
+// status asks the node for its role and its term, which it need not have read at the same moment.
+func (c *client) status(ctx context.Context) (histories.Status, error) {
+	a, err := c.ask(ctx, "status", nil)
+	if err != nil {
+		return histories.Status{}, err
+	}
+	if a.Role == "" {
+		return histories.Status{}, errors.New(`status: the answer has no role, such as "leader" or "follower"`)
+	}
+	status := histories.Status{Up: true, Loose: true, Role: strings.ToLower(a.Role), Term: a.Term}
+	if status.Role == "leader" {
+		status.Leader = c.host
+	}
+	return status, nil
 }
 
 // ask sends a request once. Its errors are definite where the protocol defines them so.

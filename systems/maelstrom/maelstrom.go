@@ -30,6 +30,7 @@ type Options struct {
 	Bridge     string   // path of the program maelstrom-bridge
 	BridgeArgs []string // inserted before the bridge's own arguments
 	Workload   string   // Capsize's workload, which determines the requests of the readiness probe
+	Status     bool     // the program answers requests of the type status, which Maelstrom lacks
 }
 
 // System is a program that speaks Maelstrom's protocol.
@@ -118,9 +119,12 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	}
 }
 
-// Capabilities returns the record of the messages, and a note if a node prints anything else.
+// Capabilities returns the record of the messages, a note if a node prints anything else, and the status.
 func (s *System) Capabilities() systems.Capabilities {
-	return systems.Capabilities{Messages: messages.File, Notes: s.links.notes}
+	return systems.Capabilities{
+		Messages: messages.File, Notes: s.links.notes, ClientStatus: s.options.Status,
+		StatusAdvice: "a program that answers `status` with its `role` and `term`, and --settings status=true",
+	}
 }
 
 // Open returns a client that talks only to node. Its number is unique in the run.
@@ -138,7 +142,7 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 	return &client{
 		system: s, closed: sync.OnceFunc(s.links.close), web: web.New(),
 		url: "http://" + c.Dial(clusters.Client, node, "client"), nodes: names, node: names[index],
-		name: fmt.Sprintf("c%d", number),
+		host: node, name: fmt.Sprintf("c%d", number),
 	}, nil
 }
 

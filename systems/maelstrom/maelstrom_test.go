@@ -346,3 +346,14 @@ func FuzzAnswers(f *testing.F) {
 		_, _ = identifier(data)
 	})
 }
+
+func TestAStatusNamesItsNodeAsTheClusterDoes(t *testing.T) {
+	c, _ := answering(t, "register", `{"type":"status_ok","role":"Leader","term":4}`, `{"type":"status_ok","term":4}`)
+	status, err := c.Capabilities().Status(t.Context())
+	if err != nil || status.Role != "leader" || status.Leader != "n1" || status.Term != 4 {
+		t.Errorf("%+v, %v", status, err)
+	}
+	if _, err := c.Capabilities().Status(t.Context()); err == nil {
+		t.Error("an answer without a role is accepted")
+	}
+}

@@ -54,7 +54,11 @@ func (s *search) support(fault schedule.Fault, params schedule.Params) schedule.
 	about := fault.About()
 	support := s.survey().Support(about, params)
 	if support.Lack != faultspec.SystemLacks && !s.claims(&about, params) {
-		return schedule.Support{Lack: faultspec.SystemLacks, Why: "the system " + phases.LacksData}
+		why := "the system " + phases.LacksData
+		if s.Plan.System == "maelstrom" {
+			why = "the program is not known to keep its state in its working directory (--settings durable=true)"
+		}
+		return schedule.Support{Lack: faultspec.SystemLacks, Why: why}
 	}
 	return support
 }

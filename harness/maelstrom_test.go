@@ -1,0 +1,35 @@
+package harness
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestOnlyItsSettingsGiveAMaelstromProgramAbilities(t *testing.T) {
+	for settings, want := range map[string]struct{ isValid, isDurable, hasStatus bool }{
+		"":                           {true, false, false},
+		"durable=true":               {true, true, false},
+		"durable=false status=true":  {true, false, true},
+		"durable=true durable=false": {true, false, false},
+		"durable=yes":                {},
+		"snapshots=true":             {},
+	} {
+		plan := DefaultPlan()
+		plan.System = "maelstrom"
+		plan.NodeBinary = "node"
+		plan.Settings = strings.Fields(settings)
+		if err := plan.Validate(); (err == nil) != want.isValid {
+			t.Fatalf("%s: %v", settings, err)
+		}
+		if !want.isValid {
+			continue
+		}
+		resolved, _ := plan.resolve()
+		if resolved.claimsDurability() != want.isDurable || plan.declares(hasStatus) != want.hasStatus {
+			t.Errorf("%s: durable %t, status %t", settings, resolved.claimsDurability(), plan.declares(hasStatus))
+		}
+		if space, err := plan.Space(); err != nil || len(space.Settings) > 0 {
+			t.Errorf("%s: a search draws %v: %v", settings, space.Settings, err)
+		}
+	}
+}
