@@ -158,21 +158,32 @@ func (c *Checker) unknownToModel(
 }
 
 func (c *Checker) searchKnown(b *budget, operations []histories.Operation) decision {
-	history := forPorcupine(operations)
 	ctx, done := b.begin()
 	defer done()
-	if len(history) <= maxPorcupineOperations && c.Object != Text { // reads of texts leave the search few choices
-		if outcome, _ := askPorcupine(ctx, c.Model, history, maxPorcupineSteps); outcome != search.Unknown {
+	if isShort(operations) && c.Object != Text { // reads of texts leave the search few choices
+		if outcome, _ := askPorcupine(ctx, c.Model, forPorcupine(operations), maxPorcupineSteps); outcome != search.Unknown {
 			return decision{outcome: outcome, method: ByPorcupine}
 		}
 	}
 	if d, ok := c.decideSums(ctx, operations); ok {
 		return d
 	}
+	history := forPorcupine(operations) // only now, because it takes more memory than the search for sums
 	result := search.Check(ctx, c.model(), history, search.Limits{Memory: int64(b.memory)})
 	return decision{
 		outcome: result.Outcome, method: BySearch, reason: reasonOf(result), legalBefore: firstMissing(history, result.Order),
 	}
+}
+
+// isShort reports whether Porcupine should try a history first.
+func isShort(operations []histories.Operation) bool {
+	counted := 0
+	for i := range operations {
+		if inOrder(operations[i]) {
+			counted++
+		}
+	}
+	return counted <= maxPorcupineOperations
 }
 
 // firstMissing returns the first completion of an operation that a partial linearization lacks.

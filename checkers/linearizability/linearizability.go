@@ -169,6 +169,10 @@ type key struct {
 }
 
 func (c *Checker) byKey(operations []histories.Operation) []*key {
+	counts := make(map[string]int) // lists that grow would leave four times their size as garbage
+	for i := range operations {
+		counts[operations[i].Key]++
+	}
 	byName := make(map[string]*key)
 	var keys []*key
 	for _, op := range operations {
@@ -177,7 +181,7 @@ func (c *Checker) byKey(operations []histories.Operation) []*key {
 		}
 		k := byName[op.Key]
 		if k == nil {
-			k = &key{name: op.Key}
+			k = &key{name: op.Key, operations: make([]histories.Operation, 0, counts[op.Key])}
 			byName[op.Key] = k
 			keys = append(keys, k)
 		}

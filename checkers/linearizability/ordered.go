@@ -58,6 +58,8 @@ func check[Op any](
 func translate[Op any](
 	operations []histories.Operation, one func(op *histories.Operation) (Op, bool),
 ) (ops []Op, at []int, ok bool) {
+	ops = make([]Op, 0, len(operations))
+	at = make([]int, 0, len(operations))
 	for i := range operations {
 		if !inOrder(operations[i]) {
 			continue

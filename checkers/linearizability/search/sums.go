@@ -163,6 +163,7 @@ type sums struct {
 	known   bool    // else numbers has only the changes so far
 	total   uint64  // the sum of the numbers times their factors
 	begun   [][]int // by kind: additions that were called and are not placed, the first to return first
+	offered []int   // the kinds of which begun has some, in order; a long history has far more kinds
 	waiting []int   // operations that returned the numbers, called and not placed
 	placed  []bool
 	set     mark // of the placed operations
@@ -192,7 +193,7 @@ func newSums(object Sums, ops []SumOp, usual effort, maxSteps int) *sums {
 	s := &sums{
 		ops: ops, object: object, usual: usual, maxSteps: maxSteps,
 		kinds: make([]int, len(ops)), marks: make([]mark, len(ops)),
-		placed: make([]bool, len(ops)), known: object.First != nil,
+		trail: make([]sumStep, 0, 2*len(ops)), placed: make([]bool, len(ops)), known: object.First != nil,
 		cut: object.Floor, // an order may need additions that no result includes
 	}
 	size := len(object.First)

@@ -27,9 +27,9 @@ func (s *sums) withOne(i int) (ways [][]int) {
 		ways = append(ways, []int{i})
 	}
 	missing := s.sum(s.ops[i].Before) - s.total
-	for kind, begun := range s.begun {
-		if s.known && len(begun) > 0 && s.amounts[kind] == missing {
-			ways = append(ways, []int{begun[0], i})
+	for _, kind := range s.offered {
+		if s.known && s.amounts[kind] == missing {
+			ways = append(ways, []int{s.begun[kind][0], i})
 		}
 	}
 	return ways
@@ -62,13 +62,8 @@ func (s *sums) explained(i int) (ways [][]int) {
 	}
 	limit := s.limit()
 	var soon, late [2][]int
-	kinds := 0
-	for _, begun := range s.begun {
-		if len(begun) == 0 {
-			continue
-		}
-		half := kinds % 2
-		kinds++
+	for at, kind := range s.offered {
+		begun, half := s.begun[kind], at%2
 		split := slices.IndexFunc(begun, func(i int) bool { return s.ops[i].Return == Never })
 		if split < 0 {
 			split = len(begun)

@@ -25,16 +25,24 @@ func (s *sums) offer(i int) {
 		return cmp.Or(cmp.Compare(s.ops[a].Return, s.ops[b].Return), cmp.Compare(a, b))
 	})
 	s.begun[kind] = slices.Insert(s.begun[kind], at, i)
+	if at, isOffered := slices.BinarySearch(s.offered, kind); !isOffered {
+		s.offered = slices.Insert(s.offered, at, kind)
+	}
 }
 
 // withdraw is the opposite of offer.
 func (s *sums) withdraw(i int) {
 	list := &s.waiting
-	if kind := s.kinds[i]; kind >= 0 {
+	kind := s.kinds[i]
+	if kind >= 0 {
 		list = &s.begun[kind]
 	}
 	at := slices.Index(*list, i)
 	*list = slices.Delete(*list, at, at+1)
+	if kind >= 0 && len(*list) == 0 {
+		at, _ = slices.BinarySearch(s.offered, kind)
+		s.offered = slices.Delete(s.offered, at, at+1)
+	}
 }
 
 // put places an operation next.
