@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/rules"
@@ -19,7 +20,7 @@ func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script
 	switch {
 	case !known:
 		return nil, &schedule.Error{Key: "script.rule", Value: script.Rule, Allowed: "a rule of checker rules --list"}
-	case p.Nodes != rule.Size():
+	case !slices.Contains(rule.Sizes(), p.Nodes):
 		return nil, fmt.Errorf("the script %s needs --nodes %d", rule.Name, rule.Size())
 	case written.InRegisters() && p.Workload != register.Usual, !written.CanFind():
 		return nil, &UsageError{Reason: fmt.Sprintf("the script needs a workload that can look up what it has written, "+

@@ -13,7 +13,7 @@ import (
 
 // supportOfRule returns whether the script of a rule can run, or else who lacks what for it.
 func (s *search) supportOfRule(rule rules.Rule) schedule.Support {
-	if support := s.supportOfSize(rule.Size()); !support.Works {
+	if support := s.supportOfSize(s.sizeFor(rule)); !support.Works {
 		return support
 	}
 	if rule.Reads && !s.described.LatestReads {
@@ -34,6 +34,13 @@ func (s *search) supportOfRule(rule rules.Rule) schedule.Support {
 		}
 	}
 	return first
+}
+
+// sizeFor returns the best size for the script of a rule that this search can have, or else the best of all.
+func (s *search) sizeFor(rule rules.Rule) int {
+	sizes := rule.Sizes()
+	possible := slices.IndexFunc(sizes, func(size int) bool { return s.supportOfSize(size).Works })
+	return sizes[max(possible, 0)]
 }
 
 func (s *search) supportOfSize(size int) schedule.Support {

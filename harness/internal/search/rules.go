@@ -253,12 +253,14 @@ func (s *search) testRule(ctx context.Context, it item, t test) error {
 
 // recordRule adds the run of a script to the result, and fills in its line of the checklist.
 func (s *search) recordRule(it item, o *outcome) {
-	rule, line := it.Rule, it.line
-	reach := rule.ReachIn(o.run.History)
+	line := it.line
+	reach := it.ReachIn(o.run.History)
 	line.Took = o.took
-	line.Result, line.Why = s.resultOf(rule, o, reach)
+	line.Result, line.Why = s.resultOf(o, reach)
 	if line.Result != reports.RuleNotApplicable {
 		observeSituation(line, reach)
+	} else {
+		line.Lack = faultspec.SystemLacks
 	}
 	if line.Result == reports.RuleHeld {
 		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
@@ -326,7 +328,7 @@ func (o *outcome) hasFindings() bool {
 func (o *outcome) hasKnown() bool { return len(known.Occurred(o.judgement.Known)) > 0 }
 
 // resultOf returns what the run of a script says about its rule.
-func (s *search) resultOf(rule rules.Rule, o *outcome, reach rules.Reach) (result reports.RuleResult, why string) {
+func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleResult, why string) {
 	violation := s.violationOf(o)
 	switch {
 	case o.suspect(violation):
@@ -337,8 +339,8 @@ func (s *search) resultOf(rule rules.Rule, o *outcome, reach rules.Reach) (resul
 		return reports.RuleNotReached, "a known finding occurred"
 	case o.interrupted && !o.decided():
 		return reports.RuleNotReached, "the search ended first"
-	case o.nodeDidNotStart() && rule.Size() != calibrationNodes:
-		return reports.RuleNotReached, clustersOf(rule.Size()) + " do not start; `cluster-sizes` lists those that do"
+	case o.nodeDidNotStart() && o.plan.Nodes != calibrationNodes:
+		return reports.RuleNotReached, clustersOf(o.plan.Nodes) + " do not start; `cluster-sizes` lists those that do"
 	case len(o.judgement.Failures) > 0:
 		return reports.RuleNotReached, o.title()
 	case reach.Unfit, reach.NoSnapshot && !o.lowersSnapshots():

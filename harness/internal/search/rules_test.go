@@ -66,6 +66,17 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 	}
 }
 
+func TestAScriptOfThreeNodesRunsOnTheSmallestClusterThatItCanDivide(t *testing.T) {
+	s := calibratedWith(t, harness.DefaultPlan(), true)
+	rule, _ := rules.Named("log-survives-restart")
+	for want, sizes := range map[int][]int{3: {3, 5}, 5: {4, 5, 7}, 7: {7}, 0: {2, 4}} {
+		s.system.Sizes = sizes
+		if test, _ := s.scriptTest(rule, 1); test.plan.Nodes != want {
+			t.Errorf("of %v it gets %d nodes", sizes, test.plan.Nodes)
+		}
+	}
+}
+
 func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) {
 	s := calibratedWith(t, harness.DefaultPlan(), true)
 	for _, c := range []struct {
@@ -80,7 +91,7 @@ func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) 
 		{checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, reports.RuleHeld},
 		{checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
 	} {
-		if got, _ := s.resultOf(rules.All[0], ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
+		if got, _ := s.resultOf(ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}

@@ -41,7 +41,7 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	settings, election := scriptSettings(rule, s.system)
 	plan := s.Plan
 	plan.Seed = seed
-	plan.Nodes = rule.Size()
+	plan.Nodes = s.sizeFor(rule)
 	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
 	plan.Settings = slices.Concat(plan.Settings, settings)
 	plan.TimeLimit = max(2*time.Minute, scriptElections*election).Round(time.Second)

@@ -191,7 +191,7 @@ func (s *Stage) Crash(crash Kind, node string) *Fault {
 	f := s.begin(crash, []string{node})
 	s.await(s.faultLimit(), f.isDecided)
 	s.tell(crash.begins+", unless it has exited", node)
-	s.cluster.Callers.Close(node)
+	s.cluster.Callers.Close(f.nodes...)
 	return f
 }
 
@@ -248,7 +248,7 @@ func (s *Stage) Split(groups ...[]string) {
 
 // Deafen holds back everything that is sent to a node, while its own messages arrive.
 func (s *Stage) Deafen(node string) {
-	s.setCuts(schedule.Between(s.Others(node), []string{node}))
+	s.setCuts(schedule.Between(s.membersOf(s.Others(node)...), s.membersOf(node)))
 	s.tell("the messages to %s are held back", node)
 }
 
@@ -268,8 +268,9 @@ func (s *Stage) Release(from, to string) {
 // pairsBetween returns the pairs of nodes that share no group.
 func (s *Stage) pairsBetween(groups ...[]string) []faultspec.Pair {
 	return lists.Filter(schedule.AllPairs(s.cluster.Nodes), func(pair faultspec.Pair) bool {
-		return !slices.ContainsFunc(groups, func(group []string) bool {
-			return slices.Contains(group, pair.From) && slices.Contains(group, pair.To)
+		from, to := s.groupOf(pair.From).members[0], s.groupOf(pair.To).members[0]
+		return from != to && !slices.ContainsFunc(groups, func(group []string) bool {
+			return slices.Contains(group, from) && slices.Contains(group, to)
 		})
 	})
 }
@@ -296,12 +297,12 @@ func (s *Stage) replacePartition(kind Kind, pairs []faultspec.Pair) {
 }
 
 func (s *Stage) begin(kind Kind, nodes []string) *Fault {
-	f := &Fault{kind: kind, nodes: nodes}
+	f := &Fault{kind: kind, nodes: s.membersOf(nodes...)}
 	if !s.isActive() {
 		return f
 	}
 	s.attempt.faults = append(s.attempt.faults, f)
-	f.end = s.cluster.Perform(kind.Step(nodes...), func(e histories.Event) {
+	f.end = s.cluster.Perform(kind.Step(f.nodes...), func(e histories.Event) {
 		s.locked(func() { f.note(e, s.now()) })
 	})
 	return f

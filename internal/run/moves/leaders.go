@@ -35,7 +35,7 @@ func (s *Stage) Begin() []string {
 	s.hasLastIndex = status.Last > 0
 	followers := s.Others(leader)
 	s.Random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
-	return append([]string{leader}, followers...)
+	return s.formGroups(append([]string{leader}, followers...))
 }
 
 // findLeader finds a leader that nothing reveals. The others commit at once without any node but the leader, and each
@@ -54,8 +54,11 @@ func (s *Stage) findLeader() string {
 	return append(needed, s.cluster.Nodes...)[0]
 }
 
-// Others returns all nodes but these.
-func (s *Stage) Others(nodes ...string) []string { return schedule.Without(s.cluster.Nodes, nodes) }
+// Others returns all nodes of the script but these.
+func (s *Stage) Others(nodes ...string) []string {
+	standsForItself := func(node string) bool { return s.groupOf(node).members[0] == node }
+	return schedule.Without(lists.Filter(s.cluster.Nodes, standsForItself), nodes)
+}
 
 // Serve waits until a quorum has committed a write, and returns its leader. If nothing reveals that, any node serves
 // like a leader, and Serve returns the first.
@@ -79,7 +82,7 @@ func (s *Stage) serve(nodes []string) (leader, key string) {
 	s.keep(first.key)
 	s.attempt.latest = *first
 	if s.cluster.OnlyLeaderWrites {
-		leader = first.node
+		leader = s.noteLeader(first.node)
 	} else if s.cluster.Status != nil {
 		leader = s.awaitLeader(2, nodes)
 	}
@@ -188,7 +191,7 @@ func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !s
 // other ones. It returns 0 if the node reports none.
 func (s *Stage) AwaitRecordedTerm(node string) (term uint64) {
 	s.Watch(1, func() bool {
-		term = s.Term(node)
+		term = s.statusOf(node).Term
 		return term == 0 || s.cluster.Recorded(node).Term == term
 	})
 	return term
@@ -215,27 +218,19 @@ func (s *Stage) Term(node string) uint64 { return s.Status(node).Term }
 // Leads reports whether a node says that it leads.
 func (s *Stage) Leads(node string) bool { return s.Status(node).Role == "leader" }
 
-// Status returns what a node says about itself, if anything.
-func (s *Stage) Status(node string) histories.Status {
-	if s.cluster.Status == nil || !s.isActive() {
-		return histories.Status{}
-	}
-	return s.cluster.Status(s.ctx, node)
-}
-
 func (s *Stage) awaitLeader(elections float64, nodes []string) (leader string) {
 	s.Watch(elections, func() bool {
-		leader = s.leaderAmong(nodes)
+		leader = s.leaderAmong(s.membersOf(nodes...))
 		return leader != ""
 	})
-	return leader
+	return s.noteLeader(leader)
 }
 
-// leaderAmong returns the node that leads the highest term of some nodes, or "".
+// leaderAmong returns the node that leads the highest term of some single nodes, or "".
 func (s *Stage) leaderAmong(nodes []string) (leader string) {
 	var highest uint64
 	for _, node := range nodes {
-		status := s.Status(node)
+		status := s.statusOf(node)
 		if status.Term > highest {
 			highest = status.Term
 			leader = ""

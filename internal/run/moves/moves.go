@@ -30,11 +30,13 @@ import (
 
 // Cluster is what the moves act on.
 type Cluster struct {
-	Nodes   []string
-	Clock   clock.Clock
-	Seed    uint64
-	Callers *clientloop.Callers
-	Marks   marks.Marks // are the writes and the reads
+	Nodes []string
+	// ScriptNodes is the number of nodes for which the script is written; 0: as many as there are.
+	ScriptNodes int
+	Clock       clock.Clock
+	Seed        uint64
+	Callers     *clientloop.Callers
+	Marks       marks.Marks // are the writes and the reads
 	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 	// Status returns the status of a node, whose term is 0 if it is unknown. Nil: neither a status nor a log has roles.
@@ -73,6 +75,7 @@ type Stage struct {
 	window  int   // how many requests of [Stage.Write] and [Stage.Read] are open at a time
 
 	hasTerms, hasLastIndex bool // the statuses have them
+	hidesCampaigns         bool // no campaign has shown in a status, although there was enough time
 
 	mu   sync.Mutex // guards the rest, and the states of requests and faults; it is never held while time passes
 	wake func()     // of the script, while it waits
@@ -86,6 +89,7 @@ type attempt struct {
 	firstKey     int         // its position in [Stage].keys
 	latest       request     // the last acknowledged write
 	situation    Observation // all that was passed to [Stage.Confirm]
+	groups       []*group    // nil if each node of the script is a single one
 	requests     []*request
 	faults       []*Fault
 	partition    *Fault           // nil: all nodes are connected

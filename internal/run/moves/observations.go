@@ -142,9 +142,17 @@ func (s *Stage) WithTerms(o Observation) Observation {
 	return o
 }
 
-// AwaitCampaign waits for the time of some elections at most until one of some nodes, which had followed the leader of
-// a term, campaigns.
-func (s *Stage) AwaitCampaign(elections float64, term uint64, nodes ...string) Observation {
+// campaignTime is the time within which a node without a leader campaigns, in elections. A measured election ends with
+// the shorter of two timeouts.
+const campaignTime = 3
+
+// AwaitCampaign waits until one of some nodes, which had followed the leader of a term and have lost it some elections
+// ago, campaigns. If the statuses do not show that, it waits until that is likely.
+func (s *Stage) AwaitCampaign(ago float64, term uint64, nodes ...string) Observation {
+	limit := float64(campaignTime)
+	if !s.hasTerms || s.hidesCampaigns {
+		limit = 1
+	}
 	o := Hidden("a node that campaigns keeps its term, as with PreVote, so its status shows no campaign")
 	campaigns := func(node string) bool {
 		status := s.Status(node)
@@ -154,7 +162,8 @@ func (s *Stage) AwaitCampaign(elections float64, term uint64, nodes ...string) O
 		}
 		return does
 	}
-	s.Watch(elections, func() bool { return s.hasTerms && slices.ContainsFunc(nodes, campaigns) })
+	s.Watch(max(limit-ago, 0.1), func() bool { return s.hasTerms && slices.ContainsFunc(nodes, campaigns) })
+	s.hidesCampaigns = o.sight == hidden
 	return s.WithTerms(o)
 }
 

@@ -246,9 +246,10 @@ func (s *Stage) keep(key int64) { s.locked(func() { s.keys = append(s.keys, key)
 
 // completeAll performs an operation on each key, and expects that all succeed.
 func (s *Stage) completeAll(f, node string, keys []int64) (completed []*request) {
+	front := s.frontOf(node)
 	timeout := s.requestTimeout()
 	for part := range slices.Chunk(keys, s.window) {
-		for _, r := range lists.Map(part, func(key int64) *request { return s.send(f, node, key, timeout) }) {
+		for _, r := range lists.Map(part, func(key int64) *request { return s.send(f, front, key, timeout) }) {
 			ended := s.await(timeout+s.cluster.Patience, func() bool { return r.ended })
 			if !ended {
 				s.Expect(false, "a client of %s did not return", node)
@@ -263,7 +264,8 @@ func (s *Stage) completeAll(f, node string, keys []int64) (completed []*request)
 
 // sendAll returns when an operation on each key is on its way.
 func (s *Stage) sendAll(f, node string, keys []int64) []*request {
-	requests := lists.Map(keys, func(key int64) *request { return s.send(f, node, key, s.timeOf(openTime)) })
+	front := s.frontOf(node)
+	requests := lists.Map(keys, func(key int64) *request { return s.send(f, front, key, s.timeOf(openTime)) })
 	sent := s.await(s.cluster.Patience, func() bool { return !slices.ContainsFunc(requests, (*request).isUnsent) })
 	s.Expect(sent, "a client of %s did not start", node)
 	return requests
@@ -274,6 +276,7 @@ func (s *Stage) sendAll(f, node string, keys []int64) []*request {
 //
 // It continues for a while after the quorum should have served, so that the checkers have the evidence if it does not.
 func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request {
+	nodes = s.membersOf(nodes...)
 	began := s.now()
 	longest := max(s.cluster.OpTimeout, s.cluster.Election)
 	var requests []*request

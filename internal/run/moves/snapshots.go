@@ -76,7 +76,8 @@ type CatchUp struct {
 // BeginCatchUp is called before a node returns that has missed some writes of a leader.
 func (s *Stage) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 	lines := len(s.cluster.Snapshots.all())
-	return CatchUp{node: node, leader: leader, missed: missed, lines: lines, copies: len(s.look().Copies(node))}
+	copies := len(s.look().Copies(node))
+	return CatchUp{node: node, leader: s.frontOf(leader), missed: missed, lines: lines, copies: copies}
 }
 
 // logLag is how long it may take until a line that a node has logged is read.

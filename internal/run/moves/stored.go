@@ -20,7 +20,7 @@ func (s *Stage) newWrites(node string) Writes {
 	if !s.hasLastIndex {
 		return Writes{}
 	}
-	status := s.Status(node)
+	status := s.statusOf(s.frontOf(node))
 	return Writes{term: status.Term, lastIndex: status.Last}
 }
 
@@ -42,7 +42,7 @@ func (s *Stage) HasUnacknowledged(node string, w Writes) Observation {
 	if w.count() == 0 {
 		return Saw(false, "a write had no acknowledgement when its node exited")
 	}
-	count, where := s.countAt(node, w)
+	count, where := s.countAt(s.frontOf(node), w)
 	if where == "" {
 		return invisible
 	}
@@ -70,6 +70,7 @@ func (s *Stage) Has(node string, w Writes, least int) Observation {
 	if !s.isActive() {
 		return Observation{}
 	}
+	node = s.frontOf(node)
 	var count int
 	var where string
 	s.Watch(storeTime, func() bool {
@@ -96,6 +97,7 @@ func (s *Stage) Lacks(w Writes, nodes ...string) Observation {
 	if !s.isActive() {
 		return Observation{}
 	}
+	nodes = s.membersOf(nodes...)
 	for _, node := range nodes {
 		count, where := s.countAt(node, w)
 		if where == "" {
@@ -119,7 +121,7 @@ var invisible = Hidden("no key is visible in the files of `data`; `last` in `sta
 // does. The last index comes first, because it includes the entries that are only in memory.
 func (s *Stage) countAt(node string, w Writes) (count int, where string) {
 	if w.lastIndex > 0 {
-		status := s.Status(node)
+		status := s.statusOf(node)
 		switch {
 		case status.Last == 0:
 		case status.Last <= w.lastIndex:

@@ -46,7 +46,9 @@ func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 	defer r.followers.guess.Update(func(f *leaders.Followers) { *f = guess })
 	callers := loop.NewCallers()
 	defer callers.Close(r.Nodes...)
-	stage := moves.New(r.forScript(cluster, callers))
+	scene := r.forScript(cluster, callers)
+	scene.ScriptNodes = rule.Size()
+	stage := moves.New(scene)
 	loop.Generator = scriptedReads{loop.Generator, stage}
 
 	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())

@@ -75,7 +75,7 @@ func minorityElectsNobody(s *moves.Stage) {
 	s.Split(n[1:3], n[3:5])
 	s.Confirm(s.Acknowledged())
 	s.Wait(3)
-	s.Confirm(s.AwaitCampaign(0.25, first, n[1:3]...), s.AwaitCampaign(0.25, first, n[3:5]...))
+	s.Confirm(s.AwaitCampaign(3, first, n[1:3]...), s.AwaitCampaign(3, first, n[3:5]...))
 	s.Offer(n[1:]...)
 	s.Wait(0.5)
 }
@@ -117,7 +117,7 @@ func lateVote(s *moves.Stage) {
 	s.Expect(asked && !s.Leads(candidate), "the cut did not come between the request and the vote")
 	s.End(delay)
 	s.Serve(a, voter)
-	s.AwaitCampaign(2, first+1, candidate) // with PreVote its term stays
+	s.AwaitCampaign(1, first+1, candidate) // with PreVote its term stays
 	if s.Term(candidate) > first+1 {
 		s.Watch(4, func() bool { return s.Term(candidate) > s.Term(voter) })
 	}
@@ -134,7 +134,7 @@ func votesDoNotAddUp(s *moves.Stage) {
 	first := s.Term(a)
 	s.Connect(a, c, d, e)
 	s.Wait(3)
-	campaigns := s.AwaitCampaign(0.25, first, b)
+	campaigns := s.AwaitCampaign(3, first, b)
 	s.Split([]string{b, c}, []string{a, c, d, e}) // C still hears A, so B asks first
 	s.Watch(2, func() bool { return s.Term(c) > first })
 	s.Wait(0.1)
@@ -158,7 +158,7 @@ func voteForCompleteLog(s *moves.Stage) {
 	a, b, c := three(s)
 	first := s.Term(a)
 	lags := s.Lacks(leaveBehind(s, a, c), c)
-	s.Confirm(lags, s.AwaitCampaign(1.5, first, c))
+	s.Confirm(lags, s.AwaitCampaign(0, first, c))
 	s.Wait(s.Random.Float64() / 4)
 	s.Connect(b, c)
 	s.Read(s.Serve(b, c))

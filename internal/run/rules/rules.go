@@ -25,7 +25,7 @@ type Rule struct {
 	Script    func(*moves.Stage)
 	Rounds    int // how many different situations the script has, one for each [moves.Stage].Round; 0: one
 	Repeats   int // how often it is to reach each of them, if a bug shows only by chance; 0: once
-	Nodes     int // 0: three
+	Nodes     int // 0: three, or five to seven in three groups
 
 	Reads     bool // only a system with linearizable reads promises it
 	Snapshots bool // the situation has occurred only if a node has received a snapshot
@@ -70,8 +70,16 @@ func AwaitsSnapshots(name string) bool {
 	return slices.ContainsFunc(snapshots, func(r Rule) bool { return r.Name == name })
 }
 
-// Size returns the number of nodes that the script needs.
+// Size returns the number of nodes for which the script is written.
 func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
+
+// Sizes returns the sizes of the clusters on which the script can play, the best one first.
+func (r Rule) Sizes() []int {
+	if r.Nodes == 0 {
+		return []int{3, 5, 6, 7}
+	}
+	return []int{r.Nodes}
+}
 
 // Faults returns a step for each kind of fault that the script needs.
 func (r Rule) Faults() []schedule.Step {
