@@ -51,6 +51,7 @@ type Cluster struct {
 	Record   func(histories.Event) // of the observer
 
 	OnlyLeaderWrites bool          // followers refuse writes
+	NoDemotion       bool          // a node becomes a learner only by joining as one
 	IsReference      bool          // it is the simulation of reference nodes
 	Resets           bool          // connections can be reset; see [Stage.ConnectAndReset]
 	Election         time.Duration // about how long it takes to replace a leader; 0: a second

@@ -10,9 +10,11 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // onStage calls a function in virtual time with a stage of three nodes, and returns the keys of the recorded events.
@@ -160,6 +162,45 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 			s.NeedTerms()
 			if s.attempt.outcome != want {
 				t.Errorf("term %d: %q: %s", term, s.attempt.outcome, s.attempt.why)
+			}
+		})
+	}
+}
+
+func TestALearnerIsMadeInTheWayThatTheSystemHas(t *testing.T) {
+	for name, c := range map[string]struct {
+		noDemotion  bool
+		maxLearners int
+		steps       string
+		isUnfit     bool
+	}{
+		"by demotion":       {false, 2, "demote demote", false},
+		"by joining":        {true, 2, "remove add end-remove remove add end-remove", false},
+		"one is too few":    {true, 1, "remove add end-remove remove add", true},
+		"none is a failure": {true, 0, "remove add", false},
+	} {
+		var steps []string
+		learners := 0
+		perform := func(step schedule.Step, listen func(histories.Event)) func() {
+			steps = append(steps, step.Fault)
+			phase := histories.TookEffect
+			if step.Fault == "add" {
+				learners++
+				if learners > c.maxLearners {
+					phase = histories.Missed
+				}
+			}
+			listen(histories.Event{Fault: &histories.Fault{Phase: phase}})
+			return func() {
+				steps = append(steps, "end-"+step.Fault)
+				listen(histories.Event{Fault: &histories.Fault{Phase: histories.Healed}})
+			}
+		}
+		onStage(t, Cluster{NoDemotion: c.noDemotion, Perform: perform, Callers: new(clientloop.Callers)}, func(s *Stage) {
+			s.MakeLearner("n2")
+			s.MakeLearner("n3")
+			if got := strings.Join(steps, " "); got != c.steps || (s.attempt.outcome == evidence.ScriptUnfit) != c.isUnfit {
+				t.Errorf("%s: %s: %s", name, got, s.attempt.why)
 			}
 		})
 	}

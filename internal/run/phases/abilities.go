@@ -44,7 +44,7 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 		ability(schedule.Removal, removes, "has no interface to remove a member", "`members` with `list` and `remove`"),
 		SystemAbility(schedule.RunningRemoved, removes && can.RemovedMayRun, system+" needs a removed node to be stopped"),
 		ability(schedule.Learners, addsLearners, "cannot add a learner", "`members.add-learner`"),
-		ability(schedule.Promotion, demotes || addsLearners, "has no learners", "`members.promote`"),
+		ability(schedule.Promotion, demotes || addsLearners, "has no learners", "`members` with `promote`"),
 		ability(schedule.Transfers, members && !limits.NoTransfer, "has no interface to transfer its leadership",
 			"`transfer`"),
 		ability(schedule.Maintenance, can.Maintain != nil || len(can.Maintenance) > 0, "has no interface for maintenance",

@@ -109,6 +109,7 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 	}
 	if r.Can.Membership != nil {
 		c.Transfer = r.Members().Transfer
+		c.NoDemotion = !r.canDemote()
 	}
 	return c
 }

@@ -26,7 +26,7 @@ var membership = []Rule{
 		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 5,
 		Statement: "A learner counts for no majority",
 		Situation: "A and two learners have a tail that the other voters lack",
-		faults:    []moves.Kind{moves.Demote},
+		faults:    []moves.Kind{moves.Learners},
 	},
 }
 
@@ -72,8 +72,8 @@ func removedLeaderRetires(s *moves.Stage) {
 func learnerDoesNotCount(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	s.Inject(moves.Demote, d)
-	s.Inject(moves.Demote, e)
+	s.MakeLearner(d)
+	s.MakeLearner(e)
 	s.Write(a, 1)
 	s.Wait(0.5)
 	s.Split([]string{a, d, e}, []string{b, c})
