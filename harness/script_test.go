@@ -32,6 +32,7 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 	testenv.Slow(t)
 	for _, rule := range slices.Concat(rules.All, rules.Random, []rules.Rule{rules.Walk}) {
 		t.Run(rule.Name, func(t *testing.T) {
+			snapshots := rule.Snapshots
 			rule.Snapshots = false // simulated nodes have no logs
 			why := ""
 			for seed := uint64(1); seed <= 10; seed++ { // the network of some seeds is too bad for a script
@@ -51,7 +52,11 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 				if i := slices.IndexFunc(run.history, undeclared); i >= 0 {
 					t.Fatalf("the rule does not list its fault %s", run.history[i].Fault.Name)
 				}
-				why = rule.ReachIn(run.history, nil).Why
+				reach := rule.ReachIn(run.history)
+				why = reach.Why
+				if why == "" && rule.Situation != "" && rule.AbsentAt(run.history, scriptTimeLimit, true) != "" && !snapshots {
+					t.Fatalf("seed %d: the script has not confirmed its situation", seed)
+				}
 				if why == "" {
 					return
 				}
@@ -64,9 +69,26 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 	}
 }
 
+func TestAScriptOfThreeNodesReachesItsSituationInLargerClusters(t *testing.T) {
+	testenv.Slow(t)
+	rule, _ := rules.Named("repair-survives-restart")
+	for _, nodes := range rule.Sizes()[1:] {
+		plan, options := scriptedPlan(rule, 1)
+		plan.Nodes = nodes
+		simulation, err := options.NewSimulation(plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := simulation.judge(t.Context())
+		if reach := rule.ReachIn(run.history); run.Status != StatusValid || len(reach.Evidence) == 0 {
+			t.Errorf("%d nodes: %s; %+v", nodes, run.Headline, reach)
+		}
+	}
+}
+
 func TestAScriptThatDoesNotSuitItsPlanIsRejected(t *testing.T) {
 	for want, change := range map[string]func(*Plan, *schedule.Schedule){
-		"--nodes 3":        func(p *Plan, _ *schedule.Schedule) { p.Nodes = 5 },
+		"--nodes 3":        func(p *Plan, _ *schedule.Schedule) { p.Nodes = 4 },
 		"needs a workload": func(p *Plan, _ *schedule.Schedule) { p.Workload = "lock" },
 		"script.rule":      func(_ *Plan, s *schedule.Schedule) { s.Script.Rule = "none" },
 		"script.election":  func(_ *Plan, s *schedule.Schedule) { s.Script.Election = -1 },

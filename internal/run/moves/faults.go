@@ -336,7 +336,7 @@ func (s *Stage) awaitEffect(f *Fault) {
 	if f.kind.begins != "" {
 		s.tell(f.kind.begins, lists.And(f.nodes))
 	}
-	if (schedule.Planned{Fault: f.kind.fault}).About().Effect.Process == histories.ProcessEnded {
+	if f.endsProcess() {
 		s.cluster.Callers.Close(f.nodes...) // or each would lose a request on its dead connection
 	}
 }

@@ -18,13 +18,17 @@ type group struct {
 	front   string // the member that has led last, and so gets the requests
 }
 
+func (s *Stage) hasGroups() bool {
+	return s.cluster.ScriptNodes > 0 && s.cluster.ScriptNodes < len(s.cluster.Nodes)
+}
+
 // formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each. The group
 // of the first node is the smallest.
 func (s *Stage) formGroups(nodes []string) []string {
-	size := s.cluster.ScriptNodes
-	if size == 0 || size >= len(nodes) {
+	if !s.hasGroups() {
 		return nodes
 	}
+	size := s.cluster.ScriptNodes
 	for _, node := range nodes[:size] {
 		s.attempt.groups = append(s.attempt.groups, &group{members: []string{node}, front: node})
 	}

@@ -35,7 +35,7 @@ func (s *Stage) Begin() []string {
 	s.hasLastIndex = status.Last > 0
 	followers := s.Others(leader)
 	s.Random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
-	return s.formGroups(append([]string{leader}, followers...))
+	return s.formGroups(append([]string{leader}, s.placeWitnesses(followers)...))
 }
 
 // findLeader finds a leader that nothing reveals. The others commit at once without any node but the leader, and each
@@ -80,7 +80,7 @@ func (s *Stage) serve(nodes []string) (leader, key string) {
 		return "", ""
 	}
 	s.keep(first.key)
-	s.attempt.latest = *first
+	s.noteAcknowledgement(first)
 	if s.cluster.OnlyLeaderWrites {
 		leader = s.noteLeader(first.node)
 	} else if s.cluster.Status != nil {
@@ -97,6 +97,7 @@ func (s *Stage) Elect(node string, voters ...string) {
 
 // AwaitElected is [Stage.Elect] for nodes that an earlier move has connected.
 func (s *Stage) AwaitElected(node string, voters ...string) {
+	s.expectCandidate(node)
 	leader := s.Serve(append([]string{node}, voters...)...)
 	s.Expect(leader == node, "%s became the leader instead of %s", leader, node)
 }
@@ -124,6 +125,7 @@ func (s *Stage) StopAtVictory(one, other string) (winner, voter string) {
 // AwaitVictory returns the first of some nodes that leads, without sending a request to them.
 func (s *Stage) AwaitVictory(nodes ...string) string {
 	s.NeedRoles()
+	s.expectCandidate(nodes...)
 	winner := s.awaitLeader(winLimit, nodes)
 	s.Expect(winner != "", "%s elected no leader", lists.And(nodes))
 	s.tell("%s wins an election", winner)

@@ -33,6 +33,7 @@ type Cluster struct {
 	Nodes []string
 	// ScriptNodes is the number of nodes for which the script is written; 0: as many as there are.
 	ScriptNodes int
+	NeverLead   []string // the witnesses
 	Clock       clock.Clock
 	Seed        uint64
 	Callers     *clientloop.Callers
@@ -89,6 +90,7 @@ type attempt struct {
 	outcome, why string      // empty as long as every move has had its effect
 	firstKey     int         // its position in [Stage].keys
 	latest       request     // the last acknowledged write
+	absent       []string    // the nodes that were cut off or down then
 	situation    Observation // all that was passed to [Stage.Confirm]
 	groups       []*group    // nil if each node of the script is a single one
 	requests     []*request

@@ -69,7 +69,7 @@ func (s *Stage) Write(node string, count int) Writes {
 	keys := s.newKeys(count)
 	w.requests = s.completeAll(write, node, keys)
 	if s.isActive() {
-		s.attempt.latest = *w.requests[count-1]
+		s.noteAcknowledgement(w.requests[count-1])
 	}
 	s.tell("%s acknowledges %s", node, describeKeys(keys))
 	return w
@@ -90,7 +90,7 @@ func (s *Stage) writeFirst(leader string) {
 	wasAnswered := func(r *request) bool { return r.endedAt-r.sentAt < timeout/2 }
 	switch {
 	case len(failed) == 0:
-		s.attempt.latest = *requests[len(requests)-1]
+		s.noteAcknowledgement(requests[len(requests)-1])
 		s.tell("%s acknowledges %s", leader, describeKeys(keys))
 	case s.window > 1 && !slices.ContainsFunc(failed, wasAnswered) && s.Term(leader) == term:
 		s.Write(leader, 1)
@@ -276,6 +276,7 @@ func (s *Stage) sendAll(f, node string, keys []int64) []*request {
 //
 // It continues for a while after the quorum should have served, so that the checkers have the evidence if it does not.
 func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request {
+	s.expectCandidate(nodes...)
 	nodes = s.membersOf(nodes...)
 	began := s.now()
 	longest := max(s.cluster.OpTimeout, s.cluster.Election)
