@@ -50,7 +50,7 @@ func (s *Stage) findLeader() string {
 		s.Wait(0.5)
 		return !committed
 	})
-	s.Expect(len(needed) == 1, "the leader was not found; `status` or `leader-line` in the system file would reveal it")
+	s.Expect(len(needed) == 1, "the leader was not found; %s would reveal it", s.adviceForRoles())
 	return append(needed, s.cluster.Nodes...)[0]
 }
 
@@ -160,7 +160,11 @@ func (s *Stage) Transfer(to string, elections float64) (accepted func() Observat
 
 // NeedRoles ends a script unless the nodes say who leads.
 func (s *Stage) NeedRoles() {
-	s.require(s.cluster.Status != nil, "`status` or `leader-line` in the system file")
+	s.require(s.cluster.Status != nil, s.adviceForRoles())
+}
+
+func (s *Stage) adviceForRoles() string {
+	return cmp.Or(s.cluster.StatusAdvice, "`status` or `leader-line` in the system file")
 }
 
 // NeedReferenceNodes ends a script unless it runs in the simulation of reference nodes.
@@ -184,7 +188,8 @@ func (s *Stage) NeedTerms() {
 		s.Expect(false, "the nodes did not report their statuses")
 		s.misses = maxMisses - 1 // further attempts would only wait as long
 	}
-	s.require(reports, "`status` with the current `term` in the system file, as a request or with `program: true`")
+	s.require(reports, cmp.Or(s.cluster.StatusAdvice,
+		"`status` with the current `term` in the system file, as a request or with `program: true`"))
 }
 
 func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !status.AppliedTerm }

@@ -42,6 +42,8 @@ type Cluster struct {
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 	// Status returns the status of a node, whose term is 0 if it is unknown. Nil: neither a status nor a log has roles.
 	Status func(ctx context.Context, node string) histories.Status
+	// StatusAdvice says what the user needs for a status, if that is no key of a system file.
+	StatusAdvice string
 	// Recorded returns the last status of a node that the history has.
 	Recorded func(node string) histories.Status
 	// Follow looks where the keys are stored. It may be nil.

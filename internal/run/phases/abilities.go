@@ -29,7 +29,10 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 	removes := members && !limits.NoRemoval
 	addsLearners := removes && !limits.NoLearners
 	ability := func(name string, has bool, lack, keys string) faultspec.Ability {
-		return SystemAbility(name, has, system+" "+lack+" ("+keys+" in a system file)")
+		if can.StatusAdvice == "" {
+			lack += " (" + keys + " in a system file)"
+		}
+		return SystemAbility(name, has, system+" "+lack)
 	}
 	emergency := func(name string) faultspec.Ability {
 		lack := whyNoEmergency(name, can)

@@ -97,9 +97,8 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		Nodes: r.Nodes, Clock: r.Clock, Seed: r.ProbeSeed, Callers: callers, Perform: cluster.Perform,
 		Marks:    marks.In(r.Workload.Name(), r.Can.Queues),
 		Election: cluster.Script().Election, OpTimeout: r.OpTimeout, Patience: r.probeLimit(), TimeLimit: r.End,
-		Resets:    cluster.Script().Resets,
-		NeverLead: r.Traits.NeverLead,
-		Follow:    r.Follow, Recorded: r.Observer.latestOf, Snapshots: &r.Observer.snapshots,
+		Resets: cluster.Script().Resets, StatusAdvice: r.Can.StatusAdvice, NeverLead: r.Traits.NeverLead,
+		Follow: r.Follow, Recorded: r.Observer.latestOf, Snapshots: &r.Observer.snapshots,
 		OnlyLeaderWrites: followers.Refuse, Record: func(e histories.Event) { Observed(r.History, e) },
 	}
 	if transparent, is := r.Cluster.(transparentCluster); is {
