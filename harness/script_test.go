@@ -54,7 +54,7 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 				}
 				reach := rule.ReachIn(run.history)
 				why = reach.Why
-				if why == "" && rule.Situation != "" && rule.AbsentAt(run.history, scriptTimeLimit, true) != "" && !snapshots {
+				if why == "" && rule.Situation != "" && rule.ReachAt(run.history, scriptTimeLimit, true).Why != "" && !snapshots {
 					t.Fatalf("seed %d: the script has not confirmed its situation", seed)
 				}
 				if why == "" {

@@ -15,7 +15,7 @@ import (
 // scriptFailure is what a failure says about the rules.
 type scriptFailure struct {
 	rules.Failure
-	absent string // why the situation of its rule cannot have caused it; empty if it can
+	reach rules.Reach // of its script at that time
 }
 
 // inspectFailure returns what the run of a failure says about the rules.
@@ -32,8 +32,8 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 		at = min(at, cmp.Or(v.At, at))
 	}
 	history := o.run.History
-	f.absent = rule.AbsentAt(history, at, o.lowersSnapshots())
-	f.InSituation = f.absent == ""
+	f.reach = rule.ReachAt(history, at, o.lowersSnapshots())
+	f.InSituation = f.reach.Why == ""
 	f.Circumstances = rules.CircumstancesAt(history, o.plan.Nodes, at)
 	if attempts := evidence.Attempts(history); len(attempts) > 0 {
 		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
@@ -55,44 +55,39 @@ func (s *search) blameRules() {
 	s.result.Failures = nil
 	for _, bug := range bugs {
 		shown := found[bug.Shown]
-		s.blame(shown, s.scripted[bug.Shown].absent)
+		s.blame(shown, s.scripted[bug.Shown].reach)
 		for _, i := range bug.Repeats {
 			shown.Tests += found[i].Tests
-			s.block(found[i], s.scripted[i].absent, shown)
+			s.block(found[i], s.scripted[i].reach, shown)
 		}
 		s.result.Failures = append(s.result.Failures, shown)
 	}
 }
 
-// blame enters a failure in the line of its rule, and returns that line. absent is as in [scriptFailure].
-func (s *search) blame(f reports.Failure, absent string) *reports.Rule {
+// blame enters a failure in the line of its rule, and returns that line.
+func (s *search) blame(f reports.Failure, reach rules.Reach) *reports.Rule {
 	i := slices.IndexFunc(s.result.Rules, func(line reports.Rule) bool { return line.Name == f.Rule })
 	if i < 0 {
 		return new(reports.Rule)
 	}
 	line := &s.result.Rules[i]
+	observeSituation(line, reach)
 	line.Report = f.Report
-	if absent != "" {
-		line.Result = reports.RuleNotReached
-		line.Observed = reports.SituationAbsent
-		line.Evidence = nil
-		line.Why = reports.Lines("its run failed outside its situation (" + absent + "): " + f.Title)
-		return line
-	}
 	line.Result = reports.RuleViolated
 	line.Why = f.Title
-	if line.Observed != reports.SituationConfirmed { // the failure may have ended the script early
-		line.Observed = reports.SituationUnobserved
+	if reach.Why != "" {
+		line.Result = reports.RuleNotReached
+		line.Why = reports.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
 	}
 	return line
 }
 
 // block says in the line of a rule that its run has failed because of a bug that another failure shows.
-func (s *search) block(f reports.Failure, absent string, shown reports.Failure) {
+func (s *search) block(f reports.Failure, reach rules.Reach, shown reports.Failure) {
 	if f.Rule == shown.Rule {
 		return
 	}
-	line := s.blame(f, absent)
+	line := s.blame(f, reach)
 	line.Result = reports.RuleNotReached
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
 	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"

@@ -102,7 +102,7 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 	s.only = rules.All
 	for _, f := range []scriptFailure{
 		{Failure: rules.Failure{Rule: "blocked", InSituation: true, Symptom: "lost", Circumstances: []string{"kill"}}},
-		{Failure: rules.Failure{Rule: "outside", Symptom: "exit"}, absent: "no snapshot"},
+		{Failure: rules.Failure{Rule: "outside", Symptom: "exit"}, reach: rules.Reach{Why: "no snapshot"}},
 		{Failure: rules.Failure{Rule: "simple", InSituation: true, Symptom: "lost"}},
 	} {
 		s.scripted = append(s.scripted, f)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -32,7 +33,7 @@ var rulesOf = map[evidence.Mechanism][]string{
 	evidence.OutdatedLeader:        {"vote-for-complete-log", "vote-for-newer-log", "late-vote", "votes-do-not-add-up"},
 	evidence.EntryRemoved:          {"overtaken-append", "late-append"},
 	evidence.OldLeaderAccepted:     {"old-leader-is-rejected"},
-	evidence.Unsynced:              {"log-survives-power-loss", "follower-syncs-first", "leader-syncs-first"},
+	evidence.Unsynced:              {"log-survives-power-loss", "follower-syncs-first", "leader-syncs-first", "failed-sync"},
 	evidence.UnsyncedSnapshot:      {"snapshot-is-durable"},
 	evidence.LostAtRestart:         {"log-survives-restart", "repair-survives-restart"},
 	evidence.NotApplied:            {"log-is-repaired", "commit-only-matching"},
@@ -41,16 +42,30 @@ var rulesOf = map[evidence.Mechanism][]string{
 	evidence.EarlyRead:             {"new-leader-read", "follower-read", "restarted-node-read"},
 	evidence.DeniedWrite:           {"open-request-not-denied", "failed-sync"},
 	evidence.TwoLeaders:            {"minority-elects-nobody", "one-vote-per-term", "late-vote", "votes-do-not-add-up"},
-	evidence.ForgottenVote:         {"vote-survives-restart", "vote-survives-power-loss"},
+	evidence.ForgottenVote:         {"vote-survives-restart", "vote-survives-power-loss", "term-survives-restart"},
 	evidence.ForgottenTerm:         {"term-survives-restart"},
 	evidence.FailedStart:           {"log-survives-restart", "torn-write", "snapshot-is-durable", "crash-during-snapshot"},
 	evidence.StalledReplication:    {"follower-catches-up", "log-is-repaired", "lost-append"},
 	evidence.StalledElection:       {"leader-is-replaced", "candidate-learns-term"},
 }
 
+// generalForm has, for a mechanism, the one that is the same without a further circumstance.
+var generalForm = map[evidence.Mechanism]evidence.Mechanism{
+	evidence.StaleMatchIndex:  evidence.CommitWithoutMajority,
+	evidence.UnsyncedSnapshot: evidence.Unsynced,
+	evidence.ClockLease:       evidence.UnconfirmedRead,
+	evidence.ForgottenVote:    evidence.TwoLeaders,
+}
+
 // fitsRule reports whether the failure is the one that its rule exists to prevent.
 func (f Failure) fitsRule() bool {
 	return f.InSituation && slices.Contains(rulesOf[f.Mechanism], f.Rule)
+}
+
+// isForeign reports whether a script of reads has lost a write, which no rule of reads exists to prevent.
+func (f Failure) isForeign() bool {
+	rule, _ := Named(f.Rule)
+	return rule.Reads && f.Symptom == string(checkers.LostWrite)
 }
 
 // CircumstancesAt returns what a run had done to its cluster by some time, besides cutting links, which every script
@@ -91,9 +106,9 @@ func Bugs(failures []Failure) (bugs []Bug) {
 	for i := range order {
 		order[i] = i
 	}
-	yields := func(f Failure) bool { // another script is about this very mechanism
+	yields := func(f Failure) bool { // to a script that is about this failure
 		fitsBetter := func(other Failure) bool { return other.Mechanism == f.Mechanism && other.fitsRule() }
-		return !f.fitsRule() && slices.ContainsFunc(failures, fitsBetter)
+		return f.isForeign() || !f.fitsRule() && slices.ContainsFunc(failures, fitsBetter)
 	}
 	slices.SortFunc(order, func(i, j int) int {
 		a, b := failures[i], failures[j]
@@ -125,11 +140,16 @@ func (f Failure) explains(other Failure) bool {
 	isSimpler := f.Rule == "" || !slices.ContainsFunc(f.Circumstances, func(circumstance string) bool {
 		return !slices.Contains(other.Circumstances, circumstance)
 	})
-	if f.Exit != "" || other.Exit != "" {
+	isKnown := f.Mechanism != "" && other.Mechanism != ""
+	switch {
+	case f.Exit != "" || other.Exit != "":
 		return f.Exit == other.Exit
+	case isKnown && f.Mechanism == other.Mechanism:
+		return isSimpler || other.isForeign() || f.fitsRule() && !other.fitsRule()
+	case isKnown && f.Mechanism == generalForm[other.Mechanism]:
+		return true
+	case isKnown && other.fitsRule(): // otherwise its mechanism may be a late effect of the same bug
+		return false
 	}
-	if f.Mechanism == "" || other.Mechanism == "" {
-		return f.Symptom == other.Symptom && isSimpler
-	}
-	return f.Mechanism == other.Mechanism && (isSimpler || f.fitsRule() && !other.fitsRule())
+	return f.Symptom == other.Symptom && (isSimpler || other.isForeign())
 }

@@ -46,8 +46,19 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 		},
 		"the rule of the mechanism wins over a simpler script": {
 			[]Failure{
-				lostWrite("new-leader-read", evidence.EntryRemoved), lostWrite("overtaken-append", evidence.EntryRemoved, "pause"),
+				lostWrite("lost-append", evidence.EntryRemoved), lostWrite("overtaken-append", evidence.EntryRemoved, "pause"),
 			},
+			"overtaken-append+lost-append",
+		},
+		"a lease is not to blame if no read is confirmed": {
+			[]Failure{
+				lostWrite("lease-ignores-wall-clock", evidence.ClockLease, "clock"),
+				lostWrite("deposed-leader-read", evidence.UnconfirmedRead),
+			},
+			"deposed-leader-read+lease-ignores-wall-clock",
+		},
+		"a rule of reads is not about a lost write": {
+			[]Failure{lostWrite("new-leader-read", ""), lostWrite("overtaken-append", "", "pause")},
 			"overtaken-append+new-leader-read",
 		},
 		"a failure outside its situation comes last": {

@@ -3,7 +3,6 @@ package rules
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -73,14 +72,14 @@ func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing s
 	var unobserved, missed string
 	for _, attempt := range attempts {
 		gaps := attempt.With(evidence.ScriptUnobserved, evidence.ScriptNoSnapshot)
-		confirmed := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot)
+		confirmed := confirmedIn(attempt)
 		switch {
 		case attempt.Outcome != evidence.ScriptReached:
 			missed = cmp.Or(attempt.Why, missed)
 		case len(gaps) > 0:
 			unobserved = gaps[0].Text
 		case len(confirmed) > 0:
-			return lists.Map(confirmed, func(m evidence.Move) string { return m.Text }), ""
+			return confirmed, ""
 		default:
 			unobserved = "the history has no observations of the situation"
 		}
@@ -88,25 +87,34 @@ func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing s
 	return nil, cmp.Or(unobserved, "one of its situations did not occur: "+cmp.Or(missed, "the run ended first"))
 }
 
-// AbsentAt returns why the situation of the rule had not occurred by some time, so that it cannot have caused a failure
-// then. It returns "" if it had, or if that could not be observed. mayHaveSnapshots is whether a node that has not yet
-// caught up can be expected to need a snapshot.
-func (r Rule) AbsentAt(history []histories.Event, at time.Duration, mayHaveSnapshots bool) (why string) {
-	why = "the script had not come that far"
+// ReachAt returns how far the rule's script had come at the time of a failure. Unless Why is empty, its situation cannot
+// have caused that. mayHaveSnapshots is whether a node that has not yet caught up can be expected to need a snapshot.
+func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapshots bool) Reach {
+	reach := Reach{Why: "the script had not come that far"}
 	for _, attempt := range evidence.Attempts(history) {
 		observed := attempt.With(evidence.ScriptConfirmed, evidence.ScriptUnobserved)
 		contrary := attempt.With(evidence.ScriptRefuted, evidence.ScriptNoSnapshot)
+		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
 		switch {
 		case attempt.Began > at:
 		case len(contrary) > 0:
-			why = contrary[0].Text
-		case !slices.ContainsFunc(observed, func(m evidence.Move) bool { return m.At <= at }):
-			why = cmp.Or(attempt.Why, why)
-		case r.Snapshots && !mayHaveSnapshots && !attempt.Has(evidence.ScriptSnapshot):
-			why = "nothing shows a snapshot"
+			reach.Why = contrary[0].Text
+		case len(observed) == 0 || observed[0].At > at:
+			reach.Why = cmp.Or(attempt.Why, reach.Why)
+		case lacksSnapshot && !mayHaveSnapshots:
+			reach.Why = "nothing shows a snapshot"
+		case lacksSnapshot:
+			return Reach{Unobserved: "the run failed before it showed a snapshot"}
+		case attempt.Has(evidence.ScriptUnobserved):
+			return Reach{Unobserved: attempt.With(evidence.ScriptUnobserved)[0].Text}
 		default:
-			return ""
+			return Reach{Evidence: confirmedIn(attempt)}
 		}
 	}
-	return why
+	return reach
+}
+
+func confirmedIn(attempt evidence.Attempt) []string {
+	moves := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot)
+	return lists.Map(moves, func(m evidence.Move) string { return m.Text })
 }

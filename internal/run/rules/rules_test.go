@@ -96,7 +96,7 @@ func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
 		{snapshot, "0 confirmed snapshot missed", time.Hour, true},
 	} {
 		rule, _ := Named(c.rule)
-		if why := rule.AbsentAt(storyOf(c.story), c.at, false); (why == "") != c.blamed {
+		if why := rule.ReachAt(storyOf(c.story), c.at, false).Why; (why == "") != c.blamed {
 			t.Errorf("%+v: %q", c, why)
 		}
 	}
