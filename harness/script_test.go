@@ -48,7 +48,9 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 				if run.Status == StatusInvalid || run.Status == StatusFailed {
 					t.Fatalf("seed %d: %s", seed, run.Headline)
 				}
-				undeclared := func(e histories.Event) bool { return e.Fault != nil && !simulation.schedule.Uses(e.Fault.Name) }
+				undeclared := func(e histories.Event) bool { // a rule with learners lists only their promotion
+					return e.Fault != nil && !simulation.schedule.Uses(strings.Replace(e.Fault.Name, "demote", "promote", 1))
+				}
 				if i := slices.IndexFunc(run.history, undeclared); i >= 0 {
 					t.Fatalf("the rule does not list its fault %s", run.history[i].Fault.Name)
 				}
