@@ -100,7 +100,7 @@ func ByName(c Cluster, node, address string) string {
 // Link is a directed user-space link: From, a node or [Client], connects to it to reach node To.
 type Link struct {
 	From, To string
-	Listen   string // the proxy's TCP address; the proxy answers probes on the same UDP port
+	Listen   string // the proxy's address, for TCP and UDP
 	Target   string // the address that To's process binds
 }
 

@@ -149,7 +149,7 @@ func (c *Cluster) assignPorts() (err error) {
 				if from == to || isDirect {
 					continue
 				}
-				requests = append(requests, portRequest{what: fmt.Sprintf("the link from %s to %s", from, to), udp: true,
+				requests = append(requests, portRequest{what: fmt.Sprintf("the link from %s to %s", from, to),
 					assign: func(address string) {
 						c.dial[link{from, to, port.Name}] = address
 						c.links[to] = append(c.links[to], clusters.Link{

@@ -13,7 +13,6 @@ import (
 // portRequest is a request for a port.
 type portRequest struct {
 	what   string // for error messages
-	udp    bool   // the UDP port must be free, too
 	assign func(address string)
 }
 
@@ -110,14 +109,14 @@ func assign(requests []portRequest, base int) {
 // checkFree returns an error for the first port that is in use.
 func checkFree(requests []portRequest, base int) error {
 	for i, r := range requests {
-		if err := free(base+i, r.udp); err != nil {
+		if err := free(base + i); err != nil {
 			return fmt.Errorf("port %d for %s is not free: %w", base+i, r.what, err)
 		}
 	}
 	return nil
 }
 
-func free(port int, checkUDP bool) error {
+func free(port int) error {
 	if port < 1 || port > maxPort {
 		return errors.New("want a port from 1 to " + strconv.Itoa(maxPort))
 	}
@@ -125,7 +124,7 @@ func free(port int, checkUDP bool) error {
 	if err != nil {
 		return err
 	}
-	if err := tcp.Close(); err != nil || !checkUDP {
+	if err := tcp.Close(); err != nil {
 		return err
 	}
 	udp, err := net.ListenPacket("udp", address(port))

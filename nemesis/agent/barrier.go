@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -48,6 +49,7 @@ func newBarrier(h *Hello, arrived *arrivals) (barrier, string, error) {
 		if err != nil {
 			return nil, "", err
 		}
+		proxy.Relay(h.Opposite, func(datagram []byte) bool { return bytes.HasPrefix(datagram, probeMagic) })
 		return &proxyBarrier{node: h.Node, proxy: proxy}, "proxy", nil
 	}
 	addressed := false

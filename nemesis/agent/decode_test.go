@@ -98,7 +98,7 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 10: 0b88ef6f"
+const messages = "version 10: f07ccb65"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	var shape strings.Builder

@@ -46,6 +46,9 @@ type Hello struct {
 	Dir     string          `json:"dir"`   // the host's directory of this run
 	Peers   map[string]Peer `json:"peers"` // every node, this one included
 	Links   []clusters.Link `json:"links,omitempty"`
+	// Opposite has the link in the other direction for each of Links, if both are on one machine. Datagrams then keep
+	// their source.
+	Opposite []clusters.Link `json:"opposite,omitempty"`
 	// ClientPorts are the ports at which the checker's clients reach the system here, where partitions are made in the
 	// kernel. Cutting clients affects only these ports, never the session of the controller.
 	ClientPorts []int `json:"clientPorts,omitempty"`

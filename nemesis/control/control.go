@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
@@ -85,7 +86,7 @@ type Options struct {
 	ProbePort int
 	Lease     time.Duration // silence after which agents heal; 0 means 5 s
 	Ping      time.Duration // how often leases are renewed; 0 means 1 s
-	// AgentsMayBeOlder leaves the address of the clients out of the first request, because an agent of an earlier build
+	// AgentsMayBeOlder leaves the newer fields out of the first request, because an agent of an earlier build
 	// rejects it. Clients then cannot be cut off from nodes in network namespaces.
 	AgentsMayBeOlder bool
 }
@@ -219,6 +220,9 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 	if bridged, ok := c.cluster.(interface{ ClientAddress() netip.Addr }); ok && !c.options.AgentsMayBeOlder {
 		h.Clients = bridged.ClientAddress()
 	}
+	if c.cluster.Kind() == "local" && !c.options.AgentsMayBeOlder {
+		h.Opposite = oppositeLinks(c.cluster, node)
+	}
 	linked := false
 	for _, to := range c.cluster.Nodes() {
 		h.Peers[to] = agent.Peer{}
@@ -234,6 +238,23 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 		return h, nil
 	}
 	return h, c.addresses(ctx, &h)
+}
+
+// oppositeLinks returns the link in the other direction for each link to a node, or a zero one. The links of a pair are
+// in the order of their ports in both directions.
+func oppositeLinks(cluster clusters.Cluster, node string) []clusters.Link {
+	back := make(map[string][]clusters.Link)
+	for _, other := range cluster.Nodes() {
+		back[other] = lists.Filter(cluster.Links(other), func(l clusters.Link) bool { return l.From == node })
+	}
+	opposite := make([]clusters.Link, len(cluster.Links(node)))
+	for i, link := range cluster.Links(node) {
+		if remaining := back[link.From]; len(remaining) > 0 {
+			opposite[i] = remaining[0]
+			back[link.From] = remaining[1:]
+		}
+	}
+	return opposite
 }
 
 // addresses adds the addresses under which the node's kernel sees its peers, and the ports of clients.

@@ -12,9 +12,9 @@
 //
 // [Proxy.ShapeStreams] makes directions slow, as a bad network does.
 //
-// Each link has a UDP twin on the same port. What arrives there through an open gate is
-// handed to the caller, which proves that the gate is open; [Proxy.Answer] sends the other
-// way.
+// Each link has a UDP twin on the same port, at which a cut drops datagrams. A probe that
+// arrives there is handed to the caller, which proves that the gate is open; [Proxy.Answer]
+// sends the other way. [Proxy.Relay] passes the other datagrams on to the target.
 //
 // A link of the checker's clients refuses connections while its target does, as the
 // target's machine would: see tend.
@@ -42,7 +42,6 @@ const (
 	bufferSize     = 32 << 10             // per direction of a connection
 	dialLimit      = 5 * time.Second      // to reach the target, which is on this machine
 	acceptPause    = 5 * time.Millisecond // after a failed accept: out of descriptors, most likely
-	maxDatagram    = 512
 )
 
 // Proxy serves the links to one node. Its methods may be called concurrently.
@@ -227,8 +226,10 @@ type link struct {
 	forward, reverse int         // directions
 	used             atomic.Bool // somebody has connected
 	live             atomic.Int64
-	late             atomic.Int64  // datagrams on their way
-	doubt            chan struct{} // a token for tend; nil if it is not used
+	late             atomic.Int64          // datagrams on their way
+	doubt            chan struct{}         // a token for tend; nil if it is not used
+	relay            atomic.Pointer[relay] // nil: every datagram is a probe
+	senders          []sender              // the one that was used last at the end; only receive uses them
 
 	mu  sync.Mutex       // guards tcp
 	tcp *net.TCPListener // nil while the link refuses connections
@@ -257,26 +258,6 @@ func (l *link) accept(listener *net.TCPListener) {
 			defer l.live.Add(-1)
 			l.carry(from)
 		})
-	}
-}
-
-// receive is the UDP twin.
-func (l *link) receive() {
-	buffer := make([]byte, maxDatagram)
-	for {
-		n, _, err := l.udp.ReadFrom(buffer)
-		if err != nil {
-			if !wait.Sleep(l.proxy.ctx, acceptPause) {
-				return
-			}
-			continue
-		}
-		if now := l.proxy.gates.Load(); now.cut[l.forward] {
-			now.held[l.forward].Add(uint64(n))
-			continue
-		}
-		payload := append([]byte(nil), buffer[:n]...)
-		l.deliver(l.forward, n, &l.late, func() { l.proxy.datagram(l.From, payload) })
 	}
 }
 

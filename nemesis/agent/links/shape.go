@@ -18,7 +18,7 @@ const (
 	resendTime  = 200 * time.Millisecond // the least time after which Linux sends again (TCP_RTO_MIN)
 	maxResend   = 6                      // times that one chunk is sent again
 	maxLine     = 1 << 20                // bytes of one stream that are on their way; more wait at the sender
-	maxLatest   = 256                    // datagrams of one link that are on their way; more are lost
+	maxLatest   = 4096                   // datagrams of one link that are on their way; more are lost
 )
 
 // lane is the shape of one direction, and what it did. A nil lane shapes nothing.
@@ -346,7 +346,7 @@ func (l *link) deliver(direction int, size int, late *atomic.Int64, hand func())
 		return
 	}
 	wait, lost := shaping.judge(time.Now(), size)
-	// A datagram has no connection, and is a probe of the agents, which must not be misread.
+	// A datagram has no connection, and may be a probe of the agents, which must not be misread.
 	if lost || shaping.resets() || shaping.hits(shaping.shape.Garble, &shaping.count.Corrupted) {
 		return
 	}
