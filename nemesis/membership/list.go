@@ -115,10 +115,13 @@ type view struct {
 func (m *Members) views(ctx context.Context) []view {
 	views := make([]view, len(m.names))
 	var asked sync.WaitGroup
-	for i, node := range m.names {
+	for i, name := range m.names {
 		asked.Go(func() {
-			list, err := m.system.List(ctx, node)
-			views[i] = view{node, list, err}
+			list, err := m.system.List(ctx, name)
+			views[i] = view{name, list, err}
+			if self, present := memberOf(list, name); present && err == nil {
+				m.node(name, func(n *node) { n.joinedAs = self.ID })
+			}
 		})
 	}
 	asked.Wait()

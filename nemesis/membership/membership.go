@@ -97,6 +97,8 @@ type node struct {
 	forgotten uint64
 	// forgottenBy is the step that has put the data aside, and keeps the process down until the node is listed again.
 	forgottenBy int
+	// joinedAs is the member as which the node has last listed itself.
+	joinedAs uint64
 	// joining: it was started without data to ask the cluster to add it, and has not been removed since.
 	joining bool
 	claims  []claim
@@ -137,6 +139,12 @@ func (n *node) wanted() (State, int) {
 		return n.claims[last].want, n.claims[last].step
 	}
 	return Voter, 0
+}
+
+// hasJoined reports whether the node can take part in a majority as a member. One that was added without data may first
+// need a cluster that serves.
+func (n *node) hasJoined(id uint64) bool {
+	return n.forgotten == 0 || id != n.forgotten && id == n.joinedAs
 }
 
 // claim adds the claim of a step, or changes it.

@@ -112,7 +112,7 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 	case remove:
 		return m.remove(ctx, name, r, o)
 	case add:
-		return false, m.add(ctx, name, r, votersIn(list))
+		return false, m.add(ctx, name, r, list)
 	case replaceMember:
 		return false, m.replace(ctx, name, state.forgotten, r)
 	default:
@@ -175,7 +175,14 @@ func (m *Members) remove(ctx context.Context, name string, r Request, o *outcome
 }
 
 // add adds a node without its data. Its process is started when it is listed, as after a change without an answer.
-func (m *Members) add(ctx context.Context, name string, r Request, voters int) error {
+func (m *Members) add(ctx context.Context, name string, r Request, list []clusters.Member) error {
+	op := clusters.AddLearner
+	if r.AsVoter || m.limits.NoLearners {
+		op = clusters.AddVoter
+		if err := m.checkNewVoter("add", name, list); err != nil {
+			return err
+		}
+	}
 	prepare := m.forget
 	if m.limits.JoinsByItself {
 		prepare = m.startJoining
@@ -183,15 +190,11 @@ func (m *Members) add(ctx context.Context, name string, r Request, voters int) e
 	if err := prepare(ctx, name, r.Step); err != nil {
 		return err
 	}
-	op := clusters.AddLearner
-	if r.AsVoter || m.limits.NoLearners {
-		op = clusters.AddVoter
-	}
 	change := func() error {
 		_, err := m.change(ctx, name, listed(name), clusters.MemberChange{Op: op, Node: name})
 		return err
 	}
-	if op == clusters.AddVoter && voters == 1 && !m.limits.JoinsByItself {
+	if op == clusters.AddVoter && votersIn(list) == 1 && !m.limits.JoinsByItself {
 		return m.addSecondVoter(ctx, name, r.Step, change)
 	}
 	return change()
@@ -246,14 +249,16 @@ func (m *Members) replace(ctx context.Context, name string, forgotten uint64, r 
 // changeVote promotes a learner, or demotes a voter.
 func (m *Members) changeVote(ctx context.Context, promote bool, r Request, o *outcome) error {
 	name, op, state := o.after.Node, clusters.PromoteMember, Voter
+	err := m.checkNewVoter("promote", name, o.list)
 	if !promote {
-		if err := m.checkVoters("demote", o.after, o.list, r.MinVoters); err != nil {
-			return err
-		}
 		op, state = clusters.DemoteMember, Learner
+		err = m.checkVoters("demote", o.after, o.list, r.MinVoters)
+	}
+	if err != nil {
+		return err
 	}
 	goal, change := fmt.Sprintf("%s as %s", name, state), clusters.MemberChange{Op: op, Node: name}
-	_, err := m.change(ctx, goal, listedAs(name, state, 0), change)
+	_, err = m.change(ctx, goal, listedAs(name, state, 0), change)
 	return err
 }
 
@@ -270,19 +275,34 @@ func (m *Members) checkVoters(change string, member clusters.Member, list []clus
 	return m.checkData(change, member, list, left)
 }
 
-// checkData rejects a change after which no majority of that number of voters has its data: the cluster could never
-// serve again. The voter that changes loses its data, or its vote.
-func (m *Members) checkData(change string, voter clusters.Member, list []clusters.Member, voters int) error {
-	whole := 0
-	for _, member := range list {
-		if member.Voter && member.Node != voter.Node && m.stateOf(member.Node).forgotten != member.ID {
-			whole++
-		}
+// checkNewVoter rejects a further voter while so many others have not joined that they might never get a majority.
+func (m *Members) checkNewVoter(change, name string, list []clusters.Member) error {
+	if m.joinedVoters(list, name) == votersIn(list) { // even a single voter must be able to get a second one
+		return nil
 	}
-	if 2*whole <= voters {
+	return m.checkData(change, clusters.Member{Node: name}, list, votersIn(list)+1)
+}
+
+// checkData rejects a change after which no majority of that number of voters has its data: the cluster could never
+// serve again. The voter that changes does not count, because it loses its data or its vote, or may have no data yet.
+func (m *Members) checkData(change string, voter clusters.Member, list []clusters.Member, voters int) error {
+	if whole := m.joinedVoters(list, voter.Node); 2*whole <= voters {
 		return fmt.Errorf("%s %s: only %d of %d voters would have their data, no majority", change, voter.Node, whole, voters)
 	}
 	return nil
+}
+
+// joinedVoters counts the voters that have joined, except for one node.
+func (m *Members) joinedVoters(list []clusters.Member, except string) (voters int) {
+	for _, member := range list {
+		if !member.Voter || member.Node == except {
+			continue
+		}
+		if state := m.stateOf(member.Node); state.hasJoined(member.ID) {
+			voters++
+		}
+	}
+	return voters
 }
 
 // describe returns what a node is after it was reconciled, as evidence. A voter must serve.

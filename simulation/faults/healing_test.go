@@ -19,7 +19,8 @@ import (
 )
 
 // model is a correct cluster whose members change by requests, and the processes of its nodes. It serves while a
-// majority of its voters runs. A change takes a while, and sometimes loses its answer.
+// majority of its voters runs. A change takes a while, and sometimes loses its answer. A new member answers only after
+// it has joined, for which it needs a cluster that serves.
 type model struct {
 	mu      sync.Mutex
 	random  *rand.Rand
@@ -30,10 +31,20 @@ type model struct {
 
 type modelNode struct {
 	heldBy, keptBy int // the step of a procedure, and that of the nemesis, which keeps it down
-	paused         bool
+	paused, isNew  bool
 }
 
-func (n *modelNode) answers() bool { return n.heldBy == 0 && n.keptBy == 0 && !n.paused }
+func (n *modelNode) runs() bool    { return n.heldBy == 0 && n.keptBy == 0 && !n.paused }
+func (n *modelNode) answers() bool { return n.runs() && !n.isNew }
+
+// letJoin gives each new member a chance to join.
+func (m *model) letJoin() {
+	for _, member := range m.members {
+		if n := m.nodes[member.Node]; n.isNew && n.runs() && m.hasQuorum() && m.random.IntN(10) == 0 {
+			n.isNew = false
+		}
+	}
+}
 
 func (m *model) with(node string, do func(*modelNode)) {
 	m.mu.Lock()
@@ -62,6 +73,7 @@ func (m *model) hasQuorum() bool {
 func (m *model) await(ctx context.Context, holds func() bool, do func()) error {
 	for {
 		m.mu.Lock()
+		m.letJoin()
 		held := holds()
 		if held {
 			do()
@@ -79,6 +91,9 @@ func (m *model) await(ctx context.Context, holds func() bool, do func()) error {
 func (m *model) List(_ context.Context, node string) ([]clusters.Member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if node == "n1" { // once for each time that all nodes are asked
+		m.letJoin()
+	}
 	if !m.nodes[node].answers() {
 		return nil, errors.New("no answer")
 	}
@@ -143,8 +158,9 @@ func (m *model) DownBy(node string) (step int) {
 	return step
 }
 
-func (*model) PutAside(_ context.Context, _ string, before func()) error {
+func (m *model) PutAside(_ context.Context, node string, before func()) error {
 	before()
+	m.with(node, func(n *modelNode) { n.isNew = true })
 	return nil
 }
 func (*model) Transfer(context.Context, string) error      { return nil }
@@ -224,7 +240,7 @@ func TestOverlappingFaultsAlwaysHeal(t *testing.T) {
 			check := func(when string) {
 				for _, node := range cluster.Nodes {
 					at := m.position(node)
-					if f.down[node] || !m.nodes[node].answers() || at < 0 || !m.members[at].Voter || !members.IsFree(node) {
+					if f.down[node] || !m.nodes[node].runs() || at < 0 || !m.members[at].Voter || !members.IsFree(node) {
 						t.Fatalf("seed %d, %s: %s is %+v among %s: %q", seed, when, node, *m.nodes[node],
 							membership.Describe(m.members), f.phases())
 					}
