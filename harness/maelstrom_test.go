@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
@@ -16,7 +17,7 @@ func TestOnlyItsSettingsGiveAMaelstromProgramAbilities(t *testing.T) {
 	} {
 		plan := DefaultPlan()
 		plan.System = "maelstrom"
-		plan.NodeBinary = "node"
+		plan.NodeBinary = os.Args[0]
 		plan.Settings = strings.Fields(settings)
 		if err := plan.Validate(); (err == nil) != want.isValid {
 			t.Fatalf("%s: %v", settings, err)

@@ -25,7 +25,8 @@ var renameCalls = map[string]map[uint32]bool{
 // the file instead without saying so, and then loses what it would have kept without the mount.
 //
 // The kernel refuses such a rename itself, but before that it asks the layer for the attributes of the directories in
-// the path, and /proc shows which call is waiting for them. Intercepting the call would let a signal fail it with EINTR.
+// the path, and /proc shows which call is waiting for them. Intercepting the call would let a signal fail it with
+// EINTR.
 //
 // It never accesses the mount, because the caller may hold the lock of a directory.
 type RenameWatch struct {
@@ -92,14 +93,15 @@ func ReportRename(mountpoint string, log io.Writer) (stop func()) {
 		defer close(stopped)
 		found := make([]byte, maxAttributeBytes)
 		for ticks := time.Tick(interval); ; {
+			// The first question comes at once, because the process before may have been killed just after its rename.
+			if n, err := unix.Getxattr(mountpoint, Renamed, found); err == nil && n > 0 {
+				_, _ = fmt.Fprintf(log, "[capsize: %s]\n", found[:n]) // the log never fails
+				return
+			}
 			select {
 			case <-stopping:
 				return
 			case <-ticks:
-			}
-			if n, err := unix.Getxattr(mountpoint, Renamed, found); err == nil && n > 0 {
-				_, _ = fmt.Fprintf(log, "[capsize: %s]\n", found[:n]) // the log never fails
-				return
 			}
 		}
 	}()
