@@ -173,11 +173,11 @@ func (d *Deployment) staticAgent(ctx context.Context, platform clusters.Platform
 	return append([]string{agent.Path}, agent.Args...), err
 }
 
-// connect copies the programs to every host, starts the agents and connects to them.
-func (d *Deployment) connect(ctx context.Context) error {
+// connect copies the programs to every host, starts the agents with further arguments, and connects to them.
+func (d *Deployment) connect(ctx context.Context, args ...string) error {
 	var attach func() (io.ReadWriteCloser, error)
 	if shared := sharedagent.From(ctx); shared != nil && d.Cluster.Kind() == "local" && d.plan.AgentBinary == "" {
-		attach = shared.Attach
+		attach = func() (io.ReadWriteCloser, error) { return shared.Attach(args...) }
 		d.omitAgentFile()
 	}
 	err := d.everyNode(ctx, func(ctx context.Context, node string) error {
@@ -189,7 +189,7 @@ func (d *Deployment) connect(ctx context.Context) error {
 	d.Controller, err = control.Connect(ctx, d.Cluster, control.Options{
 		Run: d.record.ID, Attach: attach,
 		Argv: func(node string) []string {
-			return append([]string{path.Join(d.Cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs...)
+			return slices.Concat([]string{path.Join(d.Cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs, args)
 		},
 		AgentsMayBeOlder: d.plan.AgentBinary != "",
 		ProbePort:        d.plan.ProbePort,

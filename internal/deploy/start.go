@@ -29,6 +29,9 @@ func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error
 	d.schedule = complete
 	d.plan.Disturbed = complete.HasFaults()
 	d.plan.Extension = d.plan.RecoveryLimit
+	if err := d.allowMounts(ctx); err != nil {
+		return err
+	}
 	if err := d.installReleases(ctx); err != nil {
 		return err
 	}

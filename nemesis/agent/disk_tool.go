@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/userns"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
@@ -114,6 +115,7 @@ func validateMode(mode string) error {
 // it.
 type diskTool struct {
 	root    string // the directory of the run; no other directory is covered
+	isLocal bool   // the checker can replace this agent by one in a user namespace
 	journal *journal
 	lost    func(Lost) // called when a layer has ended unexpectedly
 
@@ -146,6 +148,12 @@ var disksSupported = rememberSuccess(disk.Supported)
 
 func (t *diskTool) survey(context.Context) []Ability {
 	how, err := disksSupported()
+	if err != nil && t.isLocal {
+		if inNamespace := userns.CanMount(); !errors.Is(inNamespace, errors.ErrUnsupported) {
+			how = "FUSE in a user namespace"
+			err = inNamespace
+		}
+	}
 	if err != nil {
 		return []Ability{{Name: Disks, Why: err.Error()}}
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,9 @@ func Guard(ctx context.Context, child *exec.Cmd) (status int, err error) {
 	defer func() { _ = notes.Close() }() // only read
 	child.ExtraFiles = []*os.File{theirs}
 	child.Stdin, child.Stdout, child.Stderr = os.Stdin, os.Stdout, os.Stderr
-	child.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	child.SysProcAttr = cmp.Or(child.SysProcAttr, new(syscall.SysProcAttr))
+	child.SysProcAttr.Setpgid = true
+	child.SysProcAttr.Pdeathsig = syscall.SIGTERM
 	err = child.Start()
 	_ = theirs.Close() // the child has its own
 	if err != nil {

@@ -65,6 +65,7 @@ func (a *agent) newTools() []tool {
 	a.packets = newPacketTool(a.hello, a.barrier)
 	a.clocks = newClockTool(a.journal)
 	a.disks = newDiskTool(a.hello.Dir, a.journal, func(l Lost) { a.notify(Reply{Lost: &l}) })
+	a.disks.isLocal = len(a.hello.Opposite) > 0
 	a.hostClock = newHostClockTool(a.hello, a.journal)
 	return []tool{a.limits, a.packets, a.clocks, a.disks, a.hostClock}
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/userns"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/programs/internal/container"
 )
@@ -58,6 +59,10 @@ func Main(args []string) int {
 		}
 		return 0
 	}
+	mounts := len(args) > 0 && args[len(args)-1] == userns.Argument
+	if mounts {
+		args = args[:len(args)-1]
+	}
 	isShared := len(args) == 1 && args[0] == agent.SharedCommand
 	if len(args) > 0 && !isShared {
 		fmt.Fprintf(os.Stderr, "capsize agent: unknown argument %q\n\n%s", args[0], help)
@@ -75,7 +80,7 @@ func Main(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if os.Getenv(workerVariable) == "" {
-		return runGuardian(ctx, args)
+		return runGuardian(ctx, args, mounts)
 	}
 	_ = os.Unsetenv(workerVariable) // the agent's child processes must not inherit it
 	if err := work(ctx, isShared); err != nil {
@@ -116,8 +121,8 @@ func commandOf(args []string) func() error {
 // workerVariable marks the child process, which does the work.
 const workerVariable = "CAPSIZE_AGENT_WORKER"
 
-// runGuardian runs this program again as the worker.
-func runGuardian(ctx context.Context, args []string) int {
+// runGuardian runs this program again as the worker. One that mounts gets a user namespace.
+func runGuardian(ctx context.Context, args []string, mounts bool) int {
 	argv, err := self.Argv(args...)
 	if err != nil {
 		log.Print(err)
@@ -126,6 +131,9 @@ func runGuardian(ctx context.Context, args []string) int {
 	worker := exec.Command(argv[0], argv[1:]...)
 	worker.Args[0] = os.Args[0]
 	worker.Env = append(os.Environ(), workerVariable+"=1")
+	if mounts {
+		worker.SysProcAttr = userns.Attributes()
+	}
 	status, err := agent.Guard(ctx, worker)
 	if err != nil {
 		log.Printf("heal after the worker's exit: %v", err)

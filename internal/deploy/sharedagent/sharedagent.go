@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,8 +28,8 @@ import (
 // Agent starts its process for the first session. Its methods may be called concurrently.
 type Agent struct {
 	mu      sync.Mutex
-	current *process       // nil before the first session
-	exits   sync.WaitGroup // of all processes so far
+	current map[string]*process // by their arguments
+	exits   sync.WaitGroup      // of all processes so far
 }
 
 // process is the guardian of an agent.
@@ -42,7 +43,7 @@ type key struct{}
 
 // With returns a context whose runs share an agent. The caller calls stop after these runs, which waits for its exit.
 func With(ctx context.Context) (shared context.Context, stop func()) {
-	a := new(Agent)
+	a := &Agent{current: make(map[string]*process)}
 	return context.WithValue(ctx, key{}, a), a.stop
 }
 
@@ -52,27 +53,28 @@ func From(ctx context.Context) *Agent {
 	return a
 }
 
-// Attach begins a session. Closing it waits until the agent has healed.
-func (a *Agent) Attach() (io.ReadWriteCloser, error) {
+// Attach begins a session in the agent with some further arguments. Closing it waits until the agent has healed.
+func (a *Agent) Attach(args ...string) (io.ReadWriteCloser, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.current != nil {
-		if s, err := a.current.attach(); err == nil {
+	name := strings.Join(args, " ")
+	if current := a.current[name]; current != nil {
+		if s, err := current.attach(); err == nil {
 			return s, nil
 		}
-		a.current.sender.Close() // the process was lost
+		current.sender.Close() // the process was lost
 	}
-	next, err := a.start()
+	next, err := a.start(args)
 	if err != nil {
 		return nil, fmt.Errorf("start the shared agent: %w", err)
 	}
-	a.current = next
+	a.current[name] = next
 	return next.attach()
 }
 
 // start starts a process. Its own session keeps Ctrl-C from it, because the checker then instructs it. Linux also
 // divides processor time among sessions, so the relayed messages do not wait while the checker judges a test.
-func (a *Agent) start() (*process, error) {
+func (a *Agent) start(args []string) (*process, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -83,7 +85,7 @@ func (a *Agent) start() (*process, error) {
 	}
 	defer func() { _ = theirs.Close() }() // the child has its own copy
 	p := &process{sender: sender}
-	command := exec.Command(program, self.Argument(programs.Agent), agent.SharedCommand)
+	command := exec.Command(program, append([]string{self.Argument(programs.Agent), agent.SharedCommand}, args...)...)
 	command.Stdin = theirs
 	command.Stderr = &p.stderr
 	command.WaitDelay = clusters.KillLimit
@@ -100,13 +102,11 @@ func (a *Agent) start() (*process, error) {
 func (a *Agent) stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	last := a.current
-	if last == nil {
-		return
+	for _, last := range a.current {
+		last.sender.Close()
+		late := time.AfterFunc(exitTimeout, func() { _ = last.Kill() }) // it may just have exited
+		defer late.Stop()
 	}
-	last.sender.Close()
-	late := time.AfterFunc(exitTimeout, func() { _ = last.Kill() }) // it may just have exited
-	defer late.Stop()
 	a.exits.Wait()
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/userns"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/syncs"
 )
@@ -149,6 +150,7 @@ func startFirst(spec Spec) (first Process, output *os.File, err error) {
 		if err := syncs.Watch(spec.Disk); err != nil {
 			return first, nil, fmt.Errorf("watch the syncs of %s: %w", spec.Disk, err)
 		}
+		userns.DropCapabilities()
 	}
 	output, theirs, err := os.Pipe()
 	if err != nil {
