@@ -132,7 +132,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 	}{
 		"a leader commits alone": {
 			stranded + "200 acknowledges n1 1 220" + missedByN2, evidence.CommitWithoutMajority,
-			"Only n1 stored the write of k7000001 in term 1 at 0.210 s. n1 acknowledged it in term 1 at 0.220 s", "which only n1",
+			"Only n1 stored the write of k7000001 in term 1 at 0.210 s. n1 acknowledged it in term 1 at 0.220 s", "stored only on n1",
 		},
 		"it has led before": {
 			"20 isolate n1; 30 accepts n1 2 90; 50 isolate nobody; 60 leads n1 3; 100 isolate n1; 200 acknowledges n1 1 220; " +
@@ -141,6 +141,14 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		"a request outlives its leader": {
 			stranded + "200 acknowledges n1 1 820; 800 isolate nobody; 810 gone n1 1" + missedByN2, evidence.OverwrittenRequest,
 			"n2 took over in term 2", "All nodes are connected. n1 acknowledges",
+		},
+		"its entry had been replaced": {
+			stranded + "200 acknowledges n1 1 820; 700 acknowledges n2 2 720; 800 isolate nobody; 810 stored n1 2" + missedByN2,
+			evidence.OverwrittenRequest, "n2 took over in term 2", "n1 acknowledges",
+		},
+		"its entry was still there": {
+			stranded + "200 acknowledges n1 1 820; 700 acknowledges n2 2 720; 800 isolate nobody; 900 stored n1 2" + missedByN2,
+			evidence.NotApplied, "its own uncommitted entry", "n1 acknowledges",
 		},
 		"figure 8": {figure8 + missedByN2, evidence.OldEntryCounted, "and n3 at 1.100 s", "n1 returns the write to a read"},
 		"figure 8, but an entry of the new term was committed": {
@@ -153,6 +161,10 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		"a voter follows the old leader": {
 			"50 isolate n1; 90 leads n2 2; " + committed + "300 isolate n1; 900 leads n2 3" + missedByN2, evidence.OldLeaderAccepted,
 			"n2 had already won term 2", "n1 acknowledges",
+		},
+		"a second leader that no poll shows": {
+			"30 follows n1 2; 50 leads n2 2; 120 kill n3 150; " + committed + "900 leads n2 3" + missedByN2, evidence.ForgottenVote,
+			"n3 restarted after its crash", "n1 serves in term 2, which has a second leader",
 		},
 		"no fsync": {
 			committed + "230 power-failure n3 400; 240 gone n3 1; 300 isolate n1; 900 leads n2 2" + missedByN2, evidence.Unsynced,
@@ -169,6 +181,10 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		"a follower truncates": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 300 gone n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
 			evidence.EntryRemoved, "n2 removed it", "n2 removes the write",
+		},
+		"it truncates a log that only grows": {
+			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
+			evidence.EntryRemoved, "no conflicting entries", "although it has stored it",
 		},
 		"a follower commits its tail": {
 			tailOfN2 + "600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2, evidence.NotApplied,
@@ -188,6 +204,18 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		if wrong < 0 || !strings.Contains(steps[wrong].Text, c.wrong) || len(steps) > 6 || r.Kind != "lost-write" {
 			t.Errorf("%s: %s:\n%s", name, r.Title, written(t, plainText, r))
 		}
+	}
+}
+
+func TestALatePollGivesNoCopyToANodeThatWasCutOff(t *testing.T) {
+	r := execute(t, committed+"300 isolate n1; 900 leads n2 2; 2020 isolate nobody; 2030 stored n2 1"+missedByN2)
+	for _, node := range []string{"n2", "n3"} {
+		changes := r.Keys.Nodes[node].Changes
+		changes[1].After = 205 * time.Millisecond
+		changes[1].By += 20 * time.Millisecond
+	}
+	if c := r.Cause(); !strings.HasPrefix(c.Text, "n1 and n3 stored the write of k7000001 in term 1 at 0.220 s. ") {
+		t.Errorf("the cause is %+v", c)
 	}
 }
 

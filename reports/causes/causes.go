@@ -96,7 +96,8 @@ func (r *Run) likely() Cause {
 		return first
 	}
 	for _, pattern := range []func() Cause{
-		r.failedWrite, r.writtenTwice, r.followedWrite, r.minorityWrite, r.deposedLeader, r.deposedWriter, r.unsynced,
+		r.failedWrite, r.writtenTwice, r.secondLeader, r.followedWrite, r.minorityWrite, r.deposedLeader,
+		r.deposedWriter, r.unsynced,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c
@@ -232,17 +233,36 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 			}
 		}
 	}
-	return r.withVotes(c, conflict)
-}
-
-// withVotes completes the cause of two leaders by whether a voter can have forgotten its vote. That takes a restart
-// after the first election began.
-func (r *Run) withVotes(c Cause, conflict checkers.LeaderConflict) Cause {
-	claims := lists.Filter(r.cluster().Elections, func(e story.Election) bool { return e.Term == conflict.Term })
+	claims := r.cluster().LeadersOf(conflict.Term)
 	if len(claims) < 2 || r.changesMembers() {
 		return c
 	}
-	for _, crash := range slices.Backward(r.cluster().Crashes(claims[0].At-story.PollDelay, claims[1].At)) {
+	return r.withVotes(c, claims[0].At, claims[1].At)
+}
+
+// secondLeader: before the first wrong answer, a term had a second leader that no poll shows.
+func (r *Run) secondLeader() Cause {
+	if len(r.Violations) == 0 || r.changesMembers() {
+		return Cause{}
+	}
+	for _, e := range r.cluster().ElectionsIn(0, r.Violations[0].At) {
+		if !e.IsUnpolled {
+			continue
+		}
+		first := r.cluster().LeadersOf(e.Term)[0]
+		return r.withVotes(Cause{
+			Text: fmt.Sprintf("term %d had two leaders: %s acknowledged a write in it while %s, which had won it, was cut off.",
+				e.Term, e.Node, first.Node),
+			Certainty: "likely: the terms are from polls, which missed the second leader", At: e.At,
+		}, first.At, e.At)
+	}
+	return Cause{}
+}
+
+// withVotes completes the cause of two leaders, who were elected at two times, by whether a voter can have forgotten
+// its vote. That takes a restart after the first election began.
+func (r *Run) withVotes(c Cause, first, second time.Duration) Cause {
+	for _, crash := range slices.Backward(r.cluster().Crashes(first-story.PollDelay, second)) {
 		c.Mechanism = evidence.ForgottenVote
 		c.Text += fmt.Sprintf(" Between their elections, %s restarted after its %s at %s.", crash.Node, crashName(crash),
 			checkers.Clock(crash.At))

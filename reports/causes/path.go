@@ -145,8 +145,12 @@ func (r *Run) prematureAnswer(w *story.Write) Cause {
 	})
 	switch {
 	case w.IsFollowed && !hadMajority, !w.IsFollowed && len(own) == 0:
-		if !w.IsAcknowledged() { // a read cannot get the answer of another request
-			return Cause{Mechanism: evidence.NotApplied, At: w.Shown.Return, Text: took + ". " + answer + " nevertheless."}
+		isInState := !w.IsAcknowledged() || slices.Contains(w.ReturnedLater(), w.Leader) // a read has returned it
+		if isInState || w.PrecedesRepair() {
+			return Cause{
+				Mechanism: evidence.NotApplied, At: w.Shown.Return,
+				Text: took + ". " + answer + ", so it seems to have applied its own uncommitted entry.",
+			}
 		}
 		return Cause{
 			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return,
@@ -296,6 +300,10 @@ func (r *Run) notApplied(w *story.Write) Cause {
 		}
 	}
 	tail, hasTail := r.cluster().TailOf(node, stored)
+	if !hasTail && stored <= w.Shown.Return { // its log matched the leader's, so there was nothing else to apply
+		c.Mechanism = evidence.EntryRemoved
+		c.Text += " It had no conflicting entries, so a later record in its files may have removed this one."
+	}
 	if !hasTail {
 		return c
 	}

@@ -28,7 +28,7 @@ const (
 	UnsyncedSnapshot Mechanism = "unsynced-snapshot"
 	// LostAtRestart: a node lacked an acknowledged write after a restart without a power failure.
 	LostAtRestart Mechanism = "lost-at-restart"
-	// NotApplied: a node has stored a committed write, but its state never has it.
+	// NotApplied: a node has applied other entries than the committed ones, such as its own uncommitted writes.
 	NotApplied Mechanism = "not-applied"
 )
 

@@ -29,6 +29,9 @@ type Election struct {
 	Node string
 	Term uint64        // 0: the system reports none
 	At   time.Duration // an estimate, at most maxPollDelay before the poll that showed it
+	// IsUnpolled is true if no poll shows it, but Node has acknowledged a write in Term without the polled leader of that
+	// term. Node may have passed the write on to the second leader.
+	IsUnpolled bool
 }
 
 // poll is a status that a node has had since a time.
@@ -59,15 +62,41 @@ func NewCluster(
 		p := poll{e.Time, e.Status}
 		if before := lastUp[e.Node]; leads(*e.Status) && (!leads(before) || before.Term != e.Status.Term) {
 			p.since = c.electedAt(i)
-			c.Elections = append(c.Elections, Election{e.Node, e.Status.Term, p.since})
+			c.Elections = append(c.Elections, Election{Node: e.Node, Term: e.Status.Term, At: p.since})
 		}
 		if e.Status.Up {
 			lastUp[e.Node] = *e.Status
 		}
 		c.polls[e.Node] = append(c.polls[e.Node], p)
 	}
+	c.addSecondLeaders()
 	slices.SortStableFunc(c.Elections, func(a, b Election) int { return cmp.Compare(a.At, b.At) })
 	return c
+}
+
+// addSecondLeaders adds the second leader of each term whose leadership was too short for a poll. Only a script ends a
+// leadership so soon.
+func (c *Cluster) addSecondLeaders() {
+	for _, op := range c.Completed(func(op histories.Operation) bool {
+		_, isOfScript := follow.KeyOf(op)
+		return isOfScript && isAcknowledged(op)
+	}) {
+		status := c.StatusAt(op.Node, op.Return+PollDelay)
+		leaders := c.LeadersOf(status.Term)
+		if len(leaders) != 1 || status.AppliedTerm || leads(status) || leads(c.StatusAt(op.Node, op.Call)) {
+			continue
+		}
+		first := leaders[0]
+		if first.At < op.Call && c.IsIsolated(first.Node, op.Call, op.Return) &&
+			!c.Reaches(op.Node, first.Node, op.Call, op.Return) {
+			c.Elections = append(c.Elections, Election{Node: op.Node, Term: first.Term, At: op.Call, IsUnpolled: true})
+		}
+	}
+}
+
+// LeadersOf returns the elections of a term; none for the term 0, which is unknown.
+func (c *Cluster) LeadersOf(term uint64) []Election {
+	return lists.Filter(c.Elections, func(e Election) bool { return e.Term == term && term > 0 })
 }
 
 func leads(s histories.Status) bool { return s.Up && s.Role == "leader" }

@@ -38,7 +38,8 @@ func (w *Write) events(m evidence.Mechanism) (events []event) {
 		name = "the write"
 	}
 	hasIt := w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes
-	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt)
+	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt) ||
+		m == evidence.NotApplied && !w.c.IsMajority(NodesOf(w.Stores(w.Shown.Return)))
 	showing := w.showing(name)
 	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
 		showing += ", before an fsync on " + lists.And(unsynced)
@@ -102,7 +103,7 @@ func (w *Write) showing(name string) string {
 	case w.c.IsMajority(holders):
 		return text + ", which " + lists.And(holders) + " have stored"
 	}
-	return text + ", which only " + lists.And(holders) + " ever stored"
+	return text + ", which is stored only on " + lists.And(holders)
 }
 
 func count(n int, noun string) string {
@@ -134,12 +135,8 @@ func (c *Cluster) ending(f Failure) []event {
 		return append(c.tails(e.Silent, e.HealedAt), last)
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts {
-			claims := lists.Filter(c.Elections, func(e Election) bool { return e.Term == conflict.Term })
-			if len(claims) > 1 {
-				first, second := claims[0].event(essential), claims[1].event(essential)
-				second.text += " too"
-				second.isWrong = true
-				return []event{first, second}
+			if leaders := c.LeadersOf(conflict.Term); len(leaders) > 1 {
+				return []event{leaders[0].event(essential), leaders[1].second()}
 			}
 		}
 	}
@@ -170,6 +167,18 @@ func (e Election) event(i importance) event {
 	return event{at: e.At, text: text, nodes: []string{e.Node}, importance: i, isChange: true}
 }
 
+// second returns the event of an election in a term that has had one before.
+func (e Election) second() event {
+	again := e.event(essential)
+	again.isWrong = true
+	if e.IsUnpolled {
+		again.text = fmt.Sprintf("%s serves in term %d, which has a second leader now", e.Node, e.Term)
+	} else {
+		again.text += " too"
+	}
+	return again
+}
+
 // background returns the elections and the faults around some events, of which the last one is the failure. w may be
 // nil.
 func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (more []event) {
@@ -187,6 +196,12 @@ func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (mo
 		if w != nil {
 			e = w.aboutElection(e, election, m)
 		}
+		if leaders := c.LeadersOf(election.Term); len(leaders) > 1 && slices.Contains(twoLeaders, m) {
+			e = election.event(essential)
+			if election != leaders[0] {
+				e = election.second()
+			}
+		}
 		if !slices.ContainsFunc(events, func(told event) bool { return told.isChange && told.at == e.at }) {
 			more = append(more, e)
 		}
@@ -198,6 +213,9 @@ func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (mo
 		if slices.ContainsFunc(f.Nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
 			e.importance++
 		}
+		if m == evidence.ForgottenVote && c.followsElection(f) {
+			e.importance = relevant
+		}
 		if w != nil {
 			e = w.aboutFault(e, m)
 		}
@@ -206,6 +224,14 @@ func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (mo
 		}
 	}
 	return more
+}
+
+var twoLeaders = []evidence.Mechanism{evidence.TwoLeaders, evidence.ForgottenVote}
+
+// followsElection reports whether a fault is a crash soon after an election, when a vote still matters.
+func (c *Cluster) followsElection(f *evidence.Fault) bool {
+	return c.effects.Of(f.Kind).Process == histories.ProcessEnded &&
+		len(c.ElectionsIn(f.TookEffect-maxPollDelay, f.TookEffect+PollDelay)) > 0
 }
 
 // aboutElection adds to the event of an election what it means for the write.

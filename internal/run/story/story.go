@@ -184,7 +184,7 @@ func (c *Cluster) nodeAt(name string, at, seen time.Duration) Node {
 func (w *Write) copyOn(node string, at time.Duration) Copy {
 	isOwn := func(c Change) bool { return c.Node == node && c.At <= at }
 	switch {
-	case !slices.ContainsFunc(w.Stores(at+1), isOwn):
+	case !slices.ContainsFunc(w.Stores(at), isOwn):
 		return Absent
 	case slices.ContainsFunc(w.Losses(), isOwn) && w.IsOn(node, at) != follow.Yes:
 		return Lost

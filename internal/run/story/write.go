@@ -1,6 +1,7 @@
 package story
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -114,6 +115,11 @@ func valueOf(op histories.Operation) (value int64, isWrite bool) {
 	return value, isWrite && op.F != "read"
 }
 
+func isAcknowledged(op histories.Operation) bool {
+	_, isWrite := valueOf(op)
+	return isWrite && op.Type == histories.OK
+}
+
 func keyOf(op histories.Operation) string {
 	if steps, _ := op.Input.Micros(); len(steps) == 1 {
 		return steps[0].Key
@@ -159,10 +165,8 @@ func (w *Write) ReturnedLater() []string {
 // state was therefore not merely behind.
 func (w *Write) IsSkipped() bool {
 	return len(w.c.Completed(func(op histories.Operation) bool {
-		_, isWrite := valueOf(op)
 		isBetween := op.Call > w.Shown.Return && op.Return < w.Missed.Call
-		return isWrite && isBetween && op.Type == histories.OK && op.Node == w.Missed.Node &&
-			leads(w.c.StatusAt(op.Node, op.Return))
+		return isBetween && isAcknowledged(op) && op.Node == w.Missed.Node && leads(w.c.StatusAt(op.Node, op.Return))
 	})) > 0
 }
 
@@ -225,16 +229,27 @@ type Change struct {
 // Stores returns the nodes that may have stored the write until a time, in that order.
 func (w *Write) Stores(until time.Duration) (stores []Change) {
 	for _, step := range w.c.keys.Path(w.key) {
-		if step.Kind != follow.Stored || step.After >= until || slices.Contains(NodesOf(stores), step.Node) {
+		if step.Kind != follow.Stored || !w.mayPrecede(step, until) || slices.Contains(NodesOf(stores), step.Node) {
 			continue
 		}
-		at := step.By
-		if step.After < w.Shown.Return { // a poll may have seen it only after the answer
+		at := min(step.By, until)
+		if w.mayPrecede(step, w.Shown.Return) { // a poll may have seen it only after the answer
 			at = min(at, w.Shown.Return)
 		}
 		stores = append(stores, Change{Node: step.Node, At: at})
 	}
+	slices.SortStableFunc(stores, func(a, b Change) int { return cmp.Compare(a.At, b.At) })
 	return stores
+}
+
+// mayPrecede reports whether a node may have stored the write before a time. Where the polls of its files leave that
+// open, it did so only if a leader could send it the write.
+func (w *Write) mayPrecede(store follow.Step, at time.Duration) bool {
+	if store.By <= at || store.After >= at {
+		return store.By <= at
+	}
+	isSender := func(e Election) bool { return e.Node != store.Node && w.c.Reaches(e.Node, store.Node, e.At, at) }
+	return w.c.Reaches(w.Leader, store.Node, w.Op.Call, at) || slices.ContainsFunc(w.c.ElectionsIn(w.Op.Call, at), isSender)
 }
 
 // NodesOf returns the sorted nodes of some changes.
@@ -294,14 +309,25 @@ func (w *Write) Rival() (Election, bool) {
 		}
 	}
 	others := c.Completed(func(op histories.Operation) bool {
-		_, isWrite := valueOf(op)
-		return isWrite && op.Type == histories.OK && op.Call > w.Op.Call && op.Return < w.Shown.Return &&
+		return isAcknowledged(op) && op.Call > w.Op.Call && op.Return < w.Shown.Return &&
 			!c.Reaches(op.Node, w.Leader, op.Call, op.Return) && c.IsIsolated(w.Leader, op.Call, op.Return)
 	})
 	if len(others) == 0 {
 		return Election{}, false
 	}
 	return Election{Node: others[0].Node, At: others[0].Return}, true
+}
+
+// PrecedesRepair reports whether the files show that the write was acknowledged before its leader had any of the writes
+// that others had committed meanwhile. Its entry had then not been replaced yet.
+func (w *Write) PrecedesRepair() bool {
+	others := w.c.Completed(func(op histories.Operation) bool {
+		return isAcknowledged(op) && op.Node != w.Leader && op.Call > w.Op.Call && op.Return < w.Shown.Return
+	})
+	return w.IsFollowed && len(others) > 0 && !slices.ContainsFunc(others, func(op histories.Operation) bool {
+		key, _ := follow.KeyOf(op)
+		return w.c.keys.Holds(w.Leader, key, w.Shown.Return) != follow.No
+	})
 }
 
 // HasCommitted reports whether a leader acknowledged a write that it had received after its election, before the next
@@ -312,8 +338,7 @@ func (c *Cluster) HasCommitted(e Election) bool {
 		until = next[0].At
 	}
 	return len(c.Completed(func(op histories.Operation) bool {
-		_, isWrite := valueOf(op)
-		return isWrite && op.Type == histories.OK && op.Node == e.Node && op.Call >= e.At && op.Return <= until
+		return isAcknowledged(op) && op.Node == e.Node && op.Call >= e.At && op.Return <= until
 	})) > 0
 }
 

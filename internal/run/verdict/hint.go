@@ -46,13 +46,28 @@ func hintFor(j *rundir.Judgement, run *checkers.Run, rule string, o Options, lis
 	default:
 		entry.Fault = faultBefore(run, failureOf(result, evidence.NewWallClock(run.Started, run.History, j.Results)))
 	}
-	if _, isStall := result.Evidence.(*checkers.ServingEvidence); isStall {
-		purpose = "If a quorum may take longer, raise serve-within in the system file, or set it to none.\n" + purpose
+	if e, isStall := result.Evidence.(*checkers.ServingEvidence); isStall && len(e.Silent) > 0 {
+		purpose = stallHint(e.Silent[0], run) + "\n" + purpose
 	}
 	if len(listed) == 0 {
 		return purpose + ", add to the system file:\nknown:\n  - " + entry.String()
 	}
 	return purpose + ", add to the list known in the system file:\n  - " + entry.String()
+}
+
+// stallHint names the keys that allow a stall. A quorum without a leader may have waited for a node that never leads.
+func stallHint(stall checkers.Silence, run *checkers.Run) string {
+	const hint = "If a quorum may take longer, raise serve-within in the system file, or set it to none."
+	cluster := story.NewCluster(run.History, run.Nodes, run.Faults, nil)
+	isLeader := func(node string) bool { return cluster.StatusAt(node, (stall.From+stall.To)/2).Role == "leader" }
+	neverLed := lists.Filter(run.Traits.MayLead(stall.Quorum), func(node string) bool {
+		return !slices.ContainsFunc(cluster.Elections, func(e story.Election) bool { return e.Node == node })
+	})
+	if len(neverLed) == 0 || slices.ContainsFunc(stall.Quorum, isLeader) {
+		return hint
+	}
+	return "If " + strings.Join(neverLed, " or ") + " never leads by design, as a witness does, list it in never-lead in " +
+		"the system file.\n" + hint
 }
 
 // removalHint names members.exits for a node that has exited without a crash while it was no member; otherwise "".
