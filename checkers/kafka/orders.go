@@ -124,6 +124,7 @@ func (c *check) compare(kind string, before, now position) {
 			l.offsets[to], l.offsets[from])
 		return
 	}
-	c.found.Add("skipped messages", core, "process %d polled offset %d of %s after %d, and not offset %d with the message %s",
+	c.found.Add("skipped messages", core,
+		"process %d polled offset %d of %s after %d, and not offset %d with the message %s",
 		now.op.Process, l.offsets[to], key, l.offsets[from], l.offsets[from+1], join(l.at[l.offsets[from+1]]))
 }

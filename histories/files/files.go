@@ -203,8 +203,8 @@ func formatOf(head []byte) format {
 	case inner != "" && strings.ContainsAny(inner[:1], "0123456789:"), bytes.Contains(head, []byte("INFO")),
 		bytes.Contains(head, []byte("\t:invoke\t")):
 		return jepsenLog
-	case len(head) == peeked && inner != "" && !strings.ContainsAny(inner[:1], "(#;,"): // a build tool may print much first
-		return jepsenLog
+	case len(head) == peeked && inner != "" && !strings.ContainsAny(inner[:1], "(#;,"):
+		return jepsenLog // a build tool may print much before the first line of Jepsen
 	}
 	return jepsenEDN
 }
