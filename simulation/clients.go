@@ -55,7 +55,7 @@ func (n *Node) serve(server Server) error {
 	if err != nil {
 		return err
 	}
-	if reporter, reports := server.(Reporter); reports {
+	if reporter, reports := server.(Reporter); reports && !n.cluster.plan.Rules { // scripts poll by themselves
 		go n.cluster.observe(n, reporter)
 	}
 	go func() {

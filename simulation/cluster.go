@@ -264,19 +264,21 @@ func (c *cluster) observe(n *Node, server Reporter) {
 		time.Sleep(pollEvery)
 	}
 	for ; n.alive.Err() == nil; wait() {
-		// Role and term are of the same time if both are the same in two answers.
 		n.Pass()
-		status, again := server.Status(), server.Status()
-		status.Up, again.Up = true, true
-		var between histories.StatusChanges
-		between.Of(status)
-		if _, differs := between.Of(again); differs {
-			continue
-		}
-		if n.alive.Err() == nil {
+		if status, isSteady := statusOf(server); isSteady && n.alive.Err() == nil {
 			c.observer.Report(n.Name, status)
 		}
 	}
+}
+
+// statusOf asks a server twice, because role and term are of the same time only if both answers agree.
+func statusOf(server Reporter) (status histories.Status, isSteady bool) {
+	status, again := server.Status(), server.Status()
+	status.Up, again.Up = true, true
+	var between histories.StatusChanges
+	between.Of(status)
+	_, differs := between.Of(again)
+	return status, !differs
 }
 
 func (c *cluster) leads() string {

@@ -21,8 +21,8 @@ import (
 // on, up to 20 times each. The clients stop 3 s after the last fault, at TimeLimit or after 20 s of virtual time.
 func Fuzz(f *testing.F, plan Plan, start func(n *Node) (Server, error)) {
 	f.Helper()
-	if plan.Schedule != nil {
-		f.Fatal("simulation: the fuzzer chooses the faults: want a plan without Schedule")
+	if plan.Schedule != nil || plan.Rules {
+		f.Fatal("simulation: the fuzzer chooses the faults: want a plan without Schedule and Rules")
 	}
 	plan, err := plan.withDefaults()
 	if err != nil {

@@ -46,7 +46,7 @@ func (o *outcome) record(dir rundir.Directory, facts rundir.Facts) *rundir.Run {
 func (p *Plan) judgeOptions(dir rundir.Directory) verdict.Options {
 	return verdict.Options{
 		Workload:     p.Workload.Checkers(checkLimits(dir)),
-		QuorumServes: &checkers.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: minOK,
+		QuorumServes: &checkers.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: p.minOK(),
 	}
 }
 

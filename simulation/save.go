@@ -66,7 +66,7 @@ func (o *outcome) save(ctx context.Context, run *rundir.Run, plan *Plan, name st
 		Name: name, Seed: o.Seed, TimeLimit: plan.TimeLimit, Cluster: "virtual", Nodes: plan.Nodes, System: name,
 		Workload: plan.Workload.Name(), Concurrency: plan.Concurrency, Rate: plan.Rate, OpTimeout: plan.OpTimeout,
 		Nemesis: plan.Nemesis, Schedule: filepath.Base(dir.Schedule()), RecoveryLimit: plan.RecoveryLimit,
-		ServeWithin: "none", MinOK: minOK,
+		ServeWithin: "none", MinOK: plan.minOK(),
 	}
 	if plan.ServeWithin > 0 {
 		saved.ServeWithin = plan.ServeWithin.String()

@@ -79,6 +79,7 @@ type searching struct {
 	tally      tally.Tally
 	virtual    time.Duration
 	undecided  message // the first such seed, or one with an obstacle
+	passed     message // the first such seed
 	unfinished []uint64
 	unchecked  string // the shortest note on the checkers that had no input
 }
@@ -92,6 +93,10 @@ func (s *searching) until(limit time.Duration) (context.Context, context.CancelF
 func (s *searching) all() {
 	s.t.Helper()
 	failure := s.withinBudget(s.plan)
+	if s.plan.Rules {
+		s.finishRule(failure)
+		return
+	}
 	// An expected bug may need a fault that only drawn tests have. These cannot fail a test that would pass without them.
 	if s.plan.Expect != "" && failure.Checker != s.plan.Expect && !s.plan.Explore && s.plan.canExplore() {
 		drawn := s.withinBudget(s.plan.exploring())
@@ -146,6 +151,9 @@ func (s *searching) count(m message) {
 	isFirst := s.tally.Count(test.Outcome) == 0
 	switch test.Outcome {
 	case tally.Passed:
+		if isFirst {
+			s.passed = m
+		}
 		if isFirst || len(m.Unchecked) < len(s.unchecked) {
 			s.unchecked = m.Unchecked
 		}

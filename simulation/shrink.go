@@ -23,7 +23,7 @@ func shrinkBudget(plan *Plan) (time.Duration, error) {
 	text := os.Getenv(shrinkVariable)
 	switch {
 	case text != "":
-	case plan.reduced:
+	case plan.reduced || plan.Rules:
 		return 0, nil // the test is small already
 	default:
 		return defaultShrinkBudget, nil

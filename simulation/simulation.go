@@ -46,6 +46,13 @@ type Plan struct {
 	// limit, the register workload, the clients, their rate and timeout, and the faults, unless their fields are set. The
 	// faults include power failures and clocks. It cannot be combined with Schedule, NemesisInterval or "none".
 	Explore bool
+	// Rules makes [Test] run the script of each rule of Raft instead, as checker rules does, in a subtest that is named
+	// after the rule. A subtest is skipped if its rule is not applicable or its situation was not reached. Each has one
+	// seed by default. The scripts choose the faults, so Rules cannot be combined with Explore, Nemesis or Schedule.
+	Rules bool
+	// Election is about how long the cluster takes to replace a leader, which is the unit of time of the scripts;
+	// default 1.5 s.
+	Election time.Duration
 
 	TimeLimit     time.Duration // of the clients; default 1 minute
 	Workload      workloads.Workload
@@ -73,11 +80,12 @@ type Plan struct {
 	// it, they are tried again with Explore, for another Budget.
 	Expect string
 
-	given   *Plan                 // as the user passed it to Test, without defaults
-	idle    time.Duration         // the longest pause of the clients
-	reduced bool                  // it is a smaller test of a plan
-	version string                // of the Capsize that has printed the smaller test; empty: it is not known
-	planned func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
+	given     *Plan                 // as the user passed it to Test, without defaults
+	idle      time.Duration         // the longest pause of the clients
+	reduced   bool                  // it is a smaller test of a plan
+	version   string                // of the Capsize that has printed the smaller test; empty: it is not known
+	checklist *checklist            // of Rules
+	planned   func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
 }
 
 // Server is a running node of the system under test.
@@ -104,11 +112,21 @@ type Transferer interface {
 	TransferTo(node string) error
 }
 
-const minOK = 10 // operations that must succeed, or the seed has tested nothing
+// minOK returns how many operations must succeed, or the seed has tested nothing. A script may need only one.
+func (p *Plan) minOK() int {
+	if p.Rules {
+		return 1
+	}
+	return 10
+}
 
 // forTest returns the plan that [Test] searches.
 func (p Plan) forTest() (Plan, error) {
 	p.given = new(p)
+	if p.Rules && (p.Explore || p.Nemesis != nil || p.Schedule != nil || p.Election < 0) {
+		return p, errors.New("with Rules the scripts choose the faults: want no Explore, no Nemesis, no Schedule and no " +
+			"negative Election")
+	}
 	if p.Explore && !p.canExplore() {
 		return p, errors.New(`with Explore each seed draws its faults: want no Schedule, no NemesisInterval and not "none"`)
 	}
@@ -143,7 +161,7 @@ func (p *Plan) validate() error {
 			p.Nodes, p.Seeds, p.Concurrency, p.Rate, p.TimeLimit)
 	}
 	if script := p.schedule(1).Script; script != nil {
-		return &schedule.Error{Key: "script", Value: script.Rule, Allowed: "steps, because only checker rules runs scripts"}
+		return &schedule.Error{Key: "script", Value: script.Rule, Allowed: "steps, because Plan.Rules chooses the scripts"}
 	}
 	return p.schedule(1).Validate(p.nodeNames(), p.TimeLimit)
 }
@@ -218,6 +236,10 @@ func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	plan, err := plan.forTest()
 	if err != nil {
 		t.Fatalf("simulation: %v", err)
+	}
+	if plan.Rules {
+		testRules(t, &plan, start)
+		return
 	}
 	search(t, &plan, start)
 }

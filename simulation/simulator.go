@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -51,6 +52,7 @@ type message struct {
 	decision
 	Failure string // for people; empty: the seed did not fail
 	History replay.Record
+	Reach   *rules.Reach // of a script
 }
 
 const (
@@ -158,7 +160,7 @@ func failsWithin(runs int, try func() message) bool {
 func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	m := message{
 		Seed: one.Seed, Runs: 1, Faults: one.Schedule.Steps, Done: true, Virtual: one.Virtual,
-		Operations: one.operations(), decision: one.judge(t.Context(), plan),
+		Operations: one.operations(), decision: one.judge(t.Context(), plan), Reach: plan.reachIn(one.History),
 	}
 	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) && (w.Kind == "" || w.Kind == m.Kind) {
 		m.Failure = m.String() + one.stacks(m.decision)

@@ -10,6 +10,8 @@ var expectedSkips = []string{
 	// The test runs at another level, or inside another test.
 	"slow: ", "end to end: ", "very slow: ", "skipped in short mode: ", "runs in ci/kubernetes",
 	"another test runs this one", "fails on purpose",
+	// A subtest of simulation.Test is skipped if its rule was not tested. Its parent fails if that happens too often.
+	"not applicable: ", "not reached: ",
 	// No package can give a machine these features.
 	"systemd does not run", "needs a writable cgroup of version 2 that systemd does not own",
 	"this kernel runs no 32-bit programs",
