@@ -25,7 +25,7 @@ type Rule struct {
 	Story     []string      `json:"story,omitempty"`           // if it held: what the script did and observed
 	Took      time.Duration `json:"took,omitempty"`            // 0: its script did not run
 	Report    string        `json:"report,omitempty" mask:"-"` // if its run was kept
-	// Lack says who lacks something for a rule that is not applicable: "system", "machine" or "cluster".
+	// Lack says who lacks something for a rule that cannot be tested: "system", "machine" or "cluster".
 	Lack faultspec.Lack `json:"lack,omitempty" mask:"-"`
 
 	Situation string      `json:"situation,omitempty" mask:"-"` // the condition under which the rule is tested

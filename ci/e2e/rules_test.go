@@ -112,7 +112,7 @@ func TestTheRulesFindTheirMutants(t *testing.T) {
 				system := m.systemFile(t)
 				for attempt := 1; attempt <= mutantAttempts; attempt++ {
 					switch line := checkRules(t, system, rule).Rules[0]; {
-					case line.Result == reports.RuleViolated:
+					case line.Result == reports.RuleViolated, line.BlockedBy != "": // some bugs fail the calibration too
 						t.Attr("attempts", strconv.Itoa(attempt))
 						t.Logf("%s was found in attempt %d", m.Name, attempt)
 						return

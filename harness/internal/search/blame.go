@@ -23,18 +23,21 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 	f := scriptFailure{Failure: rules.Failure{
 		Rule: failure.Rule, Symptom: failure.Kind, Exit: failure.Cause, Mechanism: o.run.Cause().Mechanism,
 	}}
-	rule, known := rules.Named(failure.Rule)
-	if !known {
-		return f
-	}
 	at := time.Duration(math.MaxInt64)
 	for _, v := range evidence.Violations(o.judgement.Results) {
 		at = min(at, cmp.Or(v.At, at))
 	}
 	history := o.run.History
+	f.Circumstances = rules.CircumstancesAt(history, at)
+	rule, known := rules.Named(failure.Rule)
+	if !known {
+		return f
+	}
+	if rule.Size() != calibrationNodes {
+		f.Circumstances = append(f.Circumstances, "another size")
+	}
 	f.reach = rule.ReachAt(history, at, o.lowersSnapshots())
 	f.InSituation = f.reach.Why == ""
-	f.Circumstances = rules.CircumstancesAt(history, o.plan.Nodes, at)
 	if attempts := evidence.Attempts(history); len(attempts) > 0 {
 		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
 	}

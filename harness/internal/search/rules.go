@@ -259,7 +259,8 @@ func (s *search) recordRule(it item, o *outcome) {
 	line.Result, line.Why = s.resultOf(o, reach)
 	if line.Result != reports.RuleNotApplicable {
 		observeSituation(line, reach)
-	} else {
+	}
+	if line.Result == reports.RuleNotApplicable || reach.Witness {
 		line.Lack = faultspec.SystemLacks
 	}
 	if line.Result == reports.RuleHeld {
@@ -372,7 +373,8 @@ func (s *search) concludeRules() {
 	r := &s.result
 	s.blameRules()
 	held := r.Rules.Count(reports.RuleHeld)
-	tooFew := held == 0 || held < heldPerUnreached*r.Rules.Count(reports.RuleNotReached)
+	reachable := reports.Checklist(lists.Filter(r.Rules, func(line reports.Rule) bool { return line.Lack == "" }))
+	tooFew := held == 0 || held < heldPerUnreached*reachable.Count(reports.RuleNotReached)
 	if s.only != nil && tooFew && len(r.Failures) == 0 {
 		s.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
 	}

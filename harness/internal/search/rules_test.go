@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -148,7 +149,8 @@ func TestFewReachedRulesAreUnknown(t *testing.T) {
 		s.result.OnlyRules = true
 		s.tally.Add(tally.Passed, held)
 		s.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),
-			reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable})
+			reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable},
+			reports.Rule{Result: reports.RuleNotReached, Lack: faultspec.SystemLacks})
 		s.concludeRules()
 		if got := s.tally.Verdict(); got.Status != want {
 			t.Errorf("with %d held: %+v", held, got)

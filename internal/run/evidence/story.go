@@ -18,6 +18,7 @@ const (
 	ScriptMoved    = "moved"     // the script has done or observed something
 	ScriptLeftOpen = "left-open" // it has sent writes that may stay uncommitted
 	ScriptSerial   = "serial"    // it continues with one request at a time, because concurrent ones got no answer
+	ScriptWitness  = "witness"   // it cannot continue, because only a node that never leads could win an election
 
 	ScriptConfirmed  = "confirmed"   // it has observed a condition of its situation
 	ScriptUnobserved = "unobserved"  // it could not observe one

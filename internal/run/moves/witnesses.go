@@ -6,11 +6,12 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// A witness votes and stores the log, but never leads. A quorum in which only a witness has the last write cannot serve,
-// and that is no bug, so a script must not wait for it.
+// A witness votes and stores the log, but never leads. A quorum in which only a witness has the last write cannot
+// serve, and that is no bug, so a script must not wait for it.
 
 func (s *Stage) isWitness(node string) bool { return slices.Contains(s.cluster.NeverLead, node) }
 
@@ -46,7 +47,8 @@ func (s *Stage) expectCandidate(nodes ...string) {
 	if len(witnesses) == 0 || len(witnesses) < len(complete) || !s.isActive() {
 		return
 	}
-	s.Expect(false, "only %s could win an election, but `never-lead` says that it does not campaign", lists.And(witnesses))
+	s.tellAs(evidence.ScriptWitness, "only %s could win an election", lists.And(witnesses))
+	s.Expect(false, "only %s could win an election, but `never-lead` rules that out", lists.And(witnesses))
 	if s.misses > 0 { // the witnesses have had both parts
 		s.misses = maxMisses - 1
 	}

@@ -33,20 +33,22 @@ var rulesOf = map[evidence.Mechanism][]string{
 	evidence.OutdatedLeader:        {"vote-for-complete-log", "vote-for-newer-log", "late-vote", "votes-do-not-add-up"},
 	evidence.EntryRemoved:          {"overtaken-append", "late-append"},
 	evidence.OldLeaderAccepted:     {"old-leader-is-rejected"},
-	evidence.Unsynced:              {"log-survives-power-loss", "follower-syncs-first", "leader-syncs-first", "failed-sync"},
-	evidence.UnsyncedSnapshot:      {"snapshot-is-durable"},
-	evidence.LostAtRestart:         {"log-survives-restart", "repair-survives-restart"},
-	evidence.NotApplied:            {"log-is-repaired", "commit-only-matching"},
-	evidence.UnconfirmedRead:       {"deposed-leader-read", "paused-leader-read", "follower-read"},
-	evidence.ClockLease:            {"lease-ignores-wall-clock"},
-	evidence.EarlyRead:             {"new-leader-read", "follower-read", "restarted-node-read"},
-	evidence.DeniedWrite:           {"open-request-not-denied", "failed-sync"},
-	evidence.TwoLeaders:            {"minority-elects-nobody", "one-vote-per-term", "late-vote", "votes-do-not-add-up"},
-	evidence.ForgottenVote:         {"vote-survives-restart", "vote-survives-power-loss", "term-survives-restart"},
-	evidence.ForgottenTerm:         {"term-survives-restart"},
-	evidence.FailedStart:           {"log-survives-restart", "torn-write", "snapshot-is-durable", "crash-during-snapshot"},
-	evidence.StalledReplication:    {"follower-catches-up", "log-is-repaired", "lost-append"},
-	evidence.StalledElection:       {"leader-is-replaced", "candidate-learns-term"},
+	evidence.Unsynced: {
+		"log-survives-power-loss", "follower-syncs-first", "leader-syncs-first", "failed-sync",
+	},
+	evidence.UnsyncedSnapshot:   {"snapshot-is-durable"},
+	evidence.LostAtRestart:      {"log-survives-restart", "repair-survives-restart"},
+	evidence.NotApplied:         {"log-is-repaired", "commit-only-matching"},
+	evidence.UnconfirmedRead:    {"deposed-leader-read", "paused-leader-read", "follower-read"},
+	evidence.ClockLease:         {"lease-ignores-wall-clock"},
+	evidence.EarlyRead:          {"new-leader-read", "follower-read", "restarted-node-read"},
+	evidence.DeniedWrite:        {"open-request-not-denied", "failed-sync"},
+	evidence.TwoLeaders:         {"minority-elects-nobody", "one-vote-per-term", "late-vote", "votes-do-not-add-up"},
+	evidence.ForgottenVote:      {"vote-survives-restart", "vote-survives-power-loss", "term-survives-restart"},
+	evidence.ForgottenTerm:      {"term-survives-restart"},
+	evidence.FailedStart:        {"log-survives-restart", "torn-write", "snapshot-is-durable", "crash-during-snapshot"},
+	evidence.StalledReplication: {"follower-catches-up", "log-is-repaired", "lost-append"},
+	evidence.StalledElection:    {"leader-is-replaced", "candidate-learns-term"},
 }
 
 // generalForm has, for a mechanism, the one that is the same without a further circumstance.
@@ -62,6 +64,18 @@ func (f Failure) fitsRule() bool {
 	return f.InSituation && slices.Contains(rulesOf[f.Mechanism], f.Rule)
 }
 
+// yieldsTo reports whether another failure shows the same bug, and has the rule that exists to prevent it. A failure of
+// the calibration without any fault yields to none, because it proves that the bug needs no situation.
+func (f Failure) yieldsTo(other Failure) bool {
+	switch {
+	case f.fitsRule() || !other.fitsRule():
+		return false
+	case f.Rule == "":
+		return len(f.Circumstances) > 0 && f.Symptom == other.Symptom
+	}
+	return f.Mechanism == other.Mechanism
+}
+
 // isForeign reports whether a script of reads has lost a write, which no rule of reads exists to prevent.
 func (f Failure) isForeign() bool {
 	rule, _ := Named(f.Rule)
@@ -70,13 +84,12 @@ func (f Failure) isForeign() bool {
 
 // CircumstancesAt returns what a run had done to its cluster by some time, besides cutting links, which every script
 // does. A bug that shows under some circumstances is expected to show under more of them too.
-func CircumstancesAt(history []histories.Event, nodes int, at time.Duration) (all []string) {
+func CircumstancesAt(history []histories.Event, at time.Duration) (all []string) {
 	add := func(applies bool, name string) {
 		if applies && !slices.Contains(all, name) {
 			all = append(all, name)
 		}
 	}
-	add(nodes != Rule{}.Size(), "another size")
 	for i := 0; i < len(history) && history[i].Time <= at; i++ {
 		e := &history[i]
 		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptLeftOpen, "open writes")
@@ -93,27 +106,24 @@ func CircumstancesAt(history []histories.Event, nodes int, at time.Duration) (al
 	return all
 }
 
-// Bug is a failure that is to be described, and those that it explains. The numbers are positions in a list of failures.
+// Bug is a failure that is to be described, and those that it explains. The numbers are positions in a list.
 type Bug struct {
 	Shown   int
 	Repeats []int
 }
 
-// Bugs groups failures by their bugs, in the order in which to read them: what the calibration has found, then the
-// simplest scripts, and last the runs that failed outside the situation of their rule.
+// Bugs groups failures by their bugs, in the order in which to read them: what the calibration has found if it blocks a
+// rule, then the simplest scripts, and last the runs that failed outside of any situation, whose stories say least.
 func Bugs(failures []Failure) (bugs []Bug) {
 	order := make([]int, len(failures))
 	for i := range order {
 		order[i] = i
 	}
-	yields := func(f Failure) bool { // to a script that is about this failure
-		fitsBetter := func(other Failure) bool { return other.Mechanism == f.Mechanism && other.fitsRule() }
-		return f.isForeign() || !f.fitsRule() && slices.ContainsFunc(failures, fitsBetter)
-	}
+	yields := func(f Failure) bool { return f.isForeign() || slices.ContainsFunc(failures, f.yieldsTo) }
 	slices.SortFunc(order, func(i, j int) int {
 		a, b := failures[i], failures[j]
 		return cmp.Or(
-			lists.TrueFirst(a.Rule == "", b.Rule == ""),
+			lists.TrueFirst(a.Rule == "" && !yields(a), b.Rule == "" && !yields(b)),
 			lists.TrueFirst(a.InSituation, b.InSituation),
 			lists.TrueFirst(!yields(a), !yields(b)),
 			len(a.Circumstances)-len(b.Circumstances),
@@ -131,6 +141,12 @@ func Bugs(failures []Failure) (bugs []Bug) {
 			bugs[known].Repeats = append(bugs[known].Repeats, i)
 		}
 	}
+	isTelling := func(bug Bug) bool {
+		isOfScript := func(i int) bool { return failures[i].Rule != "" }
+		shown := failures[bug.Shown]
+		return shown.InSituation || shown.Rule == "" && slices.ContainsFunc(bug.Repeats, isOfScript)
+	}
+	slices.SortStableFunc(bugs, func(a, b Bug) int { return lists.TrueFirst(isTelling(a), isTelling(b)) })
 	return bugs
 }
 
@@ -144,8 +160,10 @@ func (f Failure) explains(other Failure) bool {
 	switch {
 	case f.Exit != "" || other.Exit != "":
 		return f.Exit == other.Exit
+	case other.yieldsTo(f):
+		return true
 	case isKnown && f.Mechanism == other.Mechanism:
-		return isSimpler || other.isForeign() || f.fitsRule() && !other.fitsRule()
+		return isSimpler || other.isForeign()
 	case isKnown && f.Mechanism == generalForm[other.Mechanism]:
 		return true
 	case isKnown && other.fitsRule(): // otherwise its mechanism may be a late effect of the same bug

@@ -19,6 +19,7 @@ func lostWrite(rule string, mechanism evidence.Mechanism, circumstances ...strin
 func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 	outside := lostWrite("snapshot-is-complete", "")
 	outside.InSituation = false
+	calibration := Failure{Symptom: "diverged-state"}
 	exit := lostWrite("torn-write", "", "kill")
 	exit.Exit = "bad record"
 	otherExit := lostWrite("snapshot-is-durable", "", "kill", "snapshot")
@@ -29,6 +30,20 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 	}{
 		"the calibration blocks every script": {
 			[]Failure{lostWrite("lost-append", ""), lostWrite("", "")}, "+lost-append",
+		},
+		"a bug that needs no fault is not blamed on its rule": {
+			[]Failure{lostWrite("commit-needs-majority", evidence.CommitWithoutMajority), {Symptom: "lost-write"}},
+			"+commit-needs-majority",
+		},
+		"the rule of a bug says more than a pause of the calibration": {
+			[]Failure{
+				lostWrite("commit-needs-majority", evidence.CommitWithoutMajority),
+				{Symptom: "lost-write", Circumstances: []string{"pause"}},
+			},
+			"commit-needs-majority+",
+		},
+		"a script tells more than a calibration that blocks nothing": {
+			[]Failure{calibration, lostWrite("lost-append", "")}, "lost-append ",
 		},
 		"a simpler script blocks another one": {
 			[]Failure{lostWrite("torn-write", "", "kill", "disk"), lostWrite("log-survives-restart", "", "kill")},
@@ -93,7 +108,7 @@ func TestTheCircumstancesEndWithTheFailure(t *testing.T) {
 		fault := &histories.Fault{Name: name, Phase: histories.TookEffect}
 		history = append(history, histories.Event{Time: time.Duration(2+i) * time.Second, Fault: fault})
 	}
-	got := strings.Join(CircumstancesAt(history, 3, 3*time.Second), ", ")
+	got := strings.Join(CircumstancesAt(history, 3*time.Second), ", ")
 	if got != "open writes, kill, power-failure" {
 		t.Errorf("got %q", got)
 	}

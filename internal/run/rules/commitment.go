@@ -127,8 +127,8 @@ func openRequestNotDenied(s *moves.Stage) {
 }
 
 // B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
-// for a majority. The same happens if it counts B's last answers, which arrive only then. B is paused meanwhile, because
-// its requests for votes would follow these answers and depose A.
+// for a majority. The same happens if it counts B's last answers, which arrive only then. B is paused meanwhile,
+// because its requests for votes would follow these answers and depose A.
 func progressIsReset(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]

@@ -16,6 +16,7 @@ type Reach struct {
 	Why        string          // the situation did not occur; empty if it did, or may have
 	Unfit      bool            // the system lacks something that the script needs
 	NoSnapshot bool            // only the evidence of a snapshot is missing
+	Witness    bool            // the script would have to elect a node that never leads
 
 	Evidence   []string // that confirms the situation of each round; nil if one is not confirmed
 	Unobserved string   // why one is not, although the script has come to its end
@@ -58,6 +59,7 @@ func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
 			reach = Reach{Why: noSnapshot, NoSnapshot: true}
 		case !reach.NoSnapshot:
 			reach = Reach{Why: attempt.Why, Unfit: attempt.Outcome == evidence.ScriptUnfit}
+			reach.Witness = attempt.Has(evidence.ScriptWitness)
 		}
 	}
 	return reach
@@ -87,8 +89,8 @@ func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing s
 	return nil, cmp.Or(unobserved, "one of its situations did not occur: "+cmp.Or(missed, "the run ended first"))
 }
 
-// ReachAt returns how far the rule's script had come at the time of a failure. Unless Why is empty, its situation cannot
-// have caused that. mayHaveSnapshots is whether a node that has not yet caught up can be expected to need a snapshot.
+// ReachAt returns how far the rule's script had come at the time of a failure. Unless Why is empty, its situation
+// cannot have caused that. mayHaveSnapshots is whether a node that has not yet caught up is likely to need a snapshot.
 func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapshots bool) Reach {
 	reach := Reach{Why: "the script had not come that far"}
 	for _, attempt := range evidence.Attempts(history) {
