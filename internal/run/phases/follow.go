@@ -54,8 +54,8 @@ func (r *Run) Followed() *follow.Record {
 	return r.keys.Record()
 }
 
-// FilesWithKeys returns where the process of a node may store keys: in its data, or else anywhere in the directory of its
-// host. What it writes for the checker does not count.
+// FilesWithKeys returns where the process of a node may store keys: in its data, or else in the directory of its host.
+// What it writes for the checker does not count.
 func FilesWithKeys(host clusters.Host, process clusters.Process, can *systems.Capabilities) keyscan.Directory {
 	ignored := []string{process.Log, process.Trace, process.Rotate, process.Fsyncs}
 	if can.Messages != "" {

@@ -50,7 +50,7 @@ func Load(dir Directory) (r *Run, err error) {
 	if r.Schedule, err = schedule.Load(dir.Schedule()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	r.Keys = LoadKeys(dir)
+	r.Keys = loadKeys(dir)
 	r.Assertions = AssertionFiles(dir, r.Facts.Nodes)
 	for _, node := range r.Facts.Nodes {
 		if trace := tracefile.Find(dir.Node(node)); trace != "" {
@@ -131,8 +131,8 @@ func SaveKeys(dir Directory, record *follow.Record) error {
 	return WriteJSON(filepath.Join(string(dir), keysFile), record)
 }
 
-// LoadKeys reads the record of the keys of a script. No verdict depends on it, so one that is missing or damaged is nil.
-func LoadKeys(dir Directory) *follow.Record {
+// loadKeys reads the record of the keys of a script. No verdict depends on it, so a missing or damaged one is nil.
+func loadKeys(dir Directory) *follow.Record {
 	record := new(follow.Record)
 	if err := readJSON(filepath.Join(string(dir), keysFile), record); err != nil {
 		return nil
