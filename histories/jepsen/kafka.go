@@ -134,6 +134,10 @@ func logsOf(e *histories.Event) (value, offsets edn.Value, ok bool) {
 		}
 		messages, ended = edn.Value{}, edn.Value{}
 	}
+	foundNothing := e.F == "poll" && e.Type == histories.OK && len(micros) == 0
+	if foundNothing {
+		messages.Kind = edn.Map
+	}
 	for _, m := range micros {
 		if _, one := m.Value.Int(); one && (m.F == "assign" || m.F == "poll" && e.Type == histories.Invoke) {
 			offsets.Items = append(offsets.Items, edn.Text(m.Key), formOfValue(m.Value))
@@ -163,7 +167,7 @@ func logsOf(e *histories.Event) (value, offsets edn.Value, ok bool) {
 			}
 		}
 	}
-	return value, offsets, len(micros) > 0
+	return value, offsets, len(micros) > 0 || foundNothing
 }
 
 // addLog adds a polled message, if it is one, to the log of its key.

@@ -39,6 +39,8 @@ func TestLogsAreWrittenAsJepsenDoes(t *testing.T) {
 	add(histories.OK, "poll", micro("poll", "a", at(3, 7)), micro("poll", "a", at(5, 8)), micro("poll", "b", at(0, 9)),
 		micro("poll", "a", histories.Nil))
 	add(histories.Invoke, "poll", micro("poll", "a", histories.Int(6)))
+	add(histories.OK, "poll")
+	add(histories.Invoke, "poll", micro("poll", "a", histories.Int(6)))
 	add(histories.Info, "poll", micro("poll", "a", histories.Int(6)))
 
 	var text bytes.Buffer
@@ -52,7 +54,7 @@ func TestLogsAreWrittenAsJepsenDoes(t *testing.T) {
 	}
 	want := []string{
 		`["a" "b"]`, `["a" "b"]`, `[[:send "a" 7]]`, `[[:send "a" [3 7]]]`, `[[:poll]]`,
-		`[[:poll {"a" [[3 7] [5 8]], "b" [[0 9]]}] [:poll {"a" []}]]`, `[[:poll]]`, `[[:poll]]`,
+		`[[:poll {"a" [[3 7] [5 8]], "b" [[0 9]]}] [:poll {"a" []}]]`, `[[:poll]]`, `[[:poll {}]]`, `[[:poll]]`, `[[:poll]]`,
 	}
 	if !slices.Equal(values, want) {
 		t.Errorf("%s\nwant\n%s", strings.Join(values, "\n"), strings.Join(want, "\n"))
