@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // execution builds the run of a script on three nodes from statements such as "300 leads n2 2", which begin with their
@@ -302,8 +303,9 @@ func TestThePanelsShowRolesLinksAndCopies(t *testing.T) {
 
 func TestAFailureFitsOnOneScreenAndBeginsWithAWrongSetup(t *testing.T) {
 	r := execute(t, figure8+missedByN2)
-	r.Notes = []string{strings.Repeat("a long note, ", 50)}
-	lacks(t, written(t, plainText, r), "setup")
+	r.Notes = append(verdict.ModelNotes(r.Results), "the system file has changed")
+	wants(t, written(t, plainText, r), "note     the system file has changed")
+	lacks(t, written(t, plainText, r), "setup", "consistency models")
 	problems := &checkers.FaultsEvidence{Bypassed: 1, Problems: []string{strings.Repeat("use .Dial, ", 20)}}
 	r.Results = append(r.Results, checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: problems})
 	search := &Exploration{Verdict: "invalid", Failures: []Failure{{Title: r.Title, Run: r}}}

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // Colours of the terminal.
@@ -38,7 +39,7 @@ func colourOf(verdict string) string {
 
 // WriteText writes the verdict for a terminal, what matters most last, where a reader looks: the checkers that found
 // nothing, the others, the title, the path of the report and the command that repeats the run. A violation fits on one
-// screen, so it has only its proof, its cause and its story, and leaves the other checkers and the notes to the report.
+// screen, so it leaves the checkers without a finding, and the list of consistency models, to the report.
 func WriteText(w io.Writer, r *Run, colour bool) error {
 	r = r.masked()
 	t := &terminal{colour: colour}
@@ -74,9 +75,9 @@ func (t *terminal) violation(r *Run) {
 		return result.Verdict == checkers.Invalid && !r.isDeciding(result)
 	})
 	for _, result := range others[:min(len(others), maxSentences)] {
-		t.item("also", safeLine(result.Checker+": "+r.summaryOf(result), maxLine))
+		t.sentences("also", oneLine(result.Checker+": "+r.summaryOf(result)))
 	}
-	t.ending(r, nil)
+	t.ending(r, verdict.ModelNotes(r.Results))
 }
 
 // everything writes a run with all of its checkers and notes.
@@ -95,22 +96,21 @@ func (t *terminal) everything(r *Run) {
 		t.item("reason", explanation)
 	}
 	t.explanation(r, r.failureStory().Steps)
-	shown := r.setupProblems()
-	isNew := func(note string) bool {
-		return !slices.Contains(shown, note) && !strings.HasPrefix(note, checkers.NotChecked) // see [terminal.skipped]
-	}
-	t.ending(r, lists.Filter(r.furtherNotes(), isNew))
+	t.ending(r, nil)
 }
 
-// ending writes the problems of the harness, some notes, and how to go on.
-func (t *terminal) ending(r *Run, notes []string) {
+// ending writes the problems of the harness, the notes except some, and how to go on.
+func (t *terminal) ending(r *Run, omitted []string) {
 	for _, problem := range r.Harness {
 		if !strings.Contains(r.Headline, problem) {
 			t.item("harness", problem)
 		}
 	}
-	for _, note := range notes {
-		t.item("note", note)
+	omitted = append(omitted, r.setupProblems()...)
+	for _, note := range r.furtherNotes() {
+		if !slices.Contains(omitted, note) && !strings.HasPrefix(note, checkers.NotChecked) { // see [terminal.skipped]
+			t.item("note", note)
+		}
 	}
 	if all := evidence.Violations(r.provingResults()); len(all) > 0 && r.wall(0) != "" {
 		t.item("time", r.moment(all[0].At))

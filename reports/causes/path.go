@@ -19,7 +19,7 @@ var mechanismPlaces = map[evidence.Mechanism]place{
 	evidence.CommitWithoutMajority: part(majorityFirst, server, replication),
 	evidence.StaleMatchIndex: part("whether a new leader resets matchIndex, and ignores acknowledgements of earlier terms",
 		replication),
-	evidence.OverwrittenRequest: part("whether a waiting request checks the term of the entry that is applied at its index",
+	evidence.OverwrittenRequest: part("whether a waiting request checks the term of the entry applied at its index",
 		server),
 	evidence.OldEntryCounted: part("whether a leader commits entries of earlier terms by counting, as in figure 8",
 		replication),
@@ -27,7 +27,7 @@ var mechanismPlaces = map[evidence.Mechanism]place{
 		consensus, storage),
 	evidence.OutdatedLeader: part("how voters compare logs (last term, then length), and which votes a candidate counts",
 		consensus),
-	evidence.EntryRemoved: part("whether a follower truncates its log only at a conflict, also for a late append or snapshot",
+	evidence.EntryRemoved: part("whether a follower truncates its log only at a conflict, even for a late message",
 		replication, snapshot),
 	evidence.Unsynced: part(syncFirst, storage),
 	evidence.UnsyncedSnapshot: part("whether a snapshot or a new log file, and its directory, are synced before the old "+

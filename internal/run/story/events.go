@@ -119,16 +119,17 @@ func (c *Cluster) ending(f Failure) []event {
 	last := event{at: min(f.At, c.history[len(c.history)-1].Time), text: f.Title, importance: essential, isWrong: true}
 	switch e := f.Result.Evidence.(type) {
 	case *checkers.ServingEvidence:
-		for _, s := range e.Silent {
-			what := "operation"
-			if s.Updates {
-				what = "write"
-			}
-			last.at, last.nodes = min(s.From+e.Bound, s.To), s.Quorum
-			last.text = fmt.Sprintf("No %s succeeds at %s from %s to %s", what, lists.And(s.Quorum), checkers.Clock(s.From),
-				checkers.Clock(s.To))
-			return append(c.tails(s.Quorum, s.From), last)
+		if len(e.Silent) == 0 {
+			return nil
 		}
+		s, what := e.Silent[0], "operation"
+		if s.Updates {
+			what = "write"
+		}
+		last.at, last.nodes = min(s.From+e.Bound, s.To), s.Quorum
+		last.text = fmt.Sprintf("No %s succeeds at %s from %s to %s", what, lists.And(s.Quorum), checkers.Clock(s.From),
+			checkers.Clock(s.To))
+		return append(c.tails(s.Quorum, s.From), last)
 	case *checkers.LivenessEvidence:
 		last.at, last.nodes = min(e.HealedAt+e.Bound, c.history[len(c.history)-1].Time), e.Silent
 		last.text = fmt.Sprintf("No operation succeeds at %s within %s of the last fault", lists.And(e.Silent), e.Bound)

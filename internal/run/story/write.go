@@ -249,7 +249,8 @@ func (w *Write) mayPrecede(store follow.Step, at time.Duration) bool {
 		return store.By <= at
 	}
 	isSender := func(e Election) bool { return e.Node != store.Node && w.c.Reaches(e.Node, store.Node, e.At, at) }
-	return w.c.Reaches(w.Leader, store.Node, w.Op.Call, at) || slices.ContainsFunc(w.c.ElectionsIn(w.Op.Call, at), isSender)
+	return w.c.Reaches(w.Leader, store.Node, w.Op.Call, at) ||
+		slices.ContainsFunc(w.c.ElectionsIn(w.Op.Call, at), isSender)
 }
 
 // NodesOf returns the sorted nodes of some changes.

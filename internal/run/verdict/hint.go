@@ -66,8 +66,8 @@ func stallHint(stall checkers.Silence, run *checkers.Run) string {
 	if len(neverLed) == 0 || slices.ContainsFunc(stall.Quorum, isLeader) {
 		return hint
 	}
-	return "If " + strings.Join(neverLed, " or ") + " never leads by design, as a witness does, list it in never-lead in " +
-		"the system file.\n" + hint
+	return "If " + strings.Join(neverLed, " or ") + " never leads by design, as a witness does, list it in " +
+		"never-lead in the system file.\n" + hint
 }
 
 // removalHint names members.exits for a node that has exited without a crash while it was no member; otherwise "".

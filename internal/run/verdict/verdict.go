@@ -78,7 +78,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 
 // Conclude completes a judgement that has its results and failures: it sets the status, the verdict and the headline.
 func Conclude(j *rundir.Judgement) {
-	j.Notes = append(j.Notes, modelNotes(j.Results)...)
+	j.Notes = append(j.Notes, ModelNotes(j.Results)...)
 	j.Failures = append(defects(j.Results), j.Failures...)
 	for _, problem := range j.Failures {
 		j.Problems = append(j.Problems, problem.Text)
@@ -143,8 +143,8 @@ func notes(run *rundir.Run, results []checkers.Result) []string {
 	return notes
 }
 
-// modelNotes names the consistency models that a history has and lacks, if it is not linearizable.
-func modelNotes(results []checkers.Result) (notes []string) {
+// ModelNotes names the consistency models that a history has and lacks, if it is not linearizable.
+func ModelNotes(results []checkers.Result) (notes []string) {
 	for _, result := range results {
 		if e := checkers.Find[*checkers.LinearizabilityEvidence](result); e != nil && len(e.Violated) > 0 &&
 			len(e.Satisfied) > 0 {
