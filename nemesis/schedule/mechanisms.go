@@ -26,7 +26,7 @@ var mechanisms = map[string][3]mechanism{
 	faultspec.PacketGarble:    {{"link proxies", ""}, {"no garble", ""}, {"no garble", ""}},
 	faultspec.DataFiles:       everywhere("files of the run", ""),
 	faultspec.Disks: {
-		{"FUSE", "root, /dev/fuse"},
+		{"FUSE", "/dev/fuse, and root or user namespaces"},
 		{"FUSE", "/dev/fuse and CAP_SYS_ADMIN, which only such runs get"},
 		{"FUSE", "root, /dev/fuse"},
 	},
