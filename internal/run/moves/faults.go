@@ -65,7 +65,8 @@ var (
 	RemoveRunning = Kind{
 		fault: "remove-running", begins: "%s is removed from the cluster, and keeps running", ends: Remove.ends,
 	}
-	// Learners is what [Stage.MakeLearner] needs of a system, which can promote a node if it has any way to make one.
+	Demote = Kind{fault: "demote", begins: "%s becomes a learner", ends: "%s is promoted"}
+	// Learners is what [Stage.MakeLearners] needs of a system, which can promote a node if it has any way to make one.
 	Learners = Kind{fault: "promote"}
 	// Transfer is what [Stage.Transfer] needs of a system. That is a request and no step, because it may fail.
 	Transfer = Kind{fault: "transfer"}

@@ -168,39 +168,20 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 }
 
 func TestALearnerIsMadeInTheWayThatTheSystemHas(t *testing.T) {
-	for name, c := range map[string]struct {
-		noDemotion  bool
-		maxLearners int
-		steps       string
-		isUnfit     bool
-	}{
-		"by demotion":       {false, 2, "demote demote", false},
-		"by joining":        {true, 2, "remove add end-remove remove add end-remove", false},
-		"one is too few":    {true, 1, "remove add end-remove remove add", true},
-		"none is a failure": {true, 0, "remove add", false},
-	} {
+	for noDemotion, want := range map[bool]string{false: "demote demote", true: "remove remove add end-remove"} {
 		var steps []string
-		learners := 0
 		perform := func(step schedule.Step, listen func(histories.Event)) func() {
 			steps = append(steps, step.Fault)
-			phase := histories.TookEffect
-			if step.Fault == "add" {
-				learners++
-				if learners > c.maxLearners {
-					phase = histories.Missed
-				}
-			}
-			listen(histories.Event{Fault: &histories.Fault{Phase: phase}})
+			listen(histories.Event{Fault: &histories.Fault{Phase: histories.TookEffect}})
 			return func() {
 				steps = append(steps, "end-"+step.Fault)
 				listen(histories.Event{Fault: &histories.Fault{Phase: histories.Healed}})
 			}
 		}
-		onStage(t, Cluster{NoDemotion: c.noDemotion, Perform: perform, Callers: new(clientloop.Callers)}, func(s *Stage) {
-			s.MakeLearner("n2")
-			s.MakeLearner("n3")
-			if got := strings.Join(steps, " "); got != c.steps || (s.attempt.outcome == evidence.ScriptUnfit) != c.isUnfit {
-				t.Errorf("%s: %s: %s", name, got, s.attempt.why)
+		onStage(t, Cluster{NoDemotion: noDemotion, Perform: perform, Callers: new(clientloop.Callers)}, func(s *Stage) {
+			learners := s.MakeLearners("n2", "n3")
+			if got := strings.Join(steps, " "); got != want || slices.Contains(learners, "n3") == noDemotion {
+				t.Errorf("%s: the learners are %s", got, learners)
 			}
 		})
 	}

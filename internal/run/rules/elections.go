@@ -136,6 +136,9 @@ func votesDoNotAddUp(s *moves.Stage) {
 	s.Connect(a, c, d, e)
 	s.Wait(3)
 	campaigns := s.AwaitCampaign(3, first, b)
+	if s.Term(b) == first {
+		campaigns = s.WithTerms(moves.Hidden("a node that is alone keeps its term, as with PreVote, so it asks for no vote"))
+	}
 	s.Split([]string{b, c}, []string{a, c, d, e}) // C still hears A, so B asks first
 	s.Watch(2, func() bool { return s.Term(c) > first })
 	s.Wait(0.1)

@@ -25,7 +25,7 @@ var membership = []Rule{
 	{
 		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 5,
 		Statement: "A learner counts for no majority",
-		Situation: "A and two learners have a tail that the other voters lack",
+		Situation: "A and a learner have a tail that the other voters lack",
 		faults:    []moves.Kind{moves.Learners},
 	},
 }
@@ -72,16 +72,16 @@ func removedLeaderRetires(s *moves.Stage) {
 func learnerDoesNotCount(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	s.MakeLearner(d)
-	s.MakeLearner(e)
+	learners := s.MakeLearners(d, e)
 	s.Write(a, 1)
 	s.Wait(0.5)
 	s.Split([]string{a, d, e}, []string{b, c})
 	tail := s.Tail(a, shortTail)
-	s.Confirm(s.Has(d, tail, 1), s.Has(e, tail, 1), s.Lacks(tail, b, c))
+	s.Confirm(s.Has(d, tail, 1), s.Lacks(tail, b, c))
 	leader := s.Serve(b, c)
 	s.Ask(a)
 	s.Wait(2)
-	s.Offer(a, d, e)
+	s.Offer(a)
+	s.Offer(learners...)
 	s.Read(leader)
 }

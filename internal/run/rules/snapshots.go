@@ -40,7 +40,7 @@ var snapshots = []Rule{
 		Name: "snapshot-has-members", Section: "paper 7", Script: snapshotHasMembers, Snapshots: true, Nodes: 5,
 		Statement: "A snapshot brings the current members",
 		Situation: "C misses two promotions, and catches up by a snapshot",
-		faults:    []moves.Kind{moves.Kill, moves.Learners},
+		faults:    []moves.Kind{moves.Kill, moves.Demote},
 	},
 }
 
@@ -133,7 +133,7 @@ func crashDuringSnapshot(s *moves.Stage) {
 func snapshotHasMembers(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	demotions := []*moves.Fault{s.MakeLearner(d), s.MakeLearner(e)}
+	demotions := []*moves.Fault{s.Inject(moves.Demote, d), s.Inject(moves.Demote, e)}
 	s.Write(a, 1)
 	s.Wait(0.5)
 	down := s.Inject(moves.Kill, c)
