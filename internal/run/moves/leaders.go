@@ -31,6 +31,7 @@ func (s *Stage) Begin() []string {
 	s.writeFirst(leader)
 	s.Wait(0.25) // for the followers to learn of the commit
 	status := s.Status(leader)
+	s.hasRoles = status.Term > 0 // a role without any term may come from an old line of a log
 	s.hasTerms = hasCurrentTerm(status)
 	s.hasLastIndex = status.Last > 0
 	followers := s.Others(leader)

@@ -78,8 +78,8 @@ type Stage struct {
 	written int64 // the number of keys so far
 	window  int   // how many requests of [Stage.Write] and [Stage.Read] are open at a time
 
-	hasTerms, hasLastIndex bool // the statuses have them
-	hidesCampaigns         bool // no campaign has shown in a status, although there was enough time
+	hasRoles, hasTerms, hasLastIndex bool // the statuses have them
+	hidesCampaigns                   bool // no campaign has shown in a status, although there was enough time
 
 	mu   sync.Mutex // guards the rest, and the states of requests and faults; it is never held while time passes
 	wake func()     // of the script, while it waits

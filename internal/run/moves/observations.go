@@ -169,8 +169,8 @@ func (s *Stage) AwaitCampaign(ago float64, term uint64, nodes ...string) Observa
 
 // StillLeads observes that a node which has lost its quorum says that it leads.
 func (s *Stage) StillLeads(node string) Observation {
-	if !s.hasTerms {
-		return Hidden("`status` with the current `term` would show whether %s still led", node)
+	if !s.hasRoles {
+		return Hidden("`status` with a `term` would show whether %s still led", node)
 	}
 	return Saw(s.Leads(node), "%s still took itself for the leader after a read", node)
 }
