@@ -88,6 +88,16 @@ func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
 	}
 }
 
+func TestAMissingTailIsRefutedIfItsLeaderHadSteppedDown(t *testing.T) {
+	onStage(t, withFiles(map[string][]follow.Change{"n1": {stored(0, 1, 4)}}), func(s *Stage) {
+		tail := writesOf(5, 8)
+		tail.cameLate = true
+		if has := s.Has("n1", tail, 1); has.sight != refuted {
+			t.Errorf("%+v", has)
+		}
+	})
+}
+
 func TestTheWeakestObservationDecides(t *testing.T) {
 	recorded := onStage(t, Cluster{}, func(s *Stage) {
 		s.Confirm(Seen("a"), Saw(true, "b"))

@@ -148,6 +148,7 @@ func (s *Stage) OpenClients(leader string, count int) {
 // Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
 func (s *Stage) Tail(leader string, count int) Writes {
 	w := s.offer(leader, count)
+	w.cameLate = s.hasRoles && s.Status(leader).Role == "follower"
 	s.Wait(0.1)
 	taken := s.await(0, func() bool { return 2*len(lists.Filter(w.requests, (*request).wasRefused)) <= count })
 	s.Expect(taken, "%s refused the writes that were to stay uncommitted", leader)

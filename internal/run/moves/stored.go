@@ -13,6 +13,7 @@ type Writes struct {
 	requests []*request
 	// term and lastIndex are those of the node before it got the writes; 0 unless its status has the last index.
 	term, lastIndex uint64
+	cameLate        bool // the node no longer led when they had been sent
 }
 
 // newWrites returns the writes that a node is about to get.
@@ -65,7 +66,7 @@ const storeTime = 0.3
 
 // Has observes that a node has stored at least a number of some writes. It waits for a moment until it has all.
 //
-// A node that has none refutes nothing, because it may keep uncommitted entries in memory.
+// A node that has none refutes nothing by itself, because it may keep uncommitted entries in memory.
 func (s *Stage) Has(node string, w Writes, least int) Observation {
 	if !s.isActive() {
 		return Observation{}
@@ -80,6 +81,8 @@ func (s *Stage) Has(node string, w Writes, least int) Observation {
 	switch {
 	case where == "":
 		return invisible
+	case count == 0 && w.cameLate:
+		return Observation{refuted, "the leader stepped down before it got the writes that were to stay uncommitted"}
 	case count == 0:
 		return Hidden("%s has none of the writes in its %s, but may keep them in memory", node, where)
 	case count < least:
