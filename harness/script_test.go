@@ -48,8 +48,9 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 				if run.Status == StatusInvalid || run.Status == StatusFailed {
 					t.Fatalf("seed %d: %s", seed, run.Headline)
 				}
-				undeclared := func(e histories.Event) bool { // a rule with learners lists only their promotion
-					return e.Fault != nil && !simulation.schedule.Uses(strings.Replace(e.Fault.Name, "demote", "promote", 1))
+				undeclared := func(e histories.Event) bool {
+					uses := simulation.schedule.Uses // a rule that can make learners in two ways lists only their promotion
+					return e.Fault != nil && !uses(e.Fault.Name) && (e.Fault.Name != "demote" || !uses("promote"))
 				}
 				if i := slices.IndexFunc(run.history, undeclared); i >= 0 {
 					t.Fatalf("the rule does not list its fault %s", run.history[i].Fault.Name)

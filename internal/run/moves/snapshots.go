@@ -41,12 +41,17 @@ type snapshotLine struct {
 // maxSnapshotLines bounds a [SnapshotLog], which ignores further lines.
 const maxSnapshotLines = 1 << 14
 
+// IsAboutTransfer reports whether a log line is about a snapshot that goes from one node to another.
+func IsAboutTransfer(line string) bool {
+	if !strings.Contains(strings.ToLower(line), "snapshot") || deniesSnapshot.MatchString(line) {
+		return false
+	}
+	return receivesSnapshot.MatchString(line) || sendsSnapshot.MatchString(line)
+}
+
 // Add notes a line of a node's log. An old line was logged before the script began.
 func (l *SnapshotLog) Add(node, line string, isOld bool) {
-	if !strings.Contains(strings.ToLower(line), "snapshot") || deniesSnapshot.MatchString(line) {
-		return
-	}
-	if !receivesSnapshot.MatchString(line) && !sendsSnapshot.MatchString(line) {
+	if !IsAboutTransfer(line) {
 		return
 	}
 	l.mu.Lock()

@@ -3,10 +3,15 @@ package rules
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -32,6 +37,9 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
 		}
 	}
+	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
+		rule.Snapshots = false // an older release has recorded no evidence, so the run is valid but unconfirmed
+	}
 	reach := rule.ReachIn(run.History)
 	if reach.Why != "" {
 		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
@@ -43,4 +51,24 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			reach.Unobserved)
 	}
 	return checkers.Result{Verdict: checkers.Valid, Summary: summary, Evidence: table}
+}
+
+func hasObservations(history []histories.Event) bool {
+	return slices.ContainsFunc(evidence.Attempts(history), func(a evidence.Attempt) bool {
+		return a.Has(evidence.ScriptConfirmed, evidence.ScriptUnobserved, evidence.ScriptRefuted)
+	})
+}
+
+// maxLogBytes is how much of the end of a log is searched.
+const maxLogBytes = 16 << 20
+
+// logsTransfer reports whether any node has ever logged the transfer of a snapshot. logs has the path of each log.
+func logsTransfer(logs map[string]string) bool {
+	for _, path := range logs {
+		text, _ := files.Tail(path, 0, maxLogBytes) // the checker of logs reports one that cannot be read
+		if slices.ContainsFunc(strings.Split(text, "\n"), moves.IsAboutTransfer) {
+			return true
+		}
+	}
+	return false
 }

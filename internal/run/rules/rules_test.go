@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,6 +53,25 @@ func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
 	} {
 		run := &checkers.Run{History: storyOf(c.story)}
 		if got := (Checker{&schedule.Script{Rule: c.rule}}).Check(t.Context(), run); got.Verdict != c.want {
+			t.Errorf("%+v: %s, %s", c, got.Verdict, got.Summary)
+		}
+	}
+}
+
+func TestOnlyAnOlderRunOfSnapshotsIsJudgedByItsWholeLogs(t *testing.T) {
+	for _, c := range []struct {
+		story, log string
+		want       checkers.Verdict
+	}{
+		{"began reached", "took a snapshot\nrestored from snapshot 7", checkers.Unknown},
+		{"began reached", "Installed remote snapshot", checkers.Valid},
+		{"0 confirmed no-snapshot reached", "Installed remote snapshot", checkers.Unknown},
+	} {
+		run := &checkers.Run{History: storyOf(c.story), Logs: map[string]string{"n1": filepath.Join(t.TempDir(), "log")}}
+		if err := os.WriteFile(run.Logs["n1"], []byte(c.log), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if got := (Checker{&schedule.Script{Rule: snapshot}}).Check(t.Context(), run); got.Verdict != c.want {
 			t.Errorf("%+v: %s, %s", c, got.Verdict, got.Summary)
 		}
 	}
