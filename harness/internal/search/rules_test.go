@@ -62,7 +62,7 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 	} {
 		rule, _ := rules.Named(name)
 		if _, lack := s.scriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
-			t.Errorf("%s: %q, want %q", name, lack, want)
+			t.Errorf("%s: %+v, want %q", name, lack, want)
 		}
 	}
 }
