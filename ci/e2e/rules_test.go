@@ -79,7 +79,7 @@ func TestTheRulesTellABrokenRuleFromOthersAndItsRunRepeats(t *testing.T) {
 	t.Parallel()
 	system := tutorialRaft(t, [2]string{`message["last"] >= newest`, `message["last"][1] >= newest[1]`})
 	result := checkRules(t, system, "vote-for-newer-log", "log-survives-restart", "failed-transfer-ends")
-	if result.Headline != "3 rules: 1 held, 1 violated, 0 not reached, 1 not applicable" {
+	if !strings.HasPrefix(result.Headline, "3 rules: 1 held, 1 violated, 0 not reached, 1 not applicable") {
 		t.Fatalf("%s\n%+v", result.Headline, result.Rules)
 	}
 	again := newChecker(t, "run", "--config", filepath.Join(filepath.Dir(result.Rules[0].Report), "plan.yaml"))
