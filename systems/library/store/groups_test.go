@@ -29,8 +29,8 @@ func TestAKeyIsInTheGroupOfItsChecksum(t *testing.T) {
 		{list, "POST", "/do", `{"op":"put","key":"123456789","value":"8"}`, `"done":true`}, // 0xCBF43926 % 5 = 2
 		{list, "GET", "/here?key=123456789", "", `"value":"8"`},
 		{list, "GET", "/state", "", `{"group":3,"applied":1,`},
-		{list, "GET", "/status", "", `{"groups":[{"group":1,"leads":true,"leader":"","term":2},{"group":2,`},
-		{list[:1], "GET", "/status", "", `{"leads":true,"leader":"","term":2}`},
+		{list, "GET", "/status", "", `{"groups":[{"group":1,"leads":true,"leader":"","term":2,"last":0,"commit":0,"snapshot":0},{"group":2,`},
+		{list[:1], "GET", "/status", "", `{"leads":true,"leader":"","term":2,"last":0,"commit":0,"snapshot":0}`},
 	} {
 		w := httptest.NewRecorder()
 		GroupsHandler(c.groups).ServeHTTP(w, httptest.NewRequest(c.method, c.path, strings.NewReader(c.body)))
