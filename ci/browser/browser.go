@@ -60,6 +60,10 @@ func Find() (string, error) {
 func Picture(t testing.TB, ctx context.Context, name string) []byte {
 	t.Helper()
 	png, err := chromedp.Run(ctx, chromedp.FullScreenshot(100))
+	for retry := 0; err != nil && retry < 20; retry++ { // Chromium refuses while it attaches a page that has just loaded
+		time.Sleep(100 * time.Millisecond)
+		png, err = chromedp.Run(ctx, chromedp.FullScreenshot(100))
+	}
 	if err != nil {
 		t.Fatalf("take a picture of %s: %v", name, err)
 	}
