@@ -72,7 +72,16 @@ func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part, o
 	one.Obstacle.Reason = "Part " + one.Shard + ": " + one.Obstacle.Reason
 	sum.Merge(tally.Of(&one))
 	addExploration(all, &one)
-	if err := r.addRuns(all, &one, p); err != nil {
+	err := r.addRuns(all, &one, p)
+	for _, rule := range one.Rules {
+		copied := p.adopted[path.Dir(rule.Report)]
+		rule.Report = "" // unless its run was copied from the worker
+		if copied != nil {
+			rule.Report = harness.Directory(copied.Dir).Report()
+		}
+		all.Rules = append(all.Rules, rule)
+	}
+	if err != nil {
 		return fmt.Errorf("copy the runs of a worker: %w", err)
 	}
 	return nil
@@ -94,7 +103,6 @@ func addExploration(all, one *reports.Exploration) {
 	all.Parallel += one.Parallel
 	all.Spent = max(all.Spent, one.Spent)
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
-	all.Rules = append(all.Rules, one.Rules...)
 	all.Notes = lists.Union(all.Notes, one.Notes)
 	all.Advice = lists.Union(all.Advice, one.Advice)
 }
