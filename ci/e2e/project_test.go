@@ -129,11 +129,12 @@ func newProject(t *testing.T, platform string, build bool) *project {
 	}}
 }
 
-// shortJobs makes the jobs take seconds. The store has no Raft, so a run without faults replaces the rules. The search
-// ends at its first finding.
+// shortJobs makes the jobs take seconds. The store has no Raft, so a run without faults replaces the rules, and its
+// report their checklist. The search ends at its first finding.
 var shortJobs = strings.NewReplacer(
 	"command: rules", "arguments: --time-limit 2s --nemesis none",
 	"checker rules", "checker run --time-limit 2s --nemesis none",
+	"[capsize-runs/explore/*/junit.xml,", "[capsize-runs/mystore-*/*/junit.xml,",
 	"--budget 1h", "--budget 3m --nemesis kill --shrink 0")
 
 func (p *project) decode(file string, into any) {
