@@ -112,7 +112,7 @@ func TestWhatASystemGivesNoCheckerToJudgeIsNotSaidToHold(t *testing.T) {
 		"The check needs the nodes&#39; logs.</skipped>":              WriteJUnit,
 		` skipped="1" `: WriteJUnit,
 		"Skipped, since the run has no input for them: logs.": WriteSummary,
-		"– skipped  logs: needs the nodes' logs": func(w io.Writer, r *Run) error { return WriteText(w, r, false) },
+		"– skipped  logs: needs the nodes' logs":              func(w io.Writer, r *Run) error { return WriteText(w, r, false) },
 	} {
 		if got := written(t, write, r); !strings.Contains(got, want) {
 			t.Errorf("%s is missing", want)
