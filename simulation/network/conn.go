@@ -24,9 +24,11 @@ type endpoint struct {
 	writing               bool      // a Write has begun and not ended
 	readLimit, writeLimit time.Time // deadlines; zero: none
 	keepAlive             net.KeepAliveConfig
-	probe                 *time.Timer // until the next keepalive probe; nil while the other side answers
-	timedOut              bool        // the probes were not answered
-	reported              bool        // a call has returned the reset or the timeout, which Linux does only once
+	probe                 *time.Timer   // until the next keepalive probe; nil while the other side answers
+	userTimeout           time.Duration // for which sent data may stay unacknowledged; 0: no limit
+	giveUp                *time.Timer   // until that time is over; nil while no data waits at a cut link
+	timedOut              bool          // the probes or the data were not answered
+	reported              bool          // a call has returned the reset or the timeout, which Linux does only once
 }
 
 var _ net.Conn = (*endpoint)(nil)

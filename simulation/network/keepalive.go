@@ -69,6 +69,39 @@ func (c *endpoint) sendProbe(unanswered int) {
 	}
 }
 
+// SetUserTimeout is the socket option TCP_USER_TIMEOUT of Linux. A program sets it to connect again after a partition,
+// instead of waiting for the next retransmission, which can take as long as the partition has lasted.
+func (c *endpoint) SetUserTimeout(timeout time.Duration) {
+	defer hooks.Leave().Enter()
+	c.process.network.mu.Lock()
+	defer c.process.network.mu.Unlock()
+	c.userTimeout = timeout
+}
+
+// awaitAcknowledgement ends the connection if a partition holds its data for longer than the user's timeout, of
+// which a part may have passed already. The caller holds the network's lock.
+func (c *endpoint) awaitAcknowledgement(passed time.Duration) {
+	if c.userTimeout == 0 || c.giveUp != nil || c.out.held == 0 {
+		return
+	}
+	c.giveUp = time.AfterFunc(c.userTimeout-passed, func() {
+		c.process.network.mu.Lock()
+		defer c.process.network.mu.Unlock()
+		c.giveUp = nil
+		waited := time.Since(c.out.heldSince)
+		switch {
+		case c.closed || c.timedOut || c.out.held == 0:
+		case c.out.link.causes&byPartition == 0: // what a hold delays has been acknowledged
+			c.awaitAcknowledgement(0)
+		case waited < c.userTimeout: // the link has been restored and cut again
+			c.awaitAcknowledgement(waited)
+		default:
+			c.out.discardUnsent(time.Now())
+			c.timeOut()
+		}
+	})
+}
+
 // timeOut ends the connection without telling the other side.
 func (c *endpoint) timeOut() {
 	c.timedOut = true

@@ -425,6 +425,17 @@ func TestKeepAliveEndsAConnectionWhoseOtherSideIsGone(t *testing.T) {
 			n.Cut(both)
 			time.AfterFunc(time.Minute, func() { n.Cut(nil) })
 		}, os.ErrDeadlineExceeded, time.Hour},
+		"a cut that outlasts the user's timeout": {func(n *Network, _ *Process, client *endpoint) {
+			client.SetUserTimeout(3 * time.Second)
+			n.Cut(both)
+			_, _ = client.Write([]byte("x"))
+		}, syscall.ETIMEDOUT, 3 * time.Second},
+		"a cut within the user's timeout": {func(n *Network, _ *Process, client *endpoint) {
+			client.SetUserTimeout(3 * time.Second)
+			n.Cut(both)
+			_, _ = client.Write([]byte("x"))
+			time.AfterFunc(time.Second, func() { n.Cut(nil) })
+		}, os.ErrDeadlineExceeded, time.Hour},
 		"no keepalive": {func(n *Network, to *Process, client *endpoint) {
 			_ = client.SetKeepAliveConfig(net.KeepAliveConfig{})
 			to.PowerOff()

@@ -83,6 +83,7 @@ func (s *stream) send(now time.Time, one segment) {
 			s.heldSince = now
 		}
 		s.held++
+		s.sender.awaitAcknowledgement(0)
 	} else {
 		s.transmit(now, &one)
 	}
@@ -196,6 +197,7 @@ func (s *stream) hold(now time.Time) {
 	for s.held < len(s.queue) && s.queue[len(s.queue)-1-s.held].at.After(now) {
 		s.held++
 	}
+	s.sender.awaitAcknowledgement(0)
 }
 
 // nextAttempt returns when TCP next sends what the link holds: the times between two attempts double.

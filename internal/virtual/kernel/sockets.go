@@ -286,7 +286,8 @@ var (
 	keepAliveIdle     = option{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE}
 	keepAliveInterval = option{unix.IPPROTO_TCP, unix.TCP_KEEPINTVL}
 	keepAliveCount    = option{unix.IPPROTO_TCP, unix.TCP_KEEPCNT}
-	resetAtClose      = option{unix.SOL_SOCKET, unix.SO_LINGER} // 1 if lingering is on and its time is 0
+	userTimeout       = option{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT} // in milliseconds
+	resetAtClose      = option{unix.SOL_SOCKET, unix.SO_LINGER}         // 1 if lingering is on and its time is 0
 )
 
 var optionDefaults = map[option]int32{
@@ -307,7 +308,7 @@ func (s *socket) setOption(o option, raw []byte) {
 		value *= 2 // as Linux does, for its bookkeeping
 	}
 	s.options[o] = value
-	s.applyKeepAlive()
+	s.applyOptions()
 }
 
 func (s *socket) intOption(o option) int32 {
@@ -337,8 +338,9 @@ func (s *socket) option(o option, size int) []byte {
 	return raw[:size]
 }
 
-func (s *socket) applyKeepAlive() {
+func (s *socket) applyOptions() {
 	if c, isTCP := s.connection.(tcpConnection); isTCP {
+		c.SetUserTimeout(time.Duration(s.intOption(userTimeout)) * time.Millisecond)
 		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{ // it returns nil
 			Enable: s.intOption(keepAlive) != 0, Count: int(s.intOption(keepAliveCount)),
 			Idle:     time.Duration(s.intOption(keepAliveIdle)) * time.Second,

@@ -31,6 +31,7 @@ type connection interface {
 type tcpConnection interface {
 	connection
 	SetKeepAliveConfig(config net.KeepAliveConfig) error
+	SetUserTimeout(timeout time.Duration)
 	Abort()
 }
 
@@ -132,7 +133,7 @@ func (s *socket) attach(c connection) {
 	c.Watch(s.description.readable.happen, s.description.writable.happen)
 	s.connection = c
 	s.state = connected
-	s.applyKeepAlive()
+	s.applyOptions()
 }
 
 func (s *socket) connectStream(to address) error {
