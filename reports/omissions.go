@@ -10,9 +10,9 @@ import (
 
 // lackPhrases complete the sentence "Not tested, because".
 var lackPhrases = map[faultspec.Lack]string{
-	faultspec.MachineLacks: "this machine cannot inject their faults",
-	faultspec.ClusterLacks: "this kind of cluster cannot run them",
-	faultspec.SystemLacks:  "the system does not have or describe what they need",
+	faultspec.MachineLacks: "this machine lacks a privilege",
+	faultspec.ClusterLacks: "this cluster cannot do it",
+	faultspec.SystemLacks:  "the system or its file lacks it",
 }
 
 // Omissions returns a sentence for each of these kinds of reason, with the topics whose rules were not applicable for
