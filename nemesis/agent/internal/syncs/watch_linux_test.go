@@ -12,6 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
+// Go never ends the main thread, even if a goroutine exits while it is locked to it. This keeps the tests off it.
+func init() { runtime.LockOSThread() }
+
 // intercepted runs a function on a thread whose calls are intercepted, and that ends with it.
 func intercepted(t *testing.T, calls func(listener int)) {
 	t.Helper()
