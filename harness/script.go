@@ -21,7 +21,7 @@ func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script
 	case !known:
 		return nil, &schedule.Error{Key: "script.rule", Value: script.Rule, Allowed: "a rule of checker rules --list"}
 	case !slices.Contains(rule.Sizes(), p.Nodes):
-		return nil, fmt.Errorf("the script %s needs --nodes %d", rule.Name, rule.Size())
+		return nil, fmt.Errorf("the script %s needs --nodes %s", rule.Name, rule.SizesText())
 	case written.InRegisters() && p.Workload != register.Usual, !written.CanFind():
 		return nil, &UsageError{Reason: fmt.Sprintf("the script needs a workload that can look up what it has written, "+
 			"such as %s, set or queue, and not %s", register.Usual, p.Workload)}

@@ -72,26 +72,30 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 	}
 }
 
-func TestAScriptOfThreeNodesReachesItsSituationInLargerClusters(t *testing.T) {
+func TestAScriptReachesItsSituationInLargerClusters(t *testing.T) {
 	testenv.Slow(t)
-	rule, _ := rules.Named("repair-survives-restart")
-	for _, nodes := range rule.Sizes()[1:] {
-		plan, options := scriptedPlan(rule, 1)
-		plan.Nodes = nodes
-		simulation, err := options.NewSimulation(plan)
-		if err != nil {
-			t.Fatal(err)
-		}
-		run := simulation.judge(t.Context())
-		if reach := rule.ReachIn(run.history); run.Status != StatusValid || len(reach.Evidence) == 0 {
-			t.Errorf("%d nodes: %s; %+v", nodes, run.Headline, reach)
+	for _, name := range []string{
+		"repair-survives-restart", "minority-elects-nobody", "half-commits-nothing", "members-survive-restart",
+	} {
+		rule, _ := rules.Named(name)
+		for _, nodes := range rule.Sizes()[1:] {
+			plan, options := scriptedPlan(rule, 1)
+			plan.Nodes = nodes
+			simulation, err := options.NewSimulation(plan)
+			if err != nil {
+				t.Fatal(err)
+			}
+			run := simulation.judge(t.Context())
+			if reach := rule.ReachIn(run.history); run.Status != StatusValid || len(reach.Evidence) == 0 {
+				t.Errorf("%s on %d nodes: %s; %+v", name, nodes, run.Headline, reach)
+			}
 		}
 	}
 }
 
 func TestAScriptThatDoesNotSuitItsPlanIsRejected(t *testing.T) {
 	for want, change := range map[string]func(*Plan, *schedule.Schedule){
-		"--nodes 3":        func(p *Plan, _ *schedule.Schedule) { p.Nodes = 4 },
+		"--nodes 3 to 7":   func(p *Plan, _ *schedule.Schedule) { p.Nodes = 2 },
 		"needs a workload": func(p *Plan, _ *schedule.Schedule) { p.Workload = "lock" },
 		"script.rule":      func(_ *Plan, s *schedule.Schedule) { s.Script.Rule = "none" },
 		"script.election":  func(_ *Plan, s *schedule.Schedule) { s.Script.Election = -1 },

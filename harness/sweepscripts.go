@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
@@ -50,7 +51,7 @@ func (s *Sweep) scriptsBefore(seed uint64) (scripts []*Simulation) {
 		chosen = append(chosen, rules.Random[seed/4%uint64(len(rules.Random))])
 	}
 	for _, rule := range append(chosen, rules.Walk) {
-		if s.set()[plankey.Nodes] && s.Plan.Nodes != rule.Size() {
+		if s.set()[plankey.Nodes] && !slices.Contains(rule.Sizes(), s.Plan.Nodes) {
 			continue
 		}
 		if simulation, err := s.scripted(rule, seed); err == nil { // a few rules need a fault that the simulator lacks
@@ -64,7 +65,9 @@ func (s *Sweep) scriptsBefore(seed uint64) (scripts []*Simulation) {
 func (s *Sweep) scripted(rule rules.Rule, seed uint64) (*Simulation, error) {
 	plan := s.Plan
 	plan.Seed = seed
-	plan.Nodes = rule.Size()
+	if s.IsSet == nil || !s.set()[plankey.Nodes] || !slices.Contains(rule.Sizes(), plan.Nodes) {
+		plan.Nodes = rule.Size()
+	}
 	plan.TimeLimit = scriptTimeLimit
 	plan.MinOK = 1
 	if s.IsSet == nil || !s.set()[plankey.RecoveryLimit] {

@@ -77,7 +77,7 @@ func (p Plan) withScript(rule rules.Rule) *Plan {
 // lackFor says why the script of a rule cannot run, or nothing if it can.
 func (p *Plan) lackFor(rule rules.Rule) string {
 	if !slices.Contains(rule.Sizes(), p.Nodes) {
-		return fmt.Sprintf("it needs %d nodes, so leave out Plan.Nodes", rule.Size())
+		return fmt.Sprintf("it needs %s nodes, so leave out Plan.Nodes", rule.SizesText())
 	}
 	withoutServers := (&cluster{names: p.nodeNames(), observer: new(phases.Observer)}).forFaults()
 	for _, step := range rule.Faults() {

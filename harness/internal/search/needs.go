@@ -13,7 +13,7 @@ import (
 
 // supportOfRule returns whether the script of a rule can run, or else who lacks what for it.
 func (s *search) supportOfRule(rule rules.Rule) schedule.Support {
-	if support := s.supportOfSize(s.sizeFor(rule)); !support.Works {
+	if support := s.supportOfSize(rule, s.sizeFor(rule)); !support.Works {
 		return support
 	}
 	if rule.Reads && !s.described.LatestReads {
@@ -39,20 +39,21 @@ func (s *search) supportOfRule(rule rules.Rule) schedule.Support {
 // sizeFor returns the best size for the script of a rule that this search can have, or else the best of all.
 func (s *search) sizeFor(rule rules.Rule) int {
 	sizes := rule.Sizes()
-	possible := slices.IndexFunc(sizes, func(size int) bool { return s.supportOfSize(size).Works })
+	possible := slices.IndexFunc(sizes, func(size int) bool { return s.supportOfSize(rule, size).Works })
 	return sizes[max(possible, 0)]
 }
 
-func (s *search) supportOfSize(size int) schedule.Support {
+func (s *search) supportOfSize(rule rules.Rule, size int) schedule.Support {
+	needs := "it needs " + rule.SizesText() + " nodes"
 	switch {
 	case s.Plan.Cluster == "ssh" && size > len(s.Plan.Hosts):
 		return schedule.Support{Lack: faultspec.ClusterLacks, Why: fmt.Sprintf("it needs %d hosts", size)}
 	case s.set[plankey.Nodes] && size != s.Plan.Nodes:
-		return schedule.Support{Lack: faultspec.ClusterLacks, Why: "it needs " + clustersOf(size) + ", so leave out --nodes"}
+		return schedule.Support{Lack: faultspec.ClusterLacks, Why: needs + ", so leave out --nodes"}
 	case len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
 		return schedule.Support{
 			Lack: faultspec.SystemLacks,
-			Why:  "it needs " + clustersOf(size) + ", which the system's `cluster-sizes` do not include",
+			Why:  needs + ", which the system's `cluster-sizes` do not include",
 		}
 	}
 	return schedule.Support{Works: true}

@@ -57,7 +57,7 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 	s := calibratedWith(t, harness.DefaultPlan(), false)
 	s.system.Sizes = []int{3, 5}
 	for name, want := range map[string]string{
-		"log-is-repaired": "", "log-survives-restart": "`data`", "half-commits-nothing": "4 nodes",
+		"log-is-repaired": "", "log-survives-restart": "`data`", "half-commits-nothing": "4 or 6 nodes",
 		"follower-read": "linearizable reads",
 	} {
 		rule, _ := rules.Named(name)
@@ -70,7 +70,7 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 func TestAScriptOfThreeNodesRunsOnTheSmallestClusterThatItCanDivide(t *testing.T) {
 	s := calibratedWith(t, harness.DefaultPlan(), true)
 	rule, _ := rules.Named("log-survives-restart")
-	for want, sizes := range map[int][]int{3: {3, 5}, 5: {4, 5, 7}, 7: {7}, 0: {2, 4}} {
+	for want, sizes := range map[int][]int{3: {3, 5}, 5: {4, 5, 7}, 7: {7}, 4: {2, 4}, 0: {2, 8}} {
 		s.system.Sizes = sizes
 		if test, _ := s.scriptTest(rule, 1); test.plan.Nodes != want {
 			t.Errorf("of %v it gets %d nodes", sizes, test.plan.Nodes)

@@ -222,6 +222,7 @@ func (s *Stage) ConnectAndReset(nodes ...string) {
 		s.Connect(nodes...)
 		return
 	}
+	s.placeSpareIn(nodes)
 	s.replacePartition(Reset, s.pairsBetween(nodes))
 	if len(nodes) == 0 {
 		s.tell("all links are cut, and what they carry is lost")
@@ -232,6 +233,7 @@ func (s *Stage) ConnectAndReset(nodes ...string) {
 
 // Split connects exactly the nodes within each group. A node may be in several groups.
 func (s *Stage) Split(groups ...[]string) {
+	s.placeSpareIn(groups...)
 	cut := s.pairsBetween(groups...)
 	wanted := Partition.With("pairs", pairList(cut))
 	if active := s.attempt.partition; active != nil && maps.Equal(active.kind.params, wanted.params) {
@@ -271,7 +273,7 @@ func (s *Stage) Release(from, to string) {
 func (s *Stage) pairsBetween(groups ...[]string) []faultspec.Pair {
 	return lists.Filter(schedule.AllPairs(s.cluster.Nodes), func(pair faultspec.Pair) bool {
 		from, to := s.groupOf(pair.From).members[0], s.groupOf(pair.To).members[0]
-		return from != to && !slices.ContainsFunc(groups, func(group []string) bool {
+		return s.cutsSpare(pair, groups) || from != to && !slices.ContainsFunc(groups, func(group []string) bool {
 			return slices.Contains(group, from) && slices.Contains(group, to)
 		})
 	})
@@ -296,9 +298,13 @@ func (s *Stage) replacePartition(kind Kind, pairs []faultspec.Pair) {
 		s.End(former)
 		s.AwaitHealed(former)
 	}
+	s.endHandicap()
 }
 
 func (s *Stage) begin(kind Kind, nodes []string) *Fault {
+	if len(nodes) == 1 {
+		s.placeSpareFor(kind, nodes[0])
+	}
 	f := &Fault{kind: kind, nodes: s.membersOf(nodes...)}
 	if !s.isActive() {
 		return f

@@ -8,9 +8,10 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// A script for three nodes also plays on five to seven. Each of its nodes then stands for a group, whose members stay
-// connected and get the same faults. Any two groups are a majority, and none is one alone, so the script keeps its
-// meaning. Four nodes cannot be divided in that way.
+// A script also plays on more nodes than it is written for. Each of its nodes then stands for a group, whose members
+// stay connected and get the same faults. Any two of three groups are a majority, and none is one alone, so the script
+// keeps its meaning. That does not hold for five groups of seven nodes, of which a majority must have C or E, and a
+// minority not both. A single further node is a [spare], and a script that changes the members sets them all aside.
 
 // group is the nodes for which the first of them stands.
 type group struct {
@@ -22,18 +23,23 @@ func (s *Stage) hasGroups() bool {
 	return s.cluster.ScriptNodes > 0 && s.cluster.ScriptNodes < len(s.cluster.Nodes)
 }
 
-// formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each. The group
-// of the first node is the smallest.
+// formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each.
 func (s *Stage) formGroups(nodes []string) []string {
 	if !s.hasGroups() {
 		return nodes
 	}
+	if kind, changes := s.wayAside(); changes {
+		return s.setAside(kind, nodes)
+	}
 	size := s.cluster.ScriptNodes
+	if len(nodes) == size+1 {
+		s.attempt.spare = spare{node: nodes[size], majority: slices.Clone(nodes[:size])}
+	}
 	for _, node := range nodes[:size] {
 		s.attempt.groups = append(s.attempt.groups, &group{members: []string{node}, front: node})
 	}
 	for i, node := range nodes[size:] {
-		g := s.attempt.groups[size-1-i%size]
+		g := s.attempt.groups[(2+2*i)%size] // every second one from C on
 		g.members = append(g.members, node)
 	}
 	for _, g := range s.attempt.groups {
@@ -42,6 +48,34 @@ func (s *Stage) formGroups(nodes []string) []string {
 		}
 	}
 	return nodes[:size]
+}
+
+// wayAside returns the fault that takes the votes of the further nodes, if the script changes the members. Groups would
+// not be majorities after such a change.
+func (s *Stage) wayAside() (kind Kind, changes bool) {
+	uses := func(kinds ...Kind) bool {
+		return slices.ContainsFunc(s.cluster.ScriptFaults, func(step schedule.Step) bool {
+			return slices.ContainsFunc(kinds, func(kind Kind) bool { return kind.fault == step.Fault })
+		})
+	}
+	if uses(Remove, RemoveRunning) || uses(Learners) && s.cluster.NoDemotion {
+		return Remove, true
+	}
+	return Demote, uses(Learners, Demote)
+}
+
+// setAside takes the votes of the further nodes until the attempt has ended, and returns the nodes of the script.
+func (s *Stage) setAside(kind Kind, nodes []string) []string {
+	size := s.cluster.ScriptNodes
+	for _, node := range nodes[size:] {
+		s.attempt.aside = append(s.attempt.aside, s.Inject(kind, node))
+	}
+	s.attempt.faults = lists.Filter(s.attempt.faults, func(f *Fault) bool { return !slices.Contains(s.attempt.aside, f) })
+	return nodes[:size]
+}
+
+func (s *Stage) isAside(node string) bool {
+	return slices.ContainsFunc(s.attempt.aside, func(f *Fault) bool { return slices.Contains(f.nodes, node) })
 }
 
 // groupOf returns the group of a node, which is alone in it if the attempt has no groups.
@@ -69,6 +103,7 @@ func (s *Stage) frontOf(node string) string { return s.groupOf(node).front }
 func (s *Stage) noteLeader(leader string) string {
 	g := s.groupOf(leader)
 	g.front = leader
+	s.attempt.leader = leader
 	return g.members[0]
 }
 

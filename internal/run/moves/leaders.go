@@ -57,7 +57,7 @@ func (s *Stage) findLeader() string {
 
 // Others returns all nodes of the script but these.
 func (s *Stage) Others(nodes ...string) []string {
-	standsForItself := func(node string) bool { return s.groupOf(node).members[0] == node }
+	standsForItself := func(node string) bool { return s.groupOf(node).members[0] == node && !s.isAside(node) }
 	return schedule.Without(lists.Filter(s.cluster.Nodes, standsForItself), nodes)
 }
 
@@ -99,7 +99,9 @@ func (s *Stage) Elect(node string, voters ...string) {
 // AwaitElected is [Stage.Elect] for nodes that an earlier move has connected.
 func (s *Stage) AwaitElected(node string, voters ...string) {
 	s.expectCandidate(node)
+	s.outrunSpare(node, voters)
 	leader := s.Serve(append([]string{node}, voters...)...)
+	s.expectNoSpare(s.attempt.leader)
 	s.Expect(leader == node, "%s became the leader instead of %s", leader, node)
 }
 
@@ -127,6 +129,9 @@ func (s *Stage) StopAtVictory(one, other string) (winner, voter string) {
 func (s *Stage) AwaitVictory(nodes ...string) string {
 	s.NeedRoles()
 	s.expectCandidate(nodes...)
+	if len(nodes) == 1 {
+		s.handicapSpare(nodes[0])
+	}
 	winner := s.awaitLeader(winLimit, nodes)
 	s.Expect(winner != "", "%s elected no leader", lists.And(nodes))
 	s.tell("%s wins an election", winner)

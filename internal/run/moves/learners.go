@@ -1,6 +1,10 @@
 package moves
 
-import "github.com/capsize-raft/capsize/nemesis/schedule"
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
 
 var (
 	leave         = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
@@ -27,4 +31,23 @@ func (s *Stage) MakeLearners(nodes ...string) []string {
 	s.End(removal) // or the end of the learner would remove the node again
 	s.AwaitHealed(removal)
 	return nodes[:1]
+}
+
+// MakeVoters undoes [Stage.MakeLearners] for one node after the other. It gives up early, because some systems, such as
+// etcd, add no member while another one is down.
+func (s *Stage) MakeVoters(nodes ...string) {
+	for _, node := range nodes {
+		for _, f := range s.attempt.faults {
+			takesVote := slices.Contains([]string{Demote.fault, Remove.fault, joinAsLearner.fault}, f.kind.fault)
+			if !takesVote || f.end == nil || !slices.Contains(f.nodes, node) {
+				continue
+			}
+			s.End(f)
+			if !s.await(s.cluster.Patience/2, func() bool { return f.over }) && s.isActive() {
+				s.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
+				s.misses = maxMisses - 1 // further attempts would only wait as long
+			}
+			s.AwaitHealed(f)
+		}
+	}
 }

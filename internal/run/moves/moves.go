@@ -32,12 +32,13 @@ import (
 type Cluster struct {
 	Nodes []string
 	// ScriptNodes is the number of nodes for which the script is written; 0: as many as there are.
-	ScriptNodes int
-	NeverLead   []string // the witnesses
-	Clock       clock.Clock
-	Seed        uint64
-	Callers     *clientloop.Callers
-	Marks       marks.Marks // are the writes and the reads
+	ScriptNodes  int
+	ScriptFaults []schedule.Step // one of each kind that the script needs
+	NeverLead    []string        // the witnesses
+	Clock        clock.Clock
+	Seed         uint64
+	Callers      *clientloop.Callers
+	Marks        marks.Marks // are the writes and the reads
 	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 	// Status returns the status of a node, whose term is 0 if it is unknown. Nil: neither a status nor a log has roles.
@@ -95,6 +96,9 @@ type attempt struct {
 	absent       []string    // the nodes that were cut off or down then
 	situation    Observation // all that was passed to [Stage.Confirm]
 	groups       []*group    // nil if each node of the script is a single one
+	spare        spare
+	aside        []*Fault // keep the further nodes out of the script; [Stage.Heal] does not end them
+	leader       string   // the single node that was last seen to lead
 	requests     []*request
 	faults       []*Fault
 	partition    *Fault           // nil: all nodes are connected
@@ -167,6 +171,8 @@ func (s *Stage) try(script func(*Stage)) attempt {
 	}
 
 	s.attempt.outcome = ""
+	s.attempt.spare = spare{}
+	s.attempt.faults = append(s.attempt.faults, s.attempt.aside...)
 	s.Heal()
 	if !s.stuck {
 		leader := s.Serve(s.cluster.Nodes...)

@@ -10,11 +10,9 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/keyscan"
-	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // onStage calls a function in virtual time with a stage of three nodes, and returns the keys of the recorded events.
@@ -172,26 +170,6 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 			s.NeedTerms()
 			if s.attempt.outcome != want {
 				t.Errorf("term %d: %q: %s", term, s.attempt.outcome, s.attempt.why)
-			}
-		})
-	}
-}
-
-func TestALearnerIsMadeInTheWayThatTheSystemHas(t *testing.T) {
-	for noDemotion, want := range map[bool]string{false: "demote demote", true: "remove remove add end-remove"} {
-		var steps []string
-		perform := func(step schedule.Step, listen func(histories.Event)) func() {
-			steps = append(steps, step.Fault)
-			listen(histories.Event{Fault: &histories.Fault{Phase: histories.TookEffect}})
-			return func() {
-				steps = append(steps, "end-"+step.Fault)
-				listen(histories.Event{Fault: &histories.Fault{Phase: histories.Healed}})
-			}
-		}
-		onStage(t, Cluster{NoDemotion: noDemotion, Perform: perform, Callers: new(clientloop.Callers)}, func(s *Stage) {
-			learners := s.MakeLearners("n2", "n3")
-			if got := strings.Join(steps, " "); got != want || slices.Contains(learners, "n3") == noDemotion {
-				t.Errorf("%s: the learners are %s", got, learners)
 			}
 		})
 	}

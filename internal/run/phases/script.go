@@ -48,6 +48,7 @@ func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 	defer callers.Close(r.Nodes...)
 	scene := r.forScript(cluster, callers)
 	scene.ScriptNodes = rule.Size()
+	scene.ScriptFaults = rule.Faults()
 	stage := moves.New(scene)
 	loop.Generator = scriptedReads{loop.Generator, stage}
 

@@ -11,6 +11,7 @@ var commitment = []Rule{
 	},
 	{
 		Name: "half-commits-nothing", Section: "paper 5.3", Script: halfCommitsNothing, Nodes: 4,
+		sizes:     []int{4, 6},
 		Statement: "Half of an even cluster commits nothing",
 		Situation: "Two of four nodes have a tail that the others lack",
 	},

@@ -4,7 +4,7 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 
 var membership = []Rule{
 	{
-		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp, Nodes: 3,
+		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp,
 		Early:     true,
 		Statement: "A new member gets the whole state",
 		Situation: "C is removed, and a write is committed without it",

@@ -13,7 +13,7 @@ var Random = []Rule{
 // Walk is a script that only the simulation of reference nodes can continue. That sees the logs and the members of its
 // nodes, so it can change them at random and still knows which quorums must serve.
 var Walk = Rule{
-	Name: "random-walk", Statement: "Any nodes that can elect a leader serve", Nodes: 5,
+	Name: "random-walk", Statement: "Any nodes that can elect a leader serve", Nodes: 5, sizes: []int{5},
 	Script: func(s *moves.Stage) { s.NeedReferenceNodes() },
 }
 
@@ -24,6 +24,7 @@ const randomRounds, randomTurns = 4, 8
 func randomRule(name string, crashes ...moves.Kind) Rule {
 	return Rule{
 		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Repeats: randomRounds,
+		sizes: []int{3, 5, 6, 7}, // on four nodes an attempt ends as soon as the fourth one wins an election
 		Script: func(s *moves.Stage) {
 			leader := s.Begin()[0]
 			for range randomTurns {

@@ -8,7 +8,10 @@ package rules
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/moves"
@@ -25,7 +28,7 @@ type Rule struct {
 	Script    func(*moves.Stage)
 	Rounds    int // how many different situations the script has, one for each [moves.Stage].Round; 0: one
 	Repeats   int // how often it is to reach each of them, if a bug shows only by chance; 0: once
-	Nodes     int // 0: three, or five to seven in three groups
+	Nodes     int // for which the script is written; 0: three
 
 	Reads     bool // only a system with linearizable reads promises it
 	Snapshots bool // the situation has occurred only if a node has received a snapshot
@@ -34,6 +37,7 @@ type Rule struct {
 	Batches   bool // the situation is likelier if a message has few entries
 
 	faults []moves.Kind // that the script injects besides partitions
+	sizes  []int        // of the clusters on which it plays, if it does not on all from Nodes to seven
 }
 
 // All has the rules in the order of the checklist.
@@ -73,12 +77,30 @@ func AwaitsSnapshots(name string) bool {
 // Size returns the number of nodes for which the script is written.
 func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
 
-// Sizes returns the sizes of the clusters on which the script can play, the best one first.
+// Sizes returns the sizes of the clusters on which the script can play, the best one first. A single further
+// node is worst, because it forms no group, so that more attempts miss.
 func (r Rule) Sizes() []int {
-	if r.Nodes == 0 {
-		return []int{3, 5, 6, 7}
+	if r.sizes != nil {
+		return r.sizes
 	}
-	return []int{r.Nodes}
+	sizes := []int{r.Size()}
+	for size := r.Size() + 2; size <= maxNodes; size++ {
+		sizes = append(sizes, size)
+	}
+	return append(sizes, r.Size()+1)
+}
+
+// maxNodes is the size of the largest cluster on which scripts play.
+const maxNodes = 7
+
+// SizesText says how many nodes the script needs, as in "5 to 7".
+func (r Rule) SizesText() string {
+	sizes := slices.Sorted(slices.Values(r.Sizes()))
+	least, most := sizes[0], sizes[len(sizes)-1]
+	if len(sizes) > 1 && len(sizes) == most-least+1 {
+		return fmt.Sprintf("%d to %d", least, most)
+	}
+	return strings.Join(lists.Map(sizes, strconv.Itoa), " or ")
 }
 
 // Faults returns a step for each kind of fault that the script needs.

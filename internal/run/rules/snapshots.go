@@ -39,8 +39,8 @@ var snapshots = []Rule{
 	{
 		Name: "snapshot-has-members", Section: "paper 7", Script: snapshotHasMembers, Snapshots: true, Nodes: 5,
 		Statement: "A snapshot brings the current members",
-		Situation: "C misses two promotions, and catches up by a snapshot",
-		faults:    []moves.Kind{moves.Kill, moves.Demote},
+		Situation: "C misses two new voters, and catches up by a snapshot",
+		faults:    []moves.Kind{moves.Kill, moves.Learners},
 	},
 }
 
@@ -129,21 +129,18 @@ func crashDuringSnapshot(s *moves.Stage) {
 	s.Read(c)
 }
 
-// C learns of two promotions only from a snapshot. If it kept its members, B's vote would be a majority of three.
+// C learns of two new voters only from a snapshot. If it kept its members, B's vote would be a majority of three.
 func snapshotHasMembers(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	demotions := []*moves.Fault{s.Inject(moves.Demote, d), s.Inject(moves.Demote, e)}
+	s.MakeLearners(d, e)
 	s.Write(a, 1)
 	s.Wait(0.5)
 	down := s.Inject(moves.Kill, c)
-	for _, demotion := range demotions {
-		s.End(demotion)
-		s.AwaitHealed(demotion)
-	}
+	s.MakeVoters(d, e)
 	leader := s.Serve(a, b, d, e)
 	catchUp := s.BeginCatchUp(c, leader, s.Write(leader, backlog))
-	s.Confirm(moves.Seen("%s and %s were promoted", d, e), missedWhileDown(c, backlog))
+	s.Confirm(moves.Seen("%s and %s became voters", d, e), missedWhileDown(c, backlog))
 	s.End(down)
 	s.Connect(a, b, c)
 	s.Serve(a, b, c)
