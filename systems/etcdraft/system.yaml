@@ -7,6 +7,8 @@ data: data
 trace: trace.jsonl
 vary:
   snapshot-every: [500, 10, 100, 100000]
+  message-bytes: [1048576, 1048576, 256]
+  async-storage-writes: [false, true]
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}
@@ -16,6 +18,9 @@ start:
   - -trace={{.Dir}}/trace.jsonl
   - -client={{.Listen "client"}}
   - -snapshot-every={{.Setting "snapshot-every"}}
+  # A node that an earlier release of Capsize has built lacks these two flags.
+  - '{{if ne (.Setting "message-bytes") "1048576"}}-message-bytes={{.Setting "message-bytes"}}{{end}}'
+  - '{{if ne (.Setting "async-storage-writes") "false"}}-async-storage-writes={{.Setting "async-storage-writes"}}{{end}}'
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
 leader-line: 'became leader at term (\d+)'
 expected-errors: 'no leader is known|the leader changed|raft proposal dropped|raft: stopped|no quorum answered'

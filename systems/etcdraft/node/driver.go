@@ -69,6 +69,13 @@ func (d *driver) reportLoss(ctx context.Context, to uint64, snapshot bool) {
 	_ = d.call(ctx, func(raw *raft.RawNode) error { lose(raw, to, snapshot); return nil }, never) // fails at the end only
 }
 
+// lose is like reportLoss for the goroutine that drives the library.
+func (d *driver) lose(messages []message) {
+	for _, m := range messages {
+		lose(d.raw, receiverOf(m), isSnapshot(m))
+	}
+}
+
 func lose(raw *raft.RawNode, to uint64, snapshot bool) {
 	raw.ReportUnreachable(to)
 	if snapshot {

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// diskLog is the file with all the state that this node must not lose: one record for each Ready of the
-// library. The first record of a compacted file is a snapshot with the entries after it.
+// diskLog is the file with all the state that this node must not lose: one record for each write that
+// the library asks for. The first record of a compacted file is a snapshot with the entries after it.
 //
 // A record is synced before the next one is written, and before any message that depends on it is sent. So a
 // crash can tear only the last record, which is then cut off when the file is opened. Damage before the last
@@ -23,7 +23,7 @@ type diskLog struct {
 	size int64
 }
 
-// recovered is the content of a log.
+// recovered is the content of a log, or of some consecutive records.
 type recovered struct {
 	state    hardState
 	snapshot snapshot
@@ -88,8 +88,11 @@ func (r *recovered) add(m message) {
 	}
 	if len(m.Entries) > 0 {
 		// Existing entries from this index on were never committed.
-		before := min(indexOf(m.Entries[0])-snapshotIndex(r.snapshot)-1, uint64(len(r.entries)))
-		r.entries = append(r.entries[:before:before], m.Entries...)
+		before := len(r.entries)
+		for before > 0 && indexOf(r.entries[before-1]) >= indexOf(m.Entries[0]) {
+			before--
+		}
+		r.entries = append(r.entries[:before], m.Entries...)
 	}
 }
 
@@ -140,7 +143,7 @@ func (l *diskLog) save(m message) error {
 	return l.file.Sync()
 }
 
-// compact replaces all records by one.
+// compact replaces all records by one. After an error the node must exit, because its file may have been replaced.
 func (l *diskLog) compact(m message) error {
 	data, err := frame(m)
 	if err != nil {
@@ -153,7 +156,10 @@ func (l *diskLog) compact(m message) error {
 	if _, err := file.Write(data); err != nil {
 		return errors.Join(err, file.Close())
 	}
-	if err := errors.Join(file.Sync(), os.Rename(file.Name(), l.path), syncDirectory(filepath.Dir(l.path))); err != nil {
+	if err := file.Sync(); err != nil {
+		return errors.Join(err, file.Close())
+	}
+	if err := errors.Join(os.Rename(file.Name(), l.path), syncDirectory(filepath.Dir(l.path))); err != nil {
 		return errors.Join(err, file.Close())
 	}
 	old := l.file

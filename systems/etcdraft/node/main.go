@@ -25,6 +25,8 @@ type config struct {
 	listen, client string
 	others         store.Links
 	snapshotEvery  uint64
+	messageBytes   uint64
+	async          bool
 }
 
 func main() {
@@ -37,6 +39,8 @@ func main() {
 	flag.StringVar(&c.listen, "listen", "", "host:port for the other nodes")
 	flag.StringVar(&c.client, "client", "", "host:port for clients")
 	flag.Uint64Var(&c.snapshotEvery, "snapshot-every", 500, "number of entries between two snapshots")
+	flag.Uint64Var(&c.messageBytes, "message-bytes", 1<<20, "size of the entries in a message, unless it has only one")
+	flag.BoolVar(&c.async, "async-storage-writes", false, "continue while the log is written")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
@@ -46,8 +50,9 @@ func main() {
 }
 
 func run(ctx context.Context, c config) error {
-	if c.id == 0 || c.snapshotEvery == 0 {
-		return fmt.Errorf("-id %d, -snapshot-every %d: want more than 0", c.id, c.snapshotEvery)
+	if c.id == 0 || c.snapshotEvery == 0 || c.messageBytes == 0 {
+		return fmt.Errorf("-id %d, -snapshot-every %d, -message-bytes %d: want more than 0",
+			c.id, c.snapshotEvery, c.messageBytes)
 	}
 	n, err := newNode(c, len(c.others)+1)
 	if err != nil {

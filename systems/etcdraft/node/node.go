@@ -42,6 +42,8 @@ type node struct {
 	store         *store.Store
 	peers         *peers
 	snapshotEvery uint64 // entries between two snapshots
+	async         bool   // the library has AsyncStorageWrites
+	writes        writes // only with async
 
 	leader      atomic.Uint64 // 0: unknown
 	pending     pendingRequests
@@ -72,6 +74,7 @@ func newNode(c config, size int) (*node, error) {
 	n := &node{
 		id: c.id, log: disk, state: found.state, trace: &tracer{file: file, id: c.id}, storage: raft.NewMemoryStorage(),
 		store: store.New(), snapshotEvery: c.snapshotEvery, maintenance: make(chan chan error),
+		async: c.async, writes: writes{done: make(chan error, 1)},
 	}
 	if !raft.IsEmptySnap(found.snapshot) {
 		if err := n.restore(found.snapshot); err != nil {
@@ -87,9 +90,10 @@ func newNode(c config, size int) (*node, error) {
 	}
 	n.raft, err = newDriver(&raft.Config{
 		ID: c.id, ElectionTick: electionTicks, HeartbeatTick: 1, Storage: n.storage, Applied: n.applied,
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxUncommittedEntriesSize: 1 << 30,
-		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true, TraceLogger: libraryTrace(file),
-		Logger: &raft.DefaultLogger{Logger: log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)},
+		MaxSizePerMsg: c.messageBytes, MaxInflightMsgs: 256, MaxUncommittedEntriesSize: 1 << 30,
+		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true, AsyncStorageWrites: c.async,
+		TraceLogger: libraryTrace(file),
+		Logger:      &raft.DefaultLogger{Logger: log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)},
 	})
 	if err != nil || !isNew {
 		return n, err
@@ -118,8 +122,16 @@ func (n *node) run(ctx context.Context) error {
 			if err := n.execute(ctx, c); err != nil {
 				return err
 			}
+		case result := <-n.writes.done:
+			if err := n.finishWrite(ctx, result); err != nil {
+				return err
+			}
 		case done := <-n.maintenance:
-			done <- n.compact()
+			err := n.compact(ctx)
+			done <- err
+			if err != nil {
+				return err
+			}
 		case <-ctx.Done():
 			return nil
 		}
@@ -151,65 +163,92 @@ func (n *node) execute(ctx context.Context, c call) error {
 	return nil
 }
 
-// handleAll handles what the library has ready, and what becomes ready by that.
+// handleAll handles what the library has ready, and takes a snapshot if one is due.
 func (n *node) handleAll(ctx context.Context) error {
-	for n.raft.raw.HasReady() {
-		ready := n.raft.raw.Ready()
-		lost, err := n.handle(ctx, ready)
-		if err != nil {
-			return err
-		}
-		n.raft.raw.Advance(ready)
-		for _, m := range lost {
-			lose(n.raft.raw, receiverOf(m), isSnapshot(m))
-		}
+	if err := n.handleReady(ctx); err != nil {
+		return err
+	}
+	// A new member ignores a snapshot that is older than itself, so the last one must have the present members.
+	if n.applied >= n.snapshot+n.snapshotEvery || n.membersAt > n.snapshot {
+		return n.compact(ctx)
+	}
+	if len(n.writes.next.responses) > maxResponses {
+		return n.awaitWrites(ctx)
 	}
 	return nil
 }
 
-// handle returns the messages that could not be sent.
+// handleReady handles what the library has ready, and what becomes ready by that.
+func (n *node) handleReady(ctx context.Context) error {
+	handle := n.handle
+	if n.async {
+		handle = n.dispatch
+	}
+	for n.raft.raw.HasReady() {
+		ready := n.raft.raw.Ready()
+		if ready.SoftState != nil && n.leader.Swap(ready.Lead) != ready.Lead {
+			n.pending.leaderChanged()
+		}
+		if !raft.IsEmptyHardState(ready.HardState) {
+			n.state = ready.HardState
+		}
+		n.trace.changed(ready, n.raft.raw.BasicStatus(), confOf(n.members), n.raft.raw)
+		lost, err := handle(ctx, ready)
+		if err != nil {
+			return err
+		}
+		n.serveReads(ready.ReadStates)
+		n.raft.lose(lost)
+	}
+	return nil
+}
+
+// handle writes, sends and applies a Ready, in this order. It returns the messages that could not be sent.
 func (n *node) handle(ctx context.Context, ready raft.Ready) (lost []message, err error) {
-	if ready.SoftState != nil && n.leader.Swap(ready.Lead) != ready.Lead {
-		n.pending.leaderChanged()
-	}
-	if !raft.IsEmptyHardState(ready.HardState) {
-		n.state = ready.HardState
-	}
-	n.trace.changed(ready, n.raft.raw.BasicStatus(), confOf(n.members), n.raft.raw)
-	received := !raft.IsEmptySnap(ready.Snapshot)
-	if ready.MustSync || received { // the commit index alone need not be durable
+	if ready.MustSync || !raft.IsEmptySnap(ready.Snapshot) { // the commit index alone need not be durable
 		// The state is written even if it did not change: the commit index of a membership change must be durable before
 		// the next change is.
 		if err := n.log.save(persistent(n.state, ready.Entries, ready.Snapshot)); err != nil {
 			return nil, fmt.Errorf("write the log: %w", err)
 		}
-		n.trace.persisted()
+		n.trace.persisted(valuesOf(n.state), n.trace.end())
 	}
-	if received {
-		if err := n.restore(ready.Snapshot); err != nil {
-			return nil, err
+	if err := n.publish(ready.Snapshot, ready.Entries); err != nil {
+		return nil, err
+	}
+	if lost, err = n.deliver(ctx, ready.Messages); err != nil {
+		return nil, err
+	}
+	if err := n.applyAll(ready.CommittedEntries); err != nil {
+		return nil, err
+	}
+	n.raft.raw.Advance(ready)
+	return lost, nil
+}
+
+// publish lets the library read what has become durable: the leader's snapshot, which may be empty, and entries.
+func (n *node) publish(received snapshot, entries []entry) error {
+	if !raft.IsEmptySnap(received) {
+		if err := n.restore(received); err != nil {
+			return err
 		}
 		log.Printf("restored a snapshot from the leader at index %d", n.applied)
 	}
-	if err := errors.Join(n.storage.SetHardState(n.state), n.storage.Append(ready.Entries)); err != nil {
-		return nil, err
-	}
-	n.trace.sending(ready.Messages)
-	if lost, err = n.peers.send(ctx, ready.Messages); err != nil {
-		return nil, err
-	}
-	for _, e := range ready.CommittedEntries {
-		if err := n.apply(e); err != nil {
-			return nil, fmt.Errorf("apply entry %d: %w", indexOf(e), err)
+	return n.storage.Append(entries)
+}
+
+// deliver steps the messages for this member, and sends the others. It returns those that could not be sent.
+func (n *node) deliver(ctx context.Context, messages []message) (lost []message, err error) {
+	var remote []message
+	for _, m := range messages {
+		if receiverOf(m) == n.id {
+			_ = n.raft.raw.Step(m) // a removed member drops its own acknowledgements
+		} else {
+			remote = append(remote, m)
 		}
 	}
-	n.serveReads(ready.ReadStates)
-	// A new member ignores a snapshot that is older than itself, so the last one must have the present members.
-	if n.applied >= n.snapshot+n.snapshotEvery || n.membersAt > n.snapshot {
-		err = n.compact()
-	}
-	n.trace.file.flush()
-	return lost, err
+	n.trace.sending(remote)
+	return n.peers.send(ctx, remote)
 }
 
 // serveReads completes the confirmed reads whose entries are applied.
@@ -226,6 +265,7 @@ func (n *node) serveReads(confirmed []raft.ReadState) {
 		n.pending.complete(number, store.Result{})
 		return true
 	})
+	n.trace.file.flush()
 }
 
 // snapshotHeader is the size of what precedes the store's content in a snapshot: the index of the members, and the
@@ -254,6 +294,15 @@ func (n *node) restore(s snapshot) error {
 	return n.store.Restore(data[snapshotHeader:])
 }
 
+func (n *node) applyAll(committed []entry) error {
+	for _, e := range committed {
+		if err := n.apply(e); err != nil {
+			return fmt.Errorf("apply entry %d: %w", indexOf(e), err)
+		}
+	}
+	return nil
+}
+
 // apply applies a committed entry. A command begins with the number of the pending request.
 func (n *node) apply(e entry) error {
 	var changed *conf
@@ -275,8 +324,12 @@ func (n *node) apply(e entry) error {
 }
 
 // compact takes a snapshot and drops the entries before it. Some stay in memory for followers that are only
-// slightly behind.
-func (n *node) compact() error {
+// slightly behind. It waits for the asynchronous writes, because one of them could follow the snapshot in the log with
+// an older commit index, or have a newer snapshot from the leader.
+func (n *node) compact(ctx context.Context) error {
+	if err := n.awaitWrites(ctx); err != nil {
+		return err
+	}
 	if n.applied == n.snapshot {
 		return nil
 	}
@@ -290,10 +343,6 @@ func (n *node) compact() error {
 	if err != nil {
 		return err
 	}
-	state, _, err := n.storage.InitialState()
-	if err != nil {
-		return err
-	}
 	last, err := n.storage.LastIndex()
 	if err != nil {
 		return err
@@ -304,11 +353,12 @@ func (n *node) compact() error {
 			return err
 		}
 	}
-	if err := n.log.compact(persistent(state, after, taken)); err != nil {
+	if err := n.log.compact(persistent(n.state, after, taken)); err != nil {
 		return fmt.Errorf("compact the log: %w", err)
 	}
 	n.snapshot = n.applied
 	n.trace.compacted(taken)
+	n.trace.file.flush()
 	log.Printf("compacted the log up to index %d", n.snapshot)
 	if keep := n.snapshotEvery / 5; n.applied > keep {
 		if err := n.storage.Compact(n.applied - keep); err != nil && !errors.Is(err, raft.ErrCompacted) {
@@ -387,14 +437,21 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 // Status returns what the library reports.
 func (n *node) Status() store.Status {
 	var status raft.BasicStatus
+	var last, snapshot uint64
 	ctx, cancel := context.WithTimeout(context.Background(), answerLimit)
 	defer cancel()
-	err := n.raft.call(ctx, func(raw *raft.RawNode) error { status = raw.BasicStatus(); return nil }, never)
+	err := n.raft.call(ctx, func(raw *raft.RawNode) error {
+		status = raw.BasicStatus()
+		last, snapshot = n.trace.last(), n.snapshot
+		return nil
+	}, never)
 	if err != nil {
 		return store.Status{}
 	}
 	hard := valuesOf(status.HardState)
-	s := store.Status{Leads: status.RaftState == raft.StateLeader, Term: hard.term, Commit: hard.commit}
+	s := store.Status{
+		Leads: status.RaftState == raft.StateLeader, Term: hard.term, Last: last, Commit: hard.commit, Snapshot: snapshot,
+	}
 	if status.Lead != 0 {
 		s.Leader = strconv.FormatUint(status.Lead, 10)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -26,7 +27,6 @@ type tracer struct {
 	role      raft.StateType
 	state     state // as of the last Ready
 	durable   state
-	disk      position // the last durable entry
 	// candidates are the last entries that candidates reported, by candidate and term.
 	candidates map[[2]uint64]position
 	votes      []uint64 // members that voted for this node in term votesIn
@@ -44,7 +44,7 @@ func (t *tracer) boot(found recovered, hash uint64) {
 		t.extend(e)
 	}
 	t.state = valuesOf(found.state)
-	t.durable, t.disk = t.state, position{t.lastTerm, t.last()}
+	t.durable = t.state
 	t.candidates, t.matches = make(map[[2]uint64]position), make(map[uint64]uint64)
 	t.file.add(event{
 		Ev: "boot", Term: t.state.term, Vote: member(t.state.vote), Commit: t.state.commit, Applied: t.base,
@@ -54,6 +54,9 @@ func (t *tracer) boot(found recovered, hash uint64) {
 }
 
 func (t *tracer) last() uint64 { return t.base + uint64(len(t.hashes)) - 1 }
+
+// end returns the position of the last entry as of the last Ready.
+func (t *tracer) end() position { return position{t.lastTerm, t.last()} }
 
 func (t *tracer) hash(index uint64) uint64 { return t.hashes[index-t.base] }
 
@@ -97,7 +100,12 @@ func confOf(s *raftpb.ConfState) *conf {
 func (t *tracer) received(m message) {
 	switch from, term := senderOf(m), messageTerm(m); messageType(m) {
 	case raftpb.MsgVote:
-		t.candidates[[2]uint64{from, term}] = lastOf(m)
+		// A candidate that loses its term in a crash can ask again with another log, and a vote may answer either request.
+		key := [2]uint64{from, term}
+		last, known := lastOf(m), t.candidates[key]
+		if cmp.Or(cmp.Compare(last.Term, known.Term), cmp.Compare(last.Index, known.Index)) > 0 {
+			t.candidates[key] = last
+		}
 		const kept = 16 // terms
 		for candidate := range t.candidates {
 			if candidate[1]+kept < term {
@@ -197,23 +205,23 @@ func (t *tracer) installed(s snapshot) {
 	})
 }
 
-// persisted traces that the state and the log are durable.
-func (t *tracer) persisted() {
+// persisted traces that a state and the log up to an entry are durable.
+func (t *tracer) persisted(durable state, last position) {
 	before := t.durable
-	t.durable, t.disk = t.state, position{t.lastTerm, t.last()}
+	t.durable = durable
 	if t.durable.term != before.term {
 		t.file.add(event{Ev: "term", Term: t.durable.term})
 	}
 	vote := member(t.durable.vote)
 	t.file.add(event{
-		Ev: "persist", UpTo: t.disk.Index, UpToTerm: t.disk.Term, Term: t.durable.term, Vote: vote, Commit: t.durable.commit,
+		Ev: "persist", UpTo: last.Index, UpToTerm: last.Term, Term: t.durable.term, Vote: vote, Commit: t.durable.commit,
 	})
 	if vote == "" || t.durable.term == before.term && t.durable.vote == before.vote {
 		return
 	}
 	t.file.add(event{Ev: "votePersist", Term: t.durable.term, Candidate: vote})
 	if t.durable.vote == t.id {
-		t.file.add(event{Ev: "voteSend", Term: t.durable.term, To: vote, Granted: true, CandLast: &t.disk})
+		t.file.add(event{Ev: "voteSend", Term: t.durable.term, To: vote, Granted: true, CandLast: &last})
 	}
 }
 
