@@ -8,6 +8,7 @@ data: data
 vary:
   snapshot-every: [0, 10, 100]
   election-timeout: [1s, 200ms, 200ms, 200ms]
+  append-entries: [64, 64, 4]
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}
@@ -17,6 +18,8 @@ start:
   - -forward={{.Listen "forward"}}
   - -snapshot-every={{.Setting "snapshot-every"}}
   - -election-timeout={{.Setting "election-timeout"}}
+  # A node that an earlier release of Capsize has built lacks this flag.
+  - '{{if ne (.Setting "append-entries") "64"}}-append-entries={{.Setting "append-entries"}}{{end}}'
   - -members={{range .Peers}}{{add .Index 1}}={{.Listen "raft"}},{{end}}
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
   - -forwards={{range .Others}}{{add .Index 1}}={{.Dial "forward"}},{{end}}

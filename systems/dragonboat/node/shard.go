@@ -42,11 +42,17 @@ func (s *shard) read(ctx context.Context, key string) (result store.Result, err 
 	return got.(store.Result), nil
 }
 
-// Status returns what the library reports.
+// Status returns what the library reports. It lacks the snapshot, because asking for that takes a reference, which
+// keeps the library from deleting its files.
 func (s *shard) Status() store.Status {
 	leader, term, known, err := s.host.GetLeaderID(s.number)
-	if err != nil || !known {
-		return store.Status{Term: term}
+	status := store.Status{Term: term}
+	if err == nil && known {
+		status.Leads = leader == s.id
+		status.Leader = strconv.FormatUint(leader, 10)
 	}
-	return store.Status{Leads: leader == s.id, Leader: strconv.FormatUint(leader, 10), Term: term}
+	if log, err := s.host.GetLogReader(s.number); err == nil {
+		_, status.Last = log.GetRange()
+	}
+	return status
 }

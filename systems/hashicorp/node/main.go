@@ -24,6 +24,7 @@ import (
 // config is the command line.
 type config struct {
 	id, snapshotEvery           uint64
+	appendEntries               int
 	election                    time.Duration
 	data, join                  string
 	listen, client, forward     string
@@ -39,6 +40,7 @@ func main() {
 	flag.StringVar(&c.forward, "forward", "", "host:port for requests that other nodes forward")
 	flag.Uint64Var(&c.snapshotEvery, "snapshot-every", 0, "least number of entries between snapshots; 0: the library's")
 	flag.DurationVar(&c.election, "election-timeout", time.Second, "least time without a leader before an election")
+	flag.IntVar(&c.appendEntries, "append-entries", raft.DefaultConfig().MaxAppendEntries, "most entries in a request")
 	store.LinksFlag(c.others)
 	c.members.Flag("members", "at which the nodes listen")
 	c.forwarding.Flag("forwards", "to which this node forwards requests")
@@ -104,6 +106,7 @@ func (s *server) start(c config) error {
 	}
 	settings := raft.DefaultConfig()
 	settings.LocalID = idOf(c.id)
+	settings.MaxAppendEntries = c.appendEntries
 	settings.ShutdownOnRemove = false // it also ends a leader that was only demoted
 	settings.HeartbeatTimeout, settings.ElectionTimeout, settings.LeaderLeaseTimeout = c.election, c.election, c.election/2
 	if n := c.snapshotEvery; n > 0 {
