@@ -21,6 +21,9 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.MembersChanged: {
 		membersChecker, "each change of NODE had the requested result", "a change of NODE had the wrong result",
 	},
+	histories.MembersLed: {
+		membersChecker, "the members were right under the leader NODE", "the members are wrong under the leader NODE",
+	},
 	histories.MembersHealed:   {membersChecker, "the final members were right on NODE", "the members on NODE are wrong"},
 	histories.MembersRestored: {membersChecker, "", "the members could not be changed to make NODE a voter again"},
 	histories.LearnerCatchUp:  {membersChecker, "the learner NODE caught up", "the learner NODE does not catch up"},

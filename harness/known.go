@@ -35,7 +35,7 @@ func (p *resolvedPlan) checkKnownKinds() error {
 			},
 			{
 				"rule", entry.Rule, "there is no rule", "checker rules --list has them",
-				lists.Map(rules.All, func(rule rules.Rule) string { return rule.Name }),
+				lists.Map(slices.Concat(rules.All, rules.Cells()), func(rule rules.Rule) string { return rule.Name }),
 			},
 			{"fault", entry.Fault, "there is no fault", "checker faults lists them", faultsOfKnown()},
 		} {

@@ -1,8 +1,10 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/rules"
@@ -20,6 +22,9 @@ func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script
 	switch {
 	case !known:
 		return nil, &schedule.Error{Key: "script.rule", Value: script.Rule, Allowed: "a rule of checker rules --list"}
+	case len(schedule.Without(script.May, rule.Options())) > 0:
+		allowed := cmp.Or(strings.Join(rule.Options(), ", "), "nothing for this rule")
+		return nil, &schedule.Error{Key: "script.may", Value: strings.Join(script.May, ", "), Allowed: allowed}
 	case !slices.Contains(rule.Sizes(), p.Nodes):
 		return nil, fmt.Errorf("the script %s needs --nodes %s", rule.Name, rule.SizesText())
 	case written.InRegisters() && p.Workload != register.Usual, !written.CanFind():
@@ -29,6 +34,6 @@ func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script
 		return nil, &UsageError{Reason: "the script needs reads, but with `client.queue` it can only dequeue"}
 	}
 	complete := *script
-	complete.Faults = rule.Faults()
+	complete.Faults = rule.With(script.May).Faults()
 	return &complete, nil
 }

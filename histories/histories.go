@@ -100,6 +100,7 @@ const (
 	GroupLed        = "group-led"        // Group, of which no key is known, has a leader after healing
 	MembersChanged  = "members-changed"  // some node lists the requested members after a change of Node
 	MembersHealed   = "members-healed"   // Node lists them after healing
+	MembersLed      = "members-led"      // so do the leader Node and its followers, after it has committed a write
 	MembersRestored = "members-restored" // Node is a voter again after healing; only a simulation demands that
 	LearnerCatchUp  = "learner"          // the learner Node applies what the other nodes have applied
 	RestoreServes   = "restore-serves"   // the cluster accepts a write after it was restored from a backup of Node

@@ -32,13 +32,28 @@ func (m *Members) Procedures(limit time.Duration, hasData func(node string) bool
 		"transfer":       {Inject: f.transfer, Heal: keepLeader},
 		"churn":          {Inject: f.beginChurn, Sustain: f.churn, Heal: f.endChurn},
 	}
-	if isSlow {
-		for name, procedure := range procedures {
+	for name, procedure := range procedures {
+		procedure.Inject = withPatience(procedure.Inject)
+		if isSlow {
 			procedure.Limit = limit
-			procedures[name] = procedure
 		}
+		procedures[name] = procedure
 	}
 	return procedures
+}
+
+// withPatience returns an injection that gives up after the parameter patience, if its step has that.
+func withPatience(
+	inject func(context.Context, schedule.Planned) ([]string, error),
+) func(context.Context, schedule.Planned) ([]string, error) {
+	return func(ctx context.Context, p schedule.Planned) ([]string, error) {
+		if patience := p.Params.Duration("patience"); patience > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, patience)
+			defer cancel()
+		}
+		return inject(ctx, p)
+	}
 }
 
 // faults has the arguments of [Members.Procedures].

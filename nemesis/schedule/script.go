@@ -13,6 +13,8 @@ type Script struct {
 	Election time.Duration `yaml:"election,omitempty"`
 	// Resets says that the cluster can reset connections, so that the script may also lose the data of a cut link.
 	Resets bool `yaml:"resets,omitempty"`
+	// May names what the script may use besides the faults that it needs, such as "restarts" or "removals".
+	May []string `yaml:"may,omitempty,flow"`
 	// Faults has a step for each kind of fault that the script may inject. A run derives them from the rule.
 	Faults []Step `yaml:"-"`
 }

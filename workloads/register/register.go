@@ -153,6 +153,18 @@ func (w *Workload) Promise(model consistency.Model) error {
 // Name returns the name in the options.
 func (w *Workload) Name() string { return w.options.Name }
 
+// Updates returns the operations with which the workload changes a register.
+func (w *Workload) Updates() []string {
+	updates := []string{Write}
+	if w.options.CAS > 0 {
+		updates = append(updates, CAS)
+	}
+	if w.options.Deletes {
+		updates = append(updates, Delete)
+	}
+	return updates
+}
+
 // Store is the interface of the workload's clients: a key-value store with integer values. Errors
 // determine the outcome as described at [histories.Outcome].
 type Store interface {

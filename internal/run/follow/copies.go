@@ -12,6 +12,7 @@ type Copy struct {
 	// Fresh are the keys that the node had never stored before. A snapshot that the node has received has some, and one
 	// that it has taken itself has none.
 	Fresh keyscan.Keys
+	File  int // as in [Change]
 	// The file appeared between After and By.
 	After, By time.Duration
 }
@@ -21,6 +22,7 @@ const copyTime = 10 * time.Millisecond
 
 // birth is the first content of a file.
 type birth struct {
+	file      int
 	after, by time.Duration
 	fresh     []Key
 	repeats   bool // it has keys that are not fresh
@@ -37,7 +39,7 @@ func (r *Record) Copies(node string) (copies []Copy) {
 	appends := false
 	for _, c := range r.node(node).Changes {
 		if c.Kind == Stored && counts[c.File] <= 0 {
-			b := &birth{after: c.After, by: c.By}
+			b := &birth{file: c.File, after: c.After, by: c.By}
 			if !c.Old || latest[c.File] != nil { // the file of a state machine gets its first keys after the log
 				births = append(births, b)
 			}
@@ -63,7 +65,7 @@ func (r *Record) Copies(node string) (copies []Copy) {
 	}
 	for _, b := range births {
 		if b.repeats && appends {
-			copies = append(copies, Copy{Fresh: keyscan.KeysOf(b.fresh...), After: b.after, By: b.by})
+			copies = append(copies, Copy{Fresh: keyscan.KeysOf(b.fresh...), File: b.file, After: b.after, By: b.by})
 		}
 	}
 	return copies

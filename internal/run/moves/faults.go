@@ -18,6 +18,7 @@ type Kind struct {
 	fault        string
 	params       schedule.Params
 	begins, ends string // for the story, with a verb for the nodes; empty: the move tells it
+	requested    string // likewise, for [Stage.Request]
 }
 
 // The faults of scripts.
@@ -61,13 +62,24 @@ var (
 	Remove = Kind{
 		fault: "remove", params: schedule.Params{"voters": "2"},
 		begins: "%s is removed from the cluster", ends: "%s joins again without data",
+		requested: "the removal of %s is requested",
 	}
 	RemoveRunning = Kind{
 		fault: "remove-running", begins: "%s is removed from the cluster, and keeps running", ends: Remove.ends,
+		requested: Remove.requested,
+	}
+	AddVoter = Kind{
+		fault: "add", params: schedule.Params{"as": "voter"},
+		begins: "%s joins again without data, as a voter", requested: "the addition of %s as a voter is requested",
+	}
+	AddLearner = Kind{
+		fault: "add", params: schedule.Params{"as": "learner"},
+		begins: "%s joins again without data, as a learner", ends: Demote.ends,
+		requested: "the addition of %s as a learner is requested",
 	}
 	Demote = Kind{fault: "demote", begins: "%s becomes a learner", ends: "%s is promoted"}
 	// Learners is what [Stage.MakeLearners] needs of a system, which can promote a node if it has any way to make one.
-	Learners = Kind{fault: "promote"}
+	Learners = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
 	// Transfer is what [Stage.Transfer] needs of a system. That is a request and no step, because it may fail.
 	Transfer = Kind{fault: "transfer"}
 )
@@ -75,6 +87,11 @@ var (
 // Step returns a step of this kind that lasts until a script ends it.
 func (k Kind) Step(nodes ...string) schedule.Step {
 	return schedule.Step{Fault: k.fault, Params: k.params, Target: strings.Join(nodes, ","), Duration: 24 * time.Hour}
+}
+
+// Is reports whether two kinds are the same fault with the same parameters.
+func (k Kind) Is(other Kind) bool {
+	return k.fault == other.fault && maps.Equal(k.params, other.params)
 }
 
 // With returns the kind with a further parameter.
@@ -90,8 +107,12 @@ type Fault struct {
 	kind  Kind
 	nodes []string
 	end   func() // nil if it has not begun, or was called
+	// ending tells the end of a fault whose kind has no text for it.
+	ending string
 
 	effective, over bool
+	lingers         bool          // its injection has begun, and it is not yet healed, even if it has missed
+	isStuck         bool          // its healing has failed
 	since           time.Duration // when it took effect
 	proof           []string      // of that
 	problem         string        // why it did not take effect, or was not healed
@@ -118,6 +139,30 @@ func (s *Stage) Inject(kind Kind, nodes ...string) *Fault {
 	f := s.begin(kind, nodes)
 	s.awaitEffect(f)
 	return f
+}
+
+// Request begins a change of the members, which the nemesis gives up after the time of some elections. It does not
+// wait, so that a later move can interrupt the change.
+func (s *Stage) Request(kind Kind, node string, elections float64) *Fault {
+	s.tell(kind.requested, node)
+	return s.begin(kind.With("patience", s.timeOf(elections).Round(time.Millisecond)), []string{node})
+}
+
+// Settle waits until a change of [Stage.Request] has taken effect, or was given up and undone, and reports which.
+func (s *Stage) Settle(f *Fault) (tookEffect bool) {
+	settled := s.await(s.faultLimit(), func() bool { return f.effective || f.over && !f.lingers })
+	state := s.stateOf(f)
+	switch {
+	case !s.isActive():
+	case !settled || state.isStuck:
+		s.Expect(false, "the fault %s neither took effect nor was undone", f.kind.fault)
+		s.stuck = true
+	case state.effective:
+		s.tell(f.kind.begins, lists.And(f.nodes))
+	default:
+		s.tell("the change of %s was given up, and the members are as before", lists.And(f.nodes))
+	}
+	return state.effective
 }
 
 // InjectAtWrite is [Stage.Inject] for a fault of a disk, which takes effect only while the leader gets writes.
@@ -150,7 +195,7 @@ func (s *Stage) writeUntilDecided(f *Fault, leader string) {
 // SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
 // The script also continues if the node calls no fsync, because any answer is early then.
 func (s *Stage) SlowDown(node, leader string) *Fault {
-	f := s.begin(SlowSync.With("delay", s.SyncDelay()), []string{node})
+	f := s.slowDown(node)
 	s.writeUntilDecided(f, leader)
 	if s.await(0, func() bool { return f.effective }) {
 		s.tell(f.kind.begins, node)
@@ -158,6 +203,18 @@ func (s *Stage) SlowDown(node, leader string) *Fault {
 		s.tell("%s gets writes, but no fsync of it is seen", node)
 	}
 	return f
+}
+
+// SlowDownSoon is like [Stage.SlowDown], but makes no writes, so the fault takes effect at the next fsync.
+func (s *Stage) SlowDownSoon(node string) *Fault {
+	f := s.slowDown(node)
+	s.Wait(0.05) // for the disk to get the rule
+	s.tell(f.kind.begins, node)
+	return f
+}
+
+func (s *Stage) slowDown(node string) *Fault {
+	return s.begin(SlowSync.With("delay", s.SyncDelay()), []string{node})
 }
 
 // SyncDelay returns how much longer an fsync takes after [Stage.SlowDown].
@@ -173,6 +230,38 @@ func (s *Stage) Delay() *Fault {
 	return f
 }
 
+// DelayLinks is like [Stage.Delay] for the links of one node.
+func (s *Stage) DelayLinks(node string) *Fault {
+	by := max(s.linkDelay().Round(time.Millisecond), time.Millisecond)
+	own, others := []string{node}, s.Others(node)
+	pairs := slices.Concat(schedule.Between(own, others), schedule.Between(others, own))
+	kind := Delay.With("by", by).With("pairs", pairList(pairs))
+	kind.ends = ""
+	f := s.Inject(kind, s.cluster.Nodes...)
+	s.tell("the messages of %s take %s longer", node, by)
+	return f
+}
+
+// Delays returns the time of some delays of [Stage.DelayLinks], in elections.
+func (s *Stage) Delays(count float64) float64 {
+	return count * float64(s.linkDelay()) / float64(s.cluster.Election)
+}
+
+// Block cuts what some nodes send to others until the fault is ended, whatever other moves do to the links. The kind is
+// [Partition], which delivers the messages then, or [Reset], which loses them with their connections.
+func (s *Stage) Block(kind Kind, from, to []string) *Fault {
+	route := "the messages from " + lists.And(from) + " to " + lists.And(to)
+	f := s.Inject(kind.With("pairs", pairList(schedule.Between(from, to))))
+	if kind.Is(Reset) {
+		s.tell("%s are lost", route)
+		f.ending = "their connections break, and new ones work"
+	} else {
+		s.tell("%s are held back", route)
+		f.ending = route + " are released"
+	}
+	return f
+}
+
 // End begins to heal a fault. It does not wait, because a node that restarts may be unable to serve until a later move.
 func (s *Stage) End(f *Fault) {
 	if f.end == nil || !s.isActive() {
@@ -180,6 +269,9 @@ func (s *Stage) End(f *Fault) {
 	}
 	if f.kind.ends != "" {
 		s.tell(f.kind.ends, lists.And(f.nodes))
+	}
+	if f.ending != "" {
+		s.tell("%s", f.ending)
 	}
 	f.end()
 	f.end = nil
@@ -230,6 +322,9 @@ func (s *Stage) ConnectAndReset(nodes ...string) {
 		s.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
 	}
 }
+
+// ResetsConnections reports whether [Stage.ConnectAndReset] loses what is sent over a cut link.
+func (s *Stage) ResetsConnections() bool { return s.cluster.Resets }
 
 // Split connects exactly the nodes within each group. A node may be in several groups.
 func (s *Stage) Split(groups ...[]string) {
@@ -317,7 +412,10 @@ func (s *Stage) begin(kind Kind, nodes []string) *Fault {
 }
 
 func (f *Fault) note(e histories.Event, now time.Duration) {
-	switch phase := e.Fault.Phase; {
+	phase := e.Fault.Phase
+	f.lingers = phase == histories.Inject || f.lingers && phase != histories.Healed && phase != histories.Stuck
+	f.isStuck = phase == histories.Stuck
+	switch {
 	case f.over:
 	case phase == histories.TookEffect:
 		f.effective = true

@@ -23,7 +23,7 @@ func (s *Stage) Begin() []string {
 		term := s.Term(nodes[0])
 		return !slices.ContainsFunc(nodes[1:], func(node string) bool { return s.Term(node) != term })
 	})
-	leader, _ := s.serve(nodes)
+	leader := s.serve(nodes)
 	if leader == "" {
 		leader = s.findLeader()
 	}
@@ -64,7 +64,12 @@ func (s *Stage) Others(nodes ...string) []string {
 // Serve waits until a quorum has committed a write, and returns its leader. If nothing reveals that, any node serves
 // like a leader, and Serve returns the first.
 func (s *Stage) Serve(nodes ...string) string {
-	leader, committed := s.serve(nodes)
+	return s.tellLeader(nodes, s.serve(nodes))
+}
+
+// tellLeader tells who has committed the last write, and returns that leader, or else the first of the nodes.
+func (s *Stage) tellLeader(nodes []string, leader string) string {
+	committed := keyName(s.attempt.latest.key)
 	if leader == "" {
 		s.tell("%s commit %s", lists.And(nodes), committed)
 		return nodes[0]
@@ -74,12 +79,17 @@ func (s *Stage) Serve(nodes ...string) string {
 	return leader
 }
 
-// serve returns the leader, or "", and the key that it has committed.
-func (s *Stage) serve(nodes []string) (leader, key string) {
+// serve returns the leader, or "".
+func (s *Stage) serve(nodes []string) string {
 	first := s.insist(write, nodes, s.newKey)
 	if first == nil {
-		return "", ""
+		return ""
 	}
+	return s.leaderAfter(first, nodes)
+}
+
+// leaderAfter notes the first write that some nodes have committed, and returns their leader, or "".
+func (s *Stage) leaderAfter(first *request, nodes []string) (leader string) {
 	s.keep(first.key)
 	s.noteAcknowledgement(first)
 	if s.cluster.OnlyLeaderWrites {
@@ -87,7 +97,7 @@ func (s *Stage) serve(nodes []string) (leader, key string) {
 	} else if s.cluster.Status != nil {
 		leader = s.awaitLeader(2, nodes)
 	}
-	return leader, keyName(first.key)
+	return leader
 }
 
 // Elect connects a node only to voters whose logs are older, so that no other one can win, and waits for its commit.

@@ -1,18 +1,8 @@
 package moves
 
-import (
-	"slices"
+import "slices"
 
-	"github.com/capsize-raft/capsize/nemesis/schedule"
-)
-
-var (
-	leave         = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
-	joinAsLearner = Kind{
-		fault: "add", params: schedule.Params{"as": "learner"},
-		begins: "%s joins again without data, as a learner", ends: Demote.ends,
-	}
-)
+var leave = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
 
 // MakeLearners leaves some nodes without a vote, and returns those that are learners. In a system that cannot demote a
 // voter, all are removed, and only the first one joins as a learner, because etcd accepts no second one.
@@ -27,7 +17,7 @@ func (s *Stage) MakeLearners(nodes ...string) []string {
 		s.Inject(Remove, node)
 	}
 	removal := s.Inject(leave, nodes[0])
-	s.Inject(joinAsLearner, nodes[0])
+	s.Inject(AddLearner, nodes[0])
 	s.End(removal) // or the end of the learner would remove the node again
 	s.AwaitHealed(removal)
 	return nodes[:1]
@@ -38,7 +28,7 @@ func (s *Stage) MakeLearners(nodes ...string) []string {
 func (s *Stage) MakeVoters(nodes ...string) {
 	for _, node := range nodes {
 		for _, f := range s.attempt.faults {
-			takesVote := slices.Contains([]string{Demote.fault, Remove.fault, joinAsLearner.fault}, f.kind.fault)
+			takesVote := slices.Contains([]string{Demote.fault, Remove.fault, AddLearner.fault}, f.kind.fault)
 			if !takesVote || f.end == nil || !slices.Contains(f.nodes, node) {
 				continue
 			}

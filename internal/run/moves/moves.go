@@ -15,6 +15,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,8 +53,13 @@ type Cluster struct {
 	Snapshots *SnapshotLog
 	// Transfer asks the cluster to transfer its leadership. It may be nil.
 	Transfer func(ctx context.Context, to string) error
-	Record   func(histories.Event) // of the observer
+	// Members returns the members that a node lists; "" without an answer. It may be nil.
+	Members func(ctx context.Context, node string) string
+	Demands Demands
+	Record  func(histories.Event) // of the observer
 
+	Updates          []string      // the operations that change a register
+	SingleTries      bool          // an attempt is not repeated because it has missed its situation
 	OnlyLeaderWrites bool          // followers refuse writes
 	NoDemotion       bool          // a node becomes a learner only by joining as one
 	IsReference      bool          // it is the simulation of reference nodes
@@ -77,7 +83,10 @@ type Stage struct {
 	stuck   bool  // a connected quorum did not serve, so further attempts would only wait as long
 	unfit   bool  // the system lacks something that the script needs
 	written int64 // the number of keys so far
-	window  int   // how many requests of [Stage.Write] and [Stage.Read] are open at a time
+	// numbered counts the keys and the values of [registers].
+	numbered int64
+	lastLook *follow.Record // the result of the last [Stage.look]
+	window   int            // how many requests of [Stage.Write] and [Stage.Read] are open at a time
 
 	hasRoles, hasTerms, hasLastIndex bool // the statuses have them
 	hidesCampaigns                   bool // no campaign has shown in a status, although there was enough time
@@ -90,8 +99,10 @@ type Stage struct {
 
 // attempt is the state of one attempt.
 type attempt struct {
-	outcome, why string      // empty as long as every move has had its effect
-	firstKey     int         // its position in [Stage].keys
+	outcome, why string // empty as long as every move has had its effect
+	firstKey     int    // its position in [Stage].keys
+	written      int64  // the number of keys before it
+	registers    registers
 	latest       request     // the last acknowledged write
 	absent       []string    // the nodes that were cut off or down then
 	situation    Observation // all that was passed to [Stage.Confirm]
@@ -135,7 +146,7 @@ func (s *Stage) Play(ctx context.Context, script func(*Stage), rounds, repeats i
 // playRound repeats a script until it has come to its end often enough, and another attempt would show no more.
 func (s *Stage) playRound(script func(*Stage), repeats int, lastBegin time.Duration) {
 	ended := 0
-	isSettled := false
+	isSettled := s.cluster.SingleTries
 	for ended < repeats || !isSettled && ended < maxTries {
 		if !s.isActive() || s.stuck || s.unfit || s.misses == maxMisses || s.now() >= lastBegin {
 			return
@@ -145,6 +156,9 @@ func (s *Stage) playRound(script func(*Stage), repeats int, lastBegin time.Durat
 			s.unfit = true
 		case evidence.ScriptMissed:
 			s.misses++
+			if s.cluster.SingleTries {
+				ended++
+			}
 		default:
 			ended++
 			isSettled = isSettled || a.situation.sight == seen || a.situation.sight == hidden
@@ -180,7 +194,7 @@ func (s *Stage) try(script func(*Stage)) attempt {
 		s.Read(leader)
 	}
 	cancelAll(s.attempt.requests)
-	s.attempt = attempt{firstKey: len(s.keys)}
+	s.attempt = attempt{firstKey: len(s.keys), written: s.written}
 	return ended
 }
 
@@ -198,6 +212,13 @@ func (s *Stage) require(has bool, what string) {
 		s.attempt.outcome = evidence.ScriptUnfit
 		s.attempt.why = "it needs " + what
 	}
+}
+
+// May reports whether the script may inject a kind of fault.
+func (s *Stage) May(kind Kind) bool {
+	return slices.ContainsFunc(s.cluster.ScriptFaults, func(step schedule.Step) bool {
+		return kind.Is(Kind{fault: step.Fault, params: step.Params})
+	})
 }
 
 // Wait lets the time of a number of elections pass.

@@ -29,6 +29,9 @@ const (
 	refuted       // the contrary was seen
 )
 
+// IsSeen reports whether the condition was seen to hold.
+func (o Observation) IsSeen() bool { return o.sight == seen && o.text != "" }
+
 // Seen returns the observation of something that a script has seen.
 func Seen(format string, args ...any) Observation {
 	return Observation{seen, fmt.Sprintf(format, args...)}

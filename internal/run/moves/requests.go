@@ -17,8 +17,9 @@ import (
 	"github.com/capsize-raft/capsize/workloads"
 )
 
-// Each key is written once, with its own number as the value, so that no later write can cover a loss. Writes
-// and reads are those of [marks.Marks], so a key may also be a set, a bank, or an element of a shared queue.
+// Except for [registers], each key is written once, with its own number as the value, so that no later write can cover
+// a loss. Writes and reads are those of [marks.Marks], so a key may also be a set, a bank, or an element of a shared
+// queue.
 
 const (
 	read, write = "read", "write"
@@ -82,7 +83,7 @@ func (s *Stage) writeFirst(leader string) {
 	timeout := s.requestTimeout()
 	keys := s.newKeys(s.window)
 	requests := lists.Map(keys, func(key int64) *request { return s.send(write, leader, key, timeout) })
-	if !s.await(timeout+s.cluster.Patience, func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) }) {
+	if !s.await(timeout+s.cluster.Patience, func() bool { return haveEnded(requests) }) {
 		s.Expect(false, "a client of %s did not return", leader)
 		return
 	}
@@ -132,7 +133,7 @@ func (s *Stage) drain(node string) {
 func (s *Stage) Glance(node string) {
 	s.tell("the keys are read at %s", node)
 	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
-	s.await(3*s.linkDelay(), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
+	s.await(3*s.linkDelay(), func() bool { return haveEnded(requests) })
 }
 
 // OpenClients opens the clients for a long [Stage.Tail] at a leader that still has its quorum. Client programs could
@@ -142,7 +143,7 @@ func (s *Stage) OpenClients(leader string, count int) {
 		return
 	}
 	requests := s.sendAll(write, leader, s.newKeys(count))
-	s.await(s.timeOf(3), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
+	s.await(s.timeOf(3), func() bool { return haveEnded(requests) })
 }
 
 // Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
@@ -272,12 +273,22 @@ func (s *Stage) sendAll(f, node string, keys []int64) []*request {
 	return requests
 }
 
-// insist repeats an operation at the nodes of a quorum, and returns the first request that succeeds, or nil. A node may
-// have forwarded a request to a leader that is gone, so it gets another one before that has timed out.
-//
-// It continues for a while after the quorum should have served, so that the checkers have the evidence if it does not.
+// insist is [Stage.repeat] for a quorum that must serve. It continues for a while after the quorum should have served,
+// so that the checkers have the evidence if it does not.
 func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request {
 	s.expectCandidate(nodes...)
+	began := s.now()
+	first := s.repeat(f, nodes, nextKey, s.cluster.Patience+3*max(s.cluster.OpTimeout, s.cluster.Election))
+	if first == nil && s.isActive() {
+		s.Expect(false, "no %s succeeded at %s for %s", f, lists.And(s.membersOf(nodes...)), words.Duration(s.now()-began))
+		s.stuck = true
+	}
+	return first
+}
+
+// repeat repeats an operation at some nodes, and returns the first request that succeeds within a limit, or nil. A node
+// may have forwarded a request to a leader that is gone, so it gets another one before that has timed out.
+func (s *Stage) repeat(f string, nodes []string, nextKey func() int64, limit time.Duration) *request {
 	nodes = s.membersOf(nodes...)
 	began := s.now()
 	longest := max(s.cluster.OpTimeout, s.cluster.Election)
@@ -285,12 +296,7 @@ func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request 
 	defer func() { cancelAll(requests) }()
 	latest := make(map[string]*request)
 	leader := ""
-	for waited := time.Duration(0); s.isActive(); waited = s.now() - began {
-		if waited > s.cluster.Patience+3*longest {
-			s.Expect(false, "no %s succeeded at %s for %s", f, lists.And(nodes), words.Duration(waited))
-			s.stuck = true
-			break
-		}
+	for waited := time.Duration(0); s.isActive() && waited <= limit; waited = s.now() - began {
 		timeout := min(max(s.cluster.Election, waited/2), longest)
 		former := leader
 		leader = s.leaderAmong(nodes)
@@ -317,15 +323,19 @@ func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request 
 	return nil
 }
 
-// send begins an operation.
+// send begins the read or the write of a key.
 func (s *Stage) send(f, node string, key int64, timeout time.Duration) *request {
+	return s.sendOp(s.opOf(f, key), node, key, timeout)
+}
+
+// sendOp begins an operation on a key.
+func (s *Stage) sendOp(op workloads.Op, node string, key int64, timeout time.Duration) *request {
 	ctx, cancel := s.cluster.Clock.WithCancel(s.ctx)
 	r := &request{node: node, key: key, cancel: cancel}
 	s.attempt.requests = append(s.attempt.requests, r)
 	if !s.isActive() {
 		return r
 	}
-	op := s.opOf(f, key)
 	op.Node = node
 	s.work.Go(func(context.Context) error {
 		result, err := s.cluster.Callers.Call(ctx, op, timeout, func() {

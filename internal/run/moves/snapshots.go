@@ -85,6 +85,15 @@ func (s *Stage) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 	return CatchUp{node: node, leader: s.frontOf(leader), missed: missed, lines: lines, copies: copies}
 }
 
+// From returns the catch-up with another leader.
+func (c CatchUp) From(leader string) CatchUp {
+	c.leader = leader
+	return c
+}
+
+// Missed returns the writes that the node has missed.
+func (c CatchUp) Missed() Writes { return c.missed }
+
 // logLag is how long it may take until a line that a node has logged is read.
 const logLag = 200 * time.Millisecond
 
@@ -112,7 +121,7 @@ func (s *Stage) evidenceOfSnapshot(c CatchUp) string {
 		own := slices.IndexFunc(lines, func(l snapshotLine) bool { return l.node == c.node })
 		return lines[max(own, 0)].quote()
 	}
-	if c.missed.count() > 0 && arrivedInCopy(s.look(), c) {
+	if c.missed.Count() > 0 && arrivedInCopy(s.look(), c) {
 		return c.node + " got " + keyName(c.missed.keys()[0]) + " in a new file, together with its earlier keys"
 	}
 	return ""

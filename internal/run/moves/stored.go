@@ -40,7 +40,7 @@ func (s *Stage) Open(all ...Writes) (open Writes) {
 // HasUnacknowledged observes that a node has one of those writes that have not succeeded.
 func (s *Stage) HasUnacknowledged(node string, w Writes) Observation {
 	s.locked(func() { w.requests = lists.Filter(w.requests, func(r *request) bool { return !r.succeeded() }) })
-	if w.count() == 0 {
+	if w.Count() == 0 {
 		return Saw(false, "a write had no acknowledgement when its node exited")
 	}
 	count, where := s.countAt(s.frontOf(node), w)
@@ -56,10 +56,11 @@ func (s *Stage) ClientsWait(w Writes) Observation {
 	if s.await(0, func() bool { return slices.ContainsFunc(w.requests, timedOut) }) {
 		return Saw(false, "the clients of the tail still waited when it was replaced")
 	}
-	return Seen("%d of its clients wait, and the others have their answers", s.Open(w).count())
+	return Seen("%d of its clients wait, and the others have their answers", s.Open(w).Count())
 }
 
-func (w Writes) count() int { return len(w.requests) }
+// Count returns the number of the writes.
+func (w Writes) Count() int { return len(w.requests) }
 
 // storeTime is how long a node may take to store writes that it has got, in elections.
 const storeTime = 0.3
@@ -76,7 +77,7 @@ func (s *Stage) Has(node string, w Writes, least int) Observation {
 	var where string
 	s.Watch(storeTime, func() bool {
 		count, where = s.countAt(node, w)
-		return where == "" || count == w.count()
+		return where == "" || count == w.Count()
 	})
 	switch {
 	case where == "":
@@ -87,8 +88,8 @@ func (s *Stage) Has(node string, w Writes, least int) Observation {
 		return Hidden("%s has none of the writes in its %s, but may keep them in memory", node, where)
 	case count < least:
 		return Observation{refuted, fmt.Sprintf("%s has only %d of %d open writes in its %s, and %d are needed; "+
-			"the system may handle one request at a time", node, count, w.count(), where, least)}
-	case count < w.count():
+			"the system may handle one request at a time", node, count, w.Count(), where, least)}
+	case count < w.Count():
 		return Seen("%s has %d of %s in its %s", node, count, describeKeys(w.keys()), where)
 	}
 	return Seen("%s has %s in its %s", node, describeKeys(w.keys()), where)
@@ -130,7 +131,7 @@ func (s *Stage) countAt(node string, w Writes) (count int, where string) {
 		case status.Last <= w.lastIndex:
 			return 0, "log"
 		case status.Term == w.term: // otherwise the entries may be those of another leader
-			return min(int(status.Last-w.lastIndex), w.count()), "log"
+			return min(int(status.Last-w.lastIndex), w.Count()), "log"
 		}
 	}
 	record := s.look()
@@ -149,5 +150,6 @@ func (s *Stage) look() *follow.Record {
 	if s.cluster.Follow == nil {
 		return nil
 	}
-	return s.cluster.Follow(s.ctx)
+	s.lastLook = s.cluster.Follow(s.ctx)
+	return s.lastLook
 }

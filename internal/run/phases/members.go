@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
@@ -123,7 +124,7 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 	changed, hadLearner := r.requested.summary()
 	for _, node := range nodes {
 		check := func() error { return r.checkList(ctx, node) }
-		if len(changed) > 0 && !r.demandSoon(ctx, histories.MembersHealed, node, check) {
+		if len(changed) > 0 && !r.demandSoon(ctx, histories.MembersHealed, node, r.probeLimit(), check) {
 			return false
 		}
 	}
@@ -140,6 +141,36 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 	}
 	return change(clusters.DemoteMember) && r.demandWrite(ctx, histories.WriteHealed, "", nodes) &&
 		r.demandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
+}
+
+// describeList returns the members that a node lists, in the order of their names; "" without an answer.
+func (r *Run) describeList(ctx context.Context, node string) string {
+	list, err := r.Members().List(ctx, node)
+	if err != nil {
+		return ""
+	}
+	list = lists.Map(list, func(m clusters.Member) clusters.Member {
+		return clusters.Member{Node: m.Node, Voter: m.Voter, Unnumbered: true}
+	})
+	slices.SortFunc(list, func(a, b clusters.Member) int { return cmp.Compare(a.Node, b.Node) })
+	return membership.Describe(list)
+}
+
+// demandMembersUnder demands that a leader lists the requested members, and that some of its followers list the same.
+// They must agree even about a change without an answer, because they have the same log. A node need not answer.
+func (r *Run) demandMembersUnder(ctx context.Context, leader string, followers []string) {
+	r.demandSoon(ctx, histories.MembersLed, leader, r.RecoveryLimit, func() error {
+		if err := r.checkList(ctx, leader); err != nil && !errors.Is(err, errUndecided) {
+			return err
+		}
+		own := r.describeList(ctx, leader)
+		for _, follower := range followers {
+			if other := r.describeList(ctx, follower); own != "" && other != "" && other != own {
+				return fmt.Errorf("%s lists %s, but its follower %s lists %s", leader, own, follower, other)
+			}
+		}
+		return nil
+	})
 }
 
 func (r *Run) canDemote() bool {
@@ -161,7 +192,7 @@ func (r *Run) demandCatchUp(ctx context.Context, learner string) bool {
 		}
 		first, _ := applied(ctx, learner)
 		advanced := r.Clock.Now()
-		return r.demandSoon(ctx, histories.LearnerCatchUp, learner, func() error {
+		return r.demandSoon(ctx, histories.LearnerCatchUp, learner, r.probeLimit(), func() error {
 			index, err := applied(ctx, learner)
 			if index > first {
 				first = index
@@ -204,9 +235,9 @@ func (r *Run) appliedByState(ctx context.Context, node string) (uint64, error) {
 }
 
 // demandSoon repeats a check until it succeeds or the limit is over, and records its last result.
-func (r *Run) demandSoon(ctx context.Context, key, node string, check func() error) bool {
+func (r *Run) demandSoon(ctx context.Context, key, node string, limit time.Duration, check func() error) bool {
 	demand := histories.Event{Key: key, Node: node, Since: r.History.Elapsed()}
-	end := r.Clock.Now() + r.probeLimit()
+	end := r.Clock.Now() + limit
 	for {
 		last := r.Clock.Now() > end
 		if err := check(); err == nil || last {

@@ -3,8 +3,10 @@ package phases
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
@@ -47,8 +49,7 @@ func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 	callers := loop.NewCallers()
 	defer callers.Close(r.Nodes...)
 	scene := r.forScript(cluster, callers)
-	scene.ScriptNodes = rule.Size()
-	scene.ScriptFaults = rule.Faults()
+	rule.With(script.May).Describe(&scene)
 	stage := moves.New(scene)
 	loop.Generator = scriptedReads{loop.Generator, stage}
 
@@ -111,8 +112,26 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 	if r.Can.Membership != nil {
 		c.Transfer = r.Members().Transfer
 		c.NoDemotion = !r.canDemote()
+		c.Members = r.describeList
+		c.Demands.Members = r.demandMembersUnder
+	}
+	if r.ServeWithin > 0 && r.neverLeading() == 0 && (r.Copies == 0 || r.Copies >= len(r.Nodes)) {
+		c.Demands.Write = r.demandNeeding
+	}
+	if registers, has := r.Workload.(interface{ Updates() []string }); has {
+		c.Updates = registers.Updates()
 	}
 	return c
+}
+
+// demandNeeding asks each node of a quorum that has been silent for a write once more, and records the result.
+func (r *Run) demandNeeding(ctx context.Context, needed string, quorum []string, silence time.Duration) {
+	demand := histories.Event{Key: histories.WriteNeeding, Node: needed, Since: r.History.Elapsed() - silence}
+	err := r.demandAnyWrite(ctx, quorum, 0)
+	if err != nil {
+		err = fmt.Errorf("only %s were connected: %w", lists.And(quorum), err)
+	}
+	r.recordProbe(demand, err)
 }
 
 // latestStatus asks a node for its status if that is cheap, and otherwise returns what the observer knows. It records

@@ -12,9 +12,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/moves"
+	"github.com/capsize-raft/capsize/internal/run/stages"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -35,6 +37,8 @@ type Rule struct {
 	Timed     bool // a cut must come between two messages
 	Early     bool // the script waits only for events, so it can run before the time of an election is known
 	Batches   bool // the situation is likelier if a message has few entries
+
+	Cell *stages.Cell // of which it is the script; nil for a rule of Raft
 
 	faults []moves.Kind // that the script injects besides partitions
 	sizes  []int        // of the clusters on which it plays, if it does not on all from Nodes to seven
@@ -59,19 +63,35 @@ func about(topic string, rules []Rule) []Rule {
 	})
 }
 
-// Named returns the rule with a name: one of [All] or [Random], or [Walk].
-func Named(name string) (Rule, bool) {
-	for _, r := range slices.Concat(All, Random, []Rule{Walk}) {
-		if r.Name == name {
-			return r, true
-		}
+var byName = sync.OnceValue(func() map[string]Rule {
+	named := make(map[string]Rule)
+	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells()) {
+		named[r.Name] = r
 	}
-	return Rule{}, false
+	return named
+})
+
+// Named returns the rule with a name: one of [All], [Random] or [Cells], or [Walk].
+func Named(name string) (Rule, bool) {
+	r, known := byName()[name]
+	return r, known
 }
 
-// AwaitsSnapshots reports whether the rule with a name is one of snapshots. It is fast enough for each line of a log.
+// AwaitsSnapshots reports whether the script with a name looks for snapshots in the logs. It is fast enough for each
+// line of a log.
 func AwaitsSnapshots(name string) bool {
-	return slices.ContainsFunc(snapshots, func(r Rule) bool { return r.Name == name })
+	r := byName()[name]
+	return r.Snapshots || r.Cell != nil && r.Cell.ReadsLogs
+}
+
+// Describe says in a cluster how the script is to be played.
+func (r Rule) Describe(c *moves.Cluster) {
+	c.ScriptFaults = r.Faults()
+	if r.Cell == nil {
+		c.ScriptNodes = r.Size()
+	} else {
+		c.SingleTries = true // the search has other cells to try
+	}
 }
 
 // Size returns the number of nodes for which the script is written.

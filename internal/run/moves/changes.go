@@ -1,0 +1,182 @@
+package moves
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// A write of a new key cannot show that a node merges a snapshot into its old state, or applies an entry twice. So the
+// moves of this file also overwrite, delete and swap registers, whose keys are small numbers that nothing follows.
+
+// registers are the keys of an attempt that are written more than once.
+type registers struct {
+	unchanged []int64 // each is overwritten or deleted once, so that no later change can cover a loss
+	swapped   int64   // the key that gets all swaps; 0: none
+	value     int64   // which it has if they have all taken effect
+	isPrimed  bool    // the swap was sent that is to find another value
+}
+
+// spareRegisters is how many overwrites and deletes an attempt can make.
+const spareRegisters = 8
+
+// change is an update with its key.
+type change struct {
+	key int64
+	op  workloads.Op
+}
+
+// Prepare writes the registers that [Stage.Change] overwrites, deletes and swaps, if the system has registers.
+func (s *Stage) Prepare(leader string) {
+	if !s.cluster.Marks.InRegisters() || !s.isActive() {
+		return
+	}
+	keys := make([]int64, 1+spareRegisters)
+	for i := range keys {
+		keys[i] = s.newNumber()
+		s.keep(keys[i])
+	}
+	s.completeAll(write, leader, keys)
+	s.attempt.registers = registers{unchanged: keys[1:]}
+	if slices.Contains(s.cluster.Updates, register.CAS) {
+		s.attempt.registers.swapped = keys[0]
+		s.attempt.registers.value = keys[0]
+	}
+	s.tell("%s acknowledges %s", leader, describeKeys(keys))
+}
+
+// newNumber returns a key or a value that no register has had.
+func (s *Stage) newNumber() int64 {
+	s.numbered++
+	return s.numbered
+}
+
+// Change makes a number of changes of every kind at a leader. It ends early, but without ending the attempt, if one of
+// them gets no answer. The result has the writes of new keys that were acknowledged.
+func (s *Stage) Change(leader string, count int) Writes {
+	w := s.newWrites(leader)
+	made := 0
+	for made < count && s.isActive() {
+		requests := s.sendChanges(leader, made)
+		s.await(s.requestTimeout(), func() bool { return haveEnded(requests) })
+		if !s.await(0, func() bool { return haveAnswers(requests) }) {
+			break
+		}
+		made += len(requests)
+		w.requests = append(w.requests, lists.Filter(requests, (*request).isFollowed)...)
+	}
+	if w.Count() > 0 {
+		s.noteAcknowledgement(w.requests[w.Count()-1])
+		s.keepLast(w.keys())
+		s.tell("%s answers %d changes, among them writes of %s", leader, made, describeKeys(w.keys()))
+	}
+	return w
+}
+
+// ChangeUntil is like [Stage.Change], but returns as soon as something is seen, while its last changes may be open. It
+// goes no faster than a node stores the changes, so that a slow node needs no snapshot from the leader.
+func (s *Stage) ChangeUntil(leader, node string, count int, observe func() Observation) Observation {
+	s.tell("%s gets changes", leader)
+	var o Observation
+	var sent Writes
+	for made := 0; made < count && s.isActive(); {
+		requests := s.sendChanges(leader, made)
+		made += len(requests)
+		sent.requests = append(sent.requests, lists.Filter(requests, (*request).isFollowed)...)
+		last := follow.Key(sent.keys()[sent.Count()-1])
+		s.watchFor(s.requestTimeout(), func() bool {
+			o = observe()
+			return o.IsSeen() || s.await(0, func() bool { return haveEnded(requests) }) &&
+				s.lastLook.Holds(node, last, follow.Latest) != follow.No
+		})
+		if o.IsSeen() || !s.await(0, func() bool { return haveAnswers(requests) }) {
+			break
+		}
+	}
+	s.keepLast(sent.keys())
+	return o
+}
+
+// keepLast keeps the last of some keys for the later reads.
+func (s *Stage) keepLast(keys []int64) {
+	for _, key := range keys[max(len(keys)-sampleEnds, 0):] {
+		s.keep(key)
+	}
+}
+
+func (r *request) isFollowed() bool { return follow.Key(r.key).IsValid() }
+
+func haveEnded(requests []*request) bool { return !slices.ContainsFunc(requests, (*request).isOpen) }
+
+func haveAnswers(requests []*request) bool {
+	return !slices.ContainsFunc(requests, func(r *request) bool { return !r.succeeded() && !r.result.Refused })
+}
+
+// sendChanges sends the next changes of a move that has made a number of them.
+func (s *Stage) sendChanges(leader string, made int) (requests []*request) {
+	for i := made; i < made+s.window; i++ {
+		c := s.nthChange(i)
+		requests = append(requests, s.sendOp(c.op, s.frontOf(leader), c.key, s.requestTimeout()))
+	}
+	return requests
+}
+
+// nthChange returns a change of a move. Of each four the second is a swap, so that no two swaps are open together. The
+// third and the fourth of a move overwrite and delete a register. All others write a new key.
+func (s *Stage) nthChange(n int) change {
+	r := &s.attempt.registers
+	switch {
+	case n%window == 1 && r.swapped != 0:
+		return s.nextSwap()
+	case n == 2 && len(r.unchanged) > 0:
+		return s.changeOnce(register.Write, histories.Int(s.newNumber()))
+	case n == 3 && len(r.unchanged) > 0 && slices.Contains(s.cluster.Updates, register.Delete):
+		return s.changeOnce(register.Delete, histories.Nil)
+	}
+	key := s.newKey()
+	return change{key, s.opOf(write, key)}
+}
+
+func (s *Stage) changeOnce(f string, value histories.Value) change {
+	r := &s.attempt.registers
+	key := r.unchanged[0]
+	r.unchanged = r.unchanged[1:]
+	return change{key, workloads.Op{F: f, Key: keyName(key), Value: value}}
+}
+
+// swapStep is the difference between two values of the swapped register. It keeps them apart from all other numbers.
+const swapStep = 1000
+
+// nextSwap returns one of a pair of swaps. The first expects the value that only the second will write. So it changes
+// nothing, unless a node applies it again to a later state, and then that node keeps a value that no client has seen.
+func (s *Stage) nextSwap() change {
+	r := &s.attempt.registers
+	next := r.value + swapStep
+	values := histories.Ints(next, next+swapStep/2)
+	if r.isPrimed {
+		values = histories.Ints(r.value, next)
+		r.value = next
+	}
+	r.isPrimed = !r.isPrimed
+	return change{r.swapped, workloads.Op{F: register.CAS, Key: keyName(r.swapped), Value: values}}
+}
+
+// thoroughEvery is the distance between the new keys that [Stage.ReadThoroughly] reads.
+const thoroughEvery = 3
+
+// ReadThoroughly is like [Stage.Read] with a denser sample, which shows a lost part of a snapshot.
+func (s *Stage) ReadThoroughly(node string) {
+	s.Read(node)
+	if s.cluster.Marks.SharesKey() {
+		return
+	}
+	var keys []int64
+	for n := s.written; n > s.attempt.written; n -= thoroughEvery {
+		keys = append(keys, int64(follow.NthKey(n)))
+	}
+	s.completeAll(read, node, keys)
+}

@@ -1,0 +1,95 @@
+package stages
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/run/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// exposeInvolved ends a script. After a change of the members it exposes a node while that change holds, and the member
+// itself when it votes again.
+func (sc *scene) exposeInvolved() {
+	sc.release()
+	if sc.change == nil {
+		sc.expose(sc.exposed)
+		return
+	}
+	sc.settle()
+	first := sc.struck()
+	if slices.Contains(sc.nonvoters, first) {
+		first = schedule.Without([]string{sc.leader, sc.node}, only(first))[0]
+	}
+	sc.expose(first)
+	if member := sc.change.member; member != first {
+		sc.Connect(sc.nodes...)
+		sc.restoreMembers()
+		sc.expose(member)
+	}
+}
+
+// expose lets the clients see the state of a voter, even if followers never answer from their own. A restart can repair
+// what is wrong in memory, and a later snapshot what is wrong on the disk, so the seed decides which comes first.
+func (sc *scene) expose(node string) {
+	restartsFirst := sc.May(moves.Kill) && sc.oneIn(2)
+	leader := sc.currentLeader(sc.voters()...)
+	if restartsFirst && node != leader {
+		sc.restart(sc.Inject(moves.Kill, node), node)
+	}
+	sc.Ask(node)
+
+	// The present leader needs the node first, because a new one would repair a follower that this one neglects.
+	quorum := sc.quorumOf(node, append(only(leader), sc.voters()...))
+	sc.ConnectAndReset(quorum...)
+	leader = sc.Need(node, append(slices.Clone(quorum[1:]), node)...)
+	if leader != node {
+		quorum = sc.elect(node, leader, quorum, nil)
+	} else {
+		restartsFirst = false
+	}
+	sc.inspect(node, quorum)
+
+	if sc.May(moves.Kill) && !restartsFirst {
+		sc.ConnectAndReset()
+		quorum = sc.elect(node, node, quorum, sc.Inject(moves.Kill, node))
+		sc.inspect(node, quorum)
+	}
+}
+
+// quorumOf returns a node, and as many of some others as it needs for a majority of the voters.
+func (sc *scene) quorumOf(node string, others []string) []string {
+	quorum := only(node)
+	for _, other := range others {
+		if 2*len(quorum) <= len(sc.voters()) && !slices.Contains(quorum, other) {
+			quorum = append(quorum, other)
+		}
+	}
+	return quorum
+}
+
+// elect makes a node the leader, and returns its quorum. Its voters are those that have missed the last write of an
+// earlier quorum, as far as there are enough, and they reach only the node. crash is a fault that keeps it down, or nil.
+func (sc *scene) elect(node, leader string, earlier []string, crash *moves.Fault) []string {
+	quorum := sc.quorumOf(node, append(sc.voters(earlier...), sc.voters(leader)...))
+	var links [][]string
+	for _, voter := range quorum[1:] {
+		links = append(links, []string{node, voter})
+	}
+	sc.Split(links...)
+	if crash != nil {
+		sc.End(crash)
+	}
+	if sc.oneIn(2) {
+		sc.AskUntilAnswered(node)
+	}
+	sc.AwaitElected(node, quorum[1:]...)
+	return quorum
+}
+
+// inspect reads the keys and the members at the leader of a quorum.
+func (sc *scene) inspect(leader string, quorum []string) {
+	sc.ReadThoroughly(leader)
+	if sc.change != nil || len(sc.nonvoters) > 0 {
+		sc.CompareMembers(leader, quorum[1:]...)
+	}
+}

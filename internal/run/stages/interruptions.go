@@ -1,0 +1,164 @@
+package stages
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+// interruption is a way to disturb a procedure.
+type interruption struct {
+	name, what string
+	// strike begins the interruption, releases the brakes of the scene, and ends its own faults other than cuts.
+	strike        func(*scene)
+	faults        []moves.Kind
+	strikesLeader bool
+	movesLeader   bool // another node may lead afterwards
+}
+
+// The names of the interruptions.
+const (
+	newLeader     = "new-leader"
+	newLeaders    = "new-leaders"
+	leaderRestart = "leader-restart"
+	nodeRestart   = "node-restart"
+	leaderPower   = "leader-power"
+	nodePower     = "node-power"
+	breakToNode   = "break-to-node"
+	breakToLeader = "break-to-leader"
+	lateToNode    = "late-to-node"
+	lateToLeader  = "late-to-leader"
+)
+
+var interruptions = []interruption{
+	{name: newLeader, what: "a new leader", strike: replaceLeader, strikesLeader: true, movesLeader: true},
+	{
+		name: newLeaders, what: "several elections", strike: electRepeatedly, strikesLeader: true, movesLeader: true,
+		faults: []moves.Kind{moves.Pause, moves.Kill},
+	},
+	crash(leaderRestart, "a restart of the leader", moves.Kill, true),
+	crash(nodeRestart, "a restart of the node", moves.Kill, false),
+	crash(leaderPower, "a power failure of the leader", moves.PowerLoss, true),
+	crash(nodePower, "a power failure of the node", moves.PowerLoss, false),
+	{
+		name: breakToNode, what: "a broken connection from the leader", faults: []moves.Kind{moves.Reset},
+		strike: func(sc *scene) { breakConnection(sc, sc.leader, sc.node) },
+	},
+	{
+		name: breakToLeader, what: "a broken connection to the leader", faults: []moves.Kind{moves.Reset},
+		strike: func(sc *scene) { breakConnection(sc, sc.node, sc.leader) },
+	},
+	{name: lateToNode, what: "late messages from the leader", strike: delayRequests, movesLeader: true},
+	{name: lateToLeader, what: "late messages to the leader", strike: delayAnswers, movesLeader: true},
+}
+
+// depose isolates the leader, which gets writes that it cannot commit. connect decides whether its messages are lost.
+func (sc *scene) depose(connect func(...string)) {
+	connect(sc.Others(sc.leader)...)
+	sc.release()
+	sc.Offer(sc.leader, sc.leader)
+}
+
+// replaceLeader lets another leader continue the procedure.
+func replaceLeader(sc *scene) {
+	sc.depose(sc.ConnectAndReset)
+	sc.proceedWithout(sc.leader)
+}
+
+// electRepeatedly lets other nodes lead in several terms without any request, the node of the procedure last if it can.
+// So the first leader returns with a log that conflicts, but is hardly behind. The pause keeps it from campaigning.
+func electRepeatedly(sc *scene) {
+	const least, most = 2, 3
+	sc.depose(sc.ConnectAndReset)
+	sc.Wait(0.05) // for the writes to be stored
+	pause := sc.Inject(moves.Pause, sc.leader)
+	others := sc.voters(sc.leader)
+	for elections := 1; ; elections++ {
+		winner := sc.TryVictory(serveLimit, others...)
+		sc.Wait(0.1) // for its first entry to arrive
+		if winner == "" || elections == most || elections >= least && winner == sc.node {
+			break
+		}
+		down := sc.Inject(moves.Kill, winner)
+		sc.Wait(0.25) // so that another node campaigns first
+		sc.restart(down, winner)
+	}
+	sc.Connect(sc.nodes...)
+	sc.Ask(sc.leader)
+	sc.End(pause)
+	sc.Wait(0.5)
+}
+
+// crash returns the interruption that ends one side, which starts again at once or after the others have proceeded.
+func crash(name, what string, kind moves.Kind, strikesLeader bool) interruption {
+	strike := func(sc *scene) {
+		node := sc.struck()
+		down := sc.Crash(kind, node)
+		sc.Confirm(sc.TookEffect(down))
+		sc.release()
+		if sc.oneIn(2) {
+			sc.proceedWithout(node)
+		}
+		sc.restart(down, node)
+		sc.Ask(node)
+	}
+	return interruption{
+		name: name, what: what, strike: strike, faults: []moves.Kind{kind}, strikesLeader: strikesLeader,
+		movesLeader: strikesLeader,
+	}
+}
+
+// breakConnection loses the messages in one direction, for too short a time to cause an election. The leader may take a
+// newer snapshot meanwhile.
+func breakConnection(sc *scene, from, to string) {
+	broken := sc.Block(moves.Reset, only(from), only(to))
+	sc.release()
+	sc.Offer(sc.node)
+	sc.Wait(0.15)
+	if sc.change == nil { // otherwise the leader may have no quorum
+		sc.Change(sc.leader, pick(sc, 0, someChanges))
+	}
+	sc.finish(broken)
+}
+
+// delayRequests delivers the messages of the leader to the node after the cluster has proceeded, either under that
+// leader or under another one.
+func delayRequests(sc *scene) {
+	late := sc.Block(moves.Partition, only(sc.leader), only(sc.node))
+	if sc.oneIn(2) {
+		sc.depose(sc.Connect)
+		sc.proceedWithout(sc.leader)
+	} else {
+		sc.Connect(sc.Others(sc.node)...)
+		sc.release()
+		sc.Offer(sc.node)
+		sc.proceedWithout(sc.node)
+		sc.rejoin()
+	}
+	sc.Connect(sc.nodes...)
+	sc.finish(late)
+	sc.Ask(sc.node)
+	sc.Wait(0.25)
+}
+
+// delayAnswers delivers the messages of the node to the leader after the cluster has proceeded, perhaps with the same
+// leader in a later term.
+func delayAnswers(sc *scene) {
+	late := sc.Block(moves.Partition, only(sc.node), only(sc.leader))
+	sc.release()
+	sc.Offer(sc.node)
+	sc.proceedWithout(sc.node)
+	sc.rejoin()
+	if sc.oneIn(2) {
+		sc.reelect()
+	}
+	sc.finish(late)
+	sc.Offer(sc.leader)
+	sc.Wait(0.25)
+}
+
+// reelect lets the leader lose its quorum, and win again with the longest log.
+func (sc *scene) reelect() {
+	sc.ConnectAndReset()
+	sc.Offer(sc.leader)
+	sc.Wait(1.5)
+	sc.Connect(sc.Others(sc.node)...)
+	sc.TryServe(serveLimit, sc.voters(sc.node)...)
+	sc.Connect(sc.nodes...)
+}

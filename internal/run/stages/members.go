@@ -1,0 +1,209 @@
+package stages
+
+import (
+	"github.com/capsize-raft/capsize/internal/run/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// A change of the members needs four nodes, so that three voters can lose their leader while the fourth is no voter.
+
+var addMember = procedure{
+	name: "add-member", minNodes: 4, readsLogs: true, faults: []moves.Kind{moves.Remove, moves.AddVoter},
+	options: []Option{learners},
+	stages: []stage{
+		{name: "appended", when: "while only the leader has a new member", reach: appended(toAdd), likely: []string{newLeader}},
+		{name: "replicated", when: "before a new member is committed", reach: replicated(toAdd)},
+		{
+			name: "catching-up", when: "while a new member catches up", reach: newMemberCatchingUp,
+			faults: []moves.Kind{moves.Delay}, likely: []string{newLeader, nodeRestart},
+		},
+	},
+}
+
+var promoteMember = procedure{
+	name: "promote-member", minNodes: 4, faults: []moves.Kind{moves.Learners},
+	stages: []stage{
+		{
+			name: "appended", when: "while only the leader has a promotion", reach: appended(toPromote),
+			likely: []string{newLeader},
+		},
+		{name: "replicated", when: "before a promotion is committed", reach: replicated(toPromote)},
+		{
+			name: "committed", when: "before the node learns of its promotion", reach: committed(toPromote),
+			likely: []string{newLeader, nodeRestart},
+		},
+	},
+}
+
+var removeMember = procedure{
+	name: "remove-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
+	options: []Option{learners, lingers},
+	stages: []stage{
+		{
+			name: "appended", when: "while only the leader has a removal", reach: appended(toRemove),
+			likely: []string{newLeader, leaderRestart},
+		},
+		{
+			name: "replicated", when: "before a removal is committed", reach: replicated(toRemove),
+			likely: []string{lateToLeader},
+		},
+		{
+			name: "committed", when: "before the node learns of a removal", reach: committed(toRemove),
+			likely: []string{lateToLeader, nodeRestart},
+		},
+	},
+}
+
+// memberChange is the change of one member.
+type memberChange struct {
+	member  string
+	kind    moves.Kind
+	request *moves.Fault
+	removal *moves.Fault // that keeps the member out before it is added, or nil
+	missed  moves.Writes // while it was out
+}
+
+func (c *memberChange) isRemoval() bool {
+	return c.kind.Is(moves.Remove) || c.kind.Is(moves.RemoveRunning)
+}
+
+// leavesVoter reports whether the member votes after the change has taken effect, or was given up.
+func (c *memberChange) leavesVoter(tookEffect bool) bool {
+	if c.isRemoval() {
+		return !tookEffect
+	}
+	return tookEffect && !c.kind.Is(moves.AddLearner)
+}
+
+// How long a change is requested, in elections. A request that is given up leaves an entry that a new leader may
+// overwrite, whereas a repeated one would cover a mistake in that.
+const (
+	givenUp  = 0.5
+	repeated = 20
+)
+
+func toAdd(sc *scene) *memberChange {
+	c := &memberChange{member: sc.node, kind: sc.wayToJoin(), removal: sc.Inject(moves.Remove, sc.node)}
+	c.missed = sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	return c
+}
+
+func (sc *scene) wayToJoin() moves.Kind {
+	if sc.May(moves.AddLearner) && !sc.oneIn(3) {
+		return moves.AddLearner
+	}
+	return moves.AddVoter
+}
+
+func toPromote(sc *scene) *memberChange {
+	sc.MakeLearners(sc.node)
+	sc.Has(sc.node, sc.Change(sc.leader, fewChanges), 1) // some systems promote only a learner that has caught up
+	return &memberChange{member: sc.node, kind: moves.Learners}
+}
+
+// toRemove removes the node, or the leader itself.
+func toRemove(sc *scene) *memberChange {
+	c := &memberChange{member: pick(sc, sc.node, sc.node, sc.leader), kind: moves.Remove}
+	if sc.May(moves.RemoveRunning) && sc.oneIn(2) {
+		c.kind = moves.RemoveRunning
+	}
+	sc.Change(sc.leader, fewChanges)
+	return c
+}
+
+// prepareChange brings the cluster to the point at which a change can be requested, with equal logs on all members.
+func (sc *scene) prepareChange(prepare func(*scene) *memberChange) {
+	sc.change = prepare(sc)
+	sc.mustServe = false
+	sc.Wait(0.15)
+}
+
+func (sc *scene) requestChange(elections float64) {
+	sc.change.request = sc.Request(sc.change.kind, sc.change.member, elections)
+}
+
+// appendLimit is how long the links of a leader are held until a change is observed, in elections.
+const appendLimit = 0.3
+
+func appended(prepare func(*scene) *memberChange) func(*scene) {
+	return func(sc *scene) {
+		sc.prepareChange(prepare)
+		appends := sc.Appends(sc.leader)
+		sc.hold(only(sc.leader), sc.Others(sc.leader))
+		sc.requestChange(givenUp)
+		sc.interrupt(sc.AwaitSeen(appendLimit, appends))
+	}
+}
+
+func replicated(prepare func(*scene) *memberChange) func(*scene) {
+	return func(sc *scene) {
+		sc.prepareChange(prepare)
+		appends := sc.Appends(sc.Others(sc.leader, sc.node)[0])
+		sc.hold(sc.Others(sc.leader), only(sc.leader))
+		sc.requestChange(repeated)
+		sc.interrupt(sc.AwaitSeen(appendLimit, appends))
+	}
+}
+
+// committed lets all others commit a change, and a write after it. They know the new members then, so after a
+// promotion they need the vote of a node that takes itself for a learner.
+func committed(prepare func(*scene) *memberChange) func(*scene) {
+	return func(sc *scene) {
+		sc.prepareChange(prepare)
+		informed := sc.Others(sc.node, sc.change.member)
+		listed := sc.ListsOthers(informed...)
+		sc.holdLinks(sc.node)
+		sc.requestChange(repeated)
+		known := sc.AwaitSeen(2, listed)
+		if sc.change.member != sc.leader {
+			hasWritten := sc.Change(sc.leader, pick(sc, fewChanges, someChanges)).Count() > 0
+			sc.mustServe = known.IsSeen() && hasWritten && sc.change.kind.Is(moves.Learners) && sc.by.name == newLeader
+		}
+		sc.interrupt(known)
+	}
+}
+
+func newMemberCatchingUp(sc *scene) {
+	sc.prepareChange(toAdd)
+	delay := sc.DelayLinks(sc.node)
+	catchUp := sc.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
+	sc.requestChange(repeated)
+	sc.Expect(sc.Settle(sc.change.request), "%s could not be added", sc.node)
+	sc.interruptCatchUp(catchUp, func(moves.CatchUp) moves.Observation {
+		return moves.Saw(sc.Status(sc.node).Up, "the new member %s runs", sc.node)
+	})
+	sc.finish(delay)
+}
+
+// rejoin adds the node again without its data, if it was just removed, so that late messages meet a new member of the
+// same name.
+func (sc *scene) rejoin() {
+	c := sc.change
+	hasTakenEffect := func() bool { return sc.TookEffect(sc.change.request).IsSeen() }
+	if c == nil || !c.isRemoval() || c.member != sc.node || !sc.Watch(1, hasTakenEffect) {
+		return
+	}
+	sc.change = &memberChange{member: c.member, kind: sc.wayToJoin(), removal: c.request}
+	sc.requestChange(repeated)
+	sc.Watch(2, hasTakenEffect)
+}
+
+// settle waits until the members are known again.
+func (sc *scene) settle() {
+	c := sc.change
+	if tookEffect := sc.Settle(c.request); !c.leavesVoter(tookEffect) {
+		sc.nonvoters = only(c.member)
+	}
+}
+
+// restoreMembers makes a voter of the member again. Its removal ends first, or the end of its addition would repeat it.
+func (sc *scene) restoreMembers() {
+	if removal := sc.change.removal; removal != nil {
+		sc.finish(removal)
+	}
+	if sc.change.kind.Is(moves.Learners) {
+		sc.MakeVoters(sc.change.member)
+	}
+	sc.Heal()
+	sc.nonvoters = schedule.Without(sc.nonvoters, only(sc.change.member))
+}

@@ -1,0 +1,63 @@
+package stages
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var replay = procedure{
+	name: "replay", minNodes: 3, faults: []moves.Kind{moves.Kill}, options: []Option{Removals, slowDisk},
+	stages: []stage{
+		{name: "starting", when: "while the node starts", reach: nodeStarting, likely: []string{nodePower}},
+		{
+			name: "alone", when: "while the node has replayed only its own log", reach: nodeAlone,
+			likely: []string{newLeader, lateToNode},
+		},
+		{
+			name: "catching-up", when: "while the node catches up after a restart", reach: nodeCatchingUp,
+			faults: []moves.Kind{moves.Delay},
+		},
+	},
+}
+
+// crashWithLog lets the node crash with changes in its log and with open requests, whose answers the leader sends too
+// late. The others then make further changes.
+func (sc *scene) crashWithLog() (down *moves.Fault, missed moves.Writes) {
+	sc.loseMember(sc.leader)
+	sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	sc.hold(only(sc.leader), only(sc.node))
+	sc.Offer(sc.node)
+	sc.Ask(sc.node)
+	down = sc.Inject(moves.Kill, sc.node)
+	return down, sc.Change(sc.leader, fewChanges)
+}
+
+// nodeStarting comes at a random time, because a node says nothing until it has started.
+func nodeStarting(sc *scene) {
+	if sc.May(moves.SlowSync) {
+		sc.brake(sc.SlowDownSoon(sc.node))
+	}
+	down, _ := sc.crashWithLog()
+	sc.End(down)
+	sc.Wait(0.02 + sc.Random.Float64()/5)
+	sc.interrupt(moves.Saw(!sc.Status(sc.node).Up, "%s does not answer yet", sc.node))
+}
+
+func nodeAlone(sc *scene) {
+	down, missed := sc.crashWithLog()
+	sc.restart(down, sc.node)
+	lags := sc.Lacks(missed, sc.node)
+	sc.Offer(sc.node)
+	sc.Ask(sc.node)
+	sc.interrupt(lags, moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node))
+}
+
+func nodeCatchingUp(sc *scene) {
+	down, missed := sc.crashWithLog()
+	delay := sc.DelayLinks(sc.node)
+	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
+	sc.restart(down, sc.node)
+	sc.Ask(sc.node)
+	sc.release()
+	sc.interruptCatchUp(catchUp, func(moves.CatchUp) moves.Observation {
+		return moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node)
+	})
+	sc.finish(delay)
+}

@@ -1,0 +1,161 @@
+package stages
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var sendSnapshot = procedure{
+	name: "send-snapshot", minNodes: 3, snapshots: true, readsLogs: true, options: []Option{Removals},
+	faults: []moves.Kind{moves.Delay},
+	stages: []stage{
+		{
+			name: "sending", when: "while a snapshot is on its way to the node", reach: snapshotOnItsWay,
+			likely: []string{newLeader, breakToNode, nodeRestart, lateToNode},
+		},
+		{
+			name: "installing", when: "while the node stores a snapshot of the leader", reach: snapshotBeingStored,
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodePower, nodeRestart},
+		},
+		{
+			name: "installed", when: "before the leader learns that the node has its snapshot", reach: snapshotStored,
+			likely: []string{breakToLeader, lateToLeader, nodePower},
+		},
+	},
+}
+
+var takeSnapshot = procedure{
+	name: "take-snapshot", minNodes: 3, snapshots: true, options: []Option{Removals},
+	stages: []stage{
+		{
+			name: "written", when: "while a node writes a snapshot of its own", reach: ownSnapshotAt(moves.FileWritten),
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodePower},
+		},
+		{
+			name: "synced", when: "between a node's own snapshot and its compaction", reach: ownSnapshotAt(moves.FileSynced),
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{leaderRestart, nodePower},
+		},
+		{
+			name: "compacted", when: "just after a node has compacted its log", reach: ownSnapshotAt(moves.FileReplaces),
+			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders, nodePower},
+		},
+	},
+}
+
+// fallBehind lets the node miss more changes than the leader keeps, and leaves it running but isolated. It may be a
+// former leader with a tail, and it may have been down, because each leaves it with another state to replace.
+func (sc *scene) fallBehind() moves.Writes {
+	sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	if sc.oneIn(3) {
+		sc.node = sc.leader
+		sc.exposed = sc.node
+		sc.ConnectAndReset(sc.Others(sc.node)...)
+		sc.Tail(sc.node, pick(sc, fewChanges/2, someChanges/2))
+		sc.leader = sc.Serve(sc.Others(sc.node)...)
+	} else {
+		sc.Wait(0.15) // for the node to apply them
+		sc.ConnectAndReset(sc.Others(sc.node)...)
+	}
+	down := new(moves.Fault)
+	if sc.May(moves.Kill) && (!sc.ResetsConnections() || sc.oneIn(2)) { // a cut alone would deliver the entries later
+		down = sc.Inject(moves.Kill, sc.node)
+	}
+	sc.loseMember(sc.leader)
+	missed := sc.Change(sc.leader, backlog)
+	sc.Expect(missed.Count() > backlog/2, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
+	sc.restart(down, sc.node)
+	return missed
+}
+
+// beginCatchUp connects a node that has fallen behind.
+func (sc *scene) beginCatchUp(missed moves.Writes) moves.CatchUp {
+	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
+	sc.Connect(sc.nodes...)
+	return catchUp
+}
+
+// followLeader notes who leads now, because a node that returns with a higher term causes an election.
+func (sc *scene) followLeader() {
+	for _, node := range sc.Others(sc.node) {
+		if !sc.Leads(sc.leader) && sc.Leads(node) {
+			sc.leader = node
+		}
+	}
+}
+
+func snapshotOnItsWay(sc *scene) {
+	missed := sc.fallBehind()
+	delay := sc.DelayLinks(sc.node)
+	sc.interruptCatchUp(sc.beginCatchUp(missed), sc.Sends)
+	sc.finish(delay)
+}
+
+// catchUpLimit is how long a leader may take to reach a node again, in elections.
+const catchUpLimit = 5
+
+// interruptCatchUp interrupts a node that catches up over slow links. It does so several times if the leader stays,
+// because nothing shows how many parts of a snapshot have arrived. The first time may be before the beginning is
+// observed, because many systems do not log it.
+func (sc *scene) interruptCatchUp(c moves.CatchUp, begun func(moves.CatchUp) moves.Observation) {
+	const turns = 3
+	sc.mustServe = false
+	limit := pick(sc, catchUpLimit, catchUpLimit, sc.Delays(5.5))
+	for turn := range turns {
+		hasCaughtUp := func() bool { return sc.HasCaughtUp(c).IsSeen() }
+		sc.Watch(limit, func() bool {
+			sc.followLeader()
+			c = c.From(sc.leader)
+			return begun(c).IsSeen() || hasCaughtUp()
+		})
+		sc.Watch(sc.Delays(pick(sc, 0, 1.2, 3.2)+2*float64(turn)), hasCaughtUp)
+		if turn > 0 && hasCaughtUp() {
+			return
+		}
+		sc.interrupt(begun(c), sc.Lags(c))
+		if sc.by.movesLeader {
+			return
+		}
+		c = sc.BeginCatchUp(sc.node, sc.leader, c.Missed())
+		limit = sc.Delays(8)
+	}
+}
+
+func snapshotBeingStored(sc *scene) {
+	missed := sc.fallBehind()
+	sc.brake(sc.SlowDownSoon(sc.node))
+	stores := sc.Stores(sc.node, pick(sc, moves.FileWritten, moves.FileSynced), false)
+	sc.beginCatchUp(missed)
+	stored := sc.AwaitSeen(catchUpLimit, stores)
+	sc.followLeader()
+	sc.interrupt(stored)
+}
+
+func snapshotStored(sc *scene) {
+	missed := sc.fallBehind()
+	sc.brake(sc.DelayLinks(sc.node))
+	catchUp := sc.beginCatchUp(missed)
+	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.HasCaughtUp(catchUp) })
+	sc.followLeader()
+	sc.hold(only(sc.node), only(sc.leader))
+	sc.interrupt(sc.AwaitSeen(0.2, func() moves.Observation { return sc.GotSnapshot(catchUp.From(sc.leader)) }))
+}
+
+// ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
+// that crashes, or else the follower. It is slow, so that it takes its snapshots at other entries than the others do.
+func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
+	return func(sc *scene) {
+		sc.loseMember(sc.leader)
+		sc.exposed = sc.struck()
+		taker := sc.node
+		if sc.by.name == leaderRestart || sc.by.name == leaderPower {
+			taker = sc.leader
+		}
+		if stage == moves.FileReplaces {
+			sc.brake(sc.DelayLinks(taker))
+		} else {
+			sc.brake(sc.SlowDownSoon(taker))
+		}
+		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
+		if stage == moves.FileReplaces && (sc.by.name == newLeaders || sc.oneIn(2)) { // otherwise its log may be empty
+			sc.Write(sc.leader, 1)
+		}
+		sc.interrupt(reached)
+	}
+}

@@ -1,0 +1,105 @@
+// Package stages interrupts the long procedures of Raft, where most bugs of production systems are. A procedure has a
+// few stages that can be observed from outside, and there are few ways to interrupt it, so [Table] has a script for
+// each combination. The scripts are written in the moves of package moves, and decide nothing.
+//
+// Every script has three parts. A stage leads the cluster into a procedure, and slows that down or stops it. An
+// interruption then strikes the leader or the other node of the procedure. Last, a node that was involved is exposed:
+// it restarts, is needed for a quorum, leads, and serves reads. The seed chooses the details, so that a second test of
+// a cell differs from the first.
+package stages
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/run/moves"
+)
+
+// Cell is one way to interrupt one stage of a procedure. Saved runs have its name, so that must not change.
+type Cell struct {
+	Procedure, Stage, Interruption string
+	Statement                      string // a sentence without its full stop
+	Play                           func(*moves.Stage)
+	Repeats                        int // how often a test plays it; 0: once
+
+	Faults    []moves.Kind // that it needs besides partitions
+	Options   []Option
+	Sizes     []int // of the clusters on which it plays, the cheapest first
+	Snapshots bool  // it needs frequent snapshots
+	ReadsLogs bool  // it looks for the transfer of a snapshot in the logs
+	IsLikely  bool  // public reports have bugs in it, so a short search plays it first
+}
+
+// Name returns the name of the cell's script.
+func (c Cell) Name() string { return c.Procedure + "." + c.Stage + "." + c.Interruption }
+
+// Option is a fault that a script uses if it may, and can do without.
+type Option struct {
+	Name  string
+	Fault moves.Kind
+}
+
+// The options of the scripts. With Removals a script that changes no members lets a node miss or replay the removal of
+// another one, if the cluster has more than three.
+var (
+	Removals = Option{"removals", moves.Remove}
+	restarts = Option{"restarts", moves.Kill}
+	learners = Option{"learners", moves.AddLearner}
+	lingers  = Option{"running-removed", moves.RemoveRunning}
+	slowDisk = Option{"slow-disks", moves.SlowSync}
+)
+
+// procedure is a long procedure between a leader and one other node.
+type procedure struct {
+	name      string
+	stages    []stage
+	faults    []moves.Kind
+	options   []Option
+	minNodes  int
+	snapshots bool
+	readsLogs bool
+}
+
+// stage is a stage of a procedure.
+type stage struct {
+	name string
+	when string // completes "The cluster survives a new leader"
+	// reach leads a scene to the stage, and calls [scene.interrupt] there.
+	reach  func(*scene)
+	faults []moves.Kind
+	likely []string // the names of the interruptions for [Cell].IsLikely
+}
+
+var procedures = []procedure{sendSnapshot, takeSnapshot, addMember, promoteMember, removeMember, transfer, replay}
+
+// maxNodes is the size of the largest cluster on which a script plays.
+const maxNodes = 7
+
+// Table returns all cells, by procedure, by stage and by interruption.
+func Table() (cells []Cell) {
+	for _, p := range procedures {
+		for _, st := range p.stages {
+			for _, by := range interruptions {
+				cells = append(cells, newCell(p, st, by))
+			}
+		}
+	}
+	return cells
+}
+
+func newCell(p procedure, st stage, by interruption) Cell {
+	c := Cell{
+		Procedure: p.name, Stage: st.name, Interruption: by.name,
+		Statement: "The cluster survives " + by.what + " " + st.when,
+		Faults:    slices.Concat(p.faults, st.faults, by.faults), Options: append([]Option{restarts}, p.options...),
+		Snapshots: p.snapshots, ReadsLogs: p.readsLogs, IsLikely: slices.Contains(st.likely, by.name),
+	}
+	for size := p.minNodes; size <= maxNodes; size++ {
+		c.Sizes = append(c.Sizes, size)
+	}
+	c.Play = func(s *moves.Stage) {
+		sc := newScene(s, by)
+		st.reach(sc)
+		sc.exposeInvolved()
+	}
+	return c
+}

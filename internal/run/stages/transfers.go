@@ -1,0 +1,53 @@
+package stages
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var transfer = procedure{
+	name: "transfer", minNodes: 3, faults: []moves.Kind{moves.Transfer},
+	stages: []stage{
+		{
+			name: "waiting", when: "while a transfer waits for the node to catch up", reach: transferWaiting,
+			likely: []string{nodeRestart},
+		},
+		{
+			name: "requested", when: "while the node is being asked to take over", reach: transferRequested,
+			likely: []string{lateToNode, breakToNode},
+		},
+		{
+			name: "campaigning", when: "while the node campaigns to take over", reach: transferCampaigning,
+			likely: []string{newLeader},
+		},
+	},
+}
+
+// requestTransfer asks for a transfer to the node, and observes that the leader has not refused it.
+func (sc *scene) requestTransfer() moves.Observation {
+	sc.exposed = sc.struck()
+	accepted := sc.Transfer(sc.node, 1)
+	sc.Wait(0.1)
+	return accepted()
+}
+
+func transferWaiting(sc *scene) {
+	sc.holdLinks(sc.node)
+	lags := sc.Lacks(sc.Change(sc.leader, fewChanges), sc.node)
+	sc.interrupt(lags, sc.requestTransfer())
+}
+
+func transferRequested(sc *scene) {
+	isComplete := sc.Has(sc.node, sc.Write(sc.leader, 1), 1)
+	sc.Wait(0.05) // for its acknowledgement to arrive
+	sc.hold(only(sc.leader), only(sc.node))
+	sc.interrupt(isComplete, sc.requestTransfer())
+}
+
+func transferCampaigning(sc *scene) {
+	sc.Has(sc.node, sc.Write(sc.leader, 1), 1)
+	sc.Wait(0.05)
+	term := sc.Term(sc.node)
+	sc.hold(only(sc.node), sc.Others(sc.node))
+	sc.requestTransfer()
+	sc.interrupt(sc.WithTerms(sc.AwaitSeen(0.3, func() moves.Observation {
+		return moves.Saw(sc.Term(sc.node) > term, "%s campaigns after the request for a transfer", sc.node)
+	})))
+}
