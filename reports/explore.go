@@ -40,6 +40,8 @@ type Exploration struct {
 	// Rules has the results of the scripts, if the search has run them. With OnlyRules it has had no other tests.
 	Rules     Checklist `json:"rules,omitempty"`
 	OnlyRules bool      `json:"onlyRules,omitempty"`
+	// Stages has the results of the scripts that interrupt long procedures, if the search has run them.
+	Stages Stages `json:"stages,omitempty"`
 
 	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
 	Failures    []Failure    `json:"failures,omitempty"`
@@ -214,6 +216,9 @@ func (e *Exploration) covered() []Field {
 	fields := []Field{{"tests", e.effort()}}
 	if len(e.Rules) > 0 && !e.OnlyRules {
 		fields = append(fields, Field{"rules", e.Rules.String()})
+	}
+	if len(e.Stages) > 0 {
+		fields = append(fields, Field{"stages", e.Stages.String()})
 	}
 	if e.Calibration != nil && !e.OnlyRules {
 		var growth []string

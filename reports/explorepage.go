@@ -26,6 +26,7 @@ var searchPage = sync.OnceValue(func() *template.Template {
 		"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
 		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
 		"report": reportAddress, "topics": Checklist.byTopic, "label": Rule.label, "byCount": byCount,
+		"rows": Stages.rows, "remark": Stages.remark, "result": Interruption.result,
 		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
 		"odd":    func(i int) bool { return i%2 == 1 },
 	}).Parse(pageFile("search.html.tmpl")))

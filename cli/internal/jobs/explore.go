@@ -103,6 +103,7 @@ func addExploration(all, one *reports.Exploration) {
 	all.Parallel += one.Parallel
 	all.Spent = max(all.Spent, one.Spent)
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
+	all.Stages = all.Stages.Merge(one.Stages)
 	all.Notes = lists.Union(all.Notes, one.Notes)
 	all.Advice = lists.Union(all.Advice, one.Advice)
 }

@@ -23,10 +23,7 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 	f := scriptFailure{Failure: rules.Failure{
 		Rule: failure.Rule, Symptom: failure.Kind, Exit: failure.Cause, Mechanism: o.run.Cause().Mechanism,
 	}}
-	at := time.Duration(math.MaxInt64)
-	for _, v := range evidence.Violations(o.judgement.Results) {
-		at = min(at, cmp.Or(v.At, at))
-	}
+	at := violationTime(o)
 	history := o.run.History
 	f.Circumstances = rules.CircumstancesAt(history, at)
 	rule, known := rules.Named(failure.Rule)
@@ -42,6 +39,15 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
 	}
 	return f
+}
+
+// violationTime returns the time of the first violation of a test, or the latest possible one if that is unknown.
+func violationTime(o *outcome) time.Duration {
+	at := time.Duration(math.MaxInt64)
+	for _, v := range evidence.Violations(o.judgement.Results) {
+		at = min(at, cmp.Or(v.At, at))
+	}
+	return at
 }
 
 // blameRules leaves one failure for each bug, in the order in which to read them, and enters them in the checklist. A

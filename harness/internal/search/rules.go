@@ -153,13 +153,23 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	return waiting, nil
 }
 
-// startRules starts the scripts of rules. None begins in the last quarter of the budget, which is left to the drawn
-// tests.
+// rulesPerCell is how many scripts of rules begin for each one that interrupts a procedure.
+const rulesPerCell = 2
+
+// startRules starts the scripts of rules, and between them some of the cells. None begins in the last quarter of the
+// budget, which is left to the drawn tests and the other cells.
 func (s *search) startRules(ctx context.Context, items []item) {
+	hasRoom := func() bool { return s.testers.await(ctx) && s.left() >= s.Budget/4 }
+	begun := 0
 	for _, it := range items {
 		t, applies := s.testOf(it)
-		if applies && s.testers.await(ctx) && s.left() >= s.Budget/4 {
-			s.start(func() error { return s.testRule(ctx, it, t) })
+		if !applies || !hasRoom() {
+			continue
+		}
+		s.start(func() error { return s.testRule(ctx, it, t) })
+		begun++
+		if begun%rulesPerCell == 0 && len(s.cells) > 0 && hasRoom() {
+			s.startCell(ctx)
 		}
 	}
 }

@@ -87,6 +87,9 @@ type search struct {
 	outside  time.Duration   // the rest of their time: starting, stopping and judging
 	lastRun  string          // directory of the last run that was kept
 
+	cells     []*cell // that the search can test
+	cellTests uint64  // the number of their tests that have begun
+
 	withManyGroups time.Duration // the real time of the tests with more than fewGroups
 	hasExample     bool          // a valid test with drawn faults was kept
 }
@@ -247,6 +250,7 @@ func (s *search) search(ctx context.Context) error {
 	if err != nil {
 		stop()
 	}
+	s.prepareCells()
 	s.startRules(budget, waiting)
 	if s.only == nil {
 		s.startDrawnTests(ctx, budget)
@@ -256,12 +260,15 @@ func (s *search) search(ctx context.Context) error {
 }
 
 // startDrawnTests starts one test after the other, until none is left or the next one could not end within the budget.
+// Every second one is that of a cell, if the search has any.
 func (s *search) startDrawnTests(ctx, budget context.Context) {
 	for begun := 0; s.Tests == 0 || begun < s.Tests; begun++ {
 		if !s.testers.await(budget) || s.left() <= s.meanOutside()+time.Second {
 			return
 		}
-		s.start(func() error { return s.testNext(ctx, budget) })
+		if begun%2 == 0 || !s.startCell(budget) {
+			s.start(func() error { return s.testNext(ctx, budget) })
+		}
 	}
 }
 

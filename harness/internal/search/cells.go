@@ -1,0 +1,221 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/run/stages"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// cell is a way to interrupt a procedure, with what the search has done about it.
+type cell struct {
+	rules.Rule
+	line  *reports.Interruption
+	begun int // its tests, including those that still run
+}
+
+// The weights of the choices for the test of a cell. A chance is one in that number.
+const (
+	likelyCellWeight  = 2 // how many tests a cell of public bugs gets for each one of another cell
+	removalChance     = 3 // that another member leaves, which needs a larger cluster
+	repetitionChance  = 3 // of a workload in which every repeated entry shows
+	largeValuesChance = 3 // that a snapshot has several chunks even if these are large
+	largeValueSize    = 1 << 10
+	// A stage that this many tests have not observed is probably invisible in the system, or does not occur.
+	unobservedTests = 3
+)
+
+// firstCellSeed separates the seeds of the cells from those of the rules, because they name the runs.
+const firstCellSeed = 1000
+
+// prepareCells adds the table of the stages to a calibrated search that has scripts. A shard has only some of the cells,
+// and their order depends on the seed.
+func (s *search) prepareCells() {
+	if s.only != nil || !s.hasScripts() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := rules.Cells()
+	s.result.Stages = make(reports.Stages, len(all))
+	for i, rule := range all {
+		line := &s.result.Stages[i]
+		*line = reports.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
+		line.Why = s.lackOfCell(rule)
+		if line.Why == "" && i%s.Shards == s.Shard-1 {
+			s.cells = append(s.cells, &cell{Rule: rule, line: line})
+		}
+	}
+	order := rand.New(rand.NewPCG(s.Plan.Seed, firstCellSeed))
+	order.Shuffle(len(s.cells), func(i, j int) { s.cells[i], s.cells[j] = s.cells[j], s.cells[i] })
+}
+
+// lackOfCell says why a cell cannot be tested; "" if it can.
+func (s *search) lackOfCell(rule rules.Rule) string {
+	if _, support := s.scriptTest(rule, 0); !support.Works {
+		return support.Why
+	}
+	return ""
+}
+
+// nextCell returns the cell that has had the fewest tests for its weight, or nil. Among equal ones it takes that whose
+// procedure, and then whose interruption, has had the fewest. The caller holds s.mu.
+func (s *search) nextCell() *cell {
+	if len(s.cells) == 0 {
+		return nil
+	}
+	begun := make(map[string]int) // by procedure and by interruption
+	for _, c := range s.cells {
+		begun[c.Cell.Procedure] += c.begun
+		begun[c.Cell.Interruption] += c.begun
+	}
+	unobserved := s.result.Stages.Unobserved(unobservedTests)
+	cost := func(c *cell) float64 {
+		weight := 1.0
+		if c.Cell.IsLikely {
+			weight = likelyCellWeight
+		}
+		if unobserved[c.line.Row()] {
+			weight /= likelyCellWeight
+		}
+		return float64(c.begun+1) / weight
+	}
+	return slices.MinFunc(s.cells, func(a, b *cell) int {
+		return cmp.Or(cmp.Compare(cost(a), cost(b)), begun[a.Cell.Procedure]-begun[b.Cell.Procedure],
+			begun[a.Cell.Interruption]-begun[b.Cell.Interruption])
+	})
+}
+
+// startCell starts the test of the next cell, and reports whether the search has any.
+func (s *search) startCell(ctx context.Context) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.nextCell()
+	if c == nil {
+		return false
+	}
+	c.begun++
+	s.cellTests++
+	t := s.cellTest(c.Rule, s.Plan.Seed+firstCellSeed+s.cellTests*uint64(s.Shards)+uint64(s.Shard))
+	s.start(func() error {
+		o, err := s.runWithRetry(ctx, t)
+		if err == nil {
+			s.recordCell(c, o)
+		}
+		return err
+	})
+	return true
+}
+
+// cellTest draws the test of a cell that can be tested. The caller holds s.mu.
+func (s *search) cellTest(rule rules.Rule, seed uint64) test {
+	plain, _ := s.scriptTest(rule, seed)
+	random := rand.New(rand.NewPCG(seed, firstCellSeed))
+	oneIn := func(n int) bool { return random.IntN(n) == 0 }
+	rule.Snapshots = rule.Cell.Snapshots || oneIn(2) // for its settings
+	rule.Batches = oneIn(2)
+	rule.Timed = rule.Cell.ReadsLogs
+	t, _ := s.scriptTest(rule, seed)
+	s.varyThresholds(&t.plan, rule, random)
+	t.faults.Script.May = lists.Filter(rule.Options(), func(option string) bool {
+		return s.supportOfRule(rule.With([]string{option})).Works
+	})
+
+	larger := slices.IndexFunc(rule.Sizes(), func(size int) bool {
+		return size > calibrationNodes && s.supportOfSize(rule, size).Works
+	})
+	if slices.Contains(t.faults.Script.May, stages.Removals.Name) && larger >= 0 && oneIn(removalChance) {
+		t.plan.Nodes = rule.Sizes()[larger]
+		t.plan.Hosts = s.Plan.Hosts[:min(len(s.Plan.Hosts), t.plan.Nodes)]
+	}
+	repeating := lists.Filter(s.system.Workloads, func(name string) bool { return slices.Contains(showRepetitions, name) })
+	if len(repeating) > 0 && oneIn(repetitionChance) {
+		t.plan.Workload = repeating[random.IntN(len(repeating))]
+	} else {
+		s.varyRegisters(&t.plan, rule.Cell.Snapshots && oneIn(largeValuesChance))
+	}
+	if t.options().Validate(t.plan) != nil { // the system or the user rules out one of these choices
+		return plain
+	}
+	return t
+}
+
+// The thresholds that a cell draws are low enough for the changes that its script makes.
+const leastThreshold, mostThreshold = 2, 100
+
+// chunkSetting matches the settings that divide a snapshot into messages.
+var chunkSetting = lazy.Compile(`(?i)chunk`)
+
+// varyThresholds draws the settings of snapshots from their low values, because the lowest ones hide the log. Chunks are
+// always small.
+func (s *search) varyThresholds(plan *harness.Plan, rule rules.Rule, random *rand.Rand) {
+	for _, setting := range s.system.Settings {
+		low := lists.Filter(setting.Values, func(value string) bool {
+			number, _ := strconv.Atoi(value) // 0 for another kind of value
+			return leastThreshold <= number && number <= mostThreshold
+		})
+		value := ""
+		switch {
+		case !rule.Snapshots:
+		case chunkSetting.MatchString(setting.Name):
+			value = lowThreshold(setting.Values)
+		case snapshotSetting.MatchString(setting.Name) && len(low) > 0:
+			value = low[random.IntN(len(low))]
+		}
+		if value != "" {
+			isOwn := func(entry string) bool { return strings.HasPrefix(entry, setting.Name+"=") }
+			plan.Settings = append(slices.DeleteFunc(plan.Settings, isOwn), setting.Name+"="+value)
+		}
+	}
+}
+
+// showRepetitions are the workloads in which a write that is applied twice has another result.
+var showRepetitions = []string{"list-append", "counter"}
+
+// varyRegisters lets the registers of a plan be deleted, and have large values if that is wanted.
+func (s *search) varyRegisters(plan *harness.Plan, isLarge bool) {
+	if !s.set[plankey.Deletes] {
+		plan.Deletes = s.system.Deletes
+	}
+	if isLarge && !s.set[plankey.ValueSize] {
+		plan.ValueSize = harness.Bytes(min(s.system.MaxValueSize, largeValueSize))
+	}
+}
+
+// recordCell adds the test of a cell to the result. One that did not come to its end counts only if it has a finding,
+// because the table shows what is missing.
+func (s *search) recordCell(c *cell, o *outcome) {
+	reach := c.ReachIn(o.run.History)
+	violation := s.violationOf(o)
+	failed := violation != nil && !o.suspect(violation)
+	if failed {
+		reach = c.ReachAt(o.run.History, violationTime(o), true)
+	}
+	s.mu.Lock()
+	switch {
+	case failed && reach.Why == "":
+		c.line.Add(reports.Interruption{Tests: 1, Failed: 1})
+	case o.decided() && reach.Unobserved == "":
+		c.line.Add(reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])})
+	case o.decided():
+		c.line.Add(reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)})
+	case !o.interrupted:
+		c.line.Add(reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.title()))})
+	}
+	s.mu.Unlock()
+	if o.decided() || o.hasFindings() {
+		s.record(o)
+	} else {
+		discard(o.run.Dir)
+	}
+}
