@@ -73,5 +73,5 @@ func writeFinding(cmd *cobra.Command, f conform.Finding) {
 	if f.Outcome == conform.Broken {
 		text += fmt.Sprintf("%-8s  %-21s  required: %s\n", "", "", f.Meaning)
 	}
-	_ = printWrapped(cmd.OutOrStdout(), text) // the summary after it reports an error
+	_ = printResult(cmd.OutOrStdout(), text) // the summary after it reports an error
 }

@@ -117,7 +117,7 @@ func showExploration(cmd *cobra.Command, result *reports.Exploration) error {
 	if err := write(&text, coloured(cmd.OutOrStdout())); err != nil {
 		return err
 	}
-	return printWrapped(cmd.OutOrStdout(), text.String())
+	return printResult(cmd.OutOrStdout(), text.String())
 }
 
 // runExploration runs a search here or on workers. With --dry-run it returns nil.

@@ -165,7 +165,11 @@ func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *h
 	if isQuiet(cmd) {
 		write = reports.WriteNightBrief
 	}
-	return write(cmd.OutOrStdout(), night, filepath.Join(dir, "index.html"), coloured(cmd.OutOrStdout()))
+	var text strings.Builder
+	if err := write(&text, night, filepath.Join(dir, "index.html"), coloured(cmd.OutOrStdout())); err != nil {
+		return err
+	}
+	return printResult(cmd.OutOrStdout(), text.String())
 }
 
 // readMatrix reads the matrix of the argument, makes one for a system, or reads that of the source tree.

@@ -85,7 +85,7 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	if err := printWrapped(textOutput(cmd), text.String()); err != nil {
+	if err := printResult(textOutput(cmd), text.String()); err != nil {
 		return err
 	}
 	results.Status = *status

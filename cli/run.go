@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -267,7 +268,7 @@ func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run)
 	if err := write(&text, report, coloured(out)); err != nil {
 		return err
 	}
-	return printWrapped(out, text.String())
+	return printResult(out, text.String())
 }
 
 // suggestNext ends a valid run with the command to try next. A saved plan has none, because it is a repetition.
@@ -285,7 +286,15 @@ func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness
 	return err
 }
 
-// printWrapped wraps a text at words if out is a terminal. Continued lines are indented to their column.
+// printResult prints a text that may have long sentences, which it breaks in a log too.
+func printResult(out io.Writer, text string) error {
+	if !isTerminal(out) {
+		text = reports.Wrap(text, math.MaxInt)
+	}
+	return printWrapped(out, text)
+}
+
+// printWrapped wraps a text at words if out is a terminal. Elsewhere a row of a table remains one line, for scripts.
 func printWrapped(out io.Writer, text string) error {
 	if isTerminal(out) {
 		text = reports.Wrap(text, columns())

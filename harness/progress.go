@@ -2,7 +2,6 @@ package harness
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/progress"
@@ -23,18 +22,10 @@ func (p *runProgress) Interval() time.Duration { return p.line.Interval(logInter
 
 // Say prints a permanent line. It may quote the system, so it loses its secrets and its control characters.
 func (p *runProgress) Say(format string, args ...any) {
-	text := reports.Lines(fmt.Sprintf(format, args...))
-	if p.line.Terminal {
-		text = reports.Wrap(text, p.line.Width())
-	}
-	p.line.Say(text)
+	p.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), p.line.Width()))
 }
 
 // Show prints the current state.
 func (p *runProgress) Show(s deploy.Snapshot) {
-	width := math.MaxInt
-	if p.line.Terminal {
-		width = p.line.Width() - 1 // some terminals scroll when the last column is full
-	}
-	p.line.Show(s.Fit(width))
+	p.line.Show(s.Fit(p.line.Width() - 1)) // some terminals scroll when the last column is full
 }

@@ -318,7 +318,9 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	for i, f := range e.Failures {
 		t.failure(i+1, f)
 	}
-	t.line("")
+	if !strings.HasSuffix(t.String(), "\n\n") { // as after a hint
+		t.line("")
+	}
 	t.item("page", e.Page())
 	_, err := io.WriteString(w, t.String())
 	return err

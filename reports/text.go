@@ -10,7 +10,6 @@ import (
 	"unicode"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
@@ -52,11 +51,30 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	return err
 }
 
+// WriteCause writes the part of [WriteText] that explains a violation: its proof, its likely cause and its story.
+func WriteCause(w io.Writer, r *Run, colour bool) error {
+	t := &terminal{colour: colour}
+	t.cause(r.masked())
+	_, err := io.WriteString(w, t.String())
+	return err
+}
+
 // violation writes an invalid run that has a report.
 func (t *terminal) violation(r *Run) {
 	t.verdict(r.Verdict, r.heading())
 	t.line("")
 	t.setup(r)
+	t.cause(r)
+	others := lists.Filter(r.Results, func(result checkers.Result) bool {
+		return result.Verdict == checkers.Invalid && !r.isDeciding(result)
+	})
+	for _, result := range others[:min(len(others), maxSentences)] {
+		t.sentences("also", oneLine(result.Checker+": "+r.summaryOf(result)))
+	}
+	t.ending(r, verdict.ModelNotes(r.Results), maxSentences)
+}
+
+func (t *terminal) cause(r *Run) {
 	steps := r.failureStory().Steps
 	if crash := r.decidingCrash(); crash != nil {
 		t.line("%s\n", crash.shortened().text())
@@ -71,13 +89,6 @@ func (t *terminal) violation(r *Run) {
 	}
 	t.sentences("reason", r.explanationBelowProof())
 	t.explanation(r, steps)
-	others := lists.Filter(r.Results, func(result checkers.Result) bool {
-		return result.Verdict == checkers.Invalid && !r.isDeciding(result)
-	})
-	for _, result := range others[:min(len(others), maxSentences)] {
-		t.sentences("also", oneLine(result.Checker+": "+r.summaryOf(result)))
-	}
-	t.ending(r, verdict.ModelNotes(r.Results))
 }
 
 // everything writes a run with all of its checkers and notes.
@@ -96,21 +107,25 @@ func (t *terminal) everything(r *Run) {
 		t.item("reason", explanation)
 	}
 	t.explanation(r, r.failureStory().Steps)
-	t.ending(r, nil)
+	t.ending(r, nil, len(r.Notes))
 }
 
 // ending writes the problems of the harness, the notes except some, and how to go on.
-func (t *terminal) ending(r *Run, omitted []string) {
+func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 	for _, problem := range r.Harness {
 		if !strings.Contains(r.Headline, problem) {
 			t.item("harness", problem)
 		}
 	}
 	omitted = append(omitted, r.setupProblems()...)
-	for _, note := range r.furtherNotes() {
-		if !slices.Contains(omitted, note) && !strings.HasPrefix(note, checkers.NotChecked) { // see [terminal.skipped]
-			t.item("note", note)
-		}
+	notes := lists.Filter(r.furtherNotes(), func(note string) bool {
+		return !slices.Contains(omitted, note) && !strings.HasPrefix(note, checkers.NotChecked) // see [terminal.skipped]
+	})
+	for _, note := range notes[:min(len(notes), maxNotes)] {
+		t.item("note", note)
+	}
+	if len(notes) > maxNotes {
+		t.item("note", "the report has "+plural(len(notes)-maxNotes, "more note"))
 	}
 	if all := evidence.Violations(r.provingResults()); len(all) > 0 && r.wall(0) != "" {
 		t.item("time", r.moment(all[0].At))
@@ -188,7 +203,7 @@ const (
 
 // sentences writes an item with the first sentences of a text, each on a line. The report has the rest.
 func (t *terminal) sentences(name, text string) {
-	lines := breakLines(text)
+	lines := lists.Map(breakLines(text), func(line string) string { return short(line, maxLine) })
 	if len(lines) > maxSentences {
 		lines = lines[:maxSentences]
 		lines[maxSentences-1] += " …"
@@ -197,31 +212,6 @@ func (t *terminal) sentences(name, text string) {
 		t.item(name, strings.Join(lines, "\n"))
 	}
 }
-
-// breakLines begins a line at each sentence. It breaks one that is longer than maxLine after a clause, or else a word.
-func breakLines(text string) (lines []string) {
-	for text = strings.TrimSpace(text); text != ""; text = strings.TrimSpace(text) {
-		head := text
-		if runes := []rune(text); len(runes) > maxLine {
-			head = string(runes[:maxLine])
-		}
-		end := len(head)
-		if first := sentenceEnd.FindStringIndex(head); first != nil {
-			end = first[0] + 1
-		} else if head != text {
-			for _, separator := range []string{" ", ", ", ": ", "; "} { // the last one that leaves no short line
-				if at := strings.LastIndex(head, separator); at > len(head)/3 {
-					end = at + 1
-				}
-			}
-		}
-		lines = append(lines, strings.TrimSpace(text[:end]))
-		text = text[end:]
-	}
-	return lines
-}
-
-var sentenceEnd = lazy.Compile(`\. |\S\n`)
 
 func (r *Run) reportFile() string { return filepath.Join(r.Dir, "report.html") }
 

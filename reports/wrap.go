@@ -1,35 +1,98 @@
 package reports
 
 import (
+	"fmt"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-// Wrap breaks the lines of [WriteText] at spaces to fit a terminal, and aligns what follows with the last column. It
-// keeps a command on one line, so that it can be copied, and the output of a node as it was written.
+// Wrap lays out a text such as that of [WriteText] for a person. A line that would be a paragraph gets a line for each
+// sentence, also in a log, whose width is [math.MaxInt]. Lines are then broken at spaces to fit the width. What follows
+// a break is aligned with the last column. Whatever a reader copies stays on one line, and the output of a node stays
+// as it was written.
 func Wrap(text string, width int) string {
-	var wrapped strings.Builder
-	for line := range strings.Lines(text) {
-		line, end := strings.CutSuffix(line, "\n")
-		wrapped.WriteString(wrapLine(line, width))
-		if end {
-			wrapped.WriteByte('\n')
+	var lines []string
+	for line := range strings.SplitSeq(text, "\n") {
+		if isVerbatim(colours.ReplaceAllString(line, "")) {
+			lines = append(lines, line)
+			continue
+		}
+		for _, sentence := range splitParagraph(line) {
+			lines = append(lines, wrapLine(sentence, width))
 		}
 	}
-	return wrapped.String()
+	return strings.Join(lines, "\n")
 }
 
-var (
-	colours = lazy.Compile("\x1b\\[[0-9;]*m")
-	lead    = lazy.Compile(`^.{0,44}  `) // all before the last column
+const (
+	minParagraph = 160 // characters of a line; it exceeds maxLine with a label before it
+	minIndent    = 4   // of the further lines of a paragraph
 )
+
+var (
+	colours     = lazy.Compile("\x1b\\[[0-9;]*m")
+	lead        = lazy.Compile(`^.{0,44}  `) // all before the last column
+	sentenceEnd = lazy.Compile(`\. |\S\n`)
+	// copyable matches a line with a command, a path, or YAML for the system file.
+	copyable = lazy.Compile(`^  ((rerun|real|debug|report|page|repeat|exits):? |- \{)`)
+)
+
+func isVerbatim(line string) bool {
+	return copyable.MatchString(line) || strings.HasPrefix(line, outputMargin) || strings.HasPrefix(line, frameMargin)
+}
+
+// splitParagraph returns the sentences of a long line, or else the line.
+func splitParagraph(line string) []string {
+	plain := colours.ReplaceAllString(line, "")
+	label := lead.FindString(plain)
+	paintedLabel, isPlain := strings.CutSuffix(line, plain[len(label):])
+	if utf8.RuneCountInString(plain) < minParagraph || !isPlain {
+		return []string{line}
+	}
+	lines := breakLines(plain[len(label):])
+	margin := paintedLabel
+	for i := range lines {
+		lines[i] = margin + lines[i]
+		margin = strings.Repeat(" ", max(minIndent, utf8.RuneCountInString(label)))
+	}
+	return lines
+}
+
+// breakLines begins a line at each sentence. It breaks one that is longer than maxLine after a clause, or else a word.
+func breakLines(text string) (lines []string) {
+	for text = strings.TrimSpace(text); text != ""; text = strings.TrimSpace(text) {
+		end := lineEnd(text)
+		lines = append(lines, strings.TrimSpace(text[:end]))
+		text = text[end:]
+	}
+	return lines
+}
+
+// lineEnd returns the length in bytes of the first line of a text. It is never within a word, which may be a path.
+func lineEnd(text string) int {
+	head := fmt.Sprintf("%.*s", maxLine, text)
+	if first := sentenceEnd.FindStringIndex(head); first != nil {
+		return first[1]
+	}
+	if head == text {
+		return len(text)
+	}
+	for _, separator := range []string{"; ", ": ", ", ", " "} {
+		if at := strings.LastIndex(head, separator); at > len(head)/3 { // else the line would be short
+			return at + 1
+		}
+	}
+	if at := strings.IndexAny(text[len(head):], " \n"); at >= 0 {
+		return len(head) + at
+	}
+	return len(text)
+}
 
 func wrapLine(line string, width int) string {
 	plain := colours.ReplaceAllString(line, "")
-	isOutput := strings.HasPrefix(plain, outputMargin) || strings.HasPrefix(plain, frameMargin)
-	if utf8.RuneCountInString(plain) <= width || strings.HasPrefix(plain, "  rerun ") || isOutput {
+	if utf8.RuneCountInString(plain) <= width {
 		return line
 	}
 	indent := utf8.RuneCountInString(lead.FindString(plain))

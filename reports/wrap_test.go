@@ -1,6 +1,8 @@
 package reports
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -23,5 +25,41 @@ func TestLinesAreWrappedBelowTheirLastColumn(t *testing.T) {
 	}
 	if strings.Contains(Wrap(strings.Repeat("word ", 100), 20), "\n\n") {
 		t.Error("an empty line")
+	}
+}
+
+func TestAParagraphGetsALineForEachSentenceAlsoInALog(t *testing.T) {
+	first, second := strings.Repeat("one ", 25)+"end.", strings.Repeat("two ", 25)+"end"
+	both := first + " " + second
+	path := strings.Repeat("/directory", 20)
+	for line, want := range map[string]string{
+		"  note     " + both:                        "  note     " + first + "\n           " + second,
+		green + "VALID" + plainColour + "  " + both: green + "VALID" + plainColour + "  " + first + "\n       " + second,
+		both:                                first + "\n    " + second,
+		second + "; " + second:              second + ";\n    " + second,
+		"  note     see " + path + " there": "  note     see " + path + "\n           there",
+		"  note     Short. Short.":          "  note     Short. Short.",
+	} {
+		if got := Wrap(line, math.MaxInt); got != want {
+			t.Errorf("%q becomes\n%s\nwant\n%s", line, got, want)
+		}
+	}
+	for _, label := range []string{"  rerun    ", "  debug    ", "  - {kind: crash, match: ", outputMargin} {
+		if got := Wrap(label+both, 80); got != label+both {
+			t.Errorf("what a reader copies is broken:\n%s", got)
+		}
+	}
+}
+
+func TestAViolationLeavesFurtherNotesToItsReport(t *testing.T) {
+	for verdict, want := range map[string]int{"invalid": maxSentences, "valid": 7} {
+		var text strings.Builder
+		run := &Run{Verdict: verdict, Dir: "runs/1", Notes: slices.Repeat([]string{"remark"}, 7)}
+		if err := WriteText(&text, run, false); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Count(text.String(), "remark") != want || strings.Contains(text.String(), "3 more notes") != (want < 7) {
+			t.Errorf("want %d notes:\n%s", want, &text)
+		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -61,8 +62,17 @@ func TestMain(m *testing.M) {
 // checker is a call of the command line.
 type checker struct {
 	*exec.Cmd
-	out bytes.Buffer // standard output and error
+	out output // standard output and error
 }
+
+// output is what a command has printed. A test looks for a phrase in it, wherever a long line was broken.
+type output struct{ bytes.Buffer }
+
+func (o *output) String() string { return unbroken(o.Buffer.String()) }
+
+var lineBreak = regexp.MustCompile(`\n {4,}`)
+
+func unbroken(text string) string { return lineBreak.ReplaceAllString(text, " ") }
 
 var callLimit = 4 * time.Minute
 

@@ -117,7 +117,7 @@ func (m machine) expect(t *testing.T, script string, want int, texts ...string) 
 		t.Fatalf("exit status %d, want %d", status, want)
 	}
 	for _, text := range texts {
-		if !strings.Contains(out, text) {
+		if !strings.Contains(unbroken(out), text) {
 			t.Errorf("the output lacks %q", text)
 		}
 	}

@@ -33,7 +33,7 @@ func (s *search) showProgress() (stop func()) {
 
 // say prints a permanent line.
 func (s *search) say(format string, args ...any) {
-	s.line.Say(reports.Lines(fmt.Sprintf(format, args...)))
+	s.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), s.line.Width()))
 }
 
 // indented prints the permanent lines of another package.

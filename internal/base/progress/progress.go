@@ -5,6 +5,7 @@ package progress
 import (
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"sync"
 	"time"
@@ -35,8 +36,11 @@ func (l *Line) Interval(inLog time.Duration) time.Duration {
 	return inLog
 }
 
-// Width returns the number of columns of the terminal.
+// Width returns the number of columns of the terminal, or [math.MaxInt] for a log.
 func (l *Line) Width() int {
+	if !l.Terminal {
+		return math.MaxInt
+	}
 	if file, ok := l.Out.(*os.File); ok {
 		if width, _, err := term.GetSize(int(file.Fd())); err == nil && width > 0 {
 			return width
