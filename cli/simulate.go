@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -274,17 +275,25 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 	}
 	spent := time.Since(began)
 	fmt.Fprintln(progressTo(cmd, out), describe(*result, spent))
-	fmt.Fprintf(out, "%s  %s\n", strings.ToUpper(status.String()), reports.Lines(result.Headline()))
+	printLine(out, "%s  %s", strings.ToUpper(status.String()), result.Headline())
 	for _, note := range result.Notes {
-		fmt.Fprintln(progressTo(cmd, out), "note:", reports.Lines(note))
+		printLine(progressTo(cmd, out), "note: %s", note)
 	}
 	findings, unwritten := showFindings(cmd, out, workers, s, result.Findings)
 	fmt.Fprintln(progressTo(cmd, out))
 	search := searchOf(s, result, findings, began, spent)
+	if slices.Contains(search.Notes, onlyLowestSeed) {
+		printLine(progressTo(cmd, out), "note: %s", onlyLowestSeed)
+	}
 	if showPage(cmd, out, s.Plan.Runs, search) {
 		addToJob(false, search.WriteAnnotations, search.WriteSummary)
 	}
 	return unwritten
+}
+
+// printLine prints a line of the result of a sweep, which may quote the system.
+func printLine(out io.Writer, format string, args ...any) {
+	_ = printResult(out, reports.Lines(fmt.Sprintf(format, args...))+"\n") // the verdict stands without it
 }
 
 // showPage saves a sweep and prints the path of its page. An error is only a warning, because the verdict stands.
@@ -298,7 +307,7 @@ func showPage(cmd *cobra.Command, out io.Writer, runs string, search *reports.Ex
 }
 
 // showFindings prints the seeds that are not valid. It writes run directories for the first of them, and for the first
-// of each kind.
+// of each kind. The first violation of each kind is explained.
 func showFindings(
 	cmd *cobra.Command, out io.Writer, workers *workerOptions, s *harness.Sweep, findings []harness.Finding,
 ) (saved []savedFinding, unwritten error) {
@@ -307,13 +316,19 @@ func showFindings(
 	for _, finding := range findings {
 		f := savedFinding{Finding: finding, command: repeatCommand(cmd, workers, finding)}
 		seen[f.Status]++
-		many := seen[f.Status] > maxDirectories && kinds[f.Kind+" "+f.Cause]
+		isNew := !kinds[f.Kind+" "+f.Cause]
+		many := seen[f.Status] > maxDirectories && !isNew
 		kinds[f.Kind+" "+f.Cause] = true
 		if !many || f.Status != harness.StatusUnknown || s.Collect { // the others are only counted
 			showFinding(out, f)
 		}
 		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
 			f.run, unwritten = saveSeed(cmd, out, s, f.Seed)
+		}
+		if isNew && f.Status == harness.StatusInvalid && f.run != nil {
+			var cause strings.Builder
+			_ = reports.WriteCause(&cause, f.run, coloured(out)) // a builder does not fail
+			_ = printResult(progressTo(cmd, out), "\n"+cause.String())
 		}
 		saved = append(saved, f)
 	}
@@ -334,7 +349,7 @@ func describe(r harness.SweepResult, took time.Duration) string {
 		scripts = fmt.Sprintf("; %d also ran a script", r.Scripts)
 	}
 	return fmt.Sprintf("seeds: %s%s; %s of virtual time in %s", strings.Join(counts, ", "), scripts,
-		r.Virtual.Round(time.Second), took.Round(time.Second/10))
+		words.Duration(r.Virtual), words.Duration(took))
 }
 
 // repeatCommand returns the command that simulates one seed of a sweep.
@@ -358,7 +373,8 @@ func showFinding(out io.Writer, f savedFinding) {
 	if f.Status == harness.StatusInvalid { // the title of another verdict lacks the reason
 		f.Headline = f.Title
 	}
-	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", f.Seed, f.Status, f.Headline, f.command)
+	printLine(out, "\nseed %d: %s: %s", f.Seed, f.Status, f.Headline)
+	fmt.Fprintf(out, "  repeat: %s\n", f.command)
 }
 
 // saveSeed simulates a seed again with a run directory, and prints the path of its report.

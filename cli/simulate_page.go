@@ -27,6 +27,9 @@ func (f savedFinding) report() string {
 	return harness.Directory(f.run.Dir).Report()
 }
 
+const onlyLowestSeed = "only the lowest invalid seed is shown, although later ones ran at the same time and failed " +
+	"too; --collect shows all"
+
 // searchOf returns a sweep in the form that all searches have, so that it gets the same page.
 func searchOf(
 	s *harness.Sweep, r *harness.SweepResult, findings []savedFinding, began time.Time, spent time.Duration,
@@ -60,8 +63,7 @@ func searchOf(
 		collect(e, f)
 	}
 	if listed := countFailed(e.Failures); listed < int(r.Judged[harness.StatusInvalid]) {
-		e.Notes = append(e.Notes, "only the lowest invalid seed is shown, although later ones ran at the same time and "+
-			"failed too; --collect shows all")
+		e.Notes = append(e.Notes, onlyLowestSeed)
 	}
 	if status == harness.StatusValid && e.StillGrows() {
 		e.Advice = []string{"more --seeds, because the last ones still reached new states"}

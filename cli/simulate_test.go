@@ -34,6 +34,9 @@ func TestASweepPrintsTheCommandThatRepeatsAFinding(t *testing.T) {
 	if status != harness.StatusInvalid || repeat == nil {
 		t.Fatalf("%s: %s", status, text)
 	}
+	if !strings.Contains(text, "\n  cause ") {
+		t.Errorf("the violation is not explained:\n%s", text)
+	}
 	page, err := os.ReadFile(strings.TrimSpace(text[strings.LastIndex(text, "page: ")+len("page: "):]))
 	for _, want := range []string{`/report.html">`, "distinct states", `<th scope="row">local-reads</th>`, "not among the faults"} {
 		if !strings.Contains(string(page), want) {
