@@ -22,7 +22,7 @@ const (
 var breaksToo = map[string][]string{
 	readsGuarantee: {
 		"compare-and-swap", "revisions", "data-stays", "fail-is-final", "paused-leader", "isolated-leader",
-		"large-values", "delete", "watch", mainGuarantee,
+		"large-values", "delete", "watch", "swap-is-atomic", mainGuarantee,
 	},
 	// These read a key whose write has failed, or that was deleted.
 	nilGuarantee:          {"one-request", "fail-is-final", "paused-leader", "isolated-leader", "delete", mainGuarantee},

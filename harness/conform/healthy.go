@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -40,7 +41,7 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 					key = b.keyForAnother(key)
 					value = b.value()
 					if _, err := clients[writer].put(ctx, key, value); err != nil {
-						return "", "", fmt.Errorf("put at %s: %w", nodes[writer], err)
+						return "", "", fmt.Errorf("put at %s: %w%s", nodes[writer], err, followerAdvice(err, nodes))
 					}
 				}
 				reader := (writer + i) % len(nodes) // the writer's own node first
@@ -56,6 +57,14 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 		}
 		return Kept, fmt.Sprintf("%d writes, each read from %d nodes", rounds, len(nodes)), nil
 	})
+}
+
+// followerAdvice ends the message of a request that has failed, because the usual reason is a missing rule.
+func followerAdvice(err error, nodes []string) string {
+	if len(nodes) < 2 || !leaders.IsAnswer(err) {
+		return ""
+	}
+	return ". If that is how a follower refuses a request, give the answer a rule with `means: not-leader`"
 }
 
 // cannotFind is the result of a test that must look for a put, if the workload has no such read.

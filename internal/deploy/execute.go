@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -148,11 +149,11 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 		return
 	}
 	delay := max(time.Millisecond, (d.record.Recorder.Elapsed() - alarm.At).Round(time.Millisecond))
-	d.progress.Say("violation detected after %s: %s", delay, alarm.Why)
+	d.progress.Say("violation detected after %s: %s", words.Duration(delay), alarm.Why)
 	if !d.plan.StopOnViolation {
 		return
 	}
-	d.record.Note("stopped at the first violation, at %s; it was detected within %s", checkers.Clock(alarm.At), delay)
+	d.record.Note("stopped at the first violation, at %s", checkers.Clock(alarm.At))
 	d.record.Update(func(f *rundir.Facts) { f.Alarm = &alarm })
 	if d.plan.Hold > 0 {
 		d.injector.KeepActive()

@@ -170,7 +170,7 @@ func (c *client) perform(ctx context.Context, r *Request, o operation) (reply hi
 
 // applyRules returns the outcome according to the first matching rule.
 func (c *client) applyRules(r *Request, response *http.Response, answer httpAnswer) (histories.Reply, error) {
-	failure := answers.Error{Text: response.Status + ": " + excerpt(answer.data)}
+	failure := answers.Error{Text: quoteAnswer(response, answer.data)}
 	for i := range r.Answers {
 		a := &r.Answers[i]
 		if !a.matches(response.StatusCode, &answer) {
@@ -237,7 +237,7 @@ func (c *client) notLeader(a *Answer, response *http.Response, answer httpAnswer
 	if a.leader.steps != nil {
 		leader, _ = a.leader.find(answer) // absent during an election
 	}
-	return &histories.NotLeader{Leader: c.nodeAt(leader), Answer: response.Status + ": " + excerpt(answer.data)}
+	return &histories.NotLeader{Leader: c.nodeAt(leader), Answer: quoteAnswer(response, answer.data)}
 }
 
 // excerpt returns the beginning of an answer, for errors. It hides secrets before it cuts, so that no part of one
@@ -288,4 +288,9 @@ func (a *Answer) refusal(answer httpAnswer) *histories.Refusal {
 		refusal.Found, refusal.Said, refusal.Revision = reply.Value, true, reply.Revision
 	}
 	return refusal
+}
+
+// quoteAnswer returns the status of an answer and the beginning of its body. A server may omit the status text.
+func quoteAnswer(response *http.Response, body []byte) string {
+	return strings.TrimSpace(response.Status) + ": " + excerpt(body)
 }

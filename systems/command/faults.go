@@ -17,7 +17,7 @@ import (
 
 // Fault is one of the system's own faults, which the fault custom injects.
 type Fault struct {
-	// Inject makes the fault active on the node of its templates. Heal can use the values that it keeps.
+	// Inject makes the fault active on the node of its templates. The values that it keeps last until heal.
 	Inject *SequenceStep `yaml:"inject"`
 	// Heal ends the fault. It must succeed also if the fault is not active, because it follows an injection that has
 	// failed, and a restart.

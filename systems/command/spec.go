@@ -21,7 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
-// Spec is the content of the file.
+// Spec is a system file, which says how a node is started and how a client talks to it.
 type Spec struct {
 	Name string `yaml:"name"`
 	// Install is a command, such as a build, that runs on this machine in the file's directory before
@@ -135,7 +135,7 @@ type Spec struct {
 	Known []Known `yaml:"known,omitempty"`
 	// ServeWithin is how long a connected quorum may take until it serves: a duration, or "none" for no limit.
 	ServeWithin string `yaml:"serve-within"`
-	// AnyQuorum is true if it serves even when other nodes reach a part of the quorum.
+	// AnyQuorum is true if a connected quorum serves even while other nodes reach a part of it, as with PreVote.
 	AnyQuorum bool `yaml:"any-quorum"`
 	// StableLeader is true if a follower that returns from a partition causes no election, as with PreVote.
 	StableLeader bool `yaml:"stable-leader,omitempty"`
@@ -241,8 +241,8 @@ type Request struct {
 	Before []*SequenceStep `yaml:"before,omitempty"`
 
 	Method  string   `yaml:"method"`
-	Path    string   `yaml:"path"` // template
-	Body    string   `yaml:"body"` // template
+	Path    string   `yaml:"path"` // a template of the path, with its query
+	Body    string   `yaml:"body"` // a template of the body
 	Answers []Answer `yaml:"answers"`
 	// Headers are templates. They replace those of the same name that all requests have.
 	Headers map[string]string `yaml:"headers,omitempty"`
@@ -254,7 +254,7 @@ type Request struct {
 
 // Answer is a rule for the outcome of a request.
 type Answer struct {
-	Status int    `yaml:"status"` // 0: any
+	Status int    `yaml:"status"` // the HTTP status of the answer; 0: any
 	Match  string `yaml:"match"`  // a regular expression of the body; empty: any
 	// If is a template that must return "true". Its data is that of the request's templates, and the answer
 	// as .Answer.

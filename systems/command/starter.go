@@ -259,7 +259,7 @@ func checkTrial(operation string, want histories.Value, refused bool, reply hist
 		t.Meaning = "done"
 		t.Wrong = "the condition is not met"
 	default:
-		t.Meaning = "no value"
+		t.Meaning = "the answer has no value"
 		if !reply.Value.IsNil() {
 			t.Meaning = "value " + reply.Value.String()
 		}

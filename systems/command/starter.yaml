@@ -73,7 +73,7 @@ client:
   #   body: "{{.Value}}"
   #   answers:
   #     - {status: 200, means: ok}
-  #     - {status: 409, means: refused}
+  #     - {status: 409, means: refused} # add the rules of put for errors too
   # For lists, sets, counters, queues and transactions see "Other workloads" in docs/system-file.md.
   # A system that has only those needs no get and put. For a protocol other than HTTP, checker init --client python
   # (or go) creates a client program.

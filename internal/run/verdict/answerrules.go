@@ -140,8 +140,9 @@ func (t *trial) noteUnmatched(j *rundir.Judgement) {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
 	})
 	describe := func(status uint16) string { return fmt.Sprintf("%d with the status %d", counts[status], status) }
-	j.Notes = append(j.Notes, "answers that matched no rule of the system file: "+lists.Join(statuses, ", ", describe))
+	const meaning = "matched no rule of the system file, and count as indeterminate"
+	j.Notes = append(j.Notes, "some answers "+meaning+": "+lists.Join(statuses, ", ", describe))
 	for _, status := range statuses {
-		j.Caveats = append(j.Caveats, fmt.Sprintf("answers with the status %d matched no rule of the system file", status))
+		j.Caveats = append(j.Caveats, fmt.Sprintf("answers with the status %d %s", status, meaning))
 	}
 }

@@ -30,10 +30,10 @@ func hintFor(j *rundir.Judgement, run *checkers.Run, rule string, o Options, lis
 	}
 	isAdded := slices.ContainsFunc(o.Registered, func(c checkers.Checker) bool { return c.Name() == result.Checker })
 	entry := entryFor(*result, entryKind(j.Kind), isAdded)
-	purpose := "To go past this finding"
+	purpose := "To accept this finding and look for others"
 	switch {
 	case entry.Kind == known.Crash && entry.Match == "":
-		return "No line of the node's output reads like the reason for its exit. To go past this finding,\n" +
+		return "No line of the node's output reads like the reason for its exit. To accept this finding,\n" +
 			"add an entry of the kind crash to the list known in the system file, with a match for the line that is."
 	case entry.Validate() != nil:
 		return ""
