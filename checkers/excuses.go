@@ -30,7 +30,7 @@ type excuseRule struct {
 	// allowsExit is set if the reason names a fault, and continues the words "a process may exit".
 	allowsExit bool
 
-	what, nodes, when string // for the table in docs/verdicts.md
+	what string // the findings that it covers, for the table in docs/verdicts.md
 }
 
 var (
@@ -45,94 +45,84 @@ var (
 var excuseRules = []excuseRule{
 	{
 		name: "log-ignore", classes: []Class{ClassSafety, ClassCrash}, verdict: Valid, reason: (*excuser).ignoredLine,
-		what:  "`--log-ignore` matches a forbidden line of a log. An exit still counts.",
-		nodes: "any", when: "always",
+		what: "`--log-ignore` matches the forbidden line of a log. An exit still counts.",
 	},
 	{
 		name: "injected-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).injectedError, allowsExit: true,
-		what:  "A process [stops at the error](#a-node-that-stops-under-a-fault) that a fault injects.",
-		nodes: "those of the fault", when: "until it is healed, and 2 s longer if the process names the error",
+		what: "A process [stops at the error](#a-node-that-stops-under-a-fault) that an active fault injects. If it " +
+			"names the error, it may stop up to 2 s after healing.",
 	},
 	{
 		name: "removal", classes: onlyCrash, verdict: Valid, reason: (*excuser).removal, allowsExit: true,
-		what:  "A process exits with status 0 after its removal from the cluster.",
-		nodes: "the removed one", when: "until the fault is healed",
+		what: "A removed node exits with status 0 before the fault is healed.",
 	},
 	{
 		name: "join-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).joinError, allowsExit: true,
-		what:  "A process exits with one of its adapter's `JoinErrors`.",
-		nodes: "the removed one", when: "until it answers again",
+		what: "A removed node exits with an error of `members.exits` (in Go, `JoinErrors`) before it answers again.",
 	},
 	{
 		name: "lost-connection", classes: onlyCrash, verdict: Valid, reason: (*excuser).lostConnection,
-		what:  "A log shows that a thread has ended with its connection. An exit still counts.",
-		nodes: "any", when: "always",
+		what: "A log shows that a thread died because its connection broke. An exit still counts.",
 	},
 	{
 		name: "wrong-setup", classes: onlyCrash, verdict: Valid, reason: (*excuser).wrongSetup,
-		what:  "A log shows that a process has rejected its arguments or its environment, or all exit in the same way.",
-		nodes: "one that did not start", when: "before the first operation",
+		what: "Before the first operation, a node logs that it rejects its arguments or its environment, or all nodes " +
+			"exit in the same way.",
 	},
 	{
 		name: "lost-host", classes: notSafety, verdict: Unknown, reason: (*excuser).lostHost,
-		what:  "The harness has lost a host, its agent or its disk layer.",
-		nodes: "a crash there; silence anywhere", when: "from the loss on",
+		what: "The harness has lost a host, its agent or its disk layer. That explains a later crash on that host, or a " +
+			"timeout on any node.",
 	},
 	{
 		name: RuleKnown, classes: everyClass, verdict: Valid, reason: (*excuser).known,
-		what:  "An entry of [`known`](system-file.md#known-findings) matches this finding.",
-		nodes: "any", when: "always",
+		what: "An entry of [`known`](system-file.md#known-findings) matches the finding.",
 	},
 	{
 		name: "not-ready", classes: onlyCrash, verdict: Unknown, reason: (*excuser).notReady,
-		what:  "A process exits during the setup. A crash in its log still counts.",
-		nodes: "any", when: "before the first operation",
+		what: "A process exits before the first operation. A crash in its log still counts.",
 	},
 	{
 		name: ruleMachine, classes: onlyCrash, verdict: Unknown, reason: (*excuser).machine,
-		what:  "A process gets SIGKILL, or exits for lack of memory or disk space.",
-		nodes: "any", when: "always",
+		what: "A process gets SIGKILL, or exits for lack of memory or disk space.",
 	},
 	{
 		name: "unclear-stop", classes: onlyCrash, verdict: Unknown, reason: (*excuser).unclearStop,
-		what:  "The run does not show whether a process has stopped at an injected error.",
-		nodes: "those of the fault", when: "until it is healed",
+		what: "A process stops during a fault, and the run does not show whether the injected error was the reason.",
 	},
 	{
 		name: RuleKnownOutage, classes: onlyLiveness, verdict: Unknown, reason: (*excuser).knownOutage,
-		what:  "A node exits with a known finding at every start.",
-		nodes: "that node; all if no quorum is left", when: "from its exit on",
+		what: "A node times out because it exits with a known finding at every start. If no quorum is left, the others " +
+			"may time out too.",
 	},
 	{
 		name: "stopped-node", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).stoppedNode,
-		what:  "A node stays down after an exit that the machine or damage may have caused.",
-		nodes: "that node, and those that need it", when: "from its exit on",
+		what: "A node stays down after an exit that the machine or damaged data may have caused, so it and the nodes " +
+			"that need it time out.",
 	},
 	{
 		name: "unhealed-fault", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).unhealedFault,
-		what:  "A fault [could not be healed](#a-system-that-does-not-recover).",
-		nodes: "any, unless it is left on a minority", when: "from its injection on",
+		what: "A node times out after a fault that [could not be healed](#a-system-that-does-not-recover), unless only " +
+			"a minority still has that fault.",
 	},
 	{
 		name: "bypassed-cut", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).bypassedCut,
-		what:  "A partition had no effect, because the nodes do not connect to their `.Dial` addresses.",
-		nodes: "any", when: "until it is healed",
+		what: "A node times out during a partition that had no effect, because the nodes do not use their `.Dial` " +
+			"addresses.",
 	},
 	{
 		name: RuleOverload, classes: onlyLiveness, verdict: Unknown, reason: (*excuser).overload,
-		what:  "The machine was overloaded.",
-		nodes: "any", when: "while it was",
+		what: "A node times out while the machine is overloaded.",
 	},
 	{
 		name: ruleDetectedDamage, classes: notSafety, verdict: Unknown, reason: (*excuser).detectedDamage,
-		what:  "A system with checksums refuses to work with flipped bits.",
-		nodes: "a crash where the bits are read; silence anywhere",
-		when:  "from the fault on; for packets until 2 s after healing",
+		what: "A system with checksums rejects flipped bits. That explains a later crash of the node that reads them, " +
+			"or a timeout on any node; for packets, until 2 s after healing.",
 	},
 	{
 		name: ruleDamage, classes: everyClass, verdict: Unknown, reason: (*excuser).damage,
-		what:  "A fault [breaks an assumption of Raft](#faults-that-explain-a-violation).",
-		nodes: "those to which the damage can spread", when: "from the fault on",
+		what: "An earlier fault [breaks an assumption of Raft](#faults-that-explain-a-violation), and its damage can " +
+			"have reached the node.",
 	},
 }
 

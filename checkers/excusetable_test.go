@@ -19,10 +19,9 @@ var updateDocs = flag.Bool("update", false, "write the table of excuses to docs/
 
 func TestTheDocsHaveTheTableOfExcuses(t *testing.T) {
 	const path, begin, end = "../docs/verdicts.md", "<!-- begin excuses -->\n", "<!-- end excuses -->"
-	table := "| excuse | what has happened | classes | nodes | time | counts as |\n|---|---|---|---|---|---|\n"
+	table := "| excuse | applies if | counts as |\n|---|---|---|\n"
 	for _, r := range excuseRules {
-		classes := lists.Join(r.classes, ", ", func(c Class) string { return string(c) })
-		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s | `%s` |\n", r.name, r.what, classes, r.nodes, r.when, r.verdict)
+		table += fmt.Sprintf("| `%s` | %s | `%s` |\n", r.name, r.what, r.verdict)
 	}
 	page, err := os.ReadFile(path)
 	if err != nil {

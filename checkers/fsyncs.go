@@ -20,7 +20,8 @@ import (
 // report that the entry is durable, an fsync must begin and succeed. A power failure reveals a missing fsync only in
 // the millisecond before the next one; this checker needs no crash.
 //
-// Any fsync in the data directory counts, so a concurrent fsync of another file can hide a violation.
+// Any fsync in the data directory counts, so a concurrent fsync of another file can hide a violation. Terms and votes
+// are not checked.
 type Fsyncs struct {
 	// Records has the path of each node's record. A line has the start and the end of a successful fsync, in Unix
 	// nanoseconds of the trace's clock. The lines are in the order of their ends.

@@ -1,5 +1,5 @@
 # The nightly run of Capsize's own repository on GitLab: include this file in .gitlab-ci.yml there, and add a pipeline
-# schedule. For the repository of your system, `checker init --ci gitlab` writes the jobs. See docs/testing-capsize.md.
+# schedule. For the repository of your system, `checker init --ci gitlab` writes the jobs. See CONTRIBUTING.md.
 #
 # The jobs are in the default stage, test, and ordered by "needs", because "stages" would replace those of the project.
 # The artifacts of the job report have about 240 MB, and a self-managed GitLab accepts 100 MB unless you raise its limit.

@@ -1,6 +1,9 @@
 // Command soak runs correct systems under random mixtures of faults and counts the verdicts. It exits with 1
 // if a run is invalid, with 2 if too many runs are undecided.
 //
+// With -busy, threads keep the processors busy during every second minute, because verdicts must also be true on an
+// overloaded machine. -runs is rounded up, so that every test runs equally often.
+//
 //	go run ./ci/soak                 300 runs of 20 s
 //	go run ./ci/soak -runs 15 -busy 2
 package main

@@ -14,6 +14,9 @@ import (
 // sharesClock reports whether the times in the nodes' traces give the order of their events. The reference node reads
 // the clock after an event and before the messages that depend on the event. Other systems do not promise that, and the
 // traces of two releases may differ in their kinds of events.
+//
+// With a shared clock, the checker of the invariants also detects an election, a commit or a read that precedes the
+// message which justifies it, and the fsyncs can be compared with the traces.
 func (d *Deployment) sharesClock() bool {
 	return d.plan.OrderedTraces && d.onThisMachine() && !d.schedule.Needs(agent.Clocks) && !d.schedule.Uses(UpgradeFault)
 }

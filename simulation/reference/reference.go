@@ -6,6 +6,23 @@
 //
 // A simulation is a sequence of events in one goroutine. Everything random follows from the seed: the same
 // options give the same history and the same traces on every machine.
+//
+// Besides the faults of the schedule, each seed has its own network latency, disk speed and size limits. In some seeds
+// links stall, connections break, messages arrive twice or in a later term, clients write without sessions, or the
+// leader changes repeatedly before the clients start. After healing, a sync is much shorter than the election timeout,
+// because Raft makes no progress otherwise. The fault file avoids the last write of the log, because a correct node
+// cannot tell damage there from an interrupted write.
+//
+// A simulation demands more than a real run can:
+//
+//   - Before some syncs, it copies the disk of a node, and recovers from the copy as after a crash. The copy crashes a
+//     second time, and must start again with every durable term, vote and entry. Disks of more than a megabyte are not
+//     copied.
+//   - With four or more nodes, it must be possible to change the members back after healing.
+//   - If a connected voter could win an election in a round of the random walk, a read or a write must succeed, and in
+//     some rounds a membership change or a transfer. A member that the leader reaches must catch up and answer a read,
+//     although nobody writes. Either is violated only after a minute in which its condition holds and no log catches up.
+//   - In the walk, the revision of an answer is at least that of every answer before its request.
 package reference
 
 import (

@@ -25,9 +25,9 @@ type need struct {
 var needs = []need{
 	{
 		name: rundir.NeedFormed,
-		demand: "The cluster had formed before the first fault: every node answered, and was a voter if the system lists " +
-			"its members. Otherwise no client starts, and the verdict is `harness failed`. If only a minority is still " +
-			"learners after `--ready-limit`, the run begins with a note, and they count for no quorum.",
+		demand: "Before the first fault, every node answered, and was a voter if the system lists its members. Otherwise " +
+			"the verdict is `harness failed`. A minority may remain learners after `--ready-limit`, but then counts " +
+			"for no quorum.",
 		lack: (*trial).unformed, title: "The cluster did not form",
 	},
 	{
@@ -41,9 +41,9 @@ var needs = []need{
 	},
 	{
 		name: rundir.NeedAfterFault,
-		demand: "An update and a read succeeded after the first fault began. If the clients had less than 3 s left, the " +
-			"write after healing counts too. A real run that still lacks the update at its time limit continues until it has " +
-			"one, for at most `--recovery-limit`.",
+		demand: "A write and a read succeeded after the first fault began. A real run waits for that write for up to " +
+			"`--recovery-limit` beyond its time limit. If the fault began in the last 3 s, the write after healing " +
+			"counts too.",
 		lack: (*trial).untestedFaults, title: "Too little succeeded after the first fault",
 	},
 	{
@@ -58,8 +58,8 @@ var needs = []need{
 	},
 	{
 		name: rundir.NeedErrorRules,
-		demand: "Without an active fault, at most ten other answers, or 1 % of all, matched no rule. The errors of one " +
-			"outage, in which no request succeeds for 0.1 s or more, count as one.",
+		demand: "Without an active fault, at most ten other answers, or 1 % of all, matched no rule. If no request " +
+			"succeeds for 0.1 s or more, the errors of that outage count as one.",
 		lack: (*trial).unmatchedErrors, title: "Errors match no rule of the system file",
 	},
 	{
