@@ -3,10 +3,12 @@ package conform
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -30,5 +32,16 @@ func TestANodeThatIsDownMustNotBeReady(t *testing.T) {
 		if outcome, seen := readiness(t.Context(), b); outcome != want {
 			t.Errorf("%s, want %s: %s", outcome, want, seen)
 		}
+	}
+}
+
+func TestAnErrorOfAFollowerSuggestsItsRule(t *testing.T) {
+	refusal := answers.Error{Text: "503: not the leader"}
+	cluster := []string{"n1", "n2", "n3"}
+	if advice := followerAdvice(refusal, cluster); !strings.Contains(advice, "means: not-leader") {
+		t.Errorf("the advice for a refusal is %q", advice)
+	}
+	if advice := followerAdvice(refusal, cluster[:1]) + followerAdvice(context.DeadlineExceeded, cluster); advice != "" {
+		t.Errorf("a single node or a timeout gets the advice %q", advice)
 	}
 }

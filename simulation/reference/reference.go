@@ -21,7 +21,8 @@
 //   - With four or more nodes, it must be possible to change the members back after healing.
 //   - If a connected voter could win an election in a round of the random walk, a read or a write must succeed, and in
 //     some rounds a membership change or a transfer. A member that the leader reaches must catch up and answer a read,
-//     although nobody writes. Either is violated only after a minute in which its condition holds and no log catches up.
+//     although nobody writes. Either is violated only after a minute in which its condition holds and no log
+//     catches up.
 //   - In the walk, the revision of an answer is at least that of every answer before its request.
 package reference
 

@@ -68,7 +68,8 @@ func (f *followers) add(node string, err error) (firstAmbiguous bool) {
 func (r *Run) noteReady(ctx context.Context, node string, client systems.KV, err error) {
 	if r.followers.add(node, err) {
 		r.Note("%s answers writes with an error while another node serves them (%s), so it is taken for a follower. "+
-			"Such a write counts as indeterminate. If the error proves that it had no effect, describe it as not-leader", node, shortText(err))
+			"Such a write counts as indeterminate. If the error proves that it had no effect, describe it as not-leader",
+			node, shortText(err))
 		limited, cancel := r.Clock.WithTimeout(ctx, maxAnswerTimeout)
 		defer cancel()
 		readErr := r.readReadyKey(limited, client)
