@@ -44,7 +44,11 @@ func changesOf(target *Target) (all []guarantee) {
 	add(!limits.NoTransfer, "transfer", "the node to which the leadership is transferred becomes the leader",
 		keepsWrite(schedule.Step{Fault: "transfer"}))
 	add(demotes, "demote", "a voter becomes a learner, and a voter again", ofVoter("demote"))
-	add(!limits.NoRemoval, "remove", "a node is removed, joins without data, and becomes a voter", ofVoter("remove"))
+	rejoins := "joins without data by add-learner, and is promoted"
+	if limits.NoLearners {
+		rejoins = "joins without data, and becomes a voter"
+	}
+	add(!limits.NoRemoval, "remove", "a node is removed, "+rejoins, ofVoter("remove"))
 	add(!limits.NoRemoval && !limits.NoLearners, "add", "a removed node joins as a voter at once, instead of as a learner",
 		ofVoter("add"))
 	add(replaces, "replace", "a voter is replaced by a new one without data", ofVoter("replace"))
