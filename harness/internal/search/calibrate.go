@@ -46,6 +46,11 @@ func (s *search) describeSystem() {
 	s.system.HidesRaces = !s.timing.wallClock
 	s.system.MinOperations = s.timing.minOperations
 	s.system.Checksums = s.described.Checksums && s.described.Durable
+	for i, setting := range s.system.Settings {
+		if setting.Pace == nil && snapshotSetting.MatchString(setting.Name) {
+			s.system.Settings[i].Low = lowThreshold(setting.Values)
+		}
+	}
 	if s.timing.wallClock {
 		s.system.Settings = lists.Map(s.system.Settings, explore.Setting.ByTime)
 	}

@@ -1,12 +1,14 @@
 package search
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -26,8 +28,29 @@ type reached struct {
 // frequency says how often an event happens, and how well it serves as a trigger.
 type frequency struct {
 	count         int
-	routine       bool // it also happens without faults
-	fired, missed int  // steps that waited for it
+	calm          int        // how often it happened in the test without faults
+	fired, missed int        // steps that waited for it
+	causes        [][]string // see [explore.Event]; no list contains another
+}
+
+const (
+	// maxCauses bounds the lists of causes of an event. The shortest ones are kept.
+	maxCauses = 16
+	// maxStartLines is how often a node may log a line while it starts and stops. A more frequent one is due to requests.
+	maxStartLines = 3
+)
+
+// addCause records the faults and settings of a test in which a line was logged a number of times. The start of the
+// cluster is over before any step waits, so a line counts only if it was logged more often than that explains.
+func (f *frequency) addCause(cause []string, count, nodes int) {
+	atStart := min((f.calm+calibrationNodes-1)/calibrationNodes, maxStartLines) * max(nodes, calibrationNodes)
+	contains := func(all, some []string) bool { return len(schedule.Without(some, all)) == 0 }
+	if count <= atStart || slices.ContainsFunc(f.causes, func(known []string) bool { return contains(cause, known) }) {
+		return
+	}
+	causes := append(lists.Filter(f.causes, func(known []string) bool { return !contains(known, cause) }), cause)
+	slices.SortStableFunc(causes, func(a, b []string) int { return len(a) - len(b) })
+	f.causes = causes[:min(len(causes), maxCauses)]
 }
 
 func newReached() *reached {
@@ -39,6 +62,7 @@ func newReached() *reached {
 // observation is what one test has reached.
 type observation struct {
 	length time.Duration
+	causes []string // of its events; see [explore.Event]
 	states map[string]bool
 	events map[schedule.Trigger]int
 	began  map[int]bool // by the number of a step that was due: whether its event happened
@@ -51,12 +75,19 @@ func lengthOf(history []histories.Event) time.Duration {
 	return history[len(history)-1].Time
 }
 
+func (s *search) lowSettingsOf(o *outcome) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.system.LowSettings(o.plan.Settings)
+}
+
 // observe reads the history and the logs of a test.
-func observe(o *outcome) observation {
+func observe(o *outcome, lowSettings []string) observation {
 	history := coverage.AimedAt(o.run.History)
 	seen := observation{
 		length: lengthOf(o.run.History), states: coverage.States(o.run.Nodes, history),
 		events: make(map[schedule.Trigger]int), began: make(map[int]bool),
+		causes: append(slices.Sorted(maps.Keys(o.effectiveFaults())), lowSettings...),
 	}
 	leaders := make(schedule.Leaders)
 	for i := range history {
@@ -114,14 +145,18 @@ func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 func (c *reached) addEvents(o *outcome, seen observation, routine bool) {
 	for trigger, count := range seen.events {
 		if c.triggers[trigger] == nil && (trigger.Log == "" || c.Templates < maxTemplates) {
-			c.triggers[trigger] = &frequency{routine: routine}
+			c.triggers[trigger] = new(frequency)
 			if trigger.Log != "" {
 				c.Templates++
 			}
 		}
 		if known := c.triggers[trigger]; known != nil {
 			known.count += count
-			if !known.routine && strings.Contains(strings.ToLower(trigger.Log), "snapshot") {
+			if routine {
+				known.calm = max(known.calm, count)
+			}
+			known.addCause(seen.causes, count, o.plan.Nodes)
+			if known.calm == 0 && strings.Contains(strings.ToLower(trigger.Log), "snapshot") {
 				c.Snapshots += count
 			}
 		}
@@ -150,14 +185,15 @@ func (c *reached) events() []explore.Event {
 	var events []explore.Event
 	for trigger, f := range c.triggers {
 		count := f.count << min(2*max(0, f.missed-f.fired), 10)
-		if f.routine && trigger.Log != "" {
+		if f.calm > 0 && trigger.Log != "" {
 			count *= routineWeight
 		}
-		copies := 1
-		if trigger.State != "" { // the few changes of roles must not be lost among hundreds of templates
-			copies += c.Templates / 8
+		switch {
+		case trigger.State != "": // the few changes of roles must not be lost among hundreds of templates
+			events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, 1+c.Templates/8)...)
+		case len(f.causes) > 0:
+			events = append(events, explore.Event{Trigger: trigger, Count: count, Causes: f.causes})
 		}
-		events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, copies)...)
 	}
 	slices.SortFunc(events, func(a, b explore.Event) int { return strings.Compare(a.String(), b.String()) })
 	return events

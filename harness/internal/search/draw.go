@@ -41,15 +41,19 @@ func (s *search) draw() (next test, err error) {
 
 // drawSeed returns the test of a seed. outside is how long it takes to start, stop and judge a test.
 func (s *search) drawSeed(seed uint64, outside time.Duration) test {
-	if scripted, due := s.randomMoves(seed); due {
+	system := s.system
+	system.WantsAbsences = s.hasAbsences()
+	if scripted, due := s.randomMoves(seed); due && !system.WantsAbsences {
 		return scripted
 	}
-	system := s.system
 	system.Events = s.coverage.events()
+	system.Covered = s.coverage.Faults
 	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that
 		system.BacklogRate = cmp.Or(s.timing.backlogRate, system.Throughput)
 	}
-	if s.timing.wallClock && s.next%basicEvery != busyAt {
+	if system.WantsAbsences { // the test derives its rate from the time of an election
+		system.Throughput = cmp.Or(s.timing.backlogRate, system.Throughput)
+	} else if s.timing.wallClock && s.next%basicEvery != busyAt {
 		system.Throughput = min(system.Throughput, max(minQuietRate, quietOperations/system.ElectionOf(seed).Seconds()))
 	}
 	if !s.timing.wallClock && (s.next <= 2*basicEvery || s.withManyGroups > time.Since(s.started)/manyGroupsShare) {
@@ -114,7 +118,17 @@ const (
 	basicAt         = 1
 	powerFailuresAt = 2
 	groupsAt        = 3
+	absencesAt      = 5 // and the next one
 )
+
+// hasAbsences reports whether a node is to miss changes in the next test, and to lead afterwards. Without snapshots or
+// changes of the members it would only get entries, which the other tests cover.
+func (s *search) hasAbsences() bool {
+	remove, _ := schedule.Named("remove")
+	hasSnapshots := slices.ContainsFunc(s.system.Settings, func(own explore.Setting) bool { return own.Low != "" })
+	isUseful := hasSnapshots || s.system.Works(remove, remove.About().WithDefaults(nil))
+	return isUseful && (s.isDue(absencesAt) || s.isDue(absencesAt+1))
+}
 
 // isDue reports whether the next test has a position, and the user has left its faults to the search.
 func (s *search) isDue(position uint64) bool {
@@ -182,11 +196,11 @@ func (s *search) basicWithGroups(seed uint64, rate float64, length time.Duration
 	plan.Groups = groups
 	plan.ExtraClients = s.Plan.ExtraClients
 	for _, setting := range s.system.Settings {
-		if low := lowThreshold(setting.Values); low != "" && snapshotSetting.MatchString(setting.Name) {
+		if setting.Low != "" {
 			drawn := slices.IndexFunc(plan.Settings, func(entry string) bool {
 				return strings.HasPrefix(entry, setting.Name+"=")
 			})
-			plan.Settings[drawn] = setting.Name + "=" + low
+			plan.Settings[drawn] = setting.Name + "=" + setting.Low
 		}
 	}
 	return plan, faults

@@ -24,7 +24,7 @@ func (s *search) record(o *outcome) bool {
 		discard(o.run.Dir)
 		return false
 	}
-	seen := observe(o)
+	seen := observe(o, s.lowSettingsOf(o))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)

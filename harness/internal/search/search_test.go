@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -355,6 +356,7 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 		s := calibrated(t, plan)
 		s.system.MaxGroups = maxGroups
 		s.system.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"1000", "200", "8", "1"}}}
+		s.describeSystem()
 		s.next = groupsAt - 1
 		return s.drawSeed(s.nextSeed(), 0).plan
 	}
@@ -452,17 +454,54 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.run.Logs = map[string]string{"n1": log}
-	c.add(o, observe(o), time.Second)
+	c.add(o, observe(o, nil), time.Second)
 	rare := schedule.Trigger{Log: "installing.+snapshot"}
-	want := []explore.Event{{Trigger: rare, Count: 1}, {Trigger: schedule.Trigger{Log: "sent.+heartbeat"}, Count: 50}}
-	if got := c.events(); !slices.Equal(got, want) || c.Snapshots != 1 {
+	causes := [][]string{{"kill"}}
+	want := []explore.Event{
+		{Trigger: rare, Count: 1, Causes: causes},
+		{Trigger: schedule.Trigger{Log: "sent.+heartbeat"}, Count: 50, Causes: causes},
+	}
+	if got := c.events(); !reflect.DeepEqual(got, want) || c.Snapshots != 1 {
 		t.Errorf("%+v, %d snapshots", got, c.Snapshots)
 	}
 
 	o.run.Logs, o.faults.Steps = nil, []schedule.Step{{When: &rare}}
 	o.run.History = []histories.Event{{Fault: &histories.Fault{ID: 1, Phase: histories.Missed}}}
-	if c.add(o, observe(o), time.Second); c.events()[0].Count <= 1 {
+	if c.add(o, observe(o, nil), time.Second); c.events()[0].Count <= 1 {
 		t.Error("an event that did not happen is still as attractive")
+	}
+}
+
+func TestALineHasTheFewestCausesThatWereSeenAndAStartIsNone(t *testing.T) {
+	f := frequency{calm: calibrationNodes} // each node logs it when it starts
+	f.addCause([]string{"pause"}, 5, 5)
+	f.addCause([]string{"clock", "kill"}, 6, 5)
+	f.addCause([]string{"kill"}, 4, 3)
+	f.addCause([]string{"kill", "packet"}, 9, 3)
+	f.addCause([]string{"remove"}, 9, 3)
+	if want := [][]string{{"kill"}, {"remove"}}; !reflect.DeepEqual(f.causes, want) {
+		t.Error(f.causes)
+	}
+}
+
+func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembers(t *testing.T) {
+	for _, c := range []struct {
+		low     string
+		members bool
+		want    int
+	}{{"", false, 0}, {"5", false, 2}, {"", true, 2}} {
+		s := calibrated(t, harness.DefaultPlan())
+		s.system.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
+		s.system.Works = func(f schedule.Fault, _ schedule.Params) bool { return c.members || !f.About().ChangesMembers() }
+		tests := 0
+		for s.next = range uint64(basicEvery) {
+			if s.hasAbsences() {
+				tests++
+			}
+		}
+		if tests != c.want {
+			t.Errorf("%+v: %d tests", c, tests)
+		}
 	}
 }
 

@@ -65,7 +65,7 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return "not among the faults of --nemesis"
 	case !possible:
 		return obstacle
-	case len(about.Cards) == 0:
+	case len(about.Cards) == 0 && !about.ChangesMembers(): // add and promote follow other steps
 		return "never drawn at random, so it needs a schedule"
 	case about.Upgrades():
 		return "needs --upgrade-to, and a test that draws it"

@@ -58,6 +58,12 @@ type System struct {
 	Settings    []Setting
 	Events      []Event
 
+	// Covered says how often each fault has taken effect in the search, which prefers the rare ones. Nil: it does not.
+	Covered map[string]int
+	// WantsAbsences asks for a test in which one node after the other misses changes, and leads afterwards. It needs
+	// AwaitsRecovery and three nodes.
+	WantsAbsences bool
+
 	MaxGroups int // the largest number of Raft groups that can be asked for; 0: their number is fixed
 	// Groups describes the system when a number of groups is asked for; 0 is its default. Nil: it has one group.
 	Groups func(count int, workload string) Groups
@@ -68,6 +74,7 @@ type Setting struct {
 	Name   string
 	Values []string
 	Pace   []float64 // for each value, the factor by which it changes System.Election; nil: none does
+	Low    string    // the value that makes snapshots frequent; empty: none does
 }
 
 // ByTime repeats the faster values of a setting, so that the tests with each listed value take about the same time.
@@ -86,12 +93,6 @@ func (s Setting) ByTime() Setting {
 		}
 	}
 	return repeated
-}
-
-// Event is an event at which a fault can begin or end.
-type Event struct {
-	schedule.Trigger
-	Count int // how often it was seen; rare events are preferred
 }
 
 // Test is one test. Its nodes are n1 to nN.
@@ -165,14 +166,16 @@ func draw(seed uint64, system System, fixed Test) Test {
 	switch {
 	case isFree && faults.drawBacklog(&t, fixed, seed):
 		return t
+	case isFree && system.WantsAbsences && faults.drawAbsences(&t, fixed, seed):
 	case isFree && system.AwaitsRecovery && inTurn(seed, []bool{false, true}):
-		faults.drawRounds(&t, fixed, seed)
+		faults.drawRounds(&t, fixed, seed, faults.round)
 	default:
 		faults.drawLanes(&t, fixed, seed)
 	}
 	if len(groups) <= 1 {
 		faults.addEmergency(&t, fixed, seed)
 		faults.changeOneOfThree(&t, fixed, seed)
+		faults.addJoins(&t, seed)
 	}
 	if system.Probes {
 		t.ProbeFaults = faults.drawProbeFaults(seed)
@@ -208,6 +211,7 @@ func (d dice) settings(system *System) (settings []string, election time.Duratio
 func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, maxNodes))
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
+	f.lowSettings = f.system.LowSettings(t.Settings)
 	t.Schedule = f.schedule(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || f.chance(weights.probeEachNode)
 	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}

@@ -15,7 +15,9 @@ import (
 var described = System{
 	Workloads: []string{"register", "set", "bank"}, MaxValueSize: 4 << 20, MaxLinkDelay: 25 * time.Millisecond,
 	Settings: []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
-	Events:   []Event{{schedule.Trigger{Log: "rare"}, 1}, {schedule.Trigger{Log: "common"}, 5000}},
+	Events: []Event{
+		{Trigger: schedule.Trigger{Log: "rare"}, Count: 1}, {Trigger: schedule.Trigger{Log: "common"}, Count: 5000},
+	},
 }
 
 func drawn(system System, fixed Test) (tests []Test) {

@@ -3,7 +3,6 @@ package explore
 import (
 	"cmp"
 	"maps"
-	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +28,7 @@ type faults struct {
 	election    time.Duration
 	timeLimit   time.Duration
 	named       []string // the groups, faults and scenarios that the user has named
+	allowed     []string // the faults that these include
 	entry       string   // of the steps in lanes
 	templates   []template
 	emergencies []template // are not among templates, because their steps run alone
@@ -36,6 +36,7 @@ type faults struct {
 	groups      []group    // those of the present phase
 	scenarios   []schedule.Scenario
 	nodes       []string
+	lowSettings []string // see [System.LowSettings]
 
 	from, until    time.Duration // of the present phase
 	triggeredLanes int           // so far
@@ -65,6 +66,7 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 		f.entry = schedule.AllGroups
 		names = schedule.FaultNames()
 	}
+	f.allowed = names
 	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
 		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
 	})
@@ -171,20 +173,21 @@ func (f *faults) phase(last bool) (steps []schedule.Step) {
 			triggered = f.IntN(2)
 		}
 	}
-	if len(f.system.Events) == 0 {
-		triggered = 0
-	}
 	if f.corrupts { // one step must not restore a file over the damage of another
 		timed, triggered = 1, 0
 	}
 	for i := 0; i < timed+triggered && len(f.groups) > 0; i++ {
 		lane := i + 1
+		events := f.eventsUnder(steps)
 		if i >= timed { // a step that waits for its event must not hold up those of the next phase
+			if len(events) == 0 {
+				break
+			}
 			f.triggeredLanes++
 			lane = maxTimedLanes + f.triggeredLanes
 		}
 		// Each group has a lane, so that their faults overlap.
-		steps = append(steps, f.lane(lane, f.groups[i%len(f.groups)])...)
+		steps = append(steps, f.lane(lane, f.groups[i%len(f.groups)], events)...)
 	}
 	return steps
 }
@@ -222,10 +225,29 @@ func (f *faults) chooseFaults(most int) (least int) {
 			}
 		}
 	}
+	if f.system.Covered != nil && len(groups) > 0 && f.chance(weights.neglectedInPhase) {
+		f.groups = slices.Insert(f.groups, 0, group{f.neglected(slices.Concat(groups...))})
+	}
 	for _, templates := range slices.Concat(f.groups...) {
 		least = max(least, slices.MinFunc(templates, func(a, b template) int { return a.Least - b.Least }).Least)
 	}
 	return least
+}
+
+// neglected returns the templates of a fault that the search has had less often than others, for its share. It compares
+// only a few, because otherwise a fault that seldom takes effect would get all tests.
+func (f *faults) neglected(g group) []template {
+	load := func(templates []template) int {
+		name := templates[0].about.Name
+		return f.system.Covered[name] / cmp.Or(weights.shares[name], 1)
+	}
+	best := pick(f.dice, g)
+	for range weights.comparedFaults - 1 {
+		if other := pick(f.dice, g); load(other) < load(best) {
+			best = other
+		}
+	}
+	return best
 }
 
 // scenario returns the steps of a scenario; none if the system cannot take all of them.
@@ -247,26 +269,25 @@ func (f *faults) scenarioInterval() time.Duration { return f.duration(3*f.electi
 // takes reports whether the system can take all steps of a scenario.
 func (f *faults) takes(scenario string, steps []schedule.Step) bool {
 	return !slices.ContainsFunc(steps, func(step schedule.Step) bool {
-		fault, _ := schedule.Named(step.Fault)
-		about := fault.About()
+		c := templateOf(step)
 		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
-		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, scenario)
-		return twoVoters || !f.works(template{schedule.StepTemplate{Target: step.Target, Params: step.Params}, fault, &about})
+		twoVoters := c.about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, scenario)
+		return twoVoters || !f.works(c)
 	})
 }
 
 // lane returns steps that follow one another. They repeat a few templates at a pace of their own, since a bug that
 // needs a fault at the right moment needs many attempts.
-func (f *faults) lane(number int, main group) (steps []schedule.Step) {
+func (f *faults) lane(number int, main group, events []Event) (steps []schedule.Step) {
 	var when, until *schedule.Trigger
 	limit := maxTimedSteps
 	triggered := number > maxTimedLanes
 	if triggered {
-		when = f.event()
+		when = f.event(events)
 		limit = maxTriggeredSteps
 	}
-	if f.chance(weights.endAtEvent) && len(f.system.Events) > 0 {
-		until = f.event()
+	if f.chance(weights.endAtEvent) && len(events) > 0 {
+		until = f.event(events)
 	}
 	var templates []template
 	for i := range 1 + f.IntN(3) {
@@ -318,6 +339,12 @@ func (c template) step() schedule.Step {
 	return schedule.Step{Fault: c.about.Name, Target: c.Target, Params: maps.Clone(c.Params)}
 }
 
+func templateOf(step schedule.Step) template {
+	fault, _ := schedule.Named(step.Fault)
+	about := fault.About()
+	return template{schedule.StepTemplate{Target: step.Target, Params: step.Params}, fault, &about}
+}
+
 // freeParams are the parameters of faults with which a correct system is correct whatever their values are.
 var freeParams = []string{"direction", "clients", "lost", "up", "down"}
 
@@ -360,15 +387,4 @@ func (f *faults) allows(c template, when *schedule.Trigger) bool {
 	step.Duration = time.Second
 	step.When = when
 	return f.works(c) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil
-}
-
-// event returns the trigger of an event. Its probability falls with the square of the number of digits of its count.
-func (f *faults) event() *schedule.Trigger {
-	for {
-		event := pick(f.dice, f.system.Events)
-		digits := bits.Len(uint(max(event.Count, 1))) + 1
-		if f.chance(odds{weights.rarestEvent, digits * digits}) {
-			return &event.Trigger
-		}
-	}
 }

@@ -15,7 +15,7 @@ import (
 func (f *faults) changeOneOfThree(t *Test, fixed Test, seed uint64) {
 	f.dice = dice{rand.New(rand.NewPCG(seed, 0x6d656d62657273))} // the rest of the test does not depend on it
 	templates := lists.Filter(f.templates, func(c template) bool {
-		return c.about.ChangesMembers() && c.Least == t.Nodes+1
+		return c.Least == t.Nodes+1 && c.about.ChangesMembers()
 	})
 	isAlone := !slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
 	if t.Nodes != 3 || !f.system.AwaitsRecovery || len(templates) == 0 || !isAlone || !f.chance(weights.changeOfThree) {
@@ -49,4 +49,71 @@ func pauses(steps []schedule.Step, until time.Duration) []int {
 		}
 	}
 	return positions
+}
+
+// addJoins gives some removals a step that adds the node, and some learners one that promotes it. These faults have no
+// templates, because they need the step before them.
+func (f *faults) addJoins(t *Test, seed uint64) {
+	if !f.system.AwaitsRecovery { // only a nemesis that waits for its steps knows when a node has been removed
+		return
+	}
+	f.dice = dice{rand.New(rand.NewPCG(seed, 0x6a6f696e73))} // the rest of the test does not depend on it
+	steps := t.Schedule.Steps
+	for i := 0; i < len(steps); i++ { // it also visits the steps that it inserts
+		before := steps[i]
+		step, follows := f.sequelOf(before)
+		if !follows || before.When != nil || before.Duration < f.election/4 {
+			continue
+		}
+		step.At = before.At + f.duration(before.Duration/8, before.Duration/2)
+		next := i + 1
+		for next < len(steps) && steps[next].At <= step.At && !steps[next].AfterRecovery {
+			next++
+		}
+		if next < len(steps) {
+			step.At = min(step.At, steps[next].At)
+		}
+		step.Duration = min(before.Duration+f.duration(f.election/4, 2*f.election), t.TimeLimit-step.At)
+		step.Entry = before.Entry
+		if step.Duration > 0 {
+			steps = slices.Insert(steps, next, step)
+		}
+	}
+	t.Schedule.Steps = steps
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+}
+
+// sequelOf draws the step that continues a change of the members, without its time, and reports whether there is one.
+func (f *faults) sequelOf(before schedule.Step) (step schedule.Step, follows bool) {
+	var choices []schedule.Step
+	switch {
+	case before.Fault == "remove" && f.chance(weights.join):
+		if f.chance(weights.joinAsLearner) {
+			choices = append(choices, schedule.Step{Fault: "add", Params: schedule.Params{"as": "learner"}})
+		}
+		choices = append(choices, schedule.Step{Fault: "add", Params: schedule.Params{"as": "voter"}})
+	case (before.Fault == "demote" || before.Params["as"] == "learner") && f.chance(weights.promotion):
+		choices = append(choices, schedule.Step{Fault: "promote", Params: schedule.Params{}})
+	}
+	choices = lists.Filter(choices, f.permits)
+	if len(choices) == 0 {
+		return step, false
+	}
+	step = choices[0]
+	step.Target = schedule.Learner
+	if step.Fault == "add" {
+		step.Target = schedule.Removed
+	}
+	if slices.Contains(f.nodes, before.Target) {
+		step.Target = before.Target
+	}
+	if voters := before.Params["voters"]; voters != "" {
+		step.Params["voters"] = voters
+	}
+	return step, true
+}
+
+// permits reports whether the user allows the fault of a step, and the system can take the step.
+func (f *faults) permits(step schedule.Step) bool {
+	return slices.Contains(f.allowed, step.Fault) && f.works(templateOf(step))
 }

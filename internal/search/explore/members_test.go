@@ -11,12 +11,14 @@ func leavesTwoVoters(step schedule.Step) bool {
 	return step.Params["voters"] == "2" && step.Entry == "all"
 }
 
+func isJoin(step schedule.Step) bool { return step.Fault == "add" || step.Fault == "promote" }
+
 func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 	system := described
 	system.AwaitsRecovery = true
 	seen := make(map[string]int)
 	for _, test := range drawn(system, Test{Nodes: 3}) {
-		steps := test.Schedule.Steps
+		steps := slices.DeleteFunc(slices.Clone(test.Schedule.Steps), isJoin)
 		i := slices.IndexFunc(steps, leavesTwoVoters)
 		if i < 0 {
 			continue
@@ -35,6 +37,38 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 	for _, test := range drawn(described, Test{Nodes: 3}) {
 		if slices.ContainsFunc(test.Schedule.Steps, leavesTwoVoters) {
 			t.Fatalf("seed %d changes the members, although its nemesis cannot wait", test.Schedule.Seed)
+		}
+	}
+}
+
+func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
+	for _, hasLearners := range []bool{true, false} {
+		system := withAbsences()
+		system.Works = func(f schedule.Fault, p schedule.Params) bool {
+			name := f.About().Name
+			return name != "demote" && (hasLearners || name != "promote" && p["as"] != "learner")
+		}
+		seen := make(map[string]bool)
+		for _, test := range drawn(system, Test{}) {
+			steps := test.Schedule.Steps
+			for i, step := range steps {
+				needed := map[string]string{"add": "remove", "promote": "add"}[step.Fault]
+				isActive := func(s schedule.Step) bool { return s.Fault == needed && s.At+s.Duration > step.At }
+				if needed != "" && (step.AfterRecovery || !slices.ContainsFunc(steps[:i], isActive)) {
+					t.Fatalf("seed %d: step %d has no %s", test.Schedule.Seed, i+1, needed)
+				}
+				seen[step.Fault+step.Params["as"]] = true
+			}
+		}
+		if !seen["addvoter"] || seen["addlearner"] != hasLearners || seen["promote"] != hasLearners {
+			t.Errorf("learners %t: %v", hasLearners, seen)
+		}
+	}
+	system := described
+	system.AwaitsRecovery = true
+	for _, test := range drawn(system, Test{Nemesis: []string{"remove"}}) {
+		if test.Schedule.Uses("add") {
+			t.Fatalf("seed %d adds a node, although only removals were asked for", test.Schedule.Seed)
 		}
 	}
 }

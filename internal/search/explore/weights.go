@@ -30,6 +30,16 @@ var weights = struct {
 	backlog, watchesInBacklog        odds
 	changeOfThree, extraClients      odds
 
+	shares                             map[string]int
+	comparedFaults                     int
+	neglectedInPhase, neglectedInRound odds
+	join, joinAsLearner, promotion     odds
+
+	nodesOfAbsences, nodesOfChanges, operationsPerElection []int
+	registersInAbsences, shortAbsence, missedChange        odds
+	slowReturn, interruptedReturn, interruptionAtNode      odds
+	restartAfterReturn, leadAfterReturn, leadByTransfer    odds
+
 	faultsOfRound                                      []int
 	scenarioAsRound, sameNode, anyTemplate, asOperator odds
 	absentMinority, crashAtAcknowledgement             odds
@@ -120,6 +130,41 @@ var weights = struct {
 	changeOfThree: odds{1, 2},
 	// Their writes during an election hide the bugs that need a new leader without requests.
 	extraClients: odds{2, 3},
+
+	// Where the search has not been. A fault has one share unless it is listed, as those with many kinds are, and those
+	// after which most code of Raft runs.
+	shares: map[string]int{
+		"partition": 8, "kill": 4, "power-failure": 3, "packet": 3, "disk": 2, "remove": 4, "transfer": 3, "demote": 2,
+	},
+	comparedFaults:   3,
+	neglectedInPhase: odds{1, 2},
+	neglectedInRound: odds{1, 4},
+
+	// A removed node is added by a step of its own, so that it meets other faults as a learner or as an empty voter.
+	// Otherwise it joins at the end of its removal, and is promoted as soon as possible.
+	join:          odds{2, 3},
+	joinAsLearner: odds{2, 3},
+	promotion:     odds{1, 2},
+
+	// Absences. A change of the members takes a fourth node, and one beside another change a fifth.
+	nodesOfAbsences: []int{3, 3, 3, 3, 5},
+	nodesOfChanges:  []int{3, 4, 4, 4, 5},
+	// The node must miss enough for a snapshot.
+	operationsPerElection: []int{16, 16, 32, 32, 64},
+	// Only registers are deleted. The other workloads show a change that is applied twice.
+	registersInAbsences: odds{1, 2},
+	// The node then misses only the entries around one compaction.
+	shortAbsence: odds{1, 5},
+	missedChange: odds{1, 2},
+	// A delay stretches the transfer of a snapshot, so that the interruption meets it.
+	slowReturn:         odds{1, 3},
+	interruptedReturn:  odds{2, 3},
+	interruptionAtNode: odds{1, 2},
+	// A restart shows what the node has stored, but repairs what is wrong only in its memory.
+	restartAfterReturn: odds{1, 3},
+	// A new leader repairs a node that its predecessor has left stuck, so some rounds keep theirs.
+	leadAfterReturn: odds{3, 4},
+	leadByTransfer:  odds{3, 4},
 
 	// Rounds. Most bugs need two faults, and many need both on one node.
 	faultsOfRound:   []int{1, 2, 2, 2, 3},

@@ -1,0 +1,55 @@
+package explore
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestAStepWaitsOnlyForALineThatItsTestCanCause(t *testing.T) {
+	system := described
+	system.Settings = []Setting{{Name: "snapshot", Values: []string{"1", "100"}, Low: "1"}}
+	system.Events = []Event{
+		{Trigger: schedule.Trigger{Log: "restored"}, Causes: [][]string{{"kill", "snapshot=1"}}},
+		{Trigger: schedule.Trigger{Log: "impossible"}, Causes: [][]string{{"amnesia"}}},
+	}
+	waiting := 0
+	for _, test := range drawn(system, Test{}) {
+		steps := test.Schedule.Steps
+		kills := slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.Fault == "kill" && s.When == nil })
+		for _, step := range steps {
+			if step.When == nil {
+				continue
+			}
+			waiting++
+			if step.When.Log != "restored" || !kills || test.Settings[0] != "snapshot=1" {
+				t.Fatalf("seed %d with %s waits for %s", test.Schedule.Seed, test.Settings, step.When)
+			}
+		}
+	}
+	if waiting == 0 {
+		t.Error("no step waits")
+	}
+}
+
+func TestASearchPrefersTheFaultsThatItHasHadLeast(t *testing.T) {
+	testsWithPause := func(pauses int) (tests int) {
+		system := described
+		system.AwaitsRecovery = true
+		system.Covered = make(map[string]int)
+		for _, name := range schedule.FaultNames() {
+			system.Covered[name] = 100
+		}
+		system.Covered["pause"] = pauses
+		for _, test := range drawn(system, Test{}) {
+			if test.Schedule.Uses("pause") {
+				tests++
+			}
+		}
+		return tests
+	}
+	if rare, frequent := testsWithPause(0), testsWithPause(1000); rare < frequent+10 {
+		t.Errorf("%d of 200 tests have a rare fault, and %d a frequent one", rare, frequent)
+	}
+}
