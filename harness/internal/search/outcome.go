@@ -65,6 +65,8 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	o = &outcome{test: t}
 	began := time.Now()
 	overloaded := s.stalls.Watch()
+	ctx, stopWatching := s.watchStall(ctx)
+	defer stopWatching()
 	result, err := t.options().Run(ctx, t.plan)
 	if err != nil && (result.Judgement == nil || result.Judgement.Status != harness.StatusInvalid) {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.plan.Seed, err)

@@ -70,6 +70,7 @@ type search struct {
 	stalls      *clock.StallMeter
 	line        *progress.Line
 	stop        context.CancelFunc // ends the tests
+	stopped     <-chan struct{}    // is closed by stop, but not by the end of the budget
 	answers     sync.Map           // see [search.worksOnce]
 
 	mu       sync.Mutex // guards the fields below
@@ -228,7 +229,8 @@ func ChangedKeys(plan harness.Plan) plankey.Set {
 	return changed
 }
 
-// search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
+// search calibrates, and runs tests until the budget is used up. A test that is active then ends early, unless it has
+// stalled, and is judged.
 func (s *search) search(ctx context.Context) error {
 	concurrent := reports.Plural(s.Parallel, "test") + " at a time"
 	if s.followsLoad {
@@ -236,13 +238,16 @@ func (s *search) search(ctx context.Context) error {
 	}
 	s.testers = newTesters(s.Parallel)
 	s.say("exploring %s for %s, seed %d, %s", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
-	budget, stop := context.WithCancel(ctx)
+	searching, stop := context.WithCancel(ctx)
 	defer stop()
 	s.stop = stop
+	s.stopped = searching.Done()
+	budget, expire := context.WithCancel(searching)
+	defer expire()
 
 	waiting, err := s.calibrateBesideRules(budget)
 	if s.only == nil {
-		defer time.AfterFunc(s.left(), stop).Stop()
+		defer time.AfterFunc(s.left(), expire).Stop()
 	}
 	if err == nil && s.only == nil {
 		err = s.testSizes(ctx)

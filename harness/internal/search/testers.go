@@ -31,6 +31,7 @@ type testers struct {
 
 	group   errgroup.Group
 	running atomic.Int64
+	stalled atomic.Int64  // of those that run
 	ended   chan struct{} // has a token after the end of a test
 }
 
@@ -41,7 +42,7 @@ func newTesters(least int) *testers {
 // await waits until a test may begin, and reports false if ctx ends first.
 func (t *testers) await(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		if t.running.Load() < int64(t.least) {
+		if t.running.Load() < int64(t.least)+t.replacements() {
 			return true
 		}
 		var measure <-chan time.Time
@@ -58,6 +59,26 @@ func (t *testers) await(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// replacements returns how many further tests run in any case, in place of those that have stalled. A fixed number of
+// tests stays as it is.
+func (t *testers) replacements() int64 {
+	stalled := t.stalled.Load()
+	if stalled == 0 || t.load == nil || t.load.available() < memoryPerTest {
+		return 0
+	}
+	return min(stalled, int64(t.least))
+}
+
+// noteStall records whether a test had stalled before, and whether it has now. It is safe for concurrent use.
+func (t *testers) noteStall(before, now bool) {
+	switch {
+	case now && !before:
+		t.stalled.Add(1)
+	case before && !now:
+		t.stalled.Add(-1)
+	}
 }
 
 // awaitRoom is like [testers.await] for a test that must not disturb the calibration, which runs beside it.

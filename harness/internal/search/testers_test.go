@@ -86,3 +86,23 @@ func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 		}
 	})
 }
+
+func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
+	for _, c := range []struct {
+		stalled, want int64
+		isFixed       bool
+	}{{0, 2, false}, {1, 3, false}, {5, 4, false}, {1, 2, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := machine{share: 0.9, testers: newTesters(2)}
+			if !c.isFixed {
+				m.testers.load = newLoad(m.busy, m.available, 0)
+			}
+			for range c.stalled {
+				m.testers.noteStall(false, true)
+			}
+			if got := fill(t.Context(), m.testers, m.testers.await); got != c.want {
+				t.Errorf("%+v: %d at a time", c, got)
+			}
+		})
+	}
+}

@@ -187,6 +187,9 @@ func (r *Run) recordOperation(e histories.Event) histories.Event {
 	switch e.Type {
 	case histories.OK:
 		r.counts.ok.Add(1)
+		if e.F != "read" { // some systems answer reads without a leader
+			r.activity.Note()
+		}
 	case histories.Fail:
 		r.counts.fail.Add(1)
 		if e.Refused {

@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -56,7 +57,8 @@ type Run struct {
 
 	initialLearners []string // the nodes that did not become voters during the start
 
-	keys *follow.Collector // nil unless the keys of a script are followed
+	keys     *follow.Collector // nil unless the keys of a script are followed
+	activity *activity.Meter   // nil unless the caller has one
 }
 
 // Config is what a run consists of.
@@ -217,6 +219,8 @@ func (r *Run) Test(ctx context.Context) error {
 	if err := r.Cluster.Begin(ctx); err != nil {
 		return err
 	}
+	r.activity = activity.Of(ctx)
+	r.activity.Note()
 	r.recordLearners()
 	stopObserving := r.observe(ctx) // the observer also records the recovery
 	defer stopObserving()

@@ -1,0 +1,48 @@
+package search
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/activity"
+)
+
+func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
+	const budget, never = time.Minute, time.Hour
+	for name, c := range map[string]struct{ stalls, recovers, stopped, want time.Duration }{
+		"it serves":           {never, never, never, budget},
+		"it has just paused":  {budget - time.Second, never, never, budget},
+		"it stays stuck":      {budget / 2, never, never, budget + maxProof},
+		"it recovers":         {budget / 2, budget + 5*time.Second, never, budget + 5*time.Second},
+		"the search ends":     {budget / 2, never, budget + 9*time.Second, budget + 9*time.Second},
+		"it ends before then": {budget / 2, never, budget - 9*time.Second, budget - 9*time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			searching, stop := context.WithTimeout(t.Context(), c.stopped)
+			defer stop()
+			ctx, expire := context.WithTimeout(searching, budget)
+			defer expire()
+			s := &search{
+				Options: Options{Budget: budget}, timing: realTime, started: time.Now(), testers: newTesters(1),
+				stopped: searching.Done(),
+			}
+			running, done := s.watchStall(ctx)
+			var counted int64
+			for ; running.Err() == nil; time.Sleep(100 * time.Millisecond) {
+				if now := time.Since(s.started); now < c.stalls || now >= c.recovers {
+					activity.Of(running).Note()
+				}
+				counted = max(counted, s.testers.stalled.Load())
+			}
+			done()
+			if took := time.Since(s.started); took < c.want || took > c.want+2*stallPoll {
+				t.Errorf("%s: the test ended after %s, want %s", name, took, c.want)
+			}
+			if (counted == 1) != (c.stalls == budget/2) || s.testers.stalled.Load() != 0 {
+				t.Errorf("%s: %d had stalled, and %d remain", name, counted, s.testers.stalled.Load())
+			}
+		})
+	}
+}
