@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -197,6 +198,12 @@ func faultRecords(events []histories.Event) map[int]*faultRecord {
 // skipped reports whether a random step failed because of other active faults.
 func (r *faultRecord) skipped() bool {
 	return r.fault.Drawn != "" && r.missed.Happened() && len(r.missed.Fault.Beside) > 0
+}
+
+// wasGivenUp reports whether a step has stopped to request a change of the members, as its schedule allows.
+func (r *faultRecord) wasGivenUp() bool {
+	limit, _ := time.ParseDuration(r.fault.Params["give-up-after"]) // 0 without the parameter
+	return limit > 0 && !r.effect.Happened() && r.missed.Happened()
 }
 
 // late reports whether the run ended before a random step began.

@@ -33,7 +33,7 @@ func (m *Members) Procedures(limit time.Duration, hasData func(node string) bool
 		"churn":          {Inject: f.beginChurn, Sustain: f.churn, Heal: f.endChurn},
 	}
 	for name, procedure := range procedures {
-		procedure.Inject = withPatience(procedure.Inject)
+		procedure.Inject = givingUp(procedure.Inject)
 		if isSlow {
 			procedure.Limit = limit
 		}
@@ -42,14 +42,14 @@ func (m *Members) Procedures(limit time.Duration, hasData func(node string) bool
 	return procedures
 }
 
-// withPatience returns an injection that gives up after the parameter patience, if its step has that.
-func withPatience(
+// givingUp returns an injection that ends after the parameter give-up-after, if its step has that.
+func givingUp(
 	inject func(context.Context, schedule.Planned) ([]string, error),
 ) func(context.Context, schedule.Planned) ([]string, error) {
 	return func(ctx context.Context, p schedule.Planned) ([]string, error) {
-		if patience := p.Params.Duration("patience"); patience > 0 {
+		if limit := p.Params.Duration("give-up-after"); limit > 0 {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, patience)
+			ctx, cancel = context.WithTimeout(ctx, limit)
 			defer cancel()
 		}
 		return inject(ctx, p)

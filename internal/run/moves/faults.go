@@ -145,7 +145,7 @@ func (s *Stage) Inject(kind Kind, nodes ...string) *Fault {
 // wait, so that a later move can interrupt the change.
 func (s *Stage) Request(kind Kind, node string, elections float64) *Fault {
 	s.tell(kind.requested, node)
-	return s.begin(kind.With("patience", s.timeOf(elections).Round(time.Millisecond)), []string{node})
+	return s.begin(kind.With("give-up-after", s.timeOf(elections).Round(time.Millisecond)), []string{node})
 }
 
 // Settle waits until a change of [Stage.Request] has taken effect, or was given up and undone, and reports which.

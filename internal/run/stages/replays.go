@@ -54,10 +54,9 @@ func nodeCatchingUp(sc *scene) {
 	delay := sc.DelayLinks(sc.node)
 	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
 	sc.restart(down, sc.node)
-	sc.Ask(sc.node)
 	sc.release()
-	sc.interruptCatchUp(catchUp, func(moves.CatchUp) moves.Observation {
-		return moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node)
-	})
-	sc.finish(delay)
+	sc.brake(delay)
+	sc.Ask(sc.node)
+	sc.Watch(sc.Delays(pick(sc, 0.1, 0.1, 2)), func() bool { return sc.HasCaughtUp(catchUp).IsSeen() })
+	sc.interrupt(moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node), sc.Lags(catchUp))
 }

@@ -104,7 +104,9 @@ func (sc *scene) interruptCatchUp(c moves.CatchUp, begun func(moves.CatchUp) mov
 			c = c.From(sc.leader)
 			return begun(c).IsSeen() || hasCaughtUp()
 		})
-		sc.Watch(sc.Delays(pick(sc, 0, 1.2, 3.2)+2*float64(turn)), hasCaughtUp)
+		if turn > 0 || sc.by.movesLeader {
+			sc.Watch(sc.Delays(pick(sc, 0, 1.2, 3.2)+2*float64(turn)), hasCaughtUp)
+		}
 		if turn > 0 && hasCaughtUp() {
 			return
 		}
@@ -151,6 +153,9 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 			sc.brake(sc.DelayLinks(taker))
 		} else {
 			sc.brake(sc.SlowDownSoon(taker))
+			for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
+				sc.holdLinks(spare) // or the leader would outrun a slow follower, and send it a snapshot
+			}
 		}
 		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
 		if stage == moves.FileReplaces && (sc.by.name == newLeaders || sc.oneIn(2)) { // otherwise its log may be empty

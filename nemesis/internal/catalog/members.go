@@ -20,10 +20,10 @@ var (
 		Name: "voters", Kind: Count, Default: "3", Least: "1", Most: "25",
 		Meaning: "how many voters must be left; with fewer the step does not take effect",
 	}
-	changePatience = schedule.Param{
-		Name: "patience", Kind: Duration, Default: "0s", Least: "0s", Most: "1h",
-		Meaning: "how long the change is requested; after that the step has not taken effect, and whatever it has changed " +
-			"is undone. 0s: as long as any fault may take",
+	giveUpAfter = schedule.Param{
+		Name: "give-up-after", Kind: Duration, Default: "0s", Least: "0s", Most: "1h",
+		Meaning: "how long the change is requested; after that the step is skipped, and whatever it has changed is " +
+			"undone. 0s: it must take effect",
 	}
 )
 
@@ -48,7 +48,7 @@ func (removeMember) About() About {
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
 		Meaning: "removes the node from the cluster and ends its process. At the end the node joins without data, first " +
 			"as a learner if the system has them, and becomes a voter again",
-		Params: []schedule.Param{minVoters, changePatience},
+		Params: []schedule.Param{minVoters, giveUpAfter},
 		Target: schedule.Always(Spare),
 		Needs:  needsRemoval, NeedsInVirtualTime: withData(needsRemoval),
 		Cards: []schedule.StepTemplate{template(Spare, nil, 1, 4), template(Leader, nil, 3, 4)},
@@ -72,7 +72,7 @@ func (removeRunning) About() About {
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
 		Meaning: "removes the node from the cluster, and leaves its process running with its old data, so that it still " +
 			"gets requests and sends messages. At the end it is killed, and joins as after the fault remove",
-		Params: []schedule.Param{minVoters, changePatience},
+		Params: []schedule.Param{minVoters, giveUpAfter},
 		Target: schedule.Always(Spare),
 		Needs:  needsRunning, NeedsInVirtualTime: withData(needsRunning),
 		Cards: []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
@@ -97,7 +97,7 @@ func (addMember) About() About {
 				Name: "as", Default: AsVoter, Allowed: []string{AsVoter, asLearner},
 				Meaning: "voter: it counts for every majority at once, while it has no data; learner: it has no vote",
 			},
-			minVoters, changePatience,
+			minVoters, giveUpAfter,
 		},
 		Target: schedule.Always(Removed),
 		Needs:  needsToAdd, NeedsInVirtualTime: withData(needsToAdd),
@@ -146,7 +146,7 @@ func (promoteMember) About() About {
 		Name: "promote", Group: members,
 		Meaning: "promotes a node, under load, that is a learner because of an active step of the fault demote or add. At " +
 			"the end it is a learner again, or stays a voter if that step has ended before",
-		Params: []schedule.Param{minVoters, changePatience},
+		Params: []schedule.Param{minVoters, giveUpAfter},
 		Target: schedule.Always(Learner),
 		Needs:  needsPromoted, NeedsInVirtualTime: needsPromoted,
 	}
