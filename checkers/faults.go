@@ -224,6 +224,7 @@ func (e *FaultsEvidence) add(r *faultRecord) {
 		e.Late++
 	case r.skipped():
 		e.Skipped++
+	case r.wasGivenUp(): // the proof of its healing says what the members are
 	case !r.effect.Happened() && r.missed.Happened():
 		problem("%s", histories.MissedText(r.missed.Error))
 	case !r.effect.Happened():

@@ -124,7 +124,7 @@ func (s *search) cellTest(rule rules.Rule, seed uint64) test {
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
 	rule.Snapshots = rule.Cell.Snapshots || oneIn(2) // for its settings
 	rule.Batches = oneIn(2)
-	rule.Timed = rule.Cell.ReadsLogs
+	rule.Timed = rule.Cell.CatchesUp
 	t, _ := s.scriptTest(rule, seed)
 	s.varyThresholds(&t.plan, rule, random)
 	t.faults.Script.May = lists.Filter(rule.Options(), func(option string) bool {
@@ -156,9 +156,10 @@ const leastThreshold, mostThreshold = 2, 100
 // chunkSetting matches the settings that divide a snapshot into messages.
 var chunkSetting = lazy.Compile(`(?i)chunk`)
 
-// varyThresholds draws the settings of snapshots from their low values, because the lowest ones hide the log. Chunks are
-// always small.
+// varyThresholds draws the settings of snapshots from their low values, because the lowest ones hide the log and
+// take most time. A script that waits for a node's own snapshot keeps the lowest, and chunks are always small.
 func (s *search) varyThresholds(plan *harness.Plan, rule rules.Rule, random *rand.Rand) {
+	awaitsOwn := rule.Cell.Snapshots && !rule.Cell.CatchesUp
 	for _, setting := range s.system.Settings {
 		low := lists.Filter(setting.Values, func(value string) bool {
 			number, _ := strconv.Atoi(value) // 0 for another kind of value
@@ -169,7 +170,7 @@ func (s *search) varyThresholds(plan *harness.Plan, rule rules.Rule, random *ran
 		case !rule.Snapshots:
 		case chunkSetting.MatchString(setting.Name):
 			value = lowThreshold(setting.Values)
-		case snapshotSetting.MatchString(setting.Name) && len(low) > 0:
+		case snapshotSetting.MatchString(setting.Name) && len(low) > 0 && !awaitsOwn:
 			value = low[random.IntN(len(low))]
 		}
 		if value != "" {

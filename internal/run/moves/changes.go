@@ -61,7 +61,7 @@ func (s *Stage) Change(leader string, count int) Writes {
 	w := s.newWrites(leader)
 	made := 0
 	for made < count && s.isActive() {
-		requests := s.sendChanges(leader, made)
+		requests := s.sendChanges(leader, made, s.window)
 		s.await(s.requestTimeout(), func() bool { return haveEnded(requests) })
 		if !s.await(0, func() bool { return haveAnswers(requests) }) {
 			break
@@ -78,22 +78,26 @@ func (s *Stage) Change(leader string, count int) Writes {
 }
 
 // ChangeUntil is like [Stage.Change], but returns as soon as something is seen, while its last changes may be open. It
-// goes no faster than a node stores the changes, so that a slow node needs no snapshot from the leader.
-func (s *Stage) ChangeUntil(leader, node string, count int, observe func() Observation) Observation {
+// goes no faster than a node stores the changes, so that a slow node needs no snapshot from the leader. Single changes
+// alternate with several, so that such a node learns of two commits at once, and takes its snapshots at other entries.
+func (s *Stage) ChangeUntil(leader, node string, count int, observe func() Observation) (o Observation) {
 	s.tell("%s gets changes", leader)
-	var o Observation
 	var sent Writes
-	for made := 0; made < count && s.isActive(); {
-		requests := s.sendChanges(leader, made)
+	for made := 0; made < count && s.isActive() && !o.IsSeen(); {
+		isSingle := made%window == 0
+		requests := s.sendChanges(leader, made, 1)
+		if !isSingle && s.window > 1 {
+			requests = append(requests, s.sendChanges(leader, made+1, window-2)...)
+		}
 		made += len(requests)
 		sent.requests = append(sent.requests, lists.Filter(requests, (*request).isFollowed)...)
 		last := follow.Key(sent.keys()[sent.Count()-1])
 		s.watchFor(s.requestTimeout(), func() bool {
+			hasEnded := s.await(s.linkDelay()/4, func() bool { return haveEnded(requests) })
 			o = observe()
-			return o.IsSeen() || s.await(0, func() bool { return haveEnded(requests) }) &&
-				s.lastLook.Holds(node, last, follow.Latest) != follow.No
+			return o.IsSeen() || hasEnded && (isSingle || s.lastLook.Holds(node, last, follow.Latest) != follow.No)
 		})
-		if o.IsSeen() || !s.await(0, func() bool { return haveAnswers(requests) }) {
+		if !s.await(0, func() bool { return haveAnswers(requests) }) {
 			break
 		}
 	}
@@ -117,8 +121,8 @@ func haveAnswers(requests []*request) bool {
 }
 
 // sendChanges sends the next changes of a move that has made a number of them.
-func (s *Stage) sendChanges(leader string, made int) (requests []*request) {
-	for i := made; i < made+s.window; i++ {
+func (s *Stage) sendChanges(leader string, made, count int) (requests []*request) {
+	for i := made; i < made+count; i++ {
 		c := s.nthChange(i)
 		requests = append(requests, s.sendOp(c.op, s.frontOf(leader), c.key, s.requestTimeout()))
 	}

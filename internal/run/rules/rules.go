@@ -81,7 +81,7 @@ func Named(name string) (Rule, bool) {
 // line of a log.
 func AwaitsSnapshots(name string) bool {
 	r := byName()[name]
-	return r.Snapshots || r.Cell != nil && r.Cell.ReadsLogs
+	return r.Snapshots || r.Cell != nil && r.Cell.CatchesUp
 }
 
 // Describe says in a cluster how the script is to be played.

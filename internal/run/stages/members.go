@@ -8,7 +8,7 @@ import (
 // A change of the members needs four nodes, so that three voters can lose their leader while the fourth is no voter.
 
 var addMember = procedure{
-	name: "add-member", minNodes: 4, readsLogs: true, faults: []moves.Kind{moves.Remove, moves.AddVoter},
+	name: "add-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
 	options: []Option{learners},
 	stages: []stage{
 		{name: "appended", when: "while only the leader has a new member", reach: appended(toAdd), likely: []string{newLeader}},

@@ -3,7 +3,7 @@ package stages
 import "github.com/capsize-raft/capsize/internal/run/moves"
 
 var sendSnapshot = procedure{
-	name: "send-snapshot", minNodes: 3, snapshots: true, readsLogs: true, options: []Option{Removals},
+	name: "send-snapshot", minNodes: 3, snapshots: true, catchesUp: true, options: []Option{Removals},
 	faults: []moves.Kind{moves.Delay},
 	stages: []stage{
 		{

@@ -25,7 +25,7 @@ type Cell struct {
 	Options   []Option
 	Sizes     []int // of the clusters on which it plays, the cheapest first
 	Snapshots bool  // it needs frequent snapshots
-	ReadsLogs bool  // it looks for the transfer of a snapshot in the logs
+	CatchesUp bool  // a node gets a snapshot of the leader, which the script looks for in the logs
 	IsLikely  bool  // public reports have bugs in it, so a short search plays it first
 }
 
@@ -56,7 +56,7 @@ type procedure struct {
 	options   []Option
 	minNodes  int
 	snapshots bool
-	readsLogs bool
+	catchesUp bool
 }
 
 // stage is a stage of a procedure.
@@ -91,7 +91,7 @@ func newCell(p procedure, st stage, by interruption) Cell {
 		Procedure: p.name, Stage: st.name, Interruption: by.name,
 		Statement: "The cluster survives " + by.what + " " + st.when,
 		Faults:    slices.Concat(p.faults, st.faults, by.faults), Options: append([]Option{restarts}, p.options...),
-		Snapshots: p.snapshots, ReadsLogs: p.readsLogs, IsLikely: slices.Contains(st.likely, by.name),
+		Snapshots: p.snapshots, CatchesUp: p.catchesUp, IsLikely: slices.Contains(st.likely, by.name),
 	}
 	for size := p.minNodes; size <= maxNodes; size++ {
 		c.Sizes = append(c.Sizes, size)
