@@ -100,6 +100,9 @@ func (s *Stage) ChangeUntil(leader, node string, count int, observe func() Obser
 		if !s.await(0, func() bool { return haveAnswers(requests) }) {
 			break
 		}
+		if !isSingle && !o.IsSeen() { // the node's answer is on its way
+			o = s.AwaitSeen(s.Delays(2), observe)
+		}
 	}
 	s.keepLast(sent.keys())
 	return o

@@ -157,6 +157,7 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 				sc.holdLinks(spare) // or the leader would outrun a slow follower, and send it a snapshot
 			}
 		}
+		sc.Wait(0.15) // for the node to apply the earlier writes
 		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
 		if stage == moves.FileReplaces && (sc.by.name == newLeaders || sc.oneIn(2)) { // otherwise its log may be empty
 			sc.Write(sc.leader, 1)
