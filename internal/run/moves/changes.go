@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -15,14 +16,14 @@ import (
 
 // registers are the keys of an attempt that are written more than once.
 type registers struct {
-	unchanged []int64 // each is overwritten or deleted once, so that no later change can cover a loss
+	unchanged []int64 // each is changed only once, so that no later change can cover a loss
 	swapped   int64   // the key that gets all swaps; 0: none
 	value     int64   // which it has if they have all taken effect
 	isPrimed  bool    // the swap was sent that is to find another value
 }
 
-// spareRegisters is how many overwrites and deletes an attempt can make.
-const spareRegisters = 8
+// spareRegisters is how many of the registers are changed only once.
+const spareRegisters = 11
 
 // change is an update with its key.
 type change struct {
@@ -101,11 +102,22 @@ func (s *Stage) ChangeUntil(leader, node string, count int, observe func() Obser
 			break
 		}
 		if !isSingle && !o.IsSeen() { // the node's answer is on its way
-			o = s.AwaitSeen(s.Delays(2), observe)
+			o = s.AwaitSeen(s.Delays(0.75), observe)
 		}
 	}
 	s.keepLast(sent.keys())
 	return o
+}
+
+// OfferSwap is like [Stage.Offer] with a swap among the writes, if the system has swaps. A node that forwards it again
+// after a lost answer reports that it was refused, although it has taken effect.
+func (s *Stage) OfferSwap(node string) {
+	if r := &s.attempt.registers; r.swapped != 0 && len(r.unchanged) > 0 {
+		c := s.changeOnce(register.CAS, histories.Ints(r.unchanged[0], s.newNumber()))
+		s.tellAs(evidence.ScriptLeftOpen, "%s gets a swap of %s, which is left open", node, keyName(c.key))
+		s.sendOp(c.op, s.frontOf(node), c.key, s.timeOf(openTime))
+	}
+	s.Offer(node)
 }
 
 // keepLast keeps the last of some keys for the later reads.

@@ -230,9 +230,9 @@ func (s *Stage) Delay() *Fault {
 	return f
 }
 
-// DelayLinks is like [Stage.Delay] for the links of one node.
-func (s *Stage) DelayLinks(node string) *Fault {
-	by := max(s.linkDelay().Round(time.Millisecond), time.Millisecond)
+// DelayLinks is like [Stage.Delay] for the links of one node, with a share of the usual delay.
+func (s *Stage) DelayLinks(node string, share float64) *Fault {
+	by := max(time.Duration(share*float64(s.linkDelay())).Round(time.Millisecond), time.Millisecond)
 	own, others := []string{node}, s.Others(node)
 	pairs := slices.Concat(schedule.Between(own, others), schedule.Between(others, own))
 	kind := Delay.With("by", by).With("pairs", pairList(pairs))
@@ -242,7 +242,7 @@ func (s *Stage) DelayLinks(node string) *Fault {
 	return f
 }
 
-// Delays returns the time of some delays of [Stage.DelayLinks], in elections.
+// Delays returns the time of some usual delays, in elections.
 func (s *Stage) Delays(count float64) float64 {
 	return count * float64(s.linkDelay()) / float64(s.cluster.Election)
 }

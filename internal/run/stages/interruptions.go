@@ -109,7 +109,7 @@ func crash(name, what string, kind moves.Kind, strikesLeader bool) interruption 
 func breakConnection(sc *scene, from, to string) {
 	broken := sc.Block(moves.Reset, only(from), only(to))
 	sc.release()
-	sc.Offer(sc.node)
+	sc.OfferSwap(sc.node)
 	sc.Wait(0.15)
 	if sc.change == nil { // otherwise the leader may have no quorum
 		sc.Change(sc.leader, pick(sc, 0, someChanges))
@@ -122,12 +122,14 @@ func breakConnection(sc *scene, from, to string) {
 func delayRequests(sc *scene) {
 	late := sc.Block(moves.Partition, only(sc.leader), only(sc.node))
 	if sc.oneIn(2) {
+		sc.OfferSwap(sc.node)
+		sc.Wait(0.05) // for the node to forward it
 		sc.depose(sc.Connect)
 		sc.proceedWithout(sc.leader)
 	} else {
 		sc.Connect(sc.Others(sc.node)...)
 		sc.release()
-		sc.Offer(sc.node)
+		sc.OfferSwap(sc.node)
 		sc.proceedWithout(sc.node)
 		sc.rejoin()
 	}
@@ -142,7 +144,7 @@ func delayRequests(sc *scene) {
 func delayAnswers(sc *scene) {
 	late := sc.Block(moves.Partition, only(sc.node), only(sc.leader))
 	sc.release()
-	sc.Offer(sc.node)
+	sc.OfferSwap(sc.node)
 	sc.proceedWithout(sc.node)
 	sc.rejoin()
 	if sc.oneIn(2) {

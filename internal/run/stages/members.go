@@ -165,7 +165,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 
 func newMemberCatchingUp(sc *scene) {
 	sc.prepareChange(toAdd)
-	delay := sc.DelayLinks(sc.node)
+	delay := sc.DelayLinks(sc.node, 1)
 	catchUp := sc.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
 	sc.requestChange(repeated)
 	sc.Expect(sc.Settle(sc.change.request), "%s could not be added", sc.node)

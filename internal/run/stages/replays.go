@@ -51,7 +51,7 @@ func nodeAlone(sc *scene) {
 
 func nodeCatchingUp(sc *scene) {
 	down, missed := sc.crashWithLog()
-	delay := sc.DelayLinks(sc.node)
+	delay := sc.DelayLinks(sc.node, 1)
 	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
 	sc.restart(down, sc.node)
 	sc.release()

@@ -34,7 +34,7 @@ var takeSnapshot = procedure{
 		},
 		{
 			name: "compacted", when: "just after a node has compacted its log", reach: ownSnapshotAt(moves.FileReplaces),
-			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders, nodePower},
+			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders, nodePower}, repeats: 3,
 		},
 	},
 }
@@ -82,7 +82,7 @@ func (sc *scene) followLeader() {
 
 func snapshotOnItsWay(sc *scene) {
 	missed := sc.fallBehind()
-	delay := sc.DelayLinks(sc.node)
+	delay := sc.DelayLinks(sc.node, 1)
 	sc.interruptCatchUp(sc.beginCatchUp(missed), sc.Sends)
 	sc.finish(delay)
 }
@@ -131,7 +131,7 @@ func snapshotBeingStored(sc *scene) {
 
 func snapshotStored(sc *scene) {
 	missed := sc.fallBehind()
-	sc.brake(sc.DelayLinks(sc.node))
+	sc.brake(sc.DelayLinks(sc.node, 1))
 	catchUp := sc.beginCatchUp(missed)
 	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.HasCaughtUp(catchUp) })
 	sc.followLeader()
@@ -150,7 +150,7 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 			taker = sc.leader
 		}
 		if stage == moves.FileReplaces {
-			sc.brake(sc.DelayLinks(taker))
+			sc.brake(sc.DelayLinks(taker, 0.3)) // a round trip is shorter than a heartbeat
 		} else {
 			sc.brake(sc.SlowDownSoon(taker))
 			for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {

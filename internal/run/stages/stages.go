@@ -67,6 +67,8 @@ type stage struct {
 	reach  func(*scene)
 	faults []moves.Kind
 	likely []string // the names of the interruptions for [Cell].IsLikely
+	// repeats is how often a test plays such a cell, if the stage is quickly reached and its bugs show only by chance.
+	repeats int
 }
 
 var procedures = []procedure{sendSnapshot, takeSnapshot, addMember, promoteMember, removeMember, transfer, replay}
@@ -92,6 +94,9 @@ func newCell(p procedure, st stage, by interruption) Cell {
 		Statement: "The cluster survives " + by.what + " " + st.when,
 		Faults:    slices.Concat(p.faults, st.faults, by.faults), Options: append([]Option{restarts}, p.options...),
 		Snapshots: p.snapshots, CatchesUp: p.catchesUp, IsLikely: slices.Contains(st.likely, by.name),
+	}
+	if c.IsLikely {
+		c.Repeats = st.repeats
 	}
 	for size := p.minNodes; size <= maxNodes; size++ {
 		c.Sizes = append(c.Sizes, size)
