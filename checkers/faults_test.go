@@ -177,3 +177,21 @@ func TestRandomFaultsMayGetIntoEachOthersWay(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAChangeWithALimitMayBeGivenUp(t *testing.T) {
+	for limit, want := range map[string]Verdict{"300ms": Valid, "0s": Unknown} {
+		l := new(timeline)
+		for i, phase := range []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed} {
+			l.fault(float64(i), 1, phase, "n1")
+		}
+		for i, phase := range []histories.Phase{histories.Inject, histories.Missed} {
+			l.fault(float64(10+i), 2, phase, "n2")
+		}
+		for _, e := range l.events[len(l.events)-2:] {
+			e.Fault.Params = map[string]string{"give-up-after": limit}
+		}
+		if got := judged(t, &Faults{Planned: 2}, l.events); got.Verdict != want {
+			t.Errorf("with the limit %s the result is %s: %s", limit, got.Verdict, got.Summary)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 var fiveNodes = []string{"n1", "n2", "n3", "n4", "n5"}
@@ -236,3 +237,22 @@ type leftDown struct {
 }
 
 func (l leftDown) DownBy(node string) int { return l.by[node] }
+
+func TestAChangeIsGivenUpOnlyAfterItsOwnLimit(t *testing.T) {
+	five := voters(fiveNodes...)
+	for limit, want := range map[string]time.Duration{"2s": 2 * time.Second, "0s": time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			m := New(views{"n1": five, "n2": five, "n3": five}, fiveNodes, new(stubs), func(context.Context, string) error {
+				return nil
+			})
+			remove := m.Procedures(time.Minute, func(string) bool { return true })["remove"]
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			began := time.Now()
+			_, err := remove.Inject(ctx, schedule.Planned{ID: 1, Nodes: []string{"n5"}, Params: schedule.Params{"give-up-after": limit}})
+			if took := time.Since(began); err == nil || took != want {
+				t.Errorf("with the limit %s it took %s: %v", limit, took, err)
+			}
+		})
+	}
+}

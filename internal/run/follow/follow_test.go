@@ -105,15 +105,15 @@ func TestACopyHasKeysThatTheNodeHadBefore(t *testing.T) {
 			append(log[:3:3], follow.Change{Kind: follow.Stored, File: 2, Old: true, Keys: keyscan.KeysOf(a, b)}), nil,
 		},
 		"its own snapshot": {
-			append(log[:3:3], change(follow.Stored, 2, 30, a, b)), []follow.Copy{{After: 28, By: 30}},
+			append(log[:3:3], change(follow.Stored, 2, 30, a, b)), []follow.Copy{{File: 2, After: 28, By: 30}},
 		},
 		"a received snapshot": {
 			append(log[:3:3], change(follow.Stored, 2, 30, a, b, c, d)),
-			[]follow.Copy{{Fresh: keyscan.KeysOf(c, d), After: 28, By: 30}},
+			[]follow.Copy{{Fresh: keyscan.KeysOf(c, d), File: 2, After: 28, By: 30}},
 		},
 		"a snapshot in two writes": {
 			append(log[:3:3], change(follow.Stored, 2, 30, c), change(follow.Stored, 2, 31, a)),
-			[]follow.Copy{{Fresh: keyscan.KeysOf(c), After: 28, By: 30}},
+			[]follow.Copy{{Fresh: keyscan.KeysOf(c), File: 2, After: 28, By: 30}},
 		},
 		"a node that never appends": {
 			append(log[:1:1], change(follow.Stored, 2, 30, a, b, c), change(follow.Gone, 1, 30, a)), nil,

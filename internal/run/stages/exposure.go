@@ -79,10 +79,13 @@ func (sc *scene) elect(node, leader string, earlier []string, crash *moves.Fault
 	if crash != nil {
 		sc.End(crash)
 	}
-	if sc.oneIn(2) {
-		sc.AskUntilAnswered(node)
+	sc.Ask(node)
+	winner := sc.TryServe(2*serveLimit, quorum...)
+	if winner == "" { // only a quorum whose nodes all reach each other must serve
+		sc.Connect(quorum...)
+		winner = sc.Need(node, quorum...)
 	}
-	sc.AwaitElected(node, quorum[1:]...)
+	sc.Expect(winner == node, "%s became the leader instead of %s", winner, node)
 	return quorum
 }
 

@@ -1,0 +1,104 @@
+package search
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func withCells(t *testing.T, durable bool) *search {
+	s := calibratedWith(t, harness.DefaultPlan(), durable)
+	s.prepareCells()
+	return s
+}
+
+// playCells returns the next cells of a search.
+func playCells(s *search, count int) (played []*cell) {
+	for range count {
+		c := s.nextCell()
+		c.begun++
+		played = append(played, c)
+	}
+	return played
+}
+
+func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
+	procedures := make(map[string]bool)
+	for _, c := range playCells(withCells(t, true), 7) {
+		procedures[c.Cell.Procedure] = c.Cell.IsLikely
+	}
+	for procedure, isLikely := range procedures {
+		if len(procedures) != 7 || !isLikely {
+			t.Errorf("%s among %v", procedure, procedures)
+		}
+	}
+}
+
+func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
+	s := withCells(t, true)
+	likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
+	playCells(s, len(rules.Cells())+likely)
+	for _, c := range s.cells {
+		if want := map[bool]int{true: 2, false: 1}[c.Cell.IsLikely]; c.begun != want {
+			t.Errorf("%s had %d tests", c.Name, c.begun)
+		}
+	}
+}
+
+func TestAStageThatNoTestObservesGetsFewerTests(t *testing.T) {
+	for reached, wantsFirst := range map[int]bool{0: false, 1: true} {
+		s := withCells(t, true)
+		i := slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "replay.starting.node-power" })
+		s.cells[i].line.Add(reports.Interruption{Tests: unobservedTests, Reached: reached})
+		likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
+		if slices.Contains(playCells(s, likely-1+reached), s.cells[i]) != wantsFirst {
+			t.Errorf("after %d tests that reached it, it had %d", reached, s.cells[i].begun)
+		}
+	}
+}
+
+func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
+	s := withCells(t, false)
+	for _, c := range s.cells {
+		script := s.cellTest(c.Rule, 1).faults.Script
+		for _, step := range c.With(script.May).Faults() {
+			if step.Fault == "kill" || step.Fault == powerFailure {
+				t.Errorf("%s has the fault %s", c.Name, step.Fault)
+			}
+		}
+	}
+	i := slices.IndexFunc(s.result.Stages, func(c reports.Interruption) bool { return c.By == "node-restart" })
+	if len(s.cells) == 0 || !strings.Contains(s.result.Stages[i].Why, "data") {
+		t.Errorf("%d cells remain, and a restart is left out because %q", len(s.cells), s.result.Stages[i].Why)
+	}
+}
+
+func TestTheTestsOfACellDiffer(t *testing.T) {
+	s := withCells(t, true)
+	s.system.Deletes = true
+	s.system.Workloads = []string{"register", "list-append", "lock"}
+	s.system.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"10000", "100", "20", "5"}}}
+	rule, _ := rules.Named("send-snapshot.sending.new-leader")
+	var seen []string
+	for seed := range uint64(40) {
+		plan := s.cellTest(rule, seed).plan
+		if plan.Workload == "register" && !plan.Deletes {
+			t.Errorf("the node misses no delete with the seed %d", seed)
+		}
+		seen = lists.Union(seen, append(plan.Settings, plan.Workload, clustersOf(plan.Nodes)))
+	}
+	slices.Sort(seen)
+	want := []string{
+		"clusters of 3 nodes", "clusters of 4 nodes", "list-append", "register",
+		"snapshot-entries=100", "snapshot-entries=20", "snapshot-entries=5",
+	}
+	if !slices.Equal(seen, want) {
+		t.Errorf("%q", seen)
+	}
+}
