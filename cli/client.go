@@ -30,8 +30,8 @@ const optionsOfClient = `  swaps: true # whether it performs compare-and-swaps
   # workloads: [queue, bank] # what it performs besides reads and writes of registers
   # registers: false # if it performs only those
 
-# The program also reports a node's role and term, which many rules need. Turn this on when its function status works.
-# status: {program: true}
+# The program also reports a node's role and term, which many rules need. Remove this line if it cannot.
+status: {program: true}
 `
 
 var clientPrograms = map[string]clientProgram{

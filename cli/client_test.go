@@ -52,10 +52,6 @@ func TestTheClientProgramsOfInitWork(t *testing.T) {
 			if err := initIn(t, nil, "init", "--client", language); err != nil {
 				t.Fatal(err)
 			}
-			file, _ := os.ReadFile("system.yaml")
-			if err := os.WriteFile("system.yaml", bytes.ReplaceAll(file, []byte("# status:"), []byte("status:")), 0o644); err != nil {
-				t.Fatal(err)
-			}
 			for losesWrites, want := range map[bool]string{false: "7 of 7 operations", true: "WRONG: want the value 41"} {
 				server := httptest.NewServer(&starterStore{values: make(map[string]string), losesWrites: losesWrites})
 				defer server.Close()

@@ -30,15 +30,13 @@ func Starter(path string) string {
 	return strings.ReplaceAll(starter, "{{FILE}}", path)
 }
 
-// StarterWith is like [Starter], but has other keys in place of the requests of clients.
+// StarterWith is like [Starter], but has other keys in place of the requests of clients and for the status.
 func StarterWith(path, keys string) string {
 	before, rest, _ := strings.Cut(Starter(path), "# The requests of clients.")
 	_, after, _ := strings.Cut(rest, "\n\n")
+	_, after, _ = strings.Cut(after, "\n\n") // the status is a request of HTTP too
 	if strings.Contains(keys, "\ninstall:") {
 		before = installExample.ReplaceAllString(before, "")
-	}
-	if strings.Contains(keys, "# status:") {
-		_, after, _ = strings.Cut(after, "\n\n")
 	}
 	return before + keys + "\n" + after
 }

@@ -78,12 +78,12 @@ client:
   # A system that has only those needs no get and put. For a protocol other than HTTP, checker init --client python
   # (or go) creates a client program.
 
-# How a node reports its role: faults then find the leader at once, and terms are checked.
-# status:
-#   method: GET
-#   path: /status
-#   leader: '{{eq .Answer.role "leader"}}'
-#   term: term # of an answer in text: "match: 'term=(\d+)'" and "term: $1"
+# How a node reports its role and term, which many rules need. Remove these lines if it cannot.
+status:
+  method: GET
+  path: /status
+  leader: '{{eq .Answer.role "leader"}}'
+  term: term # of an answer in text: "match: 'term=(\d+)'" and "term: $1"
 
 # How a node reports what it has applied: the replicas are then compared at the end.
 # state: {method: GET, path: /state, at: applied, parts: {data: digest}}

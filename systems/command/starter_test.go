@@ -15,6 +15,8 @@ func store(forgets bool) http.HandlerFunc {
 		body, _ := io.ReadAll(r.Body)
 		value, known := keys[r.URL.Path]
 		switch {
+		case r.URL.Path == "/status":
+			_, _ = io.WriteString(w, `{"role": "leader", "term": 7}`)
 		case r.Method == http.MethodPut:
 			if !forgets {
 				keys[r.URL.Path] = string(body)
@@ -36,7 +38,7 @@ func TestTheStarterFileIsValidAndDetectsALostWrite(t *testing.T) {
 		server := httptest.NewServer(store(forgets))
 		t.Cleanup(server.Close)
 		trials, err := TryNode(t.Context(), spec, server.URL)
-		if err != nil || len(trials) != 3 {
+		if err != nil || len(trials) != 4 || trials[3].Meaning != "leader in term 7" {
 			t.Fatalf("%+v, %v", trials, err)
 		}
 		if last := trials[2]; last.Wrong != want || last.Outcome != "ok" {
@@ -51,7 +53,7 @@ func TestTheStarterFileLeavesAWriteWithStatus503Indeterminate(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	trials, err := TryNode(t.Context(), loaded(t, Starter("two\nlines.yaml")), server.URL)
-	if err != nil || len(trials) != 3 || trials[0].Outcome != "fail" || trials[1].Outcome != "info" {
+	if err != nil || len(trials) != 4 || trials[0].Outcome != "fail" || trials[1].Outcome != "info" {
 		t.Errorf("want a failed read and an indeterminate write: %+v, %v", trials, err)
 	}
 }

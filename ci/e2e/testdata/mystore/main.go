@@ -46,6 +46,13 @@ func main() {
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		owners[names[crc32.ChecksumIEEE([]byte(r.URL.Path))%uint32(len(names))]].ServeHTTP(w, r)
 	})
+	http.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) {
+		role := "follower"
+		if *id == names[0] {
+			role = "leader"
+		}
+		_, _ = io.WriteString(w, `{"role": "`+role+`", "term": 1}`)
+	})
 	go func() { log.Fatal(http.ListenAndServe(*raft, nil)) }()
 	log.Fatal(http.ListenAndServe(*listen, nil))
 }
