@@ -23,17 +23,13 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	if err != nil {
 		return nil, err
 	}
-	plan.Nemesis, plan.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
+	resolved.Nemesis, resolved.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
 	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
-		plan.Nodes = min(plan.Nodes, doctorContainers)
-	}
-	resolved, err = plan.resolve()
-	if err != nil {
-		return nil, err
+		resolved.Nodes = min(plan.Nodes, doctorContainers)
 	}
 	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(_ *run, d *deploy.Deployment) (err error) {
 		survey, err = d.Install(ctx, deploy.Needs{
-			AllFaults: true, Disks: true, Names: true, Probes: plan.needsProbes(planned),
+			AllFaults: true, Disks: true, Names: true, Probes: resolved.needsProbes(planned),
 		})
 		if err != nil {
 			return err
