@@ -432,11 +432,15 @@ func (f *Fault) note(e histories.Event, now time.Duration) {
 func (s *Stage) faultLimit() time.Duration { return 4 * s.cluster.Patience }
 
 func (s *Stage) awaitEffect(f *Fault) {
+	began := s.now()
 	var state Fault
 	s.await(s.faultLimit(), func() bool {
 		state = *f
 		return f.isDecided()
 	})
+	if s.isActive() && !state.effective && s.now()-began > s.cluster.Patience {
+		s.misses = maxMisses - 1 // the system refuses it, so further attempts would only wait as long
+	}
 	s.Expect(state.effective, "the fault %s did not take effect: %s", f.kind.fault, state.problem)
 	if f.kind.begins != "" {
 		s.tell(f.kind.begins, lists.And(f.nodes))

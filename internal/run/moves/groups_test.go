@@ -143,3 +143,20 @@ func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 		})
 	}
 }
+
+func TestAFaultThatIsRefusedForLongIsNotTriedAgain(t *testing.T) {
+	for isRefusedAtOnce, want := range map[bool]int{true: 0, false: maxMisses - 1} {
+		perform := func(_ schedule.Step, listen func(histories.Event)) func() {
+			if isRefusedAtOnce {
+				listen(histories.Event{Fault: &histories.Fault{Phase: histories.Missed}})
+			}
+			return func() {}
+		}
+		onStage(t, Cluster{Perform: perform}, func(s *Stage) {
+			s.Inject(Demote, "n1")
+			if s.isActive() || s.misses != want {
+				t.Errorf("at once: %v: %d misses: %q", isRefusedAtOnce, s.misses, s.attempt.why)
+			}
+		})
+	}
+}
