@@ -130,6 +130,8 @@ type Result struct {
 	Skip bool `json:"skipped,omitempty"`
 	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.
 	Needs Need `json:"needs,omitempty"`
+	// Advice words Needs for a user without a system file, if the usual words do not suit one. See [Result.Needed].
+	Advice string `json:"advice,omitempty"`
 	// Incomplete is set if the checker found none of the anomalies that it knows, but has not proven the promised model.
 	// That is as much as Elle's cycle search shows.
 	Incomplete bool `json:"incomplete,omitempty"`

@@ -83,7 +83,7 @@ func (e *CoverageEvidence) String() string {
 		}
 	}
 	if e.LeaderUnknown {
-		return strings.Join(parts, ", ") + "; no node reports the leader, but " + revealsLeader
+		return strings.Join(parts, ", ") + "; no node reports the leader"
 	}
 	return strings.Join(parts, ", ")
 }

@@ -1,6 +1,9 @@
 package checkers
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Need names what a checker lacked in order to check everything that it can.
 type Need string
@@ -41,6 +44,9 @@ func (n Need) Advice() string {
 	}
 	return string(n)
 }
+
+// Needed returns what the user of the run must provide for the check, as the object of "needs".
+func (r Result) Needed() string { return cmp.Or(r.Advice, r.Needs.Advice()) }
 
 // NotChecked is the prefix of the summary of a checker without input from the system.
 const NotChecked = "not checked: "

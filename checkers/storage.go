@@ -18,5 +18,6 @@ func missedData(events []histories.Event) []string {
 		others = fmt.Sprintf(" (likewise %s)", plural(len(problems)-1, "other node"))
 	}
 	return []string{"disk faults did not reach the data: " + problems[0] + others +
-		"; let the program store everything in the directory that `data` names (in Go, Process.Data)"}
+		"; let the program store everything in the directory that `data` names (in Go, Process.Data; for Maelstrom, " +
+		"its working directory)"}
 }

@@ -164,7 +164,7 @@ func (s *testsuite) addResult(r *Run, result checkers.Result) {
 	case result.Skipped():
 		c.Skipped = &skipped{Message: xmlText(oneLine(result.Summary))}
 		if result.Needs != "" {
-			c.Skipped.Text = xmlText("The check needs " + result.Needs.Advice() + ".")
+			c.Skipped.Text = xmlText("The check needs " + result.Needed() + ".")
 		}
 	case result.Verdict == checkers.Valid:
 	case result.EffectiveVerdict() == checkers.Invalid:

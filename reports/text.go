@@ -278,7 +278,7 @@ func (t *terminal) skipped(results []checkers.Result) {
 	var reasons []string
 	names := make(map[string][]string) // by reason
 	for _, result := range results {
-		name, reason := result.Checker, "needs "+result.Needs.Advice()
+		name, reason := result.Checker, "needs "+result.Needed()
 		switch {
 		case result.Skipped() && result.Needs == "":
 			reason = strings.TrimPrefix(result.Summary, checkers.NotChecked)

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,6 +32,7 @@ func (o *outcome) judge(ctx context.Context, plan *Plan) decision {
 func (o *outcome) record(dir rundir.Directory, facts rundir.Facts) *rundir.Run {
 	facts.Nodes, facts.Ended, facts.Planned = o.Nodes, facts.Started.Add(o.Virtual), len(o.Schedule.Steps)
 	facts.Virtual, facts.LeaderUnreported = true, !o.Reports
+	facts.StatusAdvice = statusAdvice
 	facts.GoTest = &rundir.GoTest{
 		Stuck: o.Stuck, StopTimeout: stopLimit, Goroutines: excerpt(o.Remain), Deadlocked: o.Deadlocked,
 	}
@@ -47,6 +47,7 @@ func (p *Plan) judgeOptions(dir rundir.Directory) verdict.Options {
 	return verdict.Options{
 		Workload:     p.Workload.Checkers(checkLimits(dir)),
 		QuorumServes: &checkers.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: p.minOK(),
+		Advice: needsOfTests,
 	}
 }
 
@@ -75,12 +76,12 @@ func decisionOf(j *rundir.Judgement) decision {
 	first := j.Results[slices.IndexFunc(j.Results, decides)]
 	return decision{
 		Verdict: overall, Checker: first.Checker, Why: first.Summary, Kind: j.Kind, Failed: overall == checkers.Invalid,
-		Unchecked: unchecked(j.Results), Test: &test, judgement: j,
+		Unchecked: verdict.UncheckedNote(j.Results), Test: &test, judgement: j,
 	}
 }
 
 // needsOfTests says how a Go test, which has neither flags nor a system file, gives a checker what it lacks.
-var needsOfTests = map[checkers.Need]checkers.Need{
+var needsOfTests = map[checkers.Need]string{
 	checkers.NeedLeaders:      "a method Status of the server (see simulation.Reporter)",
 	checkers.NeedStates:       "a method State of the server (see simulation.Stater)",
 	checkers.NeedRevisions:    "revisions in the server's replies",
@@ -93,15 +94,6 @@ var needsOfTests = map[checkers.Need]checkers.Need{
 }
 
 const needProgram = "a whole program (checker simulate --system)"
-
-// unchecked names the checkers that had no input.
-func unchecked(results []checkers.Result) string {
-	results = slices.Clone(results)
-	for i, r := range results {
-		results[i].Needs = cmp.Or(needsOfTests[r.Needs], r.Needs)
-	}
-	return verdict.UncheckedNote(results)
-}
 
 func (v decision) String() string {
 	if v.Checker == "" {

@@ -351,17 +351,30 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 	case o.interrupted && !o.decided():
 		return reports.RuleNotReached, "the search ended first"
 	case o.nodeDidNotStart() && o.plan.Nodes != calibrationNodes:
-		return reports.RuleNotReached, clustersOf(o.plan.Nodes) + " do not start; `cluster-sizes` lists those that do"
+		return reports.RuleNotReached, clustersOf(o.plan.Nodes) + " do not start" +
+			s.ofFile("; `cluster-sizes` lists those that do")
 	case len(o.judgement.Failures) > 0:
 		return reports.RuleNotReached, o.title()
-	case reach.Unfit, reach.NoSnapshot && !o.lowersSnapshots():
+	case reach.Unfit:
 		return reports.RuleNotApplicable, reach.Why
+	case reach.NoSnapshot && !o.lowersSnapshots():
+		return reports.RuleNotApplicable, reach.Why + s.ofFile("; `vary` has no threshold for snapshots")
+	case reach.NoSnapshot:
+		return reports.RuleNotReached, reach.Why + s.ofFile("; `vary` may lack a low threshold")
 	case reach.Why != "":
 		return reports.RuleNotReached, reports.Lines(reach.Why)
 	case !o.decided():
 		return reports.RuleNotReached, reports.Lines(o.judgement.Headline)
 	}
 	return reports.RuleHeld, ""
+}
+
+// ofFile returns advice about a key of the system file; "" if the user has no such file.
+func (s *search) ofFile(advice string) string {
+	if s.Plan.SystemFile == "" {
+		return ""
+	}
+	return advice
 }
 
 // lowersSnapshots reports whether the test has a setting that makes snapshots frequent.

@@ -34,5 +34,6 @@ func (s storage) problem() string {
 		return ""
 	}
 	return "Disk faults do not reach the data: " + problems[0] +
-		"; let the program store everything in the directory that `data` names (in Go, Process.Data)"
+		"; let the program store everything in the directory that `data` names (in Go, Process.Data; for Maelstrom, " +
+		"its working directory)"
 }

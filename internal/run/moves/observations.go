@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -140,7 +141,7 @@ func (s *Stage) FollowedCut(f *Fault, elections float64) Observation {
 // WithTerms returns an observation that rests on terms, unless the nodes report none.
 func (s *Stage) WithTerms(o Observation) Observation {
 	if !s.hasTerms {
-		return Hidden("`status` with the current `term` would show the elections")
+		return Hidden("%s would show the elections", cmp.Or(s.cluster.StatusAdvice, "`status` with the current `term`"))
 	}
 	return o
 }
@@ -173,7 +174,7 @@ func (s *Stage) AwaitCampaign(ago float64, term uint64, nodes ...string) Observa
 // StillLeads observes that a node which has lost its quorum says that it leads.
 func (s *Stage) StillLeads(node string) Observation {
 	if !s.hasRoles {
-		return Hidden("`status` with a `term` would show whether %s still led", node)
+		return Hidden("%s would show whether %s still led", cmp.Or(s.cluster.StatusAdvice, "`status` with a `term`"), node)
 	}
 	return Saw(s.Leads(node), "%s still took itself for the leader after a read", node)
 }

@@ -32,7 +32,7 @@ func (s *Stage) Sends(c CatchUp) Observation {
 func (s *Stage) HasCaughtUp(c CatchUp) Observation {
 	count, where := s.countAt(c.node, c.missed)
 	if where == "" {
-		return invisible
+		return s.invisible()
 	}
 	return Saw(count > 0, "%s has writes in its %s that it had missed", c.node, where)
 }
@@ -41,7 +41,7 @@ func (s *Stage) HasCaughtUp(c CatchUp) Observation {
 func (s *Stage) Lags(c CatchUp) Observation {
 	count, where := s.countAt(c.node, c.missed)
 	if where == "" {
-		return invisible
+		return s.invisible()
 	}
 	return Saw(count == 0, "%s still lacks the writes that it has missed", c.node)
 }

@@ -45,7 +45,7 @@ func (s *Stage) HasUnacknowledged(node string, w Writes) Observation {
 	}
 	count, where := s.countAt(s.frontOf(node), w)
 	if where == "" {
-		return invisible
+		return s.invisible()
 	}
 	return Saw(count > 0, "the successor has a write in its files that was not acknowledged")
 }
@@ -81,7 +81,7 @@ func (s *Stage) Has(node string, w Writes, least int) Observation {
 	})
 	switch {
 	case where == "":
-		return invisible
+		return s.invisible()
 	case count == 0 && w.cameLate:
 		return Observation{refuted, "the leader stepped down before it got the writes that were to stay uncommitted"}
 	case count == 0:
@@ -105,7 +105,7 @@ func (s *Stage) Lacks(w Writes, nodes ...string) Observation {
 	for _, node := range nodes {
 		count, where := s.countAt(node, w)
 		if where == "" {
-			return invisible
+			return s.invisible()
 		}
 		if count > 0 {
 			return Observation{refuted, fmt.Sprintf("%s has writes in its %s that it was to miss", node, where)}
@@ -118,8 +118,13 @@ func (s *Stage) Lacks(w Writes, nodes ...string) Observation {
 	return Seen("%s %s %s", lists.And(nodes), verb, describeKeys(w.keys()))
 }
 
-// invisible is the observation of writes that can be found neither in the files nor in the status of a node.
-var invisible = Hidden("no key is visible in the files of `data`; `last` in `status` would show who has a write")
+// invisible returns the observation of writes that can be found neither in the files nor in the status of a node.
+func (s *Stage) invisible() Observation {
+	if s.cluster.StatusAdvice != "" {
+		return Hidden("no key is visible in the files of the nodes, so nothing shows who has a write")
+	}
+	return Hidden("no key is visible in the files of `data`; `last` in `status` would show who has a write")
+}
 
 // countAt returns how many of some writes a node has, and whether its "log" or its "files" show that; "" if neither
 // does. The last index comes first, because it includes the entries that are only in memory.

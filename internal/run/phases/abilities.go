@@ -29,10 +29,7 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 	removes := members && !limits.NoRemoval
 	addsLearners := removes && !limits.NoLearners
 	ability := func(name string, has bool, lack, keys string) faultspec.Ability {
-		if can.StatusAdvice == "" {
-			lack += " (" + keys + " in a system file)"
-		}
-		return SystemAbility(name, has, system+" "+lack)
+		return SystemAbility(name, has, system+" "+lack+keysInFile(keys, can))
 	}
 	emergency := func(name string) faultspec.Ability {
 		lack := whyNoEmergency(name, can)
@@ -55,6 +52,14 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own", "`faults`"),
 		ability(schedule.NewAddresses, can.PeersByName, "does not find its peers by name", "`peers-by-name`"),
 	}
+}
+
+// keysInFile names keys of a system file at the end of a reason, unless no such file could describe the system.
+func keysInFile(keys string, can *systems.Capabilities) string {
+	if can.StatusAdvice != "" {
+		return ""
+	}
+	return " (" + keys + " in a system file)"
 }
 
 // Maintenance returns the actions of the fault maintain.

@@ -45,11 +45,11 @@ func (r *Run) FirstProcess(node string) (clusters.Process, bool) {
 func whyNoEmergency(ability string, can *systems.Capabilities) string {
 	switch {
 	case ability == schedule.Restores && can.Restore == nil:
-		return "has no interface for backups (restore in a system file)"
+		return "has no interface for backups" + keysInFile("`restore`", can)
 	case ability == schedule.Restores && can.Restore.Unavailable != nil:
 		return "cannot be restored here: " + can.Restore.Unavailable.Error()
 	case ability == schedule.Rebuilds && can.Rebuild == nil:
-		return "has no interface to recover from a lost quorum (rebuild in a system file)"
+		return "has no interface to recover from a lost quorum" + keysInFile("`rebuild`", can)
 	case ability == schedule.Rebuilds && (can.Membership == nil || can.MemberLimits.NoRemoval):
 		return "has no interface for membership changes, by which the lost nodes would join again"
 	case !can.ReportsLeader() && can.State == nil:

@@ -65,8 +65,7 @@ func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
 	return reach
 }
 
-var noSnapshot = fmt.Sprintf("no log line and no file shows a snapshot for a node that missed %d writes; "+
-	"`vary` may lack a low threshold", backlog)
+var noSnapshot = fmt.Sprintf("no log line and no file shows a snapshot for a node that missed %d writes", backlog)
 
 // evidenceOf returns the evidence of the first attempt of a round that has observed all of its situation, or else what
 // is missing.

@@ -67,6 +67,7 @@ func (a *Active) DescribeSystem(can systems.Capabilities, groups int) {
 		f.VoteLineAfterSync = can.VoteLineAfterSync
 		f.Groups = max(can.Groups, groups)
 		f.Checksums = can.Checksums
+		f.StatusAdvice = can.StatusAdvice
 		f.LeaderUnreported = !can.ReportsLeader() && can.Artifacts == nil && can.LeaderLine == nil && can.RoleLine == nil
 	})
 }

@@ -41,6 +41,8 @@ type Facts struct {
 	// LeaderUnreported: no status, trace or log says which node leads a term.
 	LeaderUnreported bool `json:"untold,omitempty"`
 	Interrupted      bool `json:"stopped,omitempty"` // Ctrl-C or SIGTERM ended the run early
+	// StatusAdvice is that of systems.Capabilities.
+	StatusAdvice string `json:"statusAdvice,omitempty" mask:"-"`
 	// LeaderLine matches the log line of a node that becomes leader; the first group is the term. Empty: the
 	// system logs none.
 	LeaderLine string `json:"leaderLine,omitempty" mask:"-"`

@@ -38,6 +38,8 @@ type Options struct {
 	Known                 known.List
 	// HasSystemFile is true if the user can list known findings, so that the verdict says how.
 	HasSystemFile bool
+	// Advice says how a user without one provides what checkers need, if there is a way.
+	Advice map[checkers.Need]string
 }
 
 // Checkers returns the checkers of a run, in the order of their results. Checkers of files that few systems write are

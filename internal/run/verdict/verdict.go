@@ -27,7 +27,10 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
-	j.Notes = notes(run, j.Results)
+	if !o.HasSystemFile {
+		adviseWithoutFile(j.Results, o)
+	}
+	j.Notes = append(notes(run, j.Results), leaderNotes(&run.Facts, j.Results, o)...)
 	losses := describeLosses(checkers.Losses(events), facts.Failures)
 	j.Failures = lossesFirst(losses, facts.Failures)
 	j.Failures = append(j.Failures, failedOperations(events)...)
@@ -170,8 +173,8 @@ func defects(results []checkers.Result) (problems []rundir.Problem) {
 // UncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
 // "" if every checker had its input.
 func UncheckedNote(results []checkers.Result) string {
-	var needs []checkers.Need // in the order of the results
-	names := make(map[checkers.Need][]string)
+	var needs []string // in the order of the results
+	names := make(map[string][]string)
 	for _, result := range results {
 		name := result.Checker
 		if !result.Skipped() {
@@ -180,10 +183,11 @@ func UncheckedNote(results []checkers.Result) string {
 			}
 			name = "part of " + name
 		}
-		if names[result.Needs] == nil {
-			needs = append(needs, result.Needs)
+		need := result.Needed()
+		if names[need] == nil {
+			needs = append(needs, need)
 		}
-		names[result.Needs] = append(names[result.Needs], name)
+		names[need] = append(names[need], name)
 	}
 	if len(needs) == 0 {
 		return ""
@@ -192,7 +196,7 @@ func UncheckedNote(results []checkers.Result) string {
 	for i, need := range needs {
 		parts[i] = strings.Join(names[need], ", ")
 		if need != "" {
-			parts[i] += ", which would need " + need.Advice()
+			parts[i] += ", which would need " + need
 		}
 	}
 	return checkers.NotChecked + strings.Join(parts, "; ")

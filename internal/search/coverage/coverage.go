@@ -71,7 +71,7 @@ func (c *Counter) Add(t Test, at time.Duration) {
 	c.Elections += t.Elections
 	for _, result := range t.Results {
 		if result.Skipped() {
-			c.skipped[result.Checker] = result.Needs
+			c.skipped[result.Checker] = checkers.Need(result.Needed())
 		} else {
 			c.checked[result.Checker] = true
 		}
