@@ -94,12 +94,10 @@ func (f *Faults) judge(e *FaultsEvidence, began int) Result {
 	return result
 }
 
-const revealsLeader = "status or leader-line in the system file (Capabilities in Go) would reveal it"
-
-// OnLeaderText says how many faults hit the leader, or why that is unknown.
+// OnLeaderText says how many faults hit the leader, or that this is unknown.
 func (e *FaultsEvidence) OnLeaderText() string {
 	if e.LeaderUnknown {
-		return "the leader is unknown, but " + revealsLeader
+		return "the leader is unknown"
 	}
 	return fmt.Sprintf("%d on the leader", e.OnLeader)
 }
