@@ -58,12 +58,15 @@ func TestTheDocsListEverySystemWorkloadAndChecker(t *testing.T) {
 
 func TestTheDocsExplainEveryKeyOfAFile(t *testing.T) {
 	texts := docTexts(t)
+	for _, linked := range []string{"administration", "client-programs", "groups", "workloads"} { // have the inner keys
+		texts["docs/system-file.md"] += texts["docs/"+linked+".md"]
+	}
 	for page, file := range map[string]reflect.Type{
 		"docs/system-file.md": reflect.TypeFor[command.Spec](),
 		"docs/nightly.md":     reflect.TypeFor[nightly.Matrix](),
 	} {
 		for _, key := range yamlKeys(file) {
-			if !regexp.MustCompile("`" + key + "`|\\b" + key + ":").MatchString(texts[page]) {
+			if !regexp.MustCompile("[`.]" + key + "`|\\b" + key + ":").MatchString(texts[page]) {
 				t.Errorf("%s does not mention the key %s", page, key)
 			}
 		}
