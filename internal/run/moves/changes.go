@@ -16,10 +16,10 @@ import (
 
 // registers are the keys of an attempt that are written more than once.
 type registers struct {
-	unchanged []int64 // each is changed only once, so that no later change can cover a loss
-	swapped   int64   // the key that gets all swaps; 0: none
-	value     int64   // which it has if they have all taken effect
-	isPrimed  bool    // the swap was sent that is to find another value
+	unchanged []int64  // each is changed only once, so that no later change can cover a loss
+	swapped   int64    // the key that gets all swaps; 0: none
+	value     int64    // which it has if they have all taken effect
+	early     *request // the last swap that was to be refused
 }
 
 // spareRegisters is how many of the registers are changed only once.
@@ -137,23 +137,32 @@ func haveAnswers(requests []*request) bool {
 
 // sendChanges sends the next changes of a move that has made a number of them.
 func (s *Stage) sendChanges(leader string, made, count int) (requests []*request) {
-	for i := made; i < made+count; i++ {
-		c := s.nthChange(i)
-		requests = append(requests, s.sendOp(c.op, s.frontOf(leader), c.key, s.requestTimeout()))
+	for n := made; n < made+count; n++ {
+		c := s.nthChange(n)
+		r := s.sendOp(c.op, s.frontOf(leader), c.key, s.requestTimeout())
+		if c.op.F == register.CAS && n%window == earlySwapAt {
+			s.attempt.registers.early = r
+		}
+		requests = append(requests, r)
 	}
 	return requests
 }
 
-// nthChange returns a change of a move. Of each four the second is a swap, so that no two swaps are open together. The
-// third and the fourth of a move overwrite and delete a register. All others write a new key.
+// The positions of the two swaps among each [window] changes of a move, and of its only overwrite and delete.
+const earlySwapAt, swapAt, overwriteAt, deleteAt = 1, 2, 3, 7
+
+// nthChange returns a change of a move. Those that have no other part write a new key.
 func (s *Stage) nthChange(n int) change {
 	r := &s.attempt.registers
 	switch {
-	case n%window == 1 && r.swapped != 0:
-		return s.nextSwap()
-	case n == 2 && len(r.unchanged) > 0:
+	case n%window == earlySwapAt && r.swapped != 0:
+		return s.earlySwap()
+	case n%window == swapAt && r.swapped != 0:
+		r.value += swapStep
+		return r.swap(r.value-swapStep, r.value)
+	case n == overwriteAt && len(r.unchanged) > 0:
 		return s.changeOnce(register.Write, histories.Int(s.newNumber()))
-	case n == 3 && len(r.unchanged) > 0 && slices.Contains(s.cluster.Updates, register.Delete):
+	case n == deleteAt && len(r.unchanged) > 0 && slices.Contains(s.cluster.Updates, register.Delete):
 		return s.changeOnce(register.Delete, histories.Nil)
 	}
 	key := s.newKey()
@@ -170,18 +179,20 @@ func (s *Stage) changeOnce(f string, value histories.Value) change {
 // swapStep is the difference between two values of the swapped register. It keeps them apart from all other numbers.
 const swapStep = 1000
 
-// nextSwap returns one of a pair of swaps. The first expects the value that only the second will write. So it changes
-// nothing, unless a node applies it again to a later state, and then that node keeps a value that no client has seen.
-func (s *Stage) nextSwap() change {
+// earlySwap returns a swap that expects the value which only the next one will write. So it is refused, unless a node
+// applies it again to a later state, and then that node keeps a value which no client has seen. It also succeeds if the
+// next one overtakes it.
+func (s *Stage) earlySwap() change {
 	r := &s.attempt.registers
-	next := r.value + swapStep
-	values := histories.Ints(next, next+swapStep/2)
-	if r.isPrimed {
-		values = histories.Ints(r.value, next)
-		r.value = next
+	if r.early != nil && s.await(0, r.early.succeeded) {
+		r.value += swapStep / 2
 	}
-	r.isPrimed = !r.isPrimed
-	return change{r.swapped, workloads.Op{F: register.CAS, Key: keyName(r.swapped), Value: values}}
+	return r.swap(r.value+swapStep, r.value+swapStep+swapStep/2)
+}
+
+func (r *registers) swap(expected, replacement int64) change {
+	op := workloads.Op{F: register.CAS, Key: keyName(r.swapped), Value: histories.Ints(expected, replacement)}
+	return change{r.swapped, op}
 }
 
 // thoroughEvery is the distance between the new keys that [Stage.ReadThoroughly] reads.

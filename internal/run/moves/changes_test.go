@@ -58,13 +58,12 @@ func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
 
 // A snapshot that is written from the live state has the effects of entries after its index, which are applied again.
 func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
-	const repeated = 12 // always has both swaps of a pair
+	const repeated = window + 1 // always has both swaps of a pair
 	for updates, shows := range map[string]bool{register.CAS: true, register.Delete: false} {
 		before, changes := changesWith(register.Write, updates)
 		want := applied(before, changes)
 		for index := range len(changes) - 2*repeated {
 			end := index + repeated
-			end += (2*window - end%(2*window)) % (2 * window) // after the second swap of a pair
 			restored := applied(applied(before, changes[:end]), changes[index:])
 			if maps.Equal(restored, want) == shows {
 				t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v", updates, index, end, restored)

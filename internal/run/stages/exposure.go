@@ -10,7 +10,10 @@ import (
 // exposeInvolved ends a script. After a change of the members it exposes a node while that change holds, and the member
 // itself when it votes again.
 func (sc *scene) exposeInvolved() {
-	sc.release()
+	if sc.slowDisk != nil {
+		sc.Wait(0.5) // for the node to catch up
+	}
+	sc.releaseAll()
 	if sc.change == nil {
 		sc.expose(sc.exposed)
 		return

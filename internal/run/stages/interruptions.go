@@ -51,7 +51,7 @@ var interruptions = []interruption{
 // depose isolates the leader, which gets writes that it cannot commit. connect decides whether its messages are lost.
 func (sc *scene) depose(connect func(...string)) {
 	connect(sc.Others(sc.leader)...)
-	sc.release()
+	sc.releaseAll()
 	sc.Offer(sc.leader, sc.leader)
 }
 
@@ -91,7 +91,7 @@ func crash(name, what string, kind moves.Kind, strikesLeader bool) interruption 
 		node := sc.struck()
 		down := sc.Crash(kind, node)
 		sc.Confirm(sc.TookEffect(down))
-		sc.release()
+		sc.releaseAll()
 		if sc.oneIn(2) {
 			sc.proceedWithout(node)
 		}

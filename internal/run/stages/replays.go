@@ -32,7 +32,7 @@ func (sc *scene) crashWithLog() (down *moves.Fault, missed moves.Writes) {
 // nodeStarting comes at a random time, because a node says nothing until it has started.
 func nodeStarting(sc *scene) {
 	if sc.May(moves.SlowSync) {
-		sc.brake(sc.SlowDownSoon(sc.node))
+		sc.slowDisk = sc.SlowDownSoon(sc.node)
 	}
 	down, _ := sc.crashWithLog()
 	sc.End(down)

@@ -28,6 +28,9 @@ type scene struct {
 	nonvoters    []string // the nodes that are known to be removed, or to be learners
 
 	brakes []*moves.Fault // hold the procedure at its stage until the interruption has begun
+	// slowDisk is a brake that only a crash or an election releases early, so that a snapshot of the leader can meet a
+	// node which still stores an earlier one. It may be nil.
+	slowDisk *moves.Fault
 	// mustServe says that a connected majority must serve during the interruption. That is not so while links are slow,
 	// or while nodes may disagree about the members.
 	mustServe bool
@@ -72,6 +75,15 @@ func (sc *scene) holdLinks(node string) {
 func (sc *scene) release() {
 	sc.finish(sc.brakes...)
 	sc.brakes = nil
+}
+
+// releaseAll is like [scene.release], and makes the disk fast again.
+func (sc *scene) releaseAll() {
+	if sc.slowDisk != nil {
+		sc.brake(sc.slowDisk)
+		sc.slowDisk = nil
+	}
+	sc.release()
 }
 
 // finish ends some faults, and waits until they are healed.

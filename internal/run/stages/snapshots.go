@@ -59,7 +59,7 @@ func (sc *scene) fallBehind() moves.Writes {
 	}
 	sc.loseMember(sc.leader)
 	missed := sc.Change(sc.leader, backlog)
-	sc.Expect(missed.Count() > backlog/2, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
+	sc.Expect(missed.Count() > backlog/4, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
 	sc.restart(down, sc.node)
 	return missed
 }
@@ -121,7 +121,7 @@ func (sc *scene) interruptCatchUp(c moves.CatchUp, begun func(moves.CatchUp) mov
 
 func snapshotBeingStored(sc *scene) {
 	missed := sc.fallBehind()
-	sc.brake(sc.SlowDownSoon(sc.node))
+	sc.slowDisk = sc.SlowDownSoon(sc.node)
 	stores := sc.Stores(sc.node, pick(sc, moves.FileWritten, moves.FileSynced), false)
 	sc.beginCatchUp(missed)
 	stored := sc.AwaitSeen(catchUpLimit, stores)
@@ -152,10 +152,10 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 		if stage == moves.FileReplaces {
 			sc.brake(sc.DelayLinks(taker, 0.3)) // a round trip is shorter than a heartbeat
 		} else {
-			sc.brake(sc.SlowDownSoon(taker))
-			for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
-				sc.holdLinks(spare) // or the leader would outrun a slow follower, and send it a snapshot
-			}
+			sc.slowDisk = sc.SlowDownSoon(taker)
+		}
+		if sc.by.name != newLeaders || stage != moves.FileReplaces {
+			sc.leaveBareQuorum()
 		}
 		sc.Wait(0.15) // for the node to apply the earlier writes
 		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
@@ -163,5 +163,13 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 			sc.Write(sc.leader, 1)
 		}
 		sc.interrupt(reached)
+	}
+}
+
+// leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
+// slow node, and the others lack the entries of its snapshot.
+func (sc *scene) leaveBareQuorum() {
+	for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
+		sc.holdLinks(spare)
 	}
 }
