@@ -118,7 +118,6 @@ const (
 	basicAt         = 1
 	powerFailuresAt = 2
 	groupsAt        = 3
-	absencesAt      = 5 // and the next one
 )
 
 // hasAbsences reports whether a node is to miss changes in the next test, and to lead afterwards. Without snapshots or
@@ -127,7 +126,7 @@ func (s *search) hasAbsences() bool {
 	remove, _ := schedule.Named("remove")
 	hasSnapshots := slices.ContainsFunc(s.system.Settings, func(own explore.Setting) bool { return own.Low != "" })
 	isUseful := hasSnapshots || s.system.Works(remove, remove.About().WithDefaults(nil))
-	return isUseful && (s.isDue(absencesAt) || s.isDue(absencesAt+1))
+	return isUseful && slices.ContainsFunc(s.timing.absencesAt, s.isDue)
 }
 
 // isDue reports whether the next test has a position, and the user has left its faults to the search.

@@ -16,6 +16,7 @@ type timing struct {
 	patience        time.Duration // multiplies the limits for a start and a recovery
 	testsPowerAlone bool          // some tests have only power failures
 	movesEvery      uint64        // the number of drawn tests for each one with random moves
+	absencesAt      []uint64      // the positions of the tests with absences among each [basicEvery] tests
 }
 
 var realTime = timing{
@@ -25,6 +26,8 @@ var realTime = timing{
 	minOperations: 100,
 	// Random moves never wait in vain and send few requests, so they have the most elections for their cost.
 	movesEvery: 2,
+	// The scripts leave a short search the time for only a few drawn tests.
+	absencesAt: []uint64{2, 5},
 }
 
 var virtualTime = timing{
@@ -40,6 +43,7 @@ var virtualTime = timing{
 	// have more of them.
 	testsPowerAlone: true,
 	movesEvery:      basicEvery,
+	absencesAt:      []uint64{5, 6},
 }
 
 func timingOf(cluster string) timing {
