@@ -283,6 +283,19 @@ func TestAShapeDelaysALinkInOneDirection(t *testing.T) {
 	}
 }
 
+func TestALimitedRateDeliversALargeWritePacketByPacket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(1)
+		_, _, client, server := connected(t, n)
+		n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: packets.Shape{Rate: 1 << 10}}})
+		text := bytes.Repeat([]byte("x"), 8<<10)
+		write(t, client, string(text))
+		if got, err := server.Read(text); got != packetSize || err != nil {
+			t.Errorf("the first read got %d bytes: %v", got, err)
+		}
+	})
+}
+
 func TestLossAndALimitedRateEndWithTheirShape(t *testing.T) {
 	for _, shape := range []packets.Shape{{Loss: 0.999}, {Rate: 1}} {
 		synctest.Test(t, func(t *testing.T) {

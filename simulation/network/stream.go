@@ -60,6 +60,10 @@ const splitOneIn = 4
 func (s *stream) sendData(now time.Time, data []byte) {
 	data = bytes.Clone(data)
 	s.link.garbler.Garble(s.random, s.link.shape.Garble, data)
+	for s.link.shape.Rate > 0 && len(data) > packetSize { // a slow link delivers a large write packet by packet
+		s.send(now, segment{data: data[:packetSize]})
+		data = data[packetSize:]
+	}
 	if boundaries := (len(data) - 1) / packetSize; boundaries > 0 && s.random.IntN(splitOneIn) == 0 {
 		first := (1 + s.random.IntN(boundaries)) * packetSize
 		s.send(now, segment{data: data[:first]})
