@@ -96,12 +96,17 @@ func (s *search) nextCell() *cell {
 	})
 }
 
-// startCell starts the test of the next cell, and reports whether the search has any.
+// cellElections is about how long the script of a cell lasts, in elections.
+const cellElections = 10
+
+// startCell starts the test of the next cell. It reports false if there is none, or if the budget would end it before
+// it has exposed a node.
 func (s *search) startCell(ctx context.Context) bool {
+	outside := s.meanOutside()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.nextCell()
-	if c == nil {
+	if c == nil || s.timing.wallClock && s.left() < outside+cellElections*s.system.Election {
 		return false
 	}
 	c.begun++

@@ -31,6 +31,10 @@ var (
 		fault: "packet", params: schedule.Params{"kind": "reset", "share": "0.6", "direction": "in"},
 		begins: "connections to %s break in the middle of their data", ends: "the connections to %s work again",
 	}
+	LimitRate = Kind{
+		fault: "packet", params: schedule.Params{"kind": "rate", "direction": "in"},
+		begins: "the links to %s carry little data", ends: "the links to %s are fast again",
+	}
 	LosePackets = Kind{
 		fault: "packet", params: schedule.Params{"kind": "loss", "share": "0.2", "direction": "in"},
 		begins: "some packets to %s are lost, and are sent again later", ends: "the late packets to %s arrive",
@@ -240,6 +244,13 @@ func (s *Stage) DelayLinks(node string, share float64) *Fault {
 	f := s.Inject(kind, s.cluster.Nodes...)
 	s.tell("the messages of %s take %s longer", node, by)
 	return f
+}
+
+// Throttle limits the rate of the links to a node, so that a small snapshot takes about half an election.
+func (s *Stage) Throttle(node string) *Fault {
+	const bytesPerElection, leastRate = 8 << 10, 4 << 10
+	rate := max(int(bytesPerElection/s.cluster.Election.Seconds()), leastRate)
+	return s.Inject(LimitRate.With("rate", rate), node)
 }
 
 // Delays returns the time of some usual delays, in elections.

@@ -1,6 +1,10 @@
 package stages
 
-import "github.com/capsize-raft/capsize/internal/run/moves"
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/run/moves"
+)
 
 var replay = procedure{
 	name: "replay", minNodes: 3, faults: []moves.Kind{moves.Kill}, options: []Option{Removals, slowDisk},
@@ -23,7 +27,7 @@ func (sc *scene) crashWithLog() (down *moves.Fault, missed moves.Writes) {
 	sc.loseMember(sc.leader)
 	sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
 	sc.hold(only(sc.leader), only(sc.node))
-	sc.Offer(sc.node)
+	sc.Offer(sc.node, sc.node, sc.node)
 	sc.Ask(sc.node)
 	down = sc.Inject(moves.Kill, sc.node)
 	return down, sc.Change(sc.leader, fewChanges)
@@ -37,14 +41,15 @@ func nodeStarting(sc *scene) {
 	down, _ := sc.crashWithLog()
 	sc.End(down)
 	sc.Wait(0.02 + sc.Random.Float64()/5)
-	sc.interrupt(moves.Saw(!sc.Status(sc.node).Up, "%s does not answer yet", sc.node))
+	sc.interrupt(moves.Saw(!sc.Status(sc.node).Up, "%s was still starting", sc.node))
 }
 
 func nodeAlone(sc *scene) {
 	down, missed := sc.crashWithLog()
 	sc.restart(down, sc.node)
 	lags := sc.Lacks(missed, sc.node)
-	sc.Offer(sc.node)
+	sc.OfferSwap(sc.node)
+	sc.Offer(slices.Repeat(only(sc.node), 4)...) // so many that some have the numbers of those before the crash
 	sc.Ask(sc.node)
 	sc.interrupt(lags, moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node))
 }

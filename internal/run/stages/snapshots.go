@@ -1,9 +1,12 @@
 package stages
 
-import "github.com/capsize-raft/capsize/internal/run/moves"
+import (
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/moves"
+)
 
 var sendSnapshot = procedure{
-	name: "send-snapshot", minNodes: 3, snapshots: true, catchesUp: true, options: []Option{Removals},
+	name: "send-snapshot", minNodes: 3, snapshots: true, catchesUp: true, options: []Option{Removals, throttle},
 	faults: []moves.Kind{moves.Delay},
 	stages: []stage{
 		{
@@ -80,42 +83,57 @@ func (sc *scene) followLeader() {
 	}
 }
 
+// snapshotOnItsWay needs the delay for a snapshot whose parts are acknowledged one by one, and the limit of the rate for
+// one that is a stream.
 func snapshotOnItsWay(sc *scene) {
 	missed := sc.fallBehind()
-	delay := sc.DelayLinks(sc.node, 1)
-	sc.interruptCatchUp(sc.beginCatchUp(missed), sc.Sends)
-	sc.finish(delay)
+	slow := []*moves.Fault{sc.DelayLinks(sc.node, 1)}
+	if sc.May(moves.LimitRate) && !sc.oneIn(3) {
+		slow = append(slow, sc.Throttle(sc.node))
+	}
+	stores := sc.Stores(sc.node, moves.FileWritten, false)
+	sc.interruptCatchUp(sc.beginCatchUp(missed), func(c moves.CatchUp) moves.Observation {
+		if stored := stores(); stored.IsSeen() {
+			return stored
+		}
+		return sc.Sends(c)
+	})
+	sc.finish(slow...)
 }
 
 // catchUpLimit is how long a leader may take to reach a node again, in elections.
 const catchUpLimit = 5
 
-// interruptCatchUp interrupts a node that catches up over slow links. It does so several times if the leader stays,
-// because nothing shows how many parts of a snapshot have arrived. The first time may be before the beginning is
-// observed, because many systems do not log it.
+// catchUpSlices are the times for which a node may catch up between two interruptions, in delays of a link. They grow
+// slowly, so that one of them ends during the transfer, however long the leader takes to connect.
+var catchUpSlices = []float64{4.5, 7, 10, 14, 20, 28}
+
+// interruptCatchUp interrupts a node that catches up over slow links. It repeats that until the node has caught up,
+// unless the leader may have changed, because nothing shows how many parts of a snapshot have arrived. It does not
+// always wait until the beginning is observed, because many systems do not log that.
 func (sc *scene) interruptCatchUp(c moves.CatchUp, begun func(moves.CatchUp) moves.Observation) {
-	const turns = 3
 	sc.mustServe = false
-	limit := pick(sc, catchUpLimit, catchUpLimit, sc.Delays(5.5))
-	for turn := range turns {
-		hasCaughtUp := func() bool { return sc.HasCaughtUp(c).IsSeen() }
+	limits := lists.Map(catchUpSlices, sc.Delays)
+	if sc.by.movesLeader {
+		limits = []float64{pick(sc, limits[0], limits[1], catchUpLimit, catchUpLimit)}
+	}
+	hasCaughtUp := func() bool { return sc.HasCaughtUp(c).IsSeen() }
+	for turn, limit := range limits {
+		var beginning moves.Observation
 		sc.Watch(limit, func() bool {
 			sc.followLeader()
 			c = c.From(sc.leader)
-			return begun(c).IsSeen() || hasCaughtUp()
+			beginning = begun(c)
+			return beginning.IsSeen() || hasCaughtUp()
 		})
-		if turn > 0 || sc.by.movesLeader {
+		if beginning.IsSeen() && (turn > 0 || sc.by.movesLeader) {
 			sc.Watch(sc.Delays(pick(sc, 0, 1.2, 3.2)+2*float64(turn)), hasCaughtUp)
 		}
 		if turn > 0 && hasCaughtUp() {
 			return
 		}
-		sc.interrupt(begun(c), sc.Lags(c))
-		if sc.by.movesLeader {
-			return
-		}
+		sc.interrupt(beginning, sc.Lags(c))
 		c = sc.BeginCatchUp(sc.node, sc.leader, c.Missed())
-		limit = sc.Delays(8)
 	}
 }
 

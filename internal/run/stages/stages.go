@@ -46,6 +46,7 @@ var (
 	learners = Option{"learners", moves.AddLearner}
 	lingers  = Option{"running-removed", moves.RemoveRunning}
 	slowDisk = Option{"slow-disks", moves.SlowSync}
+	throttle = Option{"rate-limits", moves.LimitRate}
 )
 
 // procedure is a long procedure between a leader and one other node.
