@@ -1,5 +1,5 @@
 # The nightly run of Capsize's own repository.
-# For the repository of your system, `checker init --ci github` writes a workflow. See docs/testing-capsize.md.
+# For the repository of your system, `checker init --ci github` writes a workflow. See CONTRIBUTING.md.
 name: nightly
 on:
   schedule:
