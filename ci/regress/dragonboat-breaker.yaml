@@ -1,3 +1,6 @@
+# The transport has a circuit breaker for each peer, from lni/goutils v1.4.0, and drops messages unless that is Ready.
+# The breaker stores its last failure with UnixNano, which loses the monotonic clock, and state lets it try again only
+# when the wall clock has passed that time.
 about: >-
   The circuit breakers of dragonboat's transport measure their pauses on the wall clock. If that clock is set back while
   a connection is failing, the node sends nothing to that peer until the clock has reached the time of the failure again.

@@ -1,3 +1,9 @@
+# Two goroutines append records of snapshots to the log. The Raft loop saves the leader's snapshot, and only then passes
+# it to ApplySnapshot. Until then CreateSnapshot still succeeds for the goroutine that applies older entries, so its
+# record can follow the newer one. recoverSnapshot starts from the last record instead of the one with the highest
+# index, and the log lacks the entries between the two. etcd v3.6 is not affected, because it starts from the newest
+# snapshot file that has a record. Commit e74bb6a0e (https://github.com/etcd-io/etcd/commit/e74bb6a0e) changed that, and
+# the main branch of August 2026 still takes the last record.
 about: >-
   A member of etcd 3.7 can write the record of its own snapshot to its log after that of a newer snapshot from the
   leader. It starts from the last record, which lacks the entries between the two, and so never starts again.

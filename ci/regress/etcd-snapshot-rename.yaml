@@ -1,3 +1,9 @@
+# OpenSnapshotBackend renames the snapshot to member/snap/db and does not sync the directory. The later calls of
+# fdatasync only overwrite existing blocks, so ext4 keeps the rename in memory until it next commits its journal. A lost
+# rename alone would be harmless, because a member that starts with an older database installs the snapshot again. But
+# applySnapshot moves the consistent index to that of the snapshot before it closes the old database. The last commit of
+# the old database then stores that index through OnPreCommitUnsafe, so RecoverSnapshotBackend finds the old database up
+# to date.
 about: >-
   A member of etcd renames a received snapshot over its database without syncing the directory, and then writes the
   snapshot's index into the old database. After a power failure it takes the old database for the new one.

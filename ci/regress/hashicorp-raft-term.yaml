@@ -1,3 +1,6 @@
+# To reproduce it, make StableStore slow, let a follower become a candidate, and deliver a heartbeat of the old leader
+# while it stores its new term. appendEntries compares the heartbeat with the old term, which is still in memory, and
+# then stores that term again.
 about: >-
   A node on hashicorp/raft handles heartbeats outside of its main loop. If one arrives while the node stores the term of
   its candidacy, it stores the old term again, so its term falls.
