@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -117,8 +118,10 @@ func (s *server) start(c config) error {
 			return fmt.Errorf("RAFT_TRAILING_LOGS=%q: want the number of entries that a snapshot leaves in the log", text)
 		}
 	}
+	links := maps.Clone(c.others)
+	links[store.NumberOf(c.id)] = c.listen // the transport asks for its own address in each request, and warns without one
 	transport, err := raft.NewTCPTransportWithConfig(c.listen, advertised, &raft.NetworkTransportConfig{
-		ServerAddressProvider: addresses{c.others}, MaxPool: 3, Timeout: time.Second,
+		ServerAddressProvider: addresses{links}, MaxPool: 3, Timeout: time.Second,
 	})
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
