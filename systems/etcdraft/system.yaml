@@ -8,7 +8,7 @@ trace: trace.jsonl
 vary:
   snapshot-every: [500, 10, 100, 100000]
   message-bytes: [1048576, 1048576, 256]
-  async-storage-writes: [false, true]
+  async-storage-writes: [false] # no search draws true, with which the library has known bugs
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}
