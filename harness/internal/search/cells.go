@@ -38,8 +38,8 @@ const (
 // firstCellSeed separates the seeds of the cells from those of the rules, because they name the runs.
 const firstCellSeed = 1000
 
-// prepareCells adds the table of the stages to a calibrated search that has scripts. A shard has only some of the cells,
-// and their order depends on the seed.
+// prepareCells adds the table of the stages to a calibrated search that has scripts. A shard has only some of the
+// cells, and their order depends on the seed.
 func (s *search) prepareCells() {
 	if s.only != nil || !s.hasScripts() {
 		return

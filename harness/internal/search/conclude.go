@@ -161,7 +161,7 @@ func (s *search) shrinkAll(ctx context.Context) {
 		if f.Checker == startChecker { // its run has neither faults nor clients
 			continue
 		}
-		s.say("repeating and shrinking for up to %s: %s", budget.Round(time.Second), f.Title)
+		s.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
 		options := shrink.Options{
 			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
 			Each: testOptions,

@@ -50,8 +50,8 @@ func (s *search) state() string {
 	defer s.mu.Unlock()
 	r := &s.result
 	c := s.coverage
-	elapsed := time.Since(s.started).Truncate(time.Second)
-	line := fmt.Sprintf("%s of %s  ", elapsed, s.Budget)
+	elapsed := inSeconds(time.Since(s.started))
+	line := fmt.Sprintf("%s of %s  ", elapsed, inSeconds(s.Budget))
 	if s.only != nil || s.Tests > 0 { // a number ends the search, and not its budget
 		line = fmt.Sprintf("%s  ", elapsed)
 	}
@@ -64,4 +64,12 @@ func (s *search) state() string {
 	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(s.tally.Tests(), "test"),
 		reports.Plural(c.FaultCount(), "fault"), reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
 		reports.Plural(len(r.Failures), "failure"))
+}
+
+// inSeconds is [reports.Duration] without the parts of a second.
+func inSeconds(d time.Duration) string {
+	if d < 2*time.Minute {
+		return fmt.Sprintf("%d s", d/time.Second)
+	}
+	return strings.TrimSuffix(reports.Duration(d), " 0 s")
 }

@@ -316,7 +316,7 @@ func (s *search) limit() string {
 	if s.Tests > 0 {
 		return reports.Plural(s.Tests, "test")
 	}
-	return s.Budget.String()
+	return inSeconds(s.Budget)
 }
 
 func (s *search) left() time.Duration { return s.Budget - time.Since(s.started) }

@@ -71,7 +71,8 @@ func (sc *scene) quorumOf(node string, others []string) []string {
 }
 
 // elect makes a node the leader, and returns its quorum. Its voters are those that have missed the last write of an
-// earlier quorum, as far as there are enough, and they reach only the node. crash is a fault that keeps it down, or nil.
+// earlier quorum, as far as there are enough, and they reach only the node. crash is a fault that keeps it down, or
+// nil.
 func (sc *scene) elect(node, leader string, earlier []string, crash *moves.Fault) []string {
 	quorum := sc.quorumOf(node, append(sc.voters(earlier...), sc.voters(leader)...))
 	var links [][]string

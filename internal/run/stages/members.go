@@ -11,7 +11,10 @@ var addMember = procedure{
 	name: "add-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
 	options: []Option{learners},
 	stages: []stage{
-		{name: "appended", when: "while only the leader has a new member", reach: appended(toAdd), likely: []string{newLeader}},
+		{
+			name: "appended", when: "while only the leader has a new member", reach: appended(toAdd),
+			likely: []string{newLeader},
+		},
 		{name: "replicated", when: "before a new member is committed", reach: replicated(toAdd)},
 		{
 			name: "catching-up", when: "while a new member catches up", reach: newMemberCatchingUp,

@@ -83,8 +83,8 @@ func (sc *scene) followLeader() {
 	}
 }
 
-// snapshotOnItsWay needs the delay for a snapshot whose parts are acknowledged one by one, and the limit of the rate for
-// one that is a stream.
+// snapshotOnItsWay needs the delay for a snapshot whose parts are acknowledged one by one, and the limit of the rate
+// for one that is a stream.
 func snapshotOnItsWay(sc *scene) {
 	missed := sc.fallBehind()
 	slow := []*moves.Fault{sc.DelayLinks(sc.node, 1)}
