@@ -21,7 +21,7 @@ var elections = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Repeats: 2, Timed: true,
+		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Repeats: 3, Timed: true,
 		Statement: "A vote of an old term does not count",
 		Situation: "A vote arrives when its candidate lacks a committed write, and is in a later term than its voter",
 		faults:    []moves.Kind{moves.Delay},
