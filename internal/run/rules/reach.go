@@ -35,6 +35,10 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 	if reach.Why != "" {
 		return reach
 	}
+	reach.Unobserved = r.unjudgedRivals(history)
+	if reach.Unobserved != "" {
+		return reach
+	}
 	for round := range max(r.Rounds, 1) {
 		found, missing := r.evidenceOf(lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round }))
 		if missing != "" {

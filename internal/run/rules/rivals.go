@@ -1,0 +1,31 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// unjudgedRivals describes two nodes that have claimed to lead the same term, if the rule exists to prevent that and
+// no checker has judged it. A status that reads role and term at different moments proves no second leader, so the run
+// is valid. But it must not confirm the rule, because a node that has voted twice often leaves no other sign.
+func (r Rule) unjudgedRivals(history []histories.Event) string {
+	if !slices.Contains(slices.Concat(rulesOf[evidence.TwoLeaders], rulesOf[evidence.ForgottenVote]), r.Name) {
+		return ""
+	}
+	leaders := make(map[uint64]string)
+	for i := range history {
+		node, status := history[i].Node, history[i].Status
+		if status == nil || !status.Loose || status.AppliedTerm || status.Role != "leader" || status.Term == 0 {
+			continue
+		}
+		if first, has := leaders[status.Term]; has && first != node {
+			return fmt.Sprintf("%s and %s both claimed to lead term %d, which is a violation if `status` has "+
+				"`consistent: true`", first, node, status.Term)
+		}
+		leaders[status.Term] = node
+	}
+	return ""
+}

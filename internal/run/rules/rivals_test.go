@@ -1,0 +1,36 @@
+package rules
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
+	for _, c := range []struct {
+		rule, second string
+		status       histories.Status
+		confirmed    bool
+	}{
+		{"vote-survives-power-loss", "n2", histories.Status{Term: 2, Role: "leader"}, false},
+		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader"}, false},
+		{"one-vote-per-term", "n1", histories.Status{Term: 2, Role: "leader"}, true},
+		{"one-vote-per-term", "n2", histories.Status{Term: 3, Role: "leader"}, true},
+		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "follower"}, true},
+		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader", AppliedTerm: true}, true},
+		{"lost-append", "n2", histories.Status{Term: 2, Role: "leader"}, true},
+	} {
+		c.status.Loose = true
+		history := append(storyOf("0 confirmed reached"),
+			histories.Event{Node: "n1", Status: &histories.Status{Term: 2, Role: "leader", Loose: true}},
+			histories.Event{Node: c.second, Status: &c.status},
+		)
+		rule, _ := Named(c.rule)
+		reach := rule.ReachIn(history)
+		advises := strings.Contains(reach.Unobserved, "n1 and n2 both claimed to lead term 2")
+		if (len(reach.Evidence) > 0) != c.confirmed || advises == c.confirmed {
+			t.Errorf("%+v: %+v", c, reach)
+		}
+	}
+}
