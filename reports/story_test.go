@@ -277,6 +277,14 @@ func TestTheCauseOfAStallIgnoresANodeThatIsCutOff(t *testing.T) {
 	if c := stall("4000 follows n1 60; 4000 follows n2 60").Cause(); c.Mechanism != evidence.StalledElection {
 		t.Errorf("rising terms: %+v", c)
 	}
+	for statements, want := range map[string]evidence.Mechanism{
+		"4000 follows n1 2": evidence.StalledElection,
+		"4000 follows n1 3": evidence.UnlearnedTerm,
+	} {
+		if c := stall(statements).Cause(); c.Mechanism != want {
+			t.Errorf("%s: %+v", statements, c)
+		}
+	}
 	wants(t, written(t, plainText, r), "✗ n3 is cut off. No operation succeeds at n1 and n2")
 }
 

@@ -128,7 +128,8 @@ func (r *Run) stall() Cause {
 	c = c.in(p)
 	c.Mechanism = mechanism
 	c.Text = fmt.Sprintf("from %s on %s.", checkers.Clock(from), text)
-	if lacking := r.cluster().Unreplicated(silent, from, c.At); len(lacking) > 0 && mechanism != evidence.StalledElection {
+	hasNoLeader := mechanism == evidence.StalledElection || mechanism == evidence.UnlearnedTerm
+	if lacking := r.cluster().Unreplicated(silent, from, c.At); len(lacking) > 0 && !hasNoLeader {
 		c.Text += " None of its new entries reached the files of " + lists.And(lacking) + "."
 		c.Mechanism = evidence.StalledReplication
 		c = c.in(part(catchUp, replication, snapshot))
@@ -182,6 +183,10 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 		return fmt.Sprintf("no leader lasted: the term rose from %d to %d", first, last) + who,
 			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus),
 			evidence.StalledElection
+	case leader == "" && areTermsApart(after, silent):
+		return "the nodes ended without a leader, and did not agree on the term" + who,
+			part("whether the rejection of a vote or pre-vote makes the candidate adopt the higher term", consensus),
+			evidence.UnlearnedTerm
 	case leader == "":
 		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes"),
 			evidence.StalledElection
@@ -192,6 +197,16 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 	}
 	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent),
 		evidence.StalledReplication
+}
+
+// areTermsApart reports whether one of some nodes is at least two terms behind another. A difference of one blocks no
+// election, because a pre-vote is for the next term.
+func areTermsApart(nodes map[string]node, names []string) bool {
+	reporting := lists.Filter(names, func(name string) bool {
+		return nodes[name].Up && nodes[name].Term > 0 && !nodes[name].AppliedTerm
+	})
+	terms := lists.Map(reporting, func(name string) uint64 { return nodes[name].Term })
+	return len(terms) > 0 && slices.Max(terms) >= slices.Min(terms)+2
 }
 
 const catchUp = "how the log of a follower is repaired and catches up: nextIndex, snapshots and their connections"

@@ -60,4 +60,7 @@ const (
 	StalledReplication Mechanism = "stalled-replication"
 	// StalledElection: a connected quorum had no lasting leader.
 	StalledElection Mechanism = "stalled-election"
+	// UnlearnedTerm is like StalledElection, but a node of the quorum remained at least two terms behind another one, so
+	// even the term of its pre-votes was too old.
+	UnlearnedTerm Mechanism = "unlearned-term"
 )

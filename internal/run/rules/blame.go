@@ -49,6 +49,7 @@ var rulesOf = map[evidence.Mechanism][]string{
 	evidence.FailedStart:        {"log-survives-restart", "torn-write", "snapshot-is-durable", "crash-during-snapshot"},
 	evidence.StalledReplication: {"follower-catches-up", "log-is-repaired", "lost-append"},
 	evidence.StalledElection:    {"leader-is-replaced", "candidate-learns-term"},
+	evidence.UnlearnedTerm:      {"candidate-learns-term"},
 }
 
 // generalForm has, for a mechanism, the one that is the same without a further circumstance.

@@ -65,6 +65,13 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 			},
 			"overtaken-append+lost-append",
 		},
+		"a term that is not learned does not explain a stall within one term": {
+			[]Failure{
+				lostWrite("log-is-repaired", evidence.StalledElection),
+				lostWrite("candidate-learns-term", evidence.UnlearnedTerm, "kill"),
+			},
+			"log-is-repaired candidate-learns-term",
+		},
 		"a lease is not to blame if no read is confirmed": {
 			[]Failure{
 				lostWrite("lease-ignores-wall-clock", evidence.ClockLease, "clock"),
