@@ -111,7 +111,7 @@ func (b *bench) tryFault(ctx context.Context, name string, inject systems.Fault)
 	if lack != "" {
 		return Untested, lack
 	}
-	outcome, seen := judgeStep(events)
+	outcome, seen := judgeStep(events, histories.TookEffect)
 	if err != nil {
 		outcome, seen = Broken, err.Error()
 	}

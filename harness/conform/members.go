@@ -138,22 +138,26 @@ func (b *bench) tryStep(ctx context.Context, step schedule.Step) (Outcome, strin
 	case err != nil:
 		return result(Broken, "%v", err)
 	}
-	outcome, seen := judgeStep(events)
+	telling := histories.TookEffect
+	if step.Fault == "add" { // it is tried as the end of a removal
+		telling = histories.Healed
+	}
+	outcome, seen := judgeStep(events, telling)
 	if outcome == Broken {
 		_ = b.waitReady(ctx) // the later tests depend on whether the cluster still serves
 	}
 	return outcome, seen
 }
 
-// judgeStep reports the first failure among the events of one step, or else the evidence of its effect.
-func judgeStep(events []histories.Event) (Outcome, string) {
+// judgeStep reports the first failure among the events of one step, or else the evidence of one phase.
+func judgeStep(events []histories.Event, telling histories.Phase) (Outcome, string) {
 	outcome, seen := Broken, "the step did not begin"
 	for _, e := range events {
 		switch {
 		case e.F == histories.Exited: // a removed node may exit, and a step that needs the node fails without it
 		case e.Error != "":
 			return Broken, e.Error
-		case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
+		case e.Fault != nil && e.Fault.Phase == telling && len(e.Fault.Proof) > 0:
 			outcome, seen = Kept, e.Fault.Proof[0]
 		}
 	}

@@ -62,7 +62,10 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 				clear(s.keys)
 				s.mu.Unlock()
 			}
-			return []histories.Event{{Fault: &histories.Fault{Phase: histories.TookEffect, Proof: []string{"done"}}}}, "", nil
+			return []histories.Event{
+				{Fault: &histories.Fault{Phase: histories.TookEffect, Proof: []string{"done"}}},
+				{Fault: &histories.Fault{Phase: histories.Healed, Proof: []string{"joined"}}},
+			}, "", nil
 		},
 	}
 	all := changesOf(&target)
@@ -71,8 +74,11 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 	}
 	b := &bench{Target: target}
 	for _, g := range all {
-		if outcome, _ := g.test(t.Context(), b); outcome != Kept {
+		outcome, seen := g.test(t.Context(), b)
+		if outcome != Kept {
 			broken = append(broken, g.name)
+		} else if (seen == "joined") != (g.name == "add") {
+			t.Errorf("the evidence of %s is %q", g.name, seen)
 		}
 	}
 	return broken
