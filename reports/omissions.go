@@ -12,7 +12,7 @@ import (
 var lackPhrases = map[faultspec.Lack]string{
 	faultspec.MachineLacks: "this machine lacks a privilege",
 	faultspec.ClusterLacks: "this cluster cannot do it",
-	faultspec.SystemLacks:  "the system or its file lacks it",
+	faultspec.SystemLacks:  "the system does not have or declare it",
 }
 
 // Omissions returns a sentence for each of these kinds of reason, with the topics whose rules were not applicable for

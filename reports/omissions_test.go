@@ -14,7 +14,7 @@ func TestTheVerdictTellsWhatTheMachineLacksFromWhatTheSystemLacks(t *testing.T) 
 		{Topic: "transfers", Result: RuleNotApplicable, Lack: faultspec.SystemLacks},
 	}
 	const want = ". Not tested, because this machine lacks a privilege: persistence (1 of 2)" +
-		". Not tested, because the system or its file lacks it: transfers"
+		". Not tested, because the system does not have or declare it: transfers"
 	if got := rules.Omissions(faultspec.MachineLacks, faultspec.ClusterLacks, faultspec.SystemLacks); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

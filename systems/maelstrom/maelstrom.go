@@ -123,7 +123,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 func (s *System) Capabilities() systems.Capabilities {
 	return systems.Capabilities{
 		Messages: messages.File, Notes: s.links.notes, ClientStatus: s.options.Status,
-		StatusAdvice: "a program that answers `status` with its `role` and `term`, and --settings status=true",
+		StatusAdvice: "a program that answers `status` with its `role` and `term` (--settings status=true)",
 	}
 }
 

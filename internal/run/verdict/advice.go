@@ -35,7 +35,7 @@ func leaderNotes(facts *rundir.Facts, results []checkers.Result, o Options) []st
 	}
 	source := cmp.Or(facts.StatusAdvice, "Status or LeaderLine in the adapter's Capabilities")
 	if o.HasSystemFile {
-		source = "`status` or `leader-line` in the system file"
+		source = "a working `status` or `leader-line` in the system file"
 	}
 	return []string{"faults can aim at the leader only with " + source}
 }
