@@ -159,8 +159,12 @@ func (e Event) String() string {
 // event does not refer to line.
 func Decode(line []byte) (Event, error) {
 	var e Event
-	if err := json.Unmarshal(line, &e); err != nil {
-		return Event{}, fmt.Errorf("decode event%s: %w", offset(err), err)
+	if !e.decodeFlat(line) {
+		var other Event // package json moves it to the heap
+		if err := json.Unmarshal(line, &other); err != nil {
+			return Event{}, fmt.Errorf("decode event%s: %w", offset(err), err)
+		}
+		e = other
 	}
 	if missing := e.missing(); missing != "" {
 		return Event{}, fmt.Errorf("decode event: %s without %s: %s", e.Kind, missing, excerpt(line))

@@ -60,6 +60,36 @@ func TestGarbageIsRefusedWithItsPosition(t *testing.T) {
 	}
 }
 
+func TestTheUsualLinesNeedNoPackageJSON(t *testing.T) {
+	if !new(Event).decodeFlat([]byte(allFlatFields)) {
+		t.Errorf("%s is not read as a flat line", allFlatFields)
+	}
+}
+
+const allFlatFields = `{"seq":1,"time":1798000000000000000,"inc":3,"node":"n1#4","ev":"apply","group":"g","t":5,"i":6,` +
+	`"h":"00000000000000a7","digest":"00000000000000b8","uptoIdx":9,"uptoTerm":10,"commit":11,"applied":12,` +
+	`"vote":"n2","to":"n3","role":"leader","id":13,"peer":"n4","match":14,"next":0}`
+
+func FuzzFlatLinesMeanWhatTheyMeanInJSON(f *testing.F) {
+	for _, line := range []string{
+		allFlatFields, goodLine, `{}`, `{"t":1,}`, `{"t":1}}`, `{"t":1`, `{"t":01}`, `{"t":1.5}`, `{"t":1e3}`, `{"t":-1}`,
+		`{"t":}`, `{"t"1}`, `{"t":"1"}`, `{"to":1}`, `{"t":1,"t":2}`, `{"t":1,"T":2}`, `{"t":18446744073709551617}`,
+		`{"time":9223372036854775808}`, `{"to":"a\nb"}`, "{\"to\":\"\xff\"}", "{\"to\":\"\t\"}",
+		`{"h":"1"}`, `{"ev":"new"}`,
+	} {
+		f.Add([]byte(line))
+	}
+	f.Fuzz(func(t *testing.T, line []byte) {
+		var got, want Event
+		if !got.decodeFlat(line) {
+			return
+		}
+		if err := json.Unmarshal(line, &want); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s is read as %v, want %v, %v", line, got, want, err)
+		}
+	})
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(goodLine))
 	for _, script := range stories {

@@ -141,13 +141,26 @@ func IsTLA(ctx context.Context, traces map[string]string) bool {
 		if err != nil {
 			continue // the reader of the trace reports the error
 		}
-		head, _ := io.ReadAll(io.LimitReader(file, maxLine)) // the same
-		_ = file.Close()                                     // only read
-		if bytes.Contains(head, []byte(`"nid"`)) && bytes.Contains(head, []byte(`"StateFollower"`)) {
+		found := hasTLAWords(io.LimitReader(file, maxLine))
+		_ = file.Close() // only read
+		if found {
 			return true
 		}
 	}
 	return false
+}
+
+// hasTLAWords reports whether a text has the words with which each trace of etcd-raft begins.
+func hasTLAWords(text io.Reader) bool {
+	var hasID, hasState bool
+	for lines := linereader.New(text, maxLine); ; {
+		line, err := lines.Next()
+		hasID = hasID || bytes.Contains(line, []byte(`"nid"`))
+		hasState = hasState || bytes.Contains(line, []byte(`"StateFollower"`))
+		if hasID && hasState || err != nil { // the reader of the trace reports the error
+			return hasID && hasState
+		}
+	}
 }
 
 // readTLA calls yield with every event of a trace, until the first error. It skips an incomplete last line.
