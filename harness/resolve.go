@@ -87,23 +87,40 @@ func (p *Plan) readSystemFile() (*command.Spec, error) {
 	if !p.hasSystemFile() {
 		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
 	}
-	text, _ := yamlfile.Read(p.SystemFile) // parsing reports an error
-	path, _ := filepath.Abs(p.SystemFile)
-	key := fmt.Sprintf("%q %d %d %q %s", path, p.Nodes, p.Groups, p.Settings, text)
-	parsedFiles.Lock()
-	defer parsedFiles.Unlock()
-	if spec := parsedFiles.byKey[key]; spec != nil {
-		return spec, nil
-	}
-	spec, err := p.parseSystemFile()
+	variant := fmt.Sprintf("%d groups, %d nodes, %q", p.Groups, p.Nodes, p.Settings)
+	return cachedFile(p.SystemFile, variant, p.adaptSystemFile)
+}
+
+// adaptSystemFile returns a copy of the system file with the settings of the plan, which it tries with its nodes.
+func (p *Plan) adaptSystemFile() (*command.Spec, error) {
+	shared, err := loadSystemFile(p.SystemFile, p.Groups)
 	if err != nil {
 		return nil, err
 	}
-	if len(parsedFiles.byKey) >= maxCachedFiles {
-		clear(parsedFiles.byKey)
+	spec := new(*shared)
+	if err := spec.Set(p.Settings); err != nil {
+		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
 	}
-	parsedFiles.byKey[key] = spec
+	if err := spec.Try(p.Nodes); err != nil {
+		return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err)}
+	}
 	return spec, nil
+}
+
+// loadSystemFile returns a system file with a number of groups, or with its own for 0. The caller must not change it.
+func loadSystemFile(path string, groups int) (*command.Spec, error) {
+	return cachedFile(path, fmt.Sprintf("%d groups", groups), func() (*command.Spec, error) {
+		spec, err := command.Load(path)
+		if err != nil {
+			return nil, &UsageError{"system-file", path, err.Error()}
+		}
+		if groups > 0 && groups <= spec.MaxGroups { // validateGroups rejects any other number
+			if err := spec.SetGroups(groups); err != nil {
+				return nil, &UsageError{"system-file", path, fmt.Sprintf("with %d groups: %v", groups, err)}
+			}
+		}
+		return spec, nil
+	})
 }
 
 // parsedFiles has the system files that were read last. A search draws, validates and runs each test through three
@@ -115,29 +132,34 @@ var parsedFiles = struct {
 
 const maxCachedFiles = 64
 
-func (p *Plan) parseSystemFile() (*command.Spec, error) {
-	spec, err := command.Load(p.SystemFile)
+// cachedFile returns the result of parse, or an earlier one for the same variant of a file that has not changed.
+func cachedFile(path, variant string, parse func() (*command.Spec, error)) (*command.Spec, error) {
+	text, _ := yamlfile.Read(path) // parse reports an error
+	absolute, _ := filepath.Abs(path)
+	key := fmt.Sprintf("%q %q %s", absolute, variant, text)
+	parsedFiles.Lock()
+	spec := parsedFiles.byKey[key]
+	parsedFiles.Unlock()
+	if spec != nil {
+		return spec, nil
+	}
+	spec, err := parse()
 	if err != nil {
-		return nil, &UsageError{"system-file", p.SystemFile, err.Error()}
+		return nil, err
 	}
-	if err := spec.Set(p.Settings); err != nil {
-		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
+	parsedFiles.Lock()
+	defer parsedFiles.Unlock()
+	if len(parsedFiles.byKey) >= maxCachedFiles {
+		clear(parsedFiles.byKey)
 	}
-	if p.Groups > 0 && p.Groups <= spec.MaxGroups { // validateGroups rejects any other number
-		if err := spec.SetGroups(p.Groups); err != nil {
-			return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d groups: %v", p.Groups, err)}
-		}
-	}
-	if err := spec.Try(p.Nodes); err != nil {
-		return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err)}
-	}
+	parsedFiles.byKey[key] = spec
 	return spec, nil
 }
 
 // fileDefaults returns the system file as the source of a plan's defaults, which are needed before the plan is complete
 // enough to be resolved. A file that cannot be read changes no default, and [Plan.Validate] reports it.
 func (p *Plan) fileDefaults() *command.Spec {
-	spec, err := command.Load(p.SystemFile)
+	spec, err := loadSystemFile(p.SystemFile, 0)
 	if err != nil {
 		return new(command.Spec)
 	}
