@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -104,11 +105,22 @@ func installCommand(version string) string {
 const gitTimeout = 2 * time.Second
 
 // systemCommit returns the commit of the Git repository with the files of the plan's system file; "" if there is none.
-func (p *resolvedPlan) systemCommit() string {
+// For a system that is installed already, it returns the answer for an earlier run.
+func (p *resolvedPlan) systemCommit(installed bool) string {
+	dir := p.system.file.Directory
+	if commit, known := installedCommits.Load(dir); installed && known {
+		return commit.(string)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
 	defer cancel()
-	return commitOf(ctx, p.system.file.Directory)
+	commit := commitOf(ctx, dir)
+	installedCommits.Store(dir, commit)
+	return commit
 }
+
+// installedCommits has the commits of systems, by directory. Git looks at each file of a repository to find its
+// changes, which can take more processor time than a short test.
+var installedCommits sync.Map
 
 // commitOf returns the commit of the Git repository with a directory; "" if there is none, or if ctx ends first.
 func commitOf(ctx context.Context, dir string) string {

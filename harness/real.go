@@ -27,7 +27,7 @@ func (realTime) command(path string) string { return rundir.PlanCommand(path, fa
 // execute deploys the system, tests it and removes the cluster.
 func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
 	if r.plan.hasSystemFile() && r.Facts().Job.Commit == "" {
-		commit := r.plan.systemCommit()
+		commit := r.plan.systemCommit(r.options.Installed)
 		r.Update(func(f *Facts) { f.Job.Commit = commit })
 	}
 	r.progress.Say("run %s  seed %d  %s", r.ID, r.plan.Seed, r.Dir)
@@ -101,6 +101,7 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 // describe creates the cluster, asks the agents which faults they support, and removes the cluster again.
 func (realTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (described Description, err error) {
 	o.Out = nil // the runs that follow say the same
+	installedCommits.Delete(p.system.file.Directory)
 	err = o.withDeployment(ctx, *p, func(_ *run, d *deploy.Deployment) error {
 		survey, err := d.Install(ctx, deploy.Needs{Disks: true, Names: true, Probes: !p.Faultless()})
 		if err != nil {
