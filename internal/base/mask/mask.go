@@ -147,9 +147,12 @@ func replaceInNode(node *yaml.Node, found func(name, value string)) {
 		} else if followsItsName(node, i) {
 			name = node.Content[i-1].Value
 		}
-		value = scheme.ReplaceAllString(value, "")
+		hasSecretName := isSecretName(name, true) && plainName.MatchString(name)
+		if hasSecretName {
+			value = scheme.ReplaceAllString(value, "")
+		}
 		var masked string
-		if plainName.MatchString(name) && isSecretName(name, true) && isSecretValue(name, value, true) {
+		if hasSecretName && isSecretValue(name, value, true) {
 			found(name, value)
 			masked = strings.TrimSuffix(child.Value, value) + secrets.Redacted
 		} else {
@@ -181,13 +184,17 @@ var inText = []*lazy.Regexp{
 // prose matches a sentence that goes on after a colon, as in "lock without a token: process 3 acquired it".
 var prose = lazy.Compile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
 
-// hints are in every text that inText matches. Looking for them is much faster.
+// hints are in every text that inText matches, and in every name of a secret. Looking for them is much faster.
 var hints = []string{"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "--user", "@"}
+
+func hasHint(lower string) bool {
+	return slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(lower, hint) })
+}
 
 // replaceInText masks the values that follow the name of a secret, and reports each.
 func replaceInText(text string, isConfig bool, found func(name, value string)) string {
 	lower := strings.ReplaceAll(strings.ToLower(text), `"key"`, "") // which every line of a history has
-	if !slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(lower, hint) }) {
+	if !hasHint(lower) {
 		return text
 	}
 	for _, pattern := range inText {
@@ -244,6 +251,9 @@ func followsItsName(node *yaml.Node, i int) bool {
 }
 
 func isSecretName(name string, isConfig bool) bool {
+	if !hasHint(strings.ToLower(name)) {
+		return false
+	}
 	isSecretKey := isConfig && configName.MatchString(name)
 	looksSecret := isSecretKey || secretName.MatchString(name) || variableName.MatchString(name)
 	return looksSecret && !harmlessName.MatchString(name)
