@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,28 @@ type httpAnswer struct {
 	event  string // the type of a server-sent event
 	// element is the decoded part of an answer about one of several Raft groups. It replaces data.
 	element any
+	decoded any // data, after [httpAnswer.decodeOnce]
+}
+
+// decodeOnce returns the answer for several selectors, which would otherwise each decode it.
+func (a httpAnswer) decodeOnce() httpAnswer {
+	if a.element == nil {
+		a.decoded, _ = a.json() // each selector that needs JSON reports the error
+	}
+	return a
+}
+
+// json returns the decoded data.
+func (a httpAnswer) json() (whole any, err error) {
+	if a.decoded != nil {
+		return a.decoded, nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimSpace(a.data)))
+	decoder.UseNumber()
+	if err := decoder.Decode(&whole); err != nil {
+		return nil, fmt.Errorf("the answer is not JSON: %w", err)
+	}
+	return whole, nil
 }
 
 // selector is the position of a value in an answer.
@@ -202,14 +225,13 @@ func (p selector) locate(a httpAnswer) (any, error) {
 	}
 	whole := a.element
 	if whole == nil {
-		text := strings.TrimSpace(string(a.data))
 		if len(p.steps) == 0 {
-			return text, nil
+			return strings.TrimSpace(string(a.data)), nil
 		}
-		decoder := json.NewDecoder(strings.NewReader(text))
-		decoder.UseNumber()
-		if err := decoder.Decode(&whole); err != nil {
-			return nil, fmt.Errorf("the answer is not JSON: %w", err)
+		var err error
+		whole, err = a.json()
+		if err != nil {
+			return nil, err
 		}
 	}
 	found, each := []any{whole}, false

@@ -227,7 +227,7 @@ func nodesOf(members []string, nodeAt func(string) string) []string {
 // read returns the role and the term from an answer. It reads what it can: the error says what it cannot.
 func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) {
 	status := histories.Status{Up: true, Loose: !s.Consistent, Role: "follower"}
-	answer = answer.matching(s.match)
+	answer = answer.matching(s.match).decodeOnce()
 	leads, problem := s.leads(answer, node)
 	if leads {
 		status.Role = "leader"
