@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,18 +71,10 @@ func (d Directory) Open(info Info) (io.ReaderAt, error) {
 
 // readNames returns the sorted names in a directory, and an error if there are more than a limit.
 func readNames(path string, limit int) ([]string, error) {
-	dir, err := os.OpenFile(path, directoryFlags, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = dir.Close() }() // it was only read
-	names, err := dir.Readdirnames(limit + 1)
+	names, err := someNames(path, limit+1)
 	slices.Sort(names)
-	switch {
-	case len(names) > limit:
+	if len(names) > limit {
 		return names[:limit], errTooManyFiles
-	case errors.Is(err, io.EOF):
-		return nil, nil
 	}
 	return names, err
 }

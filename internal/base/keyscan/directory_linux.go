@@ -10,11 +10,30 @@ import (
 )
 
 const (
-	directoryFlags = unix.O_RDONLY | unix.O_DIRECTORY
+	directoryFlags = unix.O_RDONLY | unix.O_DIRECTORY | unix.O_CLOEXEC
 	// O_NONBLOCK is for a name that has become a FIFO since it was listed.
 	fileFlags = unix.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
 	statFlags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_EMPTY_PATH
 )
+
+// someNames returns the names in a directory, up to a number. Package os would make twice as many system calls, in a
+// vain attempt to add the directory to its poller.
+func someNames(path string, most int) (names []string, err error) {
+	dir, err := unix.Open(path, directoryFlags, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = unix.Close(dir) }() // it was only read
+	var buffer [4096]byte
+	for len(names) < most {
+		n, err := unix.ReadDirent(dir, buffer[:])
+		if err != nil || n == 0 {
+			return names, err
+		}
+		_, _, names = unix.ParseDirent(buffer[:n], most-len(names), names)
+	}
+	return names, nil
+}
 
 func describe(path string) (Info, fs.FileMode, error) { return describeAt(unix.AT_FDCWD, path) }
 

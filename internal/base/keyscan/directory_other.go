@@ -3,15 +3,28 @@
 package keyscan
 
 import (
+	"errors"
 	"hash/maphash"
 	"io"
 	"io/fs"
 	"os"
 )
 
-const directoryFlags = os.O_RDONLY
-
 var nameSeed = maphash.MakeSeed()
+
+// someNames returns the names in a directory, up to a number.
+func someNames(path string, most int) ([]string, error) {
+	dir, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = dir.Close() }() // it was only read
+	names, err := dir.Readdirnames(most)
+	if errors.Is(err, io.EOF) {
+		return nil, nil
+	}
+	return names, err
+}
 
 // describe takes a file that has replaced another one for the same.
 func describe(path string) (Info, fs.FileMode, error) {
