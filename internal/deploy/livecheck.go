@@ -16,8 +16,8 @@ import (
 // stops, since a missing event could look like a violation; the check of the complete history then decides.
 type liveCheck struct {
 	judges  []checkers.Live
-	queue   chan histories.Event
-	stopped atomic.Bool // ignores further events
+	queue   chan *histories.Event // the events themselves would take 20 MB for each test
+	stopped atomic.Bool           // ignores further events
 	worker  sync.WaitGroup
 	nodes   *nodeCheck
 	skipped []string // parts that the worker no longer checks
@@ -31,7 +31,7 @@ const liveQueue = 1 << 16
 
 // newLiveCheck starts a check by all checkers that support it. The caller runs the check of the nodes.
 func newLiveCheck(all []checkers.Checker, nodes *nodeCheck) *liveCheck {
-	l := &liveCheck{queue: make(chan histories.Event, liveQueue), nodes: nodes, raised: make(chan struct{})}
+	l := &liveCheck{queue: make(chan *histories.Event, liveQueue), nodes: nodes, raised: make(chan struct{})}
 	for _, checker := range all {
 		if live, ok := checker.(checkers.LiveChecker); ok {
 			l.judges = append(l.judges, live.Live())
@@ -48,7 +48,7 @@ func (l *liveCheck) add(e histories.Event) {
 		return
 	}
 	select {
-	case l.queue <- e:
+	case l.queue <- &e:
 	default:
 		l.stopped.Store(true)
 	}
@@ -57,7 +57,7 @@ func (l *liveCheck) add(e histories.Event) {
 func (l *liveCheck) judge() {
 	for e := range l.queue {
 		for i := 0; i < len(l.judges); i++ {
-			alarm := l.judges[i].Event(&e)
+			alarm := l.judges[i].Event(e)
 			if alarm == nil {
 				continue
 			}

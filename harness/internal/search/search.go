@@ -105,10 +105,8 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !s.timing.wallClock {
-		before := debug.SetGCPercent(400) // judging many short tests allocates much and keeps little
-		defer debug.SetGCPercent(before)
-	}
+	before := debug.SetGCPercent(400) // many short tests allocate much and keep little
+	defer debug.SetGCPercent(before)
 	stopMeasuring := s.stalls.Start()
 	defer stopMeasuring()
 	stopProgress := s.showProgress()
