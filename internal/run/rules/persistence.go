@@ -199,7 +199,8 @@ func restartAlone(s *moves.Stage, node string) {
 	before := s.AwaitRecordedTerm(node)
 	down := s.Inject(moves.Kill, node)
 	s.Confirm(s.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
-	restartAndAwait(s, down, node)
+	s.End(down)
+	s.Watch(4, func() bool { return s.Status(node).Up }) // a JVM may need several elections to start
 	if after := s.AwaitRecordedTerm(node); after > 0 {
 		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
 	} else {
