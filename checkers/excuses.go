@@ -54,7 +54,7 @@ var excuseRules = []excuseRule{
 	},
 	{
 		name: "removal", classes: onlyCrash, verdict: Valid, reason: (*excuser).removal, allowsExit: true,
-		what: "A removed node exits with status 0 before the fault is healed.",
+		what: "A removed node exits with status 0 before the fault is healed, or after it was given up.",
 	},
 	{
 		name: "join-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).joinError, allowsExit: true,

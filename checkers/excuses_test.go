@@ -47,6 +47,8 @@ func TestEachExcuseOfAnExitHasABeginningAndAnEnd(t *testing.T) {
 	inject, missed := stepEvent(5, "disk", histories.Inject), stepEvent(7, "disk", histories.Missed)
 	heal, healed := stepEvent(7, "disk", histories.Heal), stepEvent(9, "disk", histories.Healed)
 	remove, removed := stepEvent(5, "remove", histories.Inject), stepEvent(9, "remove", histories.Healed)
+	requested, givenUp := stepEvent(5, "remove", histories.Inject), stepEvent(6, "remove", histories.Missed)
+	requested.Fault.Params = map[string]string{"give-up-after": "1s"}
 	for name, c := range map[string]struct {
 		events events
 		want   Verdict
@@ -67,6 +69,8 @@ func TestEachExcuseOfAnExitHasABeginningAndAnEnd(t *testing.T) {
 		"old history, much later":          {events{inject, missed, exitEvent(500, 2, stops), statusEvent(501, true)}, Invalid},
 		"shutdown while removed":           {events{remove, exitEvent(8.999, 0), removed}, Valid},
 		"shutdown just after that":         {events{remove, removed, exitEvent(9.001, 0)}, Invalid},
+		"shutdown after giving up":         {events{requested, givenUp, removed, exitEvent(20, 0)}, Valid},
+		"a panic after giving up":          {events{requested, givenUp, removed, exitEvent(20, 2, stops)}, Invalid},
 		"stale members after the step":     {events{remove, removed, exitEvent(12, 2, stale)}, Valid},
 		"stale members just after joining": {events{remove, removed, statusEvent(12, true), exitEvent(12.001, 2, stale)}, Invalid},
 		"it answered before its removal":   {events{remove, statusEvent(5.1, true), statusEvent(6, false), exitEvent(7, 2, stale)}, Valid},

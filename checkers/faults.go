@@ -171,6 +171,7 @@ type faultRecord struct {
 	effect, missed histories.FaultEvent
 	ended          histories.FaultEvent // Healed or Stuck, the last of them
 	onLeader       bool
+	givenUp        bool
 	contradicted   string // how the clients' operations show that it had no effect
 }
 
@@ -180,7 +181,7 @@ func faultRecords(events []histories.Event) map[int]*faultRecord {
 	for _, f := range histories.FaultIntervals(events) {
 		records[f.Fault.ID] = &faultRecord{
 			fault: f.Fault, effect: f.Last(histories.TookEffect), missed: f.Last(histories.Missed),
-			ended: f.Last(histories.Healed, histories.Stuck),
+			ended: f.Last(histories.Healed, histories.Stuck), givenUp: wasGivenUp(f),
 		}
 	}
 	leaders := make(lastStatus)
@@ -198,10 +199,10 @@ func (r *faultRecord) skipped() bool {
 	return r.fault.Drawn != "" && r.missed.Happened() && len(r.missed.Fault.Beside) > 0
 }
 
-// wasGivenUp reports whether a step has stopped to request a change of the members, as its schedule allows.
-func (r *faultRecord) wasGivenUp() bool {
-	limit, _ := time.ParseDuration(r.fault.Params["give-up-after"]) // 0 without the parameter
-	return limit > 0 && !r.effect.Happened() && r.missed.Happened()
+// wasGivenUp reports whether a step no longer requested its change of the members, as its schedule allows.
+func wasGivenUp(step histories.FaultInterval) bool {
+	limit, _ := time.ParseDuration(step.Fault.Params["give-up-after"]) // 0 without the parameter
+	return limit > 0 && !step.Last(histories.TookEffect).Happened() && step.Last(histories.Missed).Happened()
 }
 
 // late reports whether the run ended before a random step began.
@@ -222,7 +223,7 @@ func (e *FaultsEvidence) add(r *faultRecord) {
 		e.Late++
 	case r.skipped():
 		e.Skipped++
-	case r.wasGivenUp(): // the proof of its healing says what the members are
+	case r.givenUp: // the proof of its healing says what the members are
 	case !r.effect.Happened() && r.missed.Happened():
 		problem("%s", histories.MissedText(r.missed.Error))
 	case !r.effect.Happened():

@@ -166,7 +166,11 @@ func (x *excuser) removal(f *Finding) string {
 		return ""
 	}
 	for _, w := range x.steps {
-		if f.isOn(w.node) && x.run.Faults.Of(w.fault.Name).Rejoins && w.overlaps(f.span()) {
+		removed := w.window
+		if w.givenUp {
+			removed.to = stillOpen
+		}
+		if f.isOn(w.node) && x.run.Faults.Of(w.fault.Name).Rejoins && removed.overlaps(f.span()) {
 			return "after its removal by " + stepName(w.fault)
 		}
 	}

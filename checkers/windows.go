@@ -56,6 +56,7 @@ type stepWindow struct {
 	fault *histories.Fault
 	// If the fault allows the process to stop, it may do so within mayStop, and within mayReport if it names the error.
 	mayStop, mayReport window
+	givenUp            bool // the system may still make the change of the members that the step has requested
 }
 
 func stepWindows(run *Run, faults []histories.FaultInterval, exits []Finding) (windows []stepWindow) {
@@ -66,6 +67,7 @@ func stepWindows(run *Run, faults []histories.FaultInterval, exits []Finding) (w
 		for _, node := range step.Fault.Nodes {
 			active := window{momentOfPhase(step.Events[0]), endOfStep(run, step, node)}
 			w := stepWindow{window: active, node: node, fault: step.Fault, mayStop: active, mayReport: active.delayed()}
+			w.givenUp = wasGivenUp(step)
 			if injectsErrors(run, step.Fault) {
 				w.endAtRestart(step, exits)
 			}

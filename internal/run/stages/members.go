@@ -62,8 +62,9 @@ type memberChange struct {
 	member  string
 	kind    moves.Kind
 	request *moves.Fault
-	removal *moves.Fault // that keeps the member out before it is added, or nil
-	missed  moves.Writes // while it was out
+	changed func() moves.Observation // a node that has no part in it lists other members than before the request
+	removal *moves.Fault             // that keeps the member out before it is added, or nil
+	missed  moves.Writes             // while it was out
 }
 
 func (c *memberChange) isRemoval() bool {
@@ -122,6 +123,7 @@ func (sc *scene) prepareChange(prepare func(*scene) *memberChange) {
 }
 
 func (sc *scene) requestChange(elections float64) {
+	sc.change.changed = sc.ListsOthers(sc.Others(sc.leader, sc.node)[0])
 	sc.change.request = sc.Request(sc.change.kind, sc.change.member, elections)
 }
 
@@ -194,9 +196,22 @@ func (sc *scene) rejoin() {
 // settle waits until the members are known again.
 func (sc *scene) settle() {
 	c := sc.change
-	if tookEffect := sc.Settle(c.request); !c.leavesVoter(tookEffect) {
+	tookEffect := sc.Settle(c.request)
+	if !tookEffect && sc.changesLate(c.changed) {
+		sc.requestChange(repeated)
+		tookEffect = sc.Settle(c.request)
+		sc.Expect(tookEffect, "the members have changed after the change of %s was given up", c.member)
+	}
+	if !c.leavesVoter(tookEffect) {
 		sc.nonvoters = only(c.member)
 	}
+}
+
+// changesLate reports whether a change that was given up takes effect when all nodes are connected again. A former
+// leader may forward the request then, and no quorum would be as the script expects it.
+func (sc *scene) changesLate(changed func() moves.Observation) bool {
+	sc.TryServe(serveLimit, sc.Others(sc.change.member)...)
+	return sc.AwaitSeen(1, changed).IsSeen()
 }
 
 // restoreMembers makes a voter of the member again. Its removal ends first, or the end of its addition would repeat it.
