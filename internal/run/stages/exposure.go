@@ -19,6 +19,9 @@ func (sc *scene) exposeInvolved() {
 		return
 	}
 	sc.settle()
+	if sc.change.removal != nil && len(sc.nonvoters) == 0 { // a new voter may need a cluster that serves in order to join
+		sc.restoreMembers()
+	}
 	first := sc.struck()
 	if slices.Contains(sc.nonvoters, first) {
 		first = schedule.Without([]string{sc.leader, sc.node}, only(first))[0]
