@@ -211,9 +211,9 @@ func (s *search) recordCell(c *cell, o *outcome) {
 	switch {
 	case failed && reach.Why == "":
 		c.line.Add(reports.Interruption{Tests: 1, Failed: 1})
-	case o.decided() && reach.Unobserved == "":
+	case o.decided() && len(reach.Evidence) > 0:
 		c.line.Add(reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])})
-	case o.decided():
+	case o.decided() && reach.Unobserved != "":
 		c.line.Add(reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)})
 	case !o.interrupted:
 		c.line.Add(reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.title()))})
