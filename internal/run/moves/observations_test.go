@@ -86,6 +86,15 @@ func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
 	}
 }
 
+// Change returns no writes if its first requests get no answer.
+func TestNoNodeLacksWritesThatWereNotMade(t *testing.T) {
+	onStage(t, withFiles(map[string][]follow.Change{"n1": {stored(0, 1, 4)}}), func(s *Stage) {
+		if lacks := s.Lacks(Writes{}, "n1"); lacks.sight != refuted {
+			t.Errorf("%+v", lacks)
+		}
+	})
+}
+
 func TestAMissingTailIsRefutedIfItsLeaderHadSteppedDown(t *testing.T) {
 	onStage(t, withFiles(map[string][]follow.Change{"n1": {stored(0, 1, 4)}}), func(s *Stage) {
 		tail := writesOf(5, 8)

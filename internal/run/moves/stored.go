@@ -101,6 +101,9 @@ func (s *Stage) Lacks(w Writes, nodes ...string) Observation {
 	if !s.isActive() {
 		return Observation{}
 	}
+	if w.Count() == 0 {
+		return Observation{refuted, "the leader answered none of the writes that were to be missed"}
+	}
 	nodes = s.membersOf(nodes...)
 	for _, node := range nodes {
 		count, where := s.countAt(node, w)
