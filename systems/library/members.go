@@ -100,6 +100,8 @@ type change struct {
 	ID uint64           `json:"id"`
 }
 
+var errJoint = histories.Definite(errors.New("the leader has not left its joint configuration yet"))
+
 // Change asks the leader. The request names the members that it changes, by the index of their log entry. So an
 // earlier request without an answer cannot take effect after a later one.
 func (s *system) Change(ctx context.Context, c clusters.Cluster, changes ...systems.MemberChange) error {
@@ -111,6 +113,10 @@ func (s *system) Change(ctx context.Context, c clusters.Cluster, changes ...syst
 	}
 	asked := members.System{Status: s.Capabilities().Status, Members: list}
 	return asked.Change(ctx, c, changes, func(ctx context.Context, leader string, now []systems.Member) error {
+		// An earlier request may have added the member. Another one would be dropped, but replace the noted ID.
+		if slices.ContainsFunc(now, func(m systems.Member) bool { return m.Joint }) {
+			return errJoint
+		}
 		body := map[string]any{"at": at, "changes": s.requested(c, at, now, changes)}
 		return s.call(ctx, c, leader, http.MethodPost, "/members", body, new(struct{}))
 	})

@@ -28,6 +28,8 @@ type fake struct {
 	leader   uint64
 	members  list
 	requests []string
+	// later are the members after each further listing, as long as there are some.
+	later []list
 }
 
 func (*fake) Nodes() []string                 { return []string{"n1", "n2", "n3"} }
@@ -75,6 +77,9 @@ func (f *fake) serve(w http.ResponseWriter, r *http.Request, id uint64) {
 		return
 	case "GET/members":
 		_ = json.NewEncoder(w).Encode(f.members)
+		if len(f.later) > 0 {
+			f.members, f.later = f.later[0], f.later[1:]
+		}
 		return
 	}
 	data, _ := io.ReadAll(r.Body)
@@ -85,6 +90,10 @@ func (f *fake) serve(w http.ResponseWriter, r *http.Request, id uint64) {
 	}
 	if err := json.Unmarshal(data, &body); err != nil {
 		panic(err)
+	}
+	if len(f.later) > 0 {
+		http.Error(w, `{"error":"timeout","outcome":"indefinite"}`, http.StatusServiceUnavailable)
+		return
 	}
 	if body.ID != 0 {
 		f.leader = body.ID
@@ -123,6 +132,21 @@ func TestANodeJoinsAsAMemberThatNeverWas(t *testing.T) {
 		t.Errorf("%v, %v", members, err)
 	}
 	if argv := strings.Join(s.Joining(cluster, "n3", "n1").Argv, " "); !strings.HasSuffix(argv, "-id=3 -id=20003 -join=learner") {
+		t.Error(argv)
+	}
+}
+
+func TestAReplacementIsNotRepeatedInItsJointConfiguration(t *testing.T) {
+	cluster, s := start(t)
+	n1, n2 := member{ID: 1, Voter: true}, member{ID: 2, Voter: true}
+	joint := list{At: 18, Members: []member{n1, n2, {ID: 17003, Voter: true, Joint: true}, {ID: 3, Voter: true, Joint: true}}}
+	cluster.later = []list{joint, joint, {At: 19, Members: []member{n1, n2, {ID: 17003, Voter: true}}}}
+	err := s.Change(t.Context(), cluster,
+		systems.MemberChange{Op: systems.RemoveMember, Node: "n3"}, systems.MemberChange{Op: systems.AddVoter, Node: "n3"})
+	if err != nil || len(cluster.requests) != 1 {
+		t.Errorf("%v after %q", err, cluster.requests)
+	}
+	if argv := strings.Join(s.Joining(cluster, "n3", "n1").Argv, " "); !strings.HasSuffix(argv, "-id=17003 -join=voter") {
 		t.Error(argv)
 	}
 }
