@@ -37,8 +37,11 @@ func (sc *scene) exposeInvolved() {
 // expose lets the clients see the state of a voter, even if followers never answer from their own. A restart can repair
 // what is wrong in memory, and a later snapshot what is wrong on the disk, so the seed decides which comes first.
 func (sc *scene) expose(node string) {
-	restartsFirst := sc.May(moves.Kill) && sc.oneIn(2)
-	leader := sc.currentLeader(sc.voters()...)
+	leader := sc.successor
+	restartsFirst := leader == "" && sc.May(moves.Kill) && sc.oneIn(2)
+	if leader == "" {
+		leader = sc.currentLeader(sc.voters()...)
+	}
 	if restartsFirst && node != leader {
 		sc.restart(sc.Inject(moves.Kill, node), node)
 	}

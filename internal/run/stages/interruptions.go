@@ -73,6 +73,9 @@ func electRepeatedly(sc *scene) {
 		winner := sc.TryVictory(serveLimit, others...)
 		sc.Wait(0.1) // for its first entry to arrive
 		if winner == "" || elections == most || elections >= least && winner == sc.node {
+			if sc.exposed == sc.leader && sc.change == nil {
+				sc.successor = winner
+			}
 			break
 		}
 		down := sc.Inject(moves.Kill, winner)

@@ -37,7 +37,7 @@ var takeSnapshot = procedure{
 		},
 		{
 			name: "compacted", when: "just after a node has compacted its log", reach: ownSnapshotAt(moves.FileReplaces),
-			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders, nodePower}, repeats: 3,
+			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders, nodePower}, repeats: 4,
 		},
 	},
 }
