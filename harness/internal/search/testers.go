@@ -19,7 +19,7 @@ const (
 	// averagedIntervals is about how far back the average load looks. Tests wait for elections without using a processor.
 	averagedIntervals = 5
 	// spareShare is the share of the processors below which they have time for a further test.
-	spareShare = 0.85
+	spareShare = 0.9
 )
 
 // testers runs tests side by side: a fixed number in any case, and more while the machine has processor time and memory
