@@ -21,7 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
-const target = 65
+const target = 70
 
 func main() {
 	budget := flag.Duration("budget", 30*time.Second, "real time for each system")
