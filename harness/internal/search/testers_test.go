@@ -49,7 +49,7 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		start                   time.Duration
 		want, besideCalibration int64
 	}{
-		"tests that mostly wait":  {machine{share: 0.03}, 0, 29, 29},
+		"tests that mostly wait":  {machine{share: 0.03}, 0, 31, 31},
 		"tests that start slowly": {machine{share: 0.03}, 32 * time.Second, 4, 2},
 		"tests that compute":      {machine{share: 0.9}, 0, 2, 1},
 		"tests that need memory":  {machine{memory: memoryPerTest}, 0, 4, 4},
