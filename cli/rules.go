@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
 func newRules(status *harness.Status) *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/run/marks"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads/register"
 )

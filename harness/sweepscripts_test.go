@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
 func sweepWith(set ...string) *Sweep {

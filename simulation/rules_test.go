@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
 // The example in docs/examples/simulation/lab runs the scripts.

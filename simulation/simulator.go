@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/nemesis/schedule"

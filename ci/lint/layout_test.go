@@ -35,17 +35,18 @@ var mayImport = map[string][]string{
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 	"internal/scheduler":       {"nemesis/schedule", "histories"},
 	"simulation/faults":        {"internal/scheduler", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
-	"cli":                      {"harness", "internal/deploy", "internal/virtual", "internal/search", "internal/publish", "internal/run", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"harness":                  {"internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"cli":                      {"harness", "internal/deploy", "internal/virtual", "internal/search", "internal/publish", "internal/run", "internal/script", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"harness":                  {"internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "internal/script", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy":          {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy/build":    {"systems", "clusters"},
 	"internal/virtual":         {"internal/deploy/build", "internal/adapters", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation":               {"internal/search", "internal/publish", "internal/run", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation/reference":     {"simulation/faults", "internal/run", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":               {"internal/search", "internal/publish", "internal/run", "internal/script", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation/reference":     {"simulation/faults", "internal/run", "internal/script", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/search":          {"internal/run/rundir", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/run/evidence", "internal/run/follow", "internal/run/rundir", "internal/run/story", "internal/run/verdict", "checkers", "histories"},
-	"internal/run":             {"internal/adapters/listed", "workloads", "checkers", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"internal/run":             {"internal/script", "internal/adapters/listed", "workloads", "checkers", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"internal/script":          {"internal/run/clientloop", "internal/run/clock", "internal/run/evidence", "internal/run/follow", "internal/run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"systems":                  {"internal/adapters", "raftnode/kv", "clusters", "mistakes", "histories"},
 	"internal/adapters":        {"raftnode/kv", "histories"},
 	"internal/adapters/listed": {"clusters"},
@@ -129,6 +130,9 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 func folderOf(dir string) string {
 	if dir == "internal/scheduler" { // it would be in nemesis/internal, if simulation/faults could import it there
 		return "nemesis"
+	}
+	if strings.HasPrefix(dir, "internal/script") { // it lies within a run: below its phases, and above its clock
+		return "internal/run"
 	}
 	parts := strings.Split(dir, "/")
 	if parts[0] == "internal" {

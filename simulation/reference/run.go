@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/phases"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"

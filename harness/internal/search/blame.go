@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
-	"github.com/capsize-raft/capsize/internal/run/rules"
-	"github.com/capsize-raft/capsize/internal/run/stages"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/reports"
 )

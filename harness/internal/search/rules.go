@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/reports"

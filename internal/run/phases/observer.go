@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
-	"github.com/capsize-raft/capsize/internal/run/moves"
+	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/marks"
-	"github.com/capsize-raft/capsize/internal/run/moves"
-	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -50,13 +50,13 @@ func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 	defer callers.Close(r.Nodes...)
 	scene := r.forScript(cluster, callers)
 	rule.With(script.May).Describe(&scene)
-	stage := moves.New(scene)
-	loop.Generator = scriptedReads{loop.Generator, stage}
+	player := moves.New(scene)
+	loop.Generator = scriptedReads{loop.Generator, player}
 
 	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())
 	defer cancel()
 	playing := clock.Start(working, r.Clock, func(ctx context.Context) error {
-		return stage.Play(ctx, rule.Script, rule.Rounds, rule.Repeats)
+		return player.Play(ctx, rule.Script, rule.Rounds, rule.Repeats)
 	})
 	return r.awaitClients(ctx, working, playing)
 }
@@ -87,10 +87,10 @@ func (r *Run) addExtraClients(loop *clientloop.Loop) {
 // scriptedReads replaces the final reads of a workload by those of the keys that a script has written.
 type scriptedReads struct {
 	workloads.Generator
-	stage *moves.Stage
+	player *moves.Player
 }
 
-func (s scriptedReads) Final() []workloads.Op { return s.stage.FinalReads() }
+func (s scriptedReads) Final() []workloads.Op { return s.player.FinalReads() }
 
 // forScript returns the cluster as the moves of a script need it.
 func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) moves.Cluster {

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/traits"
-	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

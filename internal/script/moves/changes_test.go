@@ -1,0 +1,105 @@
+package moves
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// changesWith returns the state after [Player.Prepare], and the changes of one move, of a system with some updates.
+func changesWith(updates ...string) (state map[int64]int64, changes []change) {
+	s := New(Cluster{Updates: updates})
+	s.numbered = 3
+	s.attempt.registers = registers{unchanged: []int64{2, 3}}
+	if slices.Contains(updates, register.CAS) {
+		s.attempt.registers.swapped = 1
+		s.attempt.registers.value = 1
+	}
+	for n := range 40 {
+		changes = append(changes, s.nthChange(n))
+	}
+	return map[int64]int64{1: 1, 2: 2, 3: 3}, changes
+}
+
+// applied returns a state after some changes.
+func applied(before map[int64]int64, changes []change) map[int64]int64 {
+	state := maps.Clone(before)
+	for _, c := range changes {
+		switch pair, _ := c.op.Value.Ints(); {
+		case c.op.F == register.Write:
+			state[c.key], _ = c.op.Value.Int()
+		case c.op.F == register.Delete:
+			delete(state, c.key)
+		case state[c.key] == pair[0]:
+			state[c.key] = pair[1]
+		}
+	}
+	return state
+}
+
+func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
+	for _, updates := range [][]string{{register.Write}, {register.CAS, register.Delete, register.Write}} {
+		before, changes := changesWith(updates...)
+		used := slices.Compact(slices.Sorted(slices.Values(lists.Map(changes, func(c change) string { return c.op.F }))))
+		if !slices.Equal(used, updates) {
+			t.Errorf("a system with %q gets %q", updates, used)
+		}
+		if applied(before, changes)[2] == before[2] {
+			t.Errorf("with %q no register is overwritten", updates)
+		}
+	}
+}
+
+// A snapshot that is written from the live state has the effects of entries after its index, which are applied again.
+func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
+	const repeated = window + 1 // always has both swaps of a pair
+	for updates, shows := range map[string]bool{register.CAS: true, register.Delete: false} {
+		before, changes := changesWith(register.Write, updates)
+		want := applied(before, changes)
+		for index := range len(changes) - 2*repeated {
+			end := index + repeated
+			restored := applied(applied(before, changes[:end]), changes[index:])
+			if maps.Equal(restored, want) == shows {
+				t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v", updates, index, end, restored)
+			}
+		}
+	}
+}
+
+func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
+	after := func(kind keyscan.Kind, file int) follow.Change {
+		return follow.Change{Kind: kind, File: file, Keys: stored(0, 1, 8).Keys, After: time.Minute, By: time.Minute}
+	}
+	log := []follow.Change{stored(0, 1, 4), stored(0, 5, 8)}
+	own, received := after(follow.Stored, 1), stored(1, 1, 60)
+	for name, c := range map[string]struct {
+		changes []follow.Change
+		isOwn   bool
+		want    SnapshotFile
+	}{
+		"only the log":             {nil, true, noFile},
+		"a new file":               {[]follow.Change{own}, true, FileWritten},
+		"the log is synced":        {[]follow.Change{own, after(follow.Synced, 0)}, true, FileWritten},
+		"the file is synced":       {[]follow.Change{own, after(follow.Synced, 1)}, true, FileSynced},
+		"the log is compacted":     {[]follow.Change{own, after(follow.Synced, 1), after(follow.Gone, 0)}, true, FileReplaces},
+		"a snapshot of the leader": {[]follow.Change{received}, false, FileWritten},
+		"which is not its own":     {[]follow.Change{received}, true, noFile},
+	} {
+		for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {
+			files := map[string][]follow.Change{"n1": log}
+			withPlayer(t, withFiles(files), func(s *Player) {
+				stores := s.Stores("n1", stage, c.isOwn)
+				files["n1"] = slices.Concat(log, c.changes)
+				if o := stores(); o.IsSeen() != (stage == c.want) {
+					t.Errorf("%s, stage %d: %+v", name, stage, o)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Demands are the probes that a script can ask for. The checker of quorums demands nothing while a fault has changed
+// the members, but a script knows which nodes vote. The probes record their results, and the checkers judge those.
+type Demands struct {
+	// Write demands a write of a quorum that needs a node, and has been silent for some time. Nil: none must serve.
+	Write func(ctx context.Context, needed string, quorum []string, silence time.Duration)
+	// Members demands that a leader lists the requested members, and that its followers agree. It may be nil.
+	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
+}
+
+// Need is like [Player.Serve] for a majority of the voters that needs one of its nodes. They must be running, and must
+// reach each other and nobody else, because it is a violation if they commit nothing.
+func (s *Player) Need(node string, quorum ...string) (leader string) {
+	if s.cluster.Demands.Write == nil || !s.isActive() {
+		leader = s.TryServe(winLimit, quorum...)
+		s.Expect(leader != "", "no write succeeded at %s", lists.And(quorum))
+		return cmp.Or(leader, quorum[0])
+	}
+	began := s.now()
+	leader = s.Serve(quorum...)
+	if s.stuck {
+		s.cluster.Demands.Write(s.ctx, node, quorum, s.now()-began)
+	}
+	return leader
+}
+
+// TryServe is like [Player.Serve] for nodes that may be unable to serve. It returns "" after the time of some
+// elections.
+func (s *Player) TryServe(elections float64, nodes ...string) string {
+	first := s.repeat(write, nodes, s.newKey, s.timeOf(elections))
+	if first == nil {
+		s.tell("%s commit nothing", lists.And(nodes))
+		return ""
+	}
+	return s.tellLeader(nodes, s.leaderAfter(first, nodes))
+}
+
+// TryVictory is like [Player.AwaitVictory] for nodes that may be unable to elect a leader. It returns "" after the time
+// of some elections.
+func (s *Player) TryVictory(elections float64, nodes ...string) string {
+	s.NeedRoles()
+	winner := s.awaitLeader(elections, nodes)
+	if winner != "" {
+		s.tell("%s wins an election%s", winner, histories.InTerm(" in term %d", s.Term(winner)))
+	}
+	return winner
+}
+
+// CompareMembers lets the probes compare the members of a leader that has just committed a write with those of the
+// followers that it has needed for that. If they are wrong, the script ends, because each comparison would wait as
+// long.
+func (s *Player) CompareMembers(leader string, followers ...string) {
+	if s.cluster.Demands.Members != nil && s.isActive() {
+		s.tell("the members are listed at %s", leader)
+		if !s.cluster.Demands.Members(s.ctx, leader, followers) {
+			s.Expect(false, "the members were wrong under %s", leader)
+			s.stuck = true
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package rules
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Checker reports whether the script of a run has reached its situation. The run is unknown otherwise. It never finds
+// a violation.
+type Checker struct{ Script *schedule.Script }
+
+// Name is "script".
+func (Checker) Name() string { return "script" }
+
+// Check reads the story of the script, which is also its evidence.
+func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	rule, _ := Named(c.Script.Rule) // the story of a rule of a later release can be read too
+	table := &checkers.Table{
+		Title: "The script " + c.Script.Rule, Text: rule.Statement, Columns: []string{"attempt", "time", "what happened"},
+	}
+	for i, attempt := range evidence.Attempts(run.History) {
+		number := strconv.Itoa(i + 1)
+		for _, move := range attempt.Moves {
+			table.Rows = append(table.Rows, []string{number, checkers.Clock(move.At), move.String()})
+		}
+		if attempt.Why != "" {
+			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
+		}
+	}
+	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
+		rule.Snapshots = false // an older release has recorded no evidence, so the run is valid but unconfirmed
+	}
+	reach := rule.ReachIn(run.History)
+	if reach.Why != "" {
+		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
+		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: table}
+	}
+	summary := fmt.Sprintf("the script %s reached its situation", c.Script.Rule)
+	if reach.Unobserved != "" {
+		summary = fmt.Sprintf("the script %s made its moves, but its situation is unconfirmed: %s", c.Script.Rule,
+			reach.Unobserved)
+	}
+	return checkers.Result{Verdict: checkers.Valid, Summary: summary, Evidence: table}
+}
+
+func hasObservations(history []histories.Event) bool {
+	return slices.ContainsFunc(evidence.Attempts(history), func(a evidence.Attempt) bool {
+		return a.Has(evidence.ScriptConfirmed, evidence.ScriptUnobserved, evidence.ScriptRefuted)
+	})
+}
+
+// maxLogBytes is how much of the end of a log is searched.
+const maxLogBytes = 16 << 20
+
+// logsTransfer reports whether any node has ever logged the transfer of a snapshot. logs has the path of each log.
+func logsTransfer(logs map[string]string) bool {
+	for _, path := range logs {
+		text, _ := files.Tail(path, 0, maxLogBytes) // the checker of logs reports one that cannot be read
+		if slices.ContainsFunc(strings.Split(text, "\n"), moves.IsAboutTransfer) {
+			return true
+		}
+	}
+	return false
+}

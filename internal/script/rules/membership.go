@@ -1,0 +1,146 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+var membership = []Rule{
+	{
+		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp,
+		Early:     true,
+		Statement: "A new member gets the whole state",
+		Situation: "C is removed, and a write is committed without it",
+		faults:    []moves.Kind{moves.Remove},
+	},
+	{
+		Name: "members-survive-restart", Section: "paper 6", Script: membersSurviveRestart, Nodes: 4,
+		Statement: "A removal survives a restart",
+		Situation: "A node is removed, and the other three crash after a later write",
+		faults:    []moves.Kind{moves.Remove, moves.Kill},
+	},
+	{
+		Name: "removed-leader-retires", Section: "paper 6", Script: removedLeaderRetires, Nodes: 4,
+		Statement: "A removed leader counts for nothing",
+		Situation: "A is removed and keeps running",
+		faults:    []moves.Kind{moves.RemoveRunning},
+	},
+	{
+		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 5,
+		Statement: "A learner counts for no majority",
+		Situation: "A and a learner have a tail that the other voters lack",
+		faults:    []moves.Kind{moves.Learners},
+	},
+	{
+		Name: "one-change-at-a-time", Section: "dissertation 4.1", Script: oneChangeAtATime, Nodes: 5,
+		Statement: "A change waits until the one before is committed",
+		Situation: "A has an uncommitted removal, and is asked for a second one",
+		faults:    []moves.Kind{moves.RemoveRunning},
+	},
+	{
+		Name: "new-leader-commits-first", Section: "raft-dev 2015", Script: newLeaderCommitsFirst, Nodes: 4, Timed: true,
+		Statement: "A new leader commits an entry before a change",
+		Situation: "A has an uncommitted removal, and its successor is asked for another one before it has a commit",
+		faults:    []moves.Kind{moves.RemoveRunning, moves.Delay},
+	},
+}
+
+func newMemberCatchesUp(s *moves.Player) {
+	a, b, c := three(s)
+	removal := s.Inject(moves.Remove, c)
+	s.Write(s.Serve(a, b), longTail)
+	s.Confirm(s.TookEffect(removal), s.Acknowledged())
+	s.Heal()
+	s.Inspect(c, a)
+}
+
+// Two nodes are a majority of the three that remain, but not of the four with which they were first started. Each has
+// committed later entries, so it knows that the removal is committed.
+func membersSurviveRestart(s *moves.Player) {
+	n := s.Begin()
+	removal := s.Inject(moves.Remove, n[3])
+	s.Write(s.Serve(n[:3]...), longTail)
+	s.Wait(0.5)
+	s.Confirm(s.TookEffect(removal))
+	restartAll(s, moves.Kill, n[:3]...)
+	s.Serve(n[:3]...)
+	s.Wait(1)
+	s.Connect(n[1:3]...)
+	s.Read(s.Serve(n[1:3]...))
+}
+
+// A and B would be two of three if A still counted.
+func removedLeaderRetires(s *moves.Player) {
+	n := s.Begin()
+	a, b, c, d := n[0], n[1], n[2], n[3]
+	s.Confirm(s.TookEffect(s.Inject(moves.RemoveRunning, a)))
+	s.Serve(b, c, d)
+	s.Wait(0.5)
+	s.Split([]string{a, b}, []string{c, d})
+	s.Offer(a, b)
+	leader := s.Serve(c, d)
+	s.Ask(a)
+	s.Read(leader)
+}
+
+// A and two learners would be a majority if learners counted, or if A still counted the voters that have elected it.
+func learnerDoesNotCount(s *moves.Player) {
+	n := s.Begin()
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	learners := s.MakeLearners(d, e)
+	s.Write(a, 1)
+	s.Wait(0.5)
+	s.Split([]string{a, d, e}, []string{b, c})
+	tail := s.Tail(a, shortTail)
+	s.Confirm(s.Has(d, tail, 1), s.Lacks(tail, b, c))
+	leader := s.Serve(b, c)
+	s.Ask(a)
+	s.Wait(2)
+	s.Offer(a)
+	s.Offer(learners...)
+	s.Read(leader)
+}
+
+// A and B would be two of three if both removals counted, while C, D and E are three of five.
+func oneChangeAtATime(s *moves.Player) {
+	n := s.Begin()
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	proposals := s.PrepareProposals()
+	defer s.CompleteProposals(proposals)
+	appends := s.Appends(a)
+	s.Split([]string{a, b}, []string{c, d, e})
+	s.Propose(proposals, d)
+	s.Confirm(appends())
+	s.Propose(proposals, e)
+	s.Offer(a)
+	leader := s.Serve(c, d, e)
+	s.Ask(a)
+	s.Read(leader)
+}
+
+// Each of two leaders removes another one of four nodes, so two nodes are a majority for each. The second one must
+// first commit an entry on three, or else the first one can still win an election, as Ongaro reported on raft-dev in
+// 2015.
+func newLeaderCommitsFirst(s *moves.Player) {
+	s.NeedRoles()
+	n := s.Begin()
+	a, b, c, d := n[0], n[1], n[2], n[3]
+	proposals := s.PrepareProposals()
+	defer s.CompleteProposals(proposals)
+	appends := s.Appends(a)
+	s.Delay()
+	s.ConnectAndReset(b, c, d)
+	s.Propose(proposals, d)
+	isUncommitted := appends()
+	keepsLog := map[string]func() moves.Observation{b: s.KeepsLog(b), c: s.KeepsLog(c)}
+	if s.AwaitVictory(b, c, d) == c {
+		b, c = c, b
+	}
+	s.ConnectAndReset(b, d)
+	s.Propose(proposals, c)
+	s.Confirm(isUncommitted, keepsLog[c]())
+	if s.TryServe(1, b, d) == "" {
+		return
+	}
+	s.Split([]string{a, c}, []string{b, d})
+	if leader := s.TryServe(5, a, c); leader != "" {
+		s.Read(leader)
+	}
+}

@@ -1,0 +1,73 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+// Random has the scripts that draw their moves from the seed, for the bugs that no rule foresees. Each needs more of a
+// system than the one before.
+var Random = []Rule{
+	randomRule("random-moves"),
+	randomRule("random-moves-with-restarts", moves.Kill),
+	randomRule("random-moves-with-power-loss", moves.Kill, moves.PowerLoss),
+}
+
+// Walk is a script that only the simulation of reference nodes can continue. That sees the logs and the members of its
+// nodes, so it can change them at random and still knows which quorums must serve.
+var Walk = Rule{
+	Name: "random-walk", Statement: "Any nodes that can elect a leader serve", Nodes: 5, sizes: []int{5},
+	Script: func(s *moves.Player) { s.NeedReferenceNodes() },
+}
+
+// A random script has several rounds, because starting a cluster costs more than a round. Each has a number of turns
+// with another quorum.
+const randomRounds, randomTurns = 4, 8
+
+func randomRule(name string, crashes ...moves.Kind) Rule {
+	return Rule{
+		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Repeats: randomRounds,
+		sizes: []int{3, 5, 6, 7}, // on four nodes an attempt ends as soon as the fourth one wins an election
+		Script: func(s *moves.Player) {
+			leader := s.Begin()[0]
+			for range randomTurns {
+				leader = randomTurn(s, leader, crashes)
+			}
+		},
+	}
+}
+
+// randomTurn leaves out one node, most often the leader, and returns the leader of the other two.
+func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
+	oneIn := func(n int) bool { return s.Random.IntN(n) == 0 }
+	absent := leader
+	if oneIn(3) {
+		absent = s.Others(leader)[s.Random.IntN(2)]
+	}
+	quorum := s.Others(absent)
+	if oneIn(2) {
+		s.ConnectAndReset(quorum...)
+	} else {
+		s.Connect(quorum...)
+	}
+	for range s.Random.IntN(shortTail) {
+		s.Offer(absent)
+	}
+	var crash *moves.Fault
+	if len(crashes) > 0 && oneIn(3) {
+		crash = s.Inject(crashes[s.Random.IntN(len(crashes))], quorum[s.Random.IntN(2)])
+		s.End(crash)
+	}
+	if oneIn(2) {
+		s.AskUntilAnswered(quorum...)
+	}
+	leader = s.Serve(quorum...)
+	s.Ask(absent)
+	if crash != nil {
+		s.AwaitHealed(crash)
+	}
+	if oneIn(2) {
+		s.Write(leader, 1+s.Random.IntN(longTail))
+	}
+	if oneIn(2) {
+		s.Read(leader)
+	}
+	return leader
+}

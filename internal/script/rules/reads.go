@@ -1,0 +1,127 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+var reads = []Rule{
+	{
+		Name: "deposed-leader-read", Section: "paper 8", Script: deposedLeaderRead, Reads: true, Repeats: 2,
+		Early:     true,
+		Statement: "A deposed leader serves no read",
+		Situation: "A takes itself for the leader, and gets a read after its successor has committed a write",
+	},
+	{
+		Name: "paused-leader-read", Section: "paper 8", Script: pausedLeaderRead, Reads: true,
+		Statement: "Late heartbeats confirm no read after a pause",
+		Situation: "A was paused as the leader, gets a read after its successor has committed, and then hears from C",
+		faults:    []moves.Kind{moves.Pause},
+	},
+	{
+		Name: "new-leader-read", Section: "paper 8", Script: newLeaderRead, Timed: true, Reads: true, Repeats: 2,
+		Statement: "A new leader reads only after its first commit",
+		Situation: "B has a write that C lacks, and is cut off from A before it hears of the commit",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name: "follower-read", Section: "dissertation 6.4", Script: followerRead, Reads: true,
+		Statement: "A follower that lags serves no old value",
+		Situation: "C lacks a committed write, and gets reads of it",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name: "restarted-node-read", Section: "paper 8", Script: restartedNodeRead, Repeats: 3, Reads: true,
+		Statement: "A node reads only after it has replayed its log",
+		Situation: "All nodes have crashed after a write, and get reads from their restart on",
+		faults:    []moves.Kind{moves.Delay, moves.Kill},
+	},
+	{
+		Name: "lease-ignores-wall-clock", Section: "dissertation 6.4.1", Script: leaseIgnoresWallClock, Reads: true,
+		Early:     true,
+		Statement: "A read lease does not depend on the wall clock",
+		Situation: "A's clock is set back just after it is cut off, and its successor commits a write",
+		faults:    []moves.Kind{moves.ClockBack},
+	},
+}
+
+// A leader that checks its quorum steps down soon, so the read follows the new leader's first write at once.
+func deposedLeaderRead(s *moves.Player) {
+	a, b, c := three(s)
+	s.Connect(b, c)
+	s.Serve(b, c)
+	s.Confirm(s.Acknowledged())
+	s.Ask(a)
+	s.Confirm(s.StillLeads(a))
+	s.Wait(0.25)
+}
+
+// A wakes up to a read, and then to answers that its followers gave while it still led.
+func pausedLeaderRead(s *moves.Player) {
+	a, b, c := three(s)
+	first := s.Term(a)
+	s.Deafen(a)
+	s.Ask(a)
+	s.Wait(0.15)
+	led := s.StillLeads(a)
+	pause := s.Inject(moves.Pause, a)
+	s.Connect(b, c)
+	if s.Serve(b, c) == c {
+		c = b
+	}
+	s.Confirm(led, s.Acknowledged())
+	s.Ask(a)
+	s.End(pause)
+	s.Ask(a)
+	s.Connect(a, c)
+	s.Wait(0.5)
+	heard := s.Watch(1, func() bool { return s.Term(a) > first || first == 0 })
+	s.Confirm(s.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
+}
+
+// B has the last write, but has not heard of its commit. Its own first commit takes a while, because C lags by several
+// batches. So a read that C forwards is confirmed before that commit too.
+func newLeaderRead(s *moves.Player) {
+	a, b, c := three(s)
+	s.Connect(a, b)
+	s.Write(a, backlog)
+	s.Delay()
+	last := s.Write(a, 1)
+	s.Connect(b, c)
+	s.Confirm(s.Lacks(last, c), s.CutInTime())
+	s.AskUntilAnswered(b, c)
+}
+
+// B is asked before it hears of the commit. C is asked before and after its timeout, and while it catches up.
+func followerRead(s *moves.Player) {
+	a, b, c := three(s)
+	s.Delay()
+	last := leaveBehind(s, a, c)
+	s.Confirm(s.Acknowledged())
+	s.Ask(b)
+	s.Confirm(s.Lacks(last, c))
+	s.Ask(c)
+	s.Wait(1.5)
+	s.Ask(c)
+	s.Connect(a, b, c)
+	s.Ask(c)
+	s.Wait(1)
+}
+
+// The commit index need not be durable, so after a restart no node knows how much of its log to apply.
+func restartedNodeRead(s *moves.Player) {
+	a, b, c := three(s)
+	s.Delay()
+	s.Write(a, 1)
+	restartAll(s, moves.Kill, a, b, c)
+	s.AskUntilAnswered(a, b, c)
+}
+
+// The clock changes after the last renewal of the lease, which by that clock then lasts a minute longer.
+func leaseIgnoresWallClock(s *moves.Player) {
+	a, b, c := three(s)
+	s.Ask(a)
+	s.Connect(b, c)
+	inTime := s.FollowedCut(s.Inject(moves.ClockBack, a), 0.2)
+	s.Serve(b, c)
+	s.Confirm(inTime, s.Acknowledged())
+	s.Ask(a)
+	s.Wait(0.25)
+}

@@ -1,0 +1,174 @@
+// Package rules has a script for each rule of Raft. A script leads a cluster into the situation for which its rule
+// exists, with the moves of package moves. It decides nothing: the ordinary checkers judge the history, and [Checker]
+// only reports whether the situation occurred.
+//
+// In the scripts A is the first leader, and B, C and so on are its followers. The sections are those of "In Search of
+// an Understandable Consensus Algorithm (Extended Version)" and of Ongaro's dissertation.
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Rule is a rule of Raft with its script. Saved runs have its name, so that must not change.
+type Rule struct {
+	Name      string
+	Topic     string
+	Section   string // where it is stated
+	Statement string // a sentence without its full stop
+	Situation string // likewise: the condition that the script passes to [moves.Player.Confirm]
+	Script    func(*moves.Player)
+	Rounds    int // how many different situations the script has, one for each [moves.Player].Round; 0: one
+	Repeats   int // how often it is to reach each of them, if a bug shows only by chance; 0: once
+	Nodes     int // for which the script is written; 0: three
+
+	Reads     bool // only a system with linearizable reads promises it
+	Snapshots bool // the situation has occurred only if a node has received a snapshot
+	Timed     bool // a cut must come between two messages
+	Early     bool // the script waits only for events, so it can run before the time of an election is known
+	Batches   bool // the situation is likelier if a message has few entries
+
+	Cell *stages.Cell // of which it is the script; nil for a rule of Raft
+
+	faults []moves.Kind // that the script injects besides partitions
+	sizes  []int        // of the clusters on which it plays, if it does not on all from Nodes to seven
+}
+
+// All has the rules in the order of the checklist.
+var All = slices.Concat(
+	about("elections", elections),
+	about("replication", replication),
+	about("commitment", commitment),
+	about("reads", reads),
+	about("persistence", persistence),
+	about("snapshots", snapshots),
+	about("membership", membership),
+	about("transfers", transfers),
+)
+
+func about(topic string, rules []Rule) []Rule {
+	return lists.Map(rules, func(r Rule) Rule {
+		r.Topic = topic
+		return r
+	})
+}
+
+var byName = sync.OnceValue(func() map[string]Rule {
+	named := make(map[string]Rule)
+	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells()) {
+		named[r.Name] = r
+	}
+	return named
+})
+
+// Named returns the rule with a name: one of [All], [Random] or [Cells], or [Walk].
+func Named(name string) (Rule, bool) {
+	r, known := byName()[name]
+	return r, known
+}
+
+// AwaitsSnapshots reports whether the script with a name looks for snapshots in the logs. It is fast enough for each
+// line of a log.
+func AwaitsSnapshots(name string) bool {
+	r := byName()[name]
+	return r.Snapshots || r.Cell != nil && r.Cell.CatchesUp
+}
+
+// Describe says in a cluster how the script is to be played.
+func (r Rule) Describe(c *moves.Cluster) {
+	c.ScriptFaults = r.Faults()
+	if r.Cell == nil {
+		c.ScriptNodes = r.Size()
+	} else {
+		c.SingleTries = true // the search has other cells to try
+	}
+}
+
+// Size returns the number of nodes for which the script is written.
+func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
+
+// Sizes returns the sizes of the clusters on which the script can play, the best one first. A single further
+// node is worst, because it forms no group, so that more attempts miss.
+func (r Rule) Sizes() []int {
+	if r.sizes != nil {
+		return r.sizes
+	}
+	sizes := []int{r.Size()}
+	for size := r.Size() + 2; size <= maxNodes; size++ {
+		sizes = append(sizes, size)
+	}
+	return append(sizes, r.Size()+1)
+}
+
+// maxNodes is the size of the largest cluster on which scripts play.
+const maxNodes = 7
+
+// SizesText says how many nodes the script needs, as in "5 to 7".
+func (r Rule) SizesText() string {
+	sizes := slices.Sorted(slices.Values(r.Sizes()))
+	least, most := sizes[0], sizes[len(sizes)-1]
+	if len(sizes) > 1 && len(sizes) == most-least+1 {
+		return fmt.Sprintf("%d to %d", least, most)
+	}
+	return strings.Join(lists.Map(sizes, strconv.Itoa), " or ")
+}
+
+// Faults returns a step for each kind of fault that the script needs.
+func (r Rule) Faults() []schedule.Step {
+	kinds := append([]moves.Kind{moves.Partition}, r.faults...)
+	return lists.Map(kinds, func(kind moves.Kind) schedule.Step { return kind.Step() })
+}
+
+// Numbers of entries.
+const (
+	shortTail = 4
+	longTail  = 20  // more than a new leader appends until a script has seen its first commit
+	backlog   = 160 // more than a system with a low snapshot threshold keeps
+)
+
+// three begins a script of three nodes.
+func three(s *moves.Player) (a, b, c string) {
+	nodes := s.Begin()
+	return nodes[0], nodes[1], nodes[2]
+}
+
+// leaveBehind isolates a follower and commits a write without it, so that it cannot win the next election.
+func leaveBehind(s *moves.Player, leader, follower string) moves.Writes {
+	s.Connect(s.Others(follower)...)
+	return s.Write(leader, 1)
+}
+
+// leaveTail sends writes to a leader without a quorum, and observes that it has a number of them and others have none.
+func leaveTail(s *moves.Player, leader string, count, least int, others ...string) moves.Observation {
+	tail := s.Tail(leader, count)
+	return moves.All(s.Has(leader, tail, least), s.Lacks(tail, others...))
+}
+
+// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. The tail
+// must have the least number of entries. connect is the move that isolates A, and so decides whether the messages of
+// that time arrive later or never.
+func diverge(s *moves.Player, tail, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
+	a, b, c = three(s)
+	s.OpenClients(a, tail)
+	leaveBehind(s, a, c)
+	connect(b, c)
+	diverged = leaveTail(s, a, tail, least, b, c)
+	s.AwaitElected(b, c)
+	return a, b, c, moves.All(diverged, s.Acknowledged())
+}
+
+// unseenArrival is the observation that a message has arrived late. A correct node ignores it, so it leaves no trace,
+// and a node that has closed its connection meanwhile never gets it.
+func unseenArrival(message string) moves.Observation {
+	return moves.Hidden("only the messages between the nodes would show that %s arrived", message)
+}

@@ -1,0 +1,153 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+var snapshots = []Rule{
+	{
+		Name: "snapshot-is-complete", Section: "paper 7", Script: snapshotIsComplete, Snapshots: true,
+		Early:     true,
+		Statement: "A snapshot brings a follower up to date",
+		Situation: "C misses many writes, and catches up by a snapshot",
+		faults:    []moves.Kind{moves.Kill},
+	},
+	{
+		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Rounds: 3, Snapshots: true,
+		Early:     true,
+		Statement: "A snapshot replaces a conflicting log",
+		Situation: "A has a long tail that B and C lack, and catches up by a snapshot",
+		faults:    []moves.Kind{moves.Kill},
+	},
+	{
+		Name: "snapshot-is-sent-again", Section: "paper 7", Script: snapshotIsSentAgain, Repeats: 4, Snapshots: true,
+		Statement: "A snapshot arrives although connections break",
+		Situation: "The transfer of a snapshot to C is broken, and C later catches up by one",
+		faults:    []moves.Kind{moves.Kill, moves.BreakConnections},
+	},
+	{
+		Name: "snapshot-is-durable", Section: "paper 7", Script: snapshotIsDurable, Snapshots: true,
+		Early:     true,
+		Statement: "A snapshot survives a power failure",
+		Situation: "C catches up by a snapshot, and the power of all nodes fails",
+		faults:    []moves.Kind{moves.Kill, moves.PowerLoss},
+	},
+	{
+		Name: "crash-during-snapshot", Section: "dissertation 5.1", Script: crashDuringSnapshot, Snapshots: true,
+		Statement: "A node recovers from a crash during a snapshot",
+		Situation: "C's power fails at an fsync after the transfer of a snapshot has begun",
+		faults:    []moves.Kind{moves.Kill, moves.PowerLossAtSync},
+	},
+	{
+		Name: "snapshot-has-members", Section: "paper 7", Script: snapshotHasMembers, Snapshots: true, Nodes: 5,
+		Statement: "A snapshot brings the current members",
+		Situation: "C misses two new voters, and catches up by a snapshot",
+		faults:    []moves.Kind{moves.Kill, moves.Learners},
+	},
+}
+
+// catchUpBySnapshot lets a node miss more entries than the leader keeps, and returns when only these two have committed
+// a later write. The node is down meanwhile, because a link that is only cut would deliver the entries later. The
+// situation includes some earlier observations.
+func catchUpBySnapshot(s *moves.Player, leader, node string, entries int, earlier ...moves.Observation) {
+	s.Inject(moves.Kill, node)
+	catchUp := s.BeginCatchUp(node, leader, s.Write(leader, entries))
+	s.Confirm(append(earlier, missedWhileDown(node, entries))...)
+	s.Heal()
+	s.Connect(leader, node)
+	s.Serve(leader, node)
+	s.ConfirmSnapshot(catchUp)
+}
+
+func missedWhileDown(node string, entries int) moves.Observation {
+	return moves.Seen("%d writes were acknowledged while %s was down", entries, node)
+}
+
+func snapshotIsComplete(s *moves.Player) {
+	a, b, c := three(s)
+	catchUpBySnapshot(s, a, c, backlog)
+	s.Elect(c, b)
+	s.Read(c)
+}
+
+// After the first round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
+// the conflicting entries are gone from the disk too.
+func snapshotReplacesLog(s *moves.Player) {
+	a, b, c, diverged := diverge(s, 2*longTail, []int{1, longTail, longTail}[s.Round], s.Connect)
+	catchUpBySnapshot(s, b, a, []int{backlog, longTail, longTail}[s.Round], diverged)
+	s.Connect()
+	s.Restart(moves.Kill, a)
+	s.Elect(a, c)
+	s.Read(a)
+}
+
+// A cannot finish a transfer to C for a while, and then needs C for its quorum. It is repeated, because chance
+// decides whether a connection breaks in the middle of the snapshot.
+func snapshotIsSentAgain(s *moves.Player) {
+	a, _, c := three(s)
+	breaking := s.Inject(moves.BreakConnections, c)
+	down := s.Inject(moves.Kill, c)
+	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
+	s.Confirm(missedWhileDown(c, backlog))
+	restartAndAwait(s, down, c)
+	s.Wait(3)
+	s.End(breaking)
+	s.Connect(a, c)
+	leader := s.Serve(a, c)
+	s.ConfirmSnapshot(catchUp)
+	s.Confirm(s.Interrupted(catchUp))
+	s.Read(leader)
+}
+
+// C has received its snapshot, and the others have taken theirs.
+func snapshotIsDurable(s *moves.Player) {
+	a, b, c := three(s)
+	catchUpBySnapshot(s, a, c, backlog)
+	s.Connect()
+	restartAll(s, moves.PowerLoss, a, b, c)
+	s.Elect(c, b)
+	s.Read(c)
+}
+
+// C is about to receive a snapshot when its fsyncs begin to count, and each crash comes at a later one: usually those
+// of the file, of its directory and of the log. B leads afterwards, because A may have backed off for many seconds.
+func crashDuringSnapshot(s *moves.Player) {
+	a, b, c := three(s)
+	down := s.Inject(moves.Kill, c)
+	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
+	for fsyncs := 1; fsyncs <= 3; fsyncs++ {
+		s.ConnectAndReset(a, b)
+		s.Write(a, longTail)
+		restartAndAwait(s, down, c)
+		down = s.InjectAtConnect(moves.PowerLossAtSync.With("fsyncs", fsyncs), c, a)
+		s.Confirm(s.TookEffect(down))
+	}
+	s.Confirm(s.Sends(catchUp))
+	s.Connect(b, c)
+	s.End(down)
+	s.Serve(b, c)
+	s.ConfirmSnapshot(catchUp)
+	s.Elect(c, a)
+	s.Read(c)
+}
+
+// C learns of two new voters only from a snapshot. If it kept its members, B's vote would be a majority of three.
+func snapshotHasMembers(s *moves.Player) {
+	n := s.Begin()
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	s.MakeLearners(d, e)
+	s.Write(a, 1)
+	s.Wait(0.5)
+	down := s.Inject(moves.Kill, c)
+	s.MakeVoters(d, e)
+	leader := s.Serve(a, b, d, e)
+	catchUp := s.BeginCatchUp(c, leader, s.Write(leader, backlog))
+	s.Confirm(moves.Seen("%s and %s became voters", d, e), missedWhileDown(c, backlog))
+	s.End(down)
+	s.Connect(a, b, c)
+	s.Serve(a, b, c)
+	s.ConfirmSnapshot(catchUp)
+	s.Split([]string{a, d, e}, []string{b, c})
+	s.Serve(a, d, e)
+	s.Wait(3)
+	s.Offer(b, c)
+	s.Wait(0.5)
+}

@@ -1,0 +1,125 @@
+package stages
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// exposeInvolved ends a script. After a change of the members it exposes a node while that change holds, and the member
+// itself when it votes again.
+func (sc *scene) exposeInvolved() {
+	if sc.slowDisk != nil {
+		sc.Wait(0.5) // for the node to catch up
+	}
+	sc.releaseAll()
+	if sc.change == nil {
+		sc.expose(sc.exposed)
+		return
+	}
+	sc.settle()
+	if sc.change.removal != nil && len(sc.nonvoters) == 0 { // a new voter may need a cluster that serves in order to join
+		sc.restoreMembers()
+	}
+	first := sc.struck()
+	if slices.Contains(sc.nonvoters, first) {
+		first = schedule.Without([]string{sc.leader, sc.node}, only(first))[0]
+	}
+	sc.expose(first)
+	if member := sc.change.member; member != first {
+		sc.Connect(sc.nodes...)
+		sc.restoreMembers()
+		sc.expose(member)
+	}
+}
+
+// expose lets the clients see the state of a voter, even if followers never answer from their own. Its restart
+// usually comes last, because that would repair what is wrong only in its memory.
+func (sc *scene) expose(node string) {
+	leader := sc.successor
+	if leader == "" {
+		leader = sc.currentLeader(sc.voters()...)
+	}
+	if sc.restartsFirst {
+		sc.Wait(0.25) // for the node to complete its snapshot
+		sc.restart(sc.Inject(moves.Kill, node), node)
+		leader = sc.currentLeader(sc.voters()...)
+	}
+	sc.Ask(node)
+
+	// The present leader needs the node first, because a new one would repair a follower that this one neglects.
+	quorum := sc.quorumOf(node, append(only(leader), sc.voters()...))
+	sc.ConnectAndReset(quorum...)
+	leader = sc.Need(node, append(slices.Clone(quorum[1:]), node)...)
+	if leader != node {
+		sc.compareMembers(leader, node) // it may be unable to lead if its own are wrong
+		quorum = sc.elect(node, leader, quorum, new(moves.Fault))
+	}
+	sc.inspect(node, quorum)
+	if c := sc.change; c != nil && c.member != node && slices.Contains(sc.voters(), c.member) {
+		sc.Connect(lists.Union(slices.Clone(quorum), only(c.member))...)
+		sc.AskFollower(c.member) // a leader with wrong members may send nothing to it
+		sc.ConnectAndReset(quorum...)
+		sc.Need(node, quorum...)
+	}
+
+	if sc.May(moves.Kill) && !sc.restartsFirst {
+		sc.ConnectAndReset()
+		quorum = sc.elect(node, node, quorum, sc.Inject(moves.Kill, node))
+		sc.inspect(node, quorum)
+	}
+}
+
+// quorumOf returns a node, and as many of some others as it needs for a majority of the voters.
+func (sc *scene) quorumOf(node string, others []string) []string {
+	quorum := only(node)
+	for _, other := range others {
+		if 2*len(quorum) <= len(sc.voters()) && !slices.Contains(quorum, other) {
+			quorum = append(quorum, other)
+		}
+	}
+	return quorum
+}
+
+// electionTries is how often a script tries to elect a node. A late message can give its voter an equal log.
+const electionTries = 3
+
+// elect makes a node the leader, and returns its quorum. Its voters are those that have missed the last write of an
+// earlier quorum, as far as there are enough, and they reach only the node. crash is a fault that keeps it down, or
+// the zero one.
+func (sc *scene) elect(node, leader string, quorum []string, crash *moves.Fault) []string {
+	for range electionTries {
+		quorum = sc.quorumOf(node, append(sc.voters(quorum...), sc.voters(leader)...))
+		var links [][]string
+		for _, voter := range quorum[1:] {
+			links = append(links, []string{node, voter})
+		}
+		sc.Split(links...)
+		sc.End(crash)
+		sc.Ask(node)
+		leader = sc.TryServe(2*serveLimit, quorum...)
+		if leader == "" { // only a quorum whose nodes all reach each other must serve
+			sc.Connect(quorum...)
+			leader = sc.Need(node, quorum...)
+		}
+		if leader == node {
+			break
+		}
+	}
+	sc.Expect(leader == node, "%s became the leader instead of %s", leader, node)
+	return quorum
+}
+
+// inspect reads the keys and the members at the leader of a quorum.
+func (sc *scene) inspect(leader string, quorum []string) {
+	sc.ReadThoroughly(leader)
+	sc.compareMembers(leader, quorum[1:]...)
+}
+
+func (sc *scene) compareMembers(leader string, followers ...string) {
+	if sc.change != nil || len(sc.nonvoters) > 0 || sc.hasNewVoter {
+		sc.CompareMembers(leader, followers...)
+	}
+}

@@ -1,0 +1,320 @@
+package stages
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// A change of the members needs four nodes, so that three voters can lose their leader while the fourth is no voter.
+
+var addMember = procedure{
+	name: "add-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
+	options: []Option{learners},
+	stages: []stage{
+		{
+			name: "appended", when: "while only the leader has a new member", reach: appended(toAdd),
+			likely: []string{newLeaders}, keepsLog: true,
+		},
+		{name: "replicated", when: "before a new member is committed", reach: replicated(toAdd)},
+		{
+			name: "catching-up", when: "while a new member catches up", reach: newMemberCatchingUp,
+			faults: []moves.Kind{moves.Delay}, likely: []string{nodeRestart},
+		},
+		{
+			name: "committed", when: "before a voter learns of a new member", reach: newMemberUnknown,
+			likely: []string{newLeader},
+		},
+	},
+}
+
+var promoteMember = procedure{
+	name: "promote-member", minNodes: 4, faults: []moves.Kind{moves.Learners},
+	stages: []stage{
+		{
+			name: "appended", when: "while only the leader has a promotion", reach: appended(toPromote),
+			likely: []string{newLeader}, keepsLog: true,
+		},
+		{name: "replicated", when: "before a promotion is committed", reach: replicated(toPromote)},
+		{
+			name: "committed", when: "before the node learns of its promotion", reach: committed(toPromote),
+			likely: []string{newLeader},
+		},
+	},
+}
+
+var removeMember = procedure{
+	name: "remove-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
+	options: []Option{learners, lingers},
+	stages: []stage{
+		{
+			name: "appended", when: "while only the leader has a removal", reach: appended(toRemove),
+			likely: []string{newLeader, reelection}, keepsLog: true,
+		},
+		{
+			name: "replicated", when: "before a removal is committed", reach: replicated(toRemove),
+			likely: []string{lateToLeader},
+		},
+		{
+			name: "acknowledged", when: "while only the leader knows that a removal is committed",
+			reach: removalAcknowledged, likely: []string{newLeader},
+		},
+		{
+			name: "committed", when: "before the node learns of a removal", reach: committed(toRemove),
+			likely: []string{nodeRestart},
+		},
+	},
+}
+
+// memberChange is the change of one member.
+type memberChange struct {
+	member  string
+	kind    moves.Kind
+	request *moves.Fault
+	changed func() moves.Observation // a node that has no part in it lists other members than before the request
+	removal *moves.Fault             // that keeps the member out before it is added, or nil
+	missed  moves.Writes             // while it was out
+}
+
+func (c *memberChange) isRemoval() bool {
+	return c.kind.Is(moves.Remove) || c.kind.Is(moves.RemoveRunning)
+}
+
+// leavesVoter reports whether the member votes after the change has taken effect, or was given up.
+func (c *memberChange) leavesVoter(tookEffect bool) bool {
+	if c.isRemoval() {
+		return !tookEffect
+	}
+	return tookEffect && !c.kind.Is(moves.AddLearner)
+}
+
+// How long a change is requested, in elections. A request that is given up leaves an entry that a new leader may
+// overwrite. A repeated one would cover a mistake in that, but shows a leader that then acknowledges it.
+const (
+	givenUp  = 0.75
+	repeated = 20
+)
+
+func toAdd(sc *scene) *memberChange {
+	c := &memberChange{member: sc.node, kind: sc.wayToJoin(), removal: sc.Inject(moves.Remove, sc.node)}
+	c.missed = sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	return c
+}
+
+func (sc *scene) wayToJoin() moves.Kind {
+	if sc.May(moves.AddLearner) && !sc.oneIn(3) {
+		return moves.AddLearner
+	}
+	return moves.AddVoter
+}
+
+func toPromote(sc *scene) *memberChange {
+	sc.MakeLearners(sc.node)
+	sc.Has(sc.node, sc.Change(sc.leader, fewChanges), 1) // some systems promote only a learner that has caught up
+	return &memberChange{member: sc.node, kind: moves.Learners}
+}
+
+// toRemove removes the node, or a leader that the interruption strikes.
+func toRemove(sc *scene) *memberChange {
+	c := &memberChange{member: sc.node, kind: moves.Remove}
+	if sc.by.strikesLeader && sc.oneIn(2) {
+		c.member = sc.leader
+	}
+	if sc.May(moves.RemoveRunning) && !sc.oneIn(3) {
+		c.kind = moves.RemoveRunning
+	}
+	sc.Change(sc.leader, fewChanges)
+	return c
+}
+
+// prepareChange brings the cluster to the point at which a change can be requested, with equal logs on all members.
+func (sc *scene) prepareChange(prepare func(*scene) *memberChange) {
+	sc.change = prepare(sc)
+	sc.mustServe = false
+	sc.Wait(0.15)
+}
+
+func (sc *scene) requestChange(elections float64) {
+	sc.change.changed = sc.ListsOthers(sc.bystander())
+	sc.change.request = sc.Request(sc.change.kind, sc.change.member, elections)
+}
+
+// requestChangeAfter is like [scene.requestChange], but calls a function just before the leader gets the request.
+func (sc *scene) requestChangeAfter(elections float64, before func()) {
+	sc.Intercept(sc.leader, func() { sc.requestChange(elections) }, before)
+}
+
+// bystander returns a node that is neither side of the procedure.
+func (sc *scene) bystander() string { return sc.Others(sc.leader, sc.node)[0] }
+
+// How long a script waits while it holds the links of a leader, in elections.
+const (
+	appendLimit  = 0.3  // until a change is observed
+	releaseLimit = 0.75 // until the messages of another link have arrived, which TCP may send again
+)
+
+// appended lets the leader commit earlier writes while it has the change, so that it may take a snapshot then.
+func appended(prepare func(*scene) *memberChange) func(*scene) {
+	return func(sc *scene) {
+		sc.prepareChange(prepare)
+		patience := float64(repeated)
+		sc.isChangeLost = sc.by.forgetsRequests()
+		sc.isLossCompacted = sc.oneIn(4)
+		if sc.change.kind.Is(moves.Learners) { // so that the first tests of a search are likely to have both ways
+			sc.isLossCompacted = !sc.isLossCompacted
+		}
+		if sc.isChangeLost {
+			patience = givenUp
+		}
+		followers := sc.Others(sc.leader)
+		var unacknowledged *moves.Fault
+		var earlier moves.Writes
+		var appends func() moves.Observation
+		sc.requestChangeAfter(patience, func() {
+			unacknowledged = sc.Block(moves.Partition, followers, only(sc.leader))
+			earlier = sc.Offer(slices.Repeat(only(sc.leader), fewChanges/2)...)
+			sc.Has(sc.bystander(), earlier, 1)
+			sc.hold(only(sc.leader), followers)
+			appends = sc.Appends(sc.leader)
+		})
+		hasAppended := sc.AwaitSeen(appendLimit, appends)
+		sc.finish(unacknowledged)
+		sc.Watch(releaseLimit, func() bool { return sc.Open(earlier).Count() == 0 })
+		sc.interrupt(hasAppended)
+	}
+}
+
+// replicate lets the followers append a change, and holds their acknowledgements with the only brake.
+func (sc *scene) replicate(prepare func(*scene) *memberChange) moves.Observation {
+	sc.prepareChange(prepare)
+	sc.leaderMayHaveLeft = sc.change.member == sc.leader
+	appends := sc.Appends(sc.bystander())
+	sc.requestChangeAfter(repeated, func() { sc.hold(sc.Others(sc.leader), only(sc.leader)) })
+	return sc.AwaitSeen(appendLimit, appends)
+}
+
+func replicated(prepare func(*scene) *memberChange) func(*scene) {
+	return func(sc *scene) { sc.interrupt(sc.replicate(prepare)) }
+}
+
+// removalAcknowledged lets the leader commit a removal while it has later writes that reach nobody.
+func removalAcknowledged(sc *scene) {
+	isReplicated := sc.replicate(toRemove)
+	sc.Wait(0.05) // for the other followers
+	commits := sc.Commits(sc.leader)
+	unheard := sc.Block(moves.Partition, only(sc.leader), sc.Others(sc.leader))
+	sc.Offer(sc.leader)
+	sc.Wait(0.05) // for the leader to append them
+	sc.release()
+	sc.brake(unheard)
+	sc.interrupt(isReplicated, sc.AwaitSeen(releaseLimit, commits))
+}
+
+// committed lets all others commit a change, and a write after it. They know the new members then, so after a
+// promotion they need the vote of a node that takes itself for a learner.
+func committed(prepare func(*scene) *memberChange) func(*scene) {
+	return func(sc *scene) {
+		sc.prepareChange(prepare)
+		sc.leaderMayHaveLeft = sc.change.member == sc.leader
+		listed := sc.ListsOthers(sc.Others(sc.node, sc.change.member)...)
+		sc.requestChangeAfter(repeated, func() { sc.holdLinks(sc.node) })
+		known := sc.AwaitSeen(2, listed)
+		if sc.change.member != sc.leader {
+			hasWritten := sc.Change(sc.leader, pick(sc, fewChanges, someChanges)).Count() > 0
+			sc.mustServe = known.IsSeen() && hasWritten && sc.change.kind.Is(moves.Learners) && sc.by.kind == deposes
+		}
+		sc.interrupt(known)
+	}
+}
+
+// newMemberCatchingUp holds the messages to a node that runs before it is added, because it would otherwise have caught
+// up before the others list it. One that is started afterwards may need those messages in order to start.
+func newMemberCatchingUp(sc *scene) {
+	sc.prepareChange(toAdd)
+	delay := sc.DelayLinks(sc.node, 1)
+	catchUp := sc.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
+	sc.requestChangeAfter(repeated, func() {
+		if sc.Status(sc.node).Up {
+			sc.hold(only(sc.leader), only(sc.node))
+		}
+	})
+	sc.AwaitSeen(serveLimit, func() moves.Observation { return sc.TookEffect(sc.change.request) })
+	sc.release()
+	sc.Expect(sc.Settle(sc.change.request), "%s could not be added", sc.node)
+	runs := func(moves.CatchUp) moves.Observation {
+		return moves.Saw(sc.Status(sc.node).Up, "the new member %s runs", sc.node)
+	}
+	beginning := sc.awaitBeginning(catchUp, catchUpLimit, runs)
+	if sc.by.movesLeader() {
+		sc.awaitCatchUp(catchUp, pick(sc, 0, 1.2, 3.2))
+		sc.interrupt(beginning, sc.Lags(catchUp))
+	} else {
+		sc.interruptRepeatedly(catchUp, runs)
+	}
+	sc.finish(delay)
+}
+
+// newMemberUnknown adds the node while a voter is cut off, and gives it the longest log. Without the leader it then
+// needs the vote of that voter, which must answer a candidate that it does not know (dissertation 4.1).
+func newMemberUnknown(sc *scene) {
+	sc.Inject(moves.Remove, sc.node)
+	missed := sc.Change(sc.leader, fewChanges)
+	sc.exposed = sc.bystander()
+	sc.Has(sc.exposed, missed, 1)
+	sc.holdLinks(sc.exposed)
+	sc.MakeVoters(sc.node)
+	sc.hasNewVoter = true
+	missed = sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	sc.Wait(0.15) // for the others to learn of the commit
+	sc.hold(only(sc.leader), sc.Others(sc.leader, sc.node, sc.exposed))
+	sc.Has(sc.node, sc.Offer(sc.leader), 1)
+	sc.mustServe = sc.by.kind == deposes
+	sc.interrupt(moves.Seen("%s has joined as a voter", sc.node), sc.Lacks(missed, sc.exposed))
+}
+
+// rejoin may add the node again without its data, if it was just removed, so that late messages meet a new member of
+// the same name.
+func (sc *scene) rejoin() {
+	c := sc.change
+	hasTakenEffect := func() bool { return sc.TookEffect(sc.change.request).IsSeen() }
+	if c == nil || !c.isRemoval() || c.member != sc.node || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
+		return
+	}
+	sc.change = &memberChange{member: c.member, kind: sc.wayToJoin(), removal: c.request}
+	sc.requestChange(repeated)
+	sc.Watch(2, hasTakenEffect)
+}
+
+// settle waits until the members are known again.
+func (sc *scene) settle() {
+	c := sc.change
+	tookEffect := sc.Settle(c.request)
+	if !tookEffect && sc.changesLate(c.changed) {
+		sc.requestChange(repeated)
+		tookEffect = sc.Settle(c.request)
+		sc.Expect(tookEffect, "the members have changed after the change of %s was given up", c.member)
+	}
+	if !c.leavesVoter(tookEffect) {
+		sc.nonvoters = only(c.member)
+	}
+}
+
+// changesLate reports whether a change that was given up takes effect when all nodes are connected again. A former
+// leader may forward the request then, and no quorum would be as the script expects it.
+func (sc *scene) changesLate(changed func() moves.Observation) bool {
+	sc.TryServe(serveLimit, sc.Others(sc.change.member)...)
+	return sc.AwaitSeen(1, changed).IsSeen()
+}
+
+// restoreMembers makes a voter of the member again. Its removal ends first, or the end of its addition would repeat it.
+func (sc *scene) restoreMembers() {
+	if removal := sc.change.removal; removal != nil {
+		sc.finish(removal)
+	}
+	if sc.change.kind.Is(moves.Learners) {
+		sc.MakeVoters(sc.change.member)
+	}
+	sc.Heal()
+	sc.nonvoters = schedule.Without(sc.nonvoters, only(sc.change.member))
+}

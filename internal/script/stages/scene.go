@@ -1,0 +1,175 @@
+package stages
+
+import (
+	"cmp"
+
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Numbers of changes.
+const (
+	fewChanges  = 8
+	someChanges = 40  // enough for another snapshot, with most settings
+	backlog     = 160 // more than a system with a low snapshot threshold keeps
+)
+
+// serveLimit is how long a script waits for nodes that may be unable to serve, in elections.
+const serveLimit = 5
+
+// scene is one attempt of a script.
+type scene struct {
+	*moves.Player
+	by interruption
+
+	nodes        []string
+	leader, node string // the two sides of the procedure
+	exposed      string // which of them is to be exposed
+	// successor is the leader that has just repaired the log of the exposed node, or "". That node is exposed at once,
+	// because a restart or further writes could repair its state too.
+	successor   string
+	nonvoters   []string // the nodes that are known to be removed, or to be learners
+	hasNewVoter bool     // that a node has missed
+
+	brakes []*moves.Fault // hold the procedure at its stage until the interruption has begun
+	// slowDisk is a brake that only a crash or an election releases early, so that a snapshot of the leader can meet a
+	// node which still stores an earlier one. It may be nil.
+	slowDisk *moves.Fault
+	// mustServe says that a connected majority must serve during the interruption. That is not so while links are slow,
+	// or while nodes may disagree about the members.
+	mustServe bool
+	change    *memberChange // that is interrupted, or nil
+	// isChangeLost says that only the leader has the change, which is not requested again.
+	isChangeLost bool
+	// isLossCompacted says that a snapshot is to replace such a change, and no append.
+	isLossCompacted bool
+	// leaderMayHaveLeft says that the leader may have committed its own removal. If the others apply a change only when
+	// they learn of its commit, they then need the node for a quorum.
+	leaderMayHaveLeft bool
+	// restartsFirst says that the exposed node restarts before its next snapshot can replace a wrong one.
+	restartsFirst bool
+}
+
+// newScene begins an attempt.
+func newScene(s *moves.Player, by interruption) *scene {
+	nodes := s.Begin()
+	s.Prepare(nodes[0])
+	return &scene{Player: s, by: by, nodes: nodes, leader: nodes[0], node: nodes[1], exposed: nodes[1], mustServe: true}
+}
+
+// interrupt records what was observed of the stage, and interrupts the procedure. All nodes are connected afterwards.
+func (sc *scene) interrupt(observed ...moves.Observation) {
+	sc.Confirm(observed...)
+	sc.strike()
+}
+
+func (sc *scene) strike() {
+	sc.by.strike(sc)
+	sc.Connect(sc.nodes...)
+}
+
+// struck returns the side of the procedure that the interruption strikes.
+func (sc *scene) struck() string {
+	if sc.by.strikesLeader {
+		return sc.leader
+	}
+	return sc.node
+}
+
+// brake adds a fault that holds the procedure at its stage.
+func (sc *scene) brake(f *moves.Fault) { sc.brakes = append(sc.brakes, f) }
+
+// hold is a brake that holds back the messages from some nodes to others.
+func (sc *scene) hold(from, to []string) { sc.brake(sc.Block(moves.Partition, from, to)) }
+
+// holdLinks is a brake that holds back all messages of a node, so that its campaigns disturb nobody.
+func (sc *scene) holdLinks(node string) {
+	sc.hold(sc.Others(node), only(node))
+	sc.hold(only(node), sc.Others(node))
+}
+
+// release ends the brakes.
+func (sc *scene) release() {
+	sc.finish(sc.brakes...)
+	sc.brakes = nil
+}
+
+// releaseAll is like [scene.release], and makes the disk fast again.
+func (sc *scene) releaseAll() {
+	if sc.slowDisk != nil {
+		sc.brake(sc.slowDisk)
+		sc.slowDisk = nil
+	}
+	sc.release()
+}
+
+// finish ends some faults, and waits until they are healed.
+func (sc *scene) finish(faults ...*moves.Fault) {
+	for _, f := range faults {
+		sc.End(f)
+	}
+	for _, f := range faults {
+		sc.AwaitHealed(f)
+	}
+}
+
+// restart lets a node start that a fault has ended, and waits a moment for its first answer.
+func (sc *scene) restart(crash *moves.Fault, node string) {
+	sc.End(crash)
+	sc.Watch(1, func() bool { return sc.Status(node).Up })
+}
+
+// voters returns the voters but some.
+func (sc *scene) voters(except ...string) []string {
+	return schedule.Without(sc.Others(except...), sc.nonvoters)
+}
+
+// proceedWithout lets the other voters commit a write, and then some changes. A node that is absent gets a read at the
+// moment at which its answer would be stale.
+func (sc *scene) proceedWithout(absent string) {
+	others := sc.voters(absent)
+	var leader string
+	if sc.mustServe && absent == sc.leader {
+		leader = sc.Need(sc.node, others...)
+	} else {
+		leader = sc.TryServe(serveLimit, others...)
+	}
+	sc.Ask(absent)
+	switch {
+	case leader == "":
+	case sc.isChangeLost && sc.isLossCompacted:
+		sc.Change(leader, backlog)
+	default:
+		sc.Change(leader, pick(sc, 0, fewChanges, someChanges))
+	}
+}
+
+// awaitAnswers waits until a node has answered some writes, or is likely to have given them up.
+func (sc *scene) awaitAnswers(open moves.Writes) {
+	const requestLife = 8 // elections
+	sc.Watch(requestLife, func() bool { return sc.Open(open).Count() == 0 })
+}
+
+// loseMember removes a node that has no part in the procedure, if the script may. Some systems refuse that while
+// another node is down.
+func (sc *scene) loseMember(leader string) {
+	if len(sc.nodes) <= 3 || !sc.May(moves.Remove) {
+		return
+	}
+	bystanders := schedule.Without(sc.nodes, []string{leader, sc.leader, sc.node})
+	leaving := bystanders[len(bystanders)-1]
+	if sc.Settle(sc.Request(moves.Remove, leaving, serveLimit)) {
+		sc.nonvoters = append(sc.nonvoters, leaving)
+	}
+}
+
+// currentLeader returns the leader of some nodes that may be unable to serve, or else the first leader.
+func (sc *scene) currentLeader(nodes ...string) string {
+	return cmp.Or(sc.TryServe(serveLimit, nodes...), sc.leader)
+}
+
+func (sc *scene) oneIn(n int) bool { return sc.Random.IntN(n) == 0 }
+
+func pick[T any](sc *scene, choices ...T) T { return choices[sc.Random.IntN(len(choices))] }
+
+func only(node string) []string { return []string{node} }

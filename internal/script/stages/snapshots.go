@@ -1,0 +1,333 @@
+package stages
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+var sendSnapshot = procedure{
+	name: "send-snapshot", minNodes: 3, snapshots: true, catchesUp: true, options: []Option{Removals, throttle},
+	faults: []moves.Kind{moves.Delay},
+	stages: []stage{
+		{
+			name: "sending", when: "while a snapshot is on its way to the node", reach: snapshotOnItsWay,
+			likely: []string{newLeader, breakToNode, breakToLeader, nodeRestart},
+		},
+		{
+			name: "installing", when: "while the node stores a snapshot of the leader", reach: snapshotBeingStored,
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodePower, nodeRestart, nodeTimeout},
+		},
+		{
+			name: "installed", when: "before the leader learns that the node has its snapshot", reach: snapshotStored,
+			likely: []string{breakToLeader, lateToLeader, nodePower},
+		},
+	},
+}
+
+var takeSnapshot = procedure{
+	name: "take-snapshot", minNodes: 3, snapshots: true, options: []Option{Removals},
+	stages: []stage{
+		{
+			name: "written", when: "while a node writes a snapshot of its own", reach: ownSnapshotAt(moves.FileWritten),
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodeRestart},
+		},
+		{
+			name: "synced", when: "between a node's own snapshot and its compaction", reach: ownSnapshotAt(moves.FileSynced),
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{leaderRestart, nodePower},
+		},
+		{
+			name: "compacted", when: "just after a node has compacted its log", reach: ownSnapshotAt(moves.FileReplaces),
+			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders}, repeats: 6,
+		},
+		{
+			name: "overtaken", when: "after a snapshot of the leader has overtaken a node's own", reach: ownSnapshotOvertaken,
+			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodeRestart}, keepsLog: true,
+		},
+	},
+}
+
+// fallBehind lets the node miss more changes than the leader keeps, and leaves it running but isolated. It may be a
+// former leader with a tail, and it may have been down, because each leaves it with another state to replace.
+func (sc *scene) fallBehind() moves.Writes {
+	sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	if sc.oneIn(3) {
+		sc.node = sc.leader
+		sc.exposed = sc.node
+		sc.ConnectAndReset(sc.Others(sc.node)...)
+		sc.Tail(sc.node, pick(sc, fewChanges/2, someChanges/2))
+		sc.leader = sc.Serve(sc.Others(sc.node)...)
+	} else {
+		sc.Wait(0.15) // for the node to apply them
+		sc.isolateWithRequests()
+	}
+	down := new(moves.Fault)
+	if sc.May(moves.Kill) && (!sc.ResetsConnections() || sc.oneIn(4)) { // a cut alone would deliver the entries later
+		down = sc.Inject(moves.Kill, sc.node)
+	}
+	sc.loseMember(sc.leader)
+	missed := sc.Change(sc.leader, backlog)
+	sc.Expect(missed.Count() > backlog/4, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
+	sc.restart(down, sc.node)
+	return missed
+}
+
+// isolateWithRequests isolates the node just after it has forwarded some requests, so that it waits for answers which
+// only a snapshot will bring.
+func (sc *scene) isolateWithRequests() {
+	sc.hold(only(sc.leader), only(sc.node))
+	sc.OfferUpdates(sc.node)
+	sc.Wait(0.05) // for the node to forward them
+	sc.ConnectAndReset(sc.Others(sc.node)...)
+	sc.release()
+}
+
+// beginCatchUp connects a node that has fallen behind.
+func (sc *scene) beginCatchUp(missed moves.Writes) moves.CatchUp {
+	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
+	sc.Connect(sc.nodes...)
+	return catchUp
+}
+
+// followLeader notes who leads now, because a node that returns with a higher term causes an election.
+func (sc *scene) followLeader() {
+	for _, node := range sc.Others(sc.node) {
+		if !sc.Leads(sc.leader) && sc.Leads(node) {
+			sc.leader = node
+		}
+	}
+}
+
+// snapshotOnItsWay needs the delay for a snapshot whose parts are acknowledged one by one, and the limit of the rate
+// for one that is a stream.
+func snapshotOnItsWay(sc *scene) {
+	missed := sc.fallBehind()
+	slow := []*moves.Fault{sc.DelayLinks(sc.node, 1)}
+	if sc.May(moves.LimitRate) && !sc.oneIn(3) {
+		slow = append(slow, sc.Throttle(sc.node))
+	}
+	stores := sc.Stores(sc.node, moves.FileWritten, false)
+	isOnItsWay := func(c moves.CatchUp) moves.Observation {
+		if stored := stores(); stored.IsSeen() {
+			return stored
+		}
+		return sc.Sends(c)
+	}
+	catchUp := sc.beginCatchUp(missed)
+	if sc.by.movesLeader() {
+		sc.interruptTransfer(catchUp, isOnItsWay)
+	} else {
+		sc.interruptRepeatedly(catchUp, isOnItsWay)
+	}
+	sc.finish(slow...)
+}
+
+// interruptTransfer interrupts the transfer of a snapshot once. A leader may log its beginning several round trips
+// before the first part arrives, and many systems show no transfer until it has ended. A node that has caught up too
+// soon falls behind again, and the second transfer is interrupted after most of the time that the first one took.
+func (sc *scene) interruptTransfer(c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
+	sc.mustServe = false
+	began := sc.Elapsed()
+	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
+	delays := pick(sc, 1.2, 3.2)
+	if sc.by.kind == deposes { // which loses the parts that are on their way
+		delays = pick(sc, 7.2, 9.2)
+	}
+	if sc.changeDuring(c, sc.Delays(delays)) {
+		took := sc.Elapsed() - began
+		sc.ConnectAndReset(sc.Others(sc.node)...)
+		c = sc.beginCatchUp(sc.Change(sc.leader, backlog))
+		sc.changeDuring(c, took*pick(sc, 0.6, 0.75))
+		beginning = sc.Sends(c.From(sc.leader))
+	}
+	sc.interrupt(beginning, sc.Lags(c))
+}
+
+// changeDuring lets a node catch up for the time of some elections, and reports whether it has. The other nodes take
+// newer snapshots meanwhile, so that a new leader sends another one.
+func (sc *scene) changeDuring(c moves.CatchUp, elections float64) (hasCaughtUp bool) {
+	end := sc.Elapsed() + elections
+	isDone := func() bool { return sc.HasCaughtUp(c).IsSeen() }
+	if sc.by.kind == deposes && !isDone() {
+		sc.Change(sc.leader, someChanges)
+	}
+	return isDone() || sc.Watch(end-sc.Elapsed(), isDone)
+}
+
+// How long a leader takes to reach a node again, in elections: in most systems, and in those that back off.
+const connectLimit, catchUpLimit = 1.25, 5
+
+// awaitBeginning waits until a node has begun to catch up, or has caught up, and returns the former observation.
+func (sc *scene) awaitBeginning(
+	c moves.CatchUp, elections float64, hasBegun func(moves.CatchUp) moves.Observation,
+) (beginning moves.Observation) {
+	sc.Watch(elections, func() bool {
+		sc.followLeader()
+		beginning = hasBegun(c.From(sc.leader))
+		return beginning.IsSeen() || sc.HasCaughtUp(c).IsSeen()
+	})
+	return beginning
+}
+
+// awaitCatchUp lets a node catch up for a number of delays of its links, and reports whether it has.
+func (sc *scene) awaitCatchUp(c moves.CatchUp, delays float64) bool {
+	return sc.Watch(sc.Delays(delays), func() bool { return sc.HasCaughtUp(c).IsSeen() })
+}
+
+// catchUpSlices are the times for which a node may catch up between two interruptions, in delays of a link. They grow
+// slowly, so that one of them ends during the transfer, however long the leader takes to connect.
+var catchUpSlices = []float64{4.5, 7, 10, 14, 20, 28}
+
+// interruptRepeatedly interrupts a node that catches up over slow links until it has caught up, because nothing shows
+// how many parts of a snapshot have arrived. It does not wait long for the beginning, because many systems do not show
+// that.
+func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchUp) moves.Observation) {
+	sc.mustServe = false
+	var stage moves.Observation
+	for turn, delays := range catchUpSlices {
+		beginning := sc.awaitBeginning(c, sc.Delays(delays), hasBegun)
+		if beginning.IsSeen() {
+			sc.awaitCatchUp(c, pick(sc, 0, 1.2, 3.2)+2*float64(turn))
+		}
+		if turn > 0 && sc.HasCaughtUp(c).IsSeen() {
+			break
+		}
+		if !stage.IsSeen() {
+			stage = moves.All(beginning, sc.Lags(c))
+			if stage.IsSeen() {
+				sc.Confirm(stage)
+			}
+		}
+		sc.strike()
+	}
+	if !stage.IsSeen() {
+		sc.Confirm(stage)
+	}
+}
+
+// snapshotBeingStored strikes during one of the slow fsyncs: usually those of the file, of its directory and of the
+// log.
+func snapshotBeingStored(sc *scene) {
+	missed := sc.fallBehind()
+	sc.slowDisk = sc.SlowDownSoon(sc.node)
+	stores := sc.Stores(sc.node, moves.FileWritten, false)
+	sc.beginCatchUp(missed)
+	sc.Confirm(sc.AwaitSeen(catchUpLimit, stores))
+	sc.followLeader()
+	if sc.by.kind != timesOut { // which needs a further fsync to stall
+		sc.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
+	}
+	sc.strike()
+}
+
+func snapshotStored(sc *scene) {
+	missed := sc.fallBehind()
+	sc.brake(sc.DelayLinks(sc.node, 1))
+	catchUp := sc.beginCatchUp(missed)
+	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.HasCaughtUp(catchUp) })
+	sc.followLeader()
+	sc.hold(only(sc.node), only(sc.leader))
+	sc.interrupt(sc.AwaitSeen(0.2, func() moves.Observation { return sc.GotSnapshot(catchUp.From(sc.leader)) }))
+}
+
+// ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
+// that crashes, or else the follower. It is slow, so that it takes its snapshots at other entries than the others do.
+func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
+	return func(sc *scene) {
+		sc.loseMember(sc.leader)
+		sc.exposed = sc.struck()
+		sc.restartsFirst = sc.by.kind != electsOften && sc.May(moves.Kill) && sc.oneIn(2)
+		taker := sc.node
+		if sc.by.crashesLeader() {
+			taker = sc.leader
+		}
+		if stage == moves.FileReplaces {
+			sc.brake(sc.DelayLinks(taker, 0.3)) // a round trip is shorter than a heartbeat
+		} else {
+			sc.slowDisk = sc.SlowDownSoon(taker)
+		}
+		awaitsOffset := stage == moves.FileReplaces && sc.by.kind == electsOften
+		if !awaitsOffset {
+			sc.leaveBareQuorum()
+		}
+		sc.Wait(0.15) // for the node to apply the earlier writes
+		if awaitsOffset {
+			sc.interrupt(sc.compactAfterLeader())
+			return
+		}
+		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
+		if stage == moves.FileReplaces && sc.oneIn(2) { // otherwise its log may be empty
+			sc.Write(sc.leader, 1)
+		}
+		sc.interrupt(reached)
+	}
+}
+
+// compactAfterLeader lets the node compact its log at a later entry than the leader has, and commits one more write. If
+// the node leads next, its snapshot is newer than that of the former leader, but older than that one's state.
+//
+// The node learns of the commits of two quick writes at once, which shifts its snapshots against those of the leader.
+func (sc *scene) compactAfterLeader() moves.Observation {
+	compacts := func(node string) func() moves.Observation { return sc.Stores(node, moves.FileReplaces, true) }
+	sc.Change(sc.leader, fewChanges)
+	sc.Wait(0.15) // for the node to apply them
+	for steps, quiet := 0, 0; steps < someChanges && quiet < fewChanges; steps++ {
+		nodeCompacts, leaderCompacts := compacts(sc.node), compacts(sc.leader)
+		for range pick(sc, 1, 2) {
+			sc.Write(sc.leader, 1)
+		}
+		reached := sc.AwaitSeen(0.45, nodeCompacts) // long enough for a heartbeat with the commit, and for the snapshot
+		if !reached.IsSeen() {
+			quiet++
+			continue
+		}
+		quiet = 0
+		sc.Write(sc.leader, 1)
+		if !leaderCompacts().IsSeen() {
+			return reached
+		}
+	}
+	reached := sc.ChangeUntil(sc.leader, sc.node, backlog, compacts(sc.node)) // snapshots are rare, or always aligned
+	sc.Write(sc.leader, 1)
+	return reached
+}
+
+// ownSnapshotOvertaken stalls the node's own snapshot while the node falls behind and catches up again. Its disk is
+// slow afterwards, so that its next snapshot does not replace an outdated one at once.
+func ownSnapshotOvertaken(sc *scene) {
+	stall, isWriting := sc.stallOwnSnapshot()
+	sc.ConnectAndReset(sc.Others(sc.node)...)
+	catchUp := sc.beginCatchUp(sc.Change(sc.leader, backlog))
+	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.HasCaughtUp(catchUp) })
+	sc.followLeader()
+	sc.Wait(0.1) // for the node to complete the snapshot of the leader
+	sc.slowDisk = sc.SlowDownSoon(sc.node)
+	sc.finish(stall)
+	sc.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
+	sc.interrupt(isWriting, isOvertaken)
+}
+
+// stallOwnSnapshot lets the node get several committed entries at once. Its first fsync is then that of its log, and
+// one of the next few is that of its snapshot.
+func (sc *scene) stallOwnSnapshot() (stall *moves.Fault, isWriting moves.Observation) {
+	const mostPassing = 3
+	for passing := 1; ; passing++ {
+		sc.ConnectAndReset(sc.Others(sc.node)...)
+		sc.Change(sc.leader, someChanges/2)
+		stall = sc.StallOnce(sc.node, passing)
+		stores := sc.Stores(sc.node, moves.FileWritten, true)
+		sc.Connect(sc.nodes...)
+		sc.AwaitSeen(connectLimit, stores)
+		sc.Wait(0.05) // for an fsync that does not stall to end
+		isWriting = stores()
+		sc.followLeader()
+		if isWriting.IsSeen() || passing == mostPassing {
+			return stall, isWriting
+		}
+		sc.finish(stall)
+	}
+}
+
+// leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
+// slow node, and the others lack the entries of its snapshot.
+func (sc *scene) leaveBareQuorum() {
+	for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
+		sc.holdLinks(spare)
+	}
+}

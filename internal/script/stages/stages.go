@@ -1,0 +1,112 @@
+// Package stages interrupts the long procedures of Raft, where most bugs of production systems are. A procedure has a
+// few stages that can be observed from outside, and there are few ways to interrupt it, so [Table] has a script for
+// each combination. The scripts are written in the moves of package moves, and decide nothing.
+//
+// Every script has three parts. A stage leads the cluster into a procedure, and slows that down or stops it. An
+// interruption then strikes the leader or the other node of the procedure. Last, a node that was involved is exposed:
+// it is needed for a quorum, leads, serves reads, and restarts. The seed chooses the details, so that a second test of
+// a cell differs from the first.
+package stages
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/script/moves"
+)
+
+// Cell is one way to interrupt one stage of a procedure. Saved runs have its name, so that must not change.
+type Cell struct {
+	Procedure, Stage, Interruption string
+	Statement                      string // a sentence without its full stop
+	Play                           func(*moves.Player)
+	Repeats                        int // how often a test plays it; 0: once
+
+	Faults    []moves.Kind // that it needs besides partitions
+	Options   []Option
+	MinNodes  int
+	Snapshots bool // it needs frequent snapshots
+	CatchesUp bool // a node gets a snapshot of the leader, which the script looks for in the logs
+	KeepsLog  bool // a snapshot from the leader would repair what the script is to show
+	Forwards  bool // followers must forward writes, which only a run can tell
+	IsLikely  bool // public reports have bugs in it, so a short search plays it first
+}
+
+// Name returns the name of the cell's script.
+func (c Cell) Name() string { return c.Procedure + "." + c.Stage + "." + c.Interruption }
+
+// Option is a fault that a script uses if it may, and can do without.
+type Option struct {
+	Name  string
+	Fault moves.Kind
+}
+
+// The options of the scripts. With Removals a script that changes no members lets a node miss or replay the removal of
+// another one, if the cluster has more than three.
+var (
+	Removals = Option{"removals", moves.Remove}
+	restarts = Option{"restarts", moves.Kill}
+	learners = Option{"learners", moves.AddLearner}
+	lingers  = Option{"running-removed", moves.RemoveRunning}
+	slowDisk = Option{"slow-disks", moves.SlowSync}
+	throttle = Option{"rate-limits", moves.LimitRate}
+)
+
+// procedure is a long procedure between a leader and one other node.
+type procedure struct {
+	name      string
+	stages    []stage
+	faults    []moves.Kind
+	options   []Option
+	minNodes  int
+	snapshots bool
+	catchesUp bool
+	forwards  bool
+}
+
+// stage is a stage of a procedure.
+type stage struct {
+	name string
+	when string // completes "The cluster survives a new leader"
+	// reach leads a scene to the stage, and calls [scene.interrupt] there.
+	reach    func(*scene)
+	faults   []moves.Kind
+	keepsLog bool
+	likely   []string // the names of the interruptions for [Cell].IsLikely
+	// repeats is how often a test plays such a cell, if the stage is quickly reached and its bugs show only by chance.
+	repeats int
+}
+
+var procedures = []procedure{
+	sendSnapshot, takeSnapshot, addMember, promoteMember, removeMember, transfer, replay, forward,
+}
+
+// Table returns all cells, by procedure, by stage and by interruption.
+func Table() (cells []Cell) {
+	for _, p := range procedures {
+		for _, st := range p.stages {
+			for _, by := range interruptions {
+				cells = append(cells, newCell(p, st, by))
+			}
+		}
+	}
+	return cells
+}
+
+func newCell(p procedure, st stage, by interruption) Cell {
+	c := Cell{
+		Procedure: p.name, Stage: st.name, Interruption: by.name,
+		Statement: "The cluster survives " + by.what + " " + st.when,
+		Faults:    slices.Concat(p.faults, st.faults, by.faults), Options: append([]Option{restarts}, p.options...),
+		MinNodes: p.minNodes, Snapshots: p.snapshots, CatchesUp: p.catchesUp, Forwards: p.forwards,
+		KeepsLog: st.keepsLog, IsLikely: slices.Contains(st.likely, by.name),
+	}
+	if c.IsLikely {
+		c.Repeats = st.repeats
+	}
+	c.Play = func(s *moves.Player) {
+		sc := newScene(s, by)
+		st.reach(sc)
+		sc.exposeInvolved()
+	}
+	return c
+}
