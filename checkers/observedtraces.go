@@ -7,13 +7,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 )
 
-// unobservable are the invariants for which the hooks in a Raft library report too little: they have no configurations,
-// snapshots, reads or match indexes, and do not see when a write becomes durable.
-var unobservable = []invariants.Invariant{
-	invariants.VoteQuorum, invariants.UpToDateVotes, invariants.CommitRule, invariants.PersistBeforeSend,
-	invariants.Snapshots, invariants.Membership, invariants.LinearizableReads, invariants.ReplicationView,
-}
-
 // checkObserved checks the traces of [Invariants].Observed. They can end early, so the terms of the statuses are
 // checked too.
 func (c *Invariants) checkObserved(ctx context.Context, run *Run) Result {
@@ -23,6 +16,7 @@ func (c *Invariants) checkObserved(ctx context.Context, run *Run) Result {
 		evidence = withoutGaps(ctx, run, pass)
 	}
 	evidence.Untraced = nil // such a node has not started the library
+	unobservable := invariants.Unobservable()
 	evidence.Unsupported = unobservable
 	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(unobservable, i) })
 	result := evidence.judge(ctx)

@@ -195,6 +195,7 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	named := plan.System
 	readyLimit := plan.ReadyLimit
 	plan.ResolveSystem(from.dir(plankey.System))
+	plan.LocateWorkingCopy(from.dir(plankey.SystemVersion))
 	if from.set[plankey.ReadyLimit] { // it overrides the system file, even if it equals the default
 		plan.ReadyLimit = readyLimit
 	}

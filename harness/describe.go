@@ -39,6 +39,9 @@ func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error
 	if err := p.resolveSecrets(); err != nil {
 		return Description{}, err
 	}
+	if _, err := o.readWorkingCopy(ctx, p); err != nil {
+		return Description{}, err
+	}
 	described, err := p.runner().describe(ctx, p, o)
 	described.LatestReads = p.system.promises.ReadsAreLatest()
 	return described, err

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -47,7 +48,7 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 // digest returns the part of a run's digest that its plan determines.
 func (p *Plan) digest(system string) reports.Digest {
 	return reports.Digest{
-		Name: p.Name, System: system, Release: p.SystemVersion, Cluster: p.Cluster, Workload: p.Workload,
-		Nemesis: p.Nemesis, Seed: p.Seed,
+		Name: p.Name, System: system, Release: workcopy.Label(p.SystemVersion), Cluster: p.Cluster,
+		Workload: p.Workload, Nemesis: p.Nemesis, Seed: p.Seed,
 	}
 }

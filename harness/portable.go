@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -49,6 +50,9 @@ func (r *recorded) addInputs(report *reports.Run) {
 			report.Inputs = append(report.Inputs, reports.Field{Key: name, Value: string(text)})
 		}
 	}
+	if source := r.Facts.WorkingCopy; source != nil {
+		report.Needs = append(report.Needs, "the system's source in the same directory (it was "+source.String()+")")
+	}
 	if r.Facts.Release != "" && r.plan.SystemVersion == "" {
 		report.Needs = append(report.Needs, "the same release of the system: "+r.Facts.Release)
 	}
@@ -76,6 +80,10 @@ func portable(text []byte) (_ []byte, needs []string) {
 		case "directory":
 			value.SetString("")
 			needs = append(needs, "the system's own files in the same directory (they were in "+was+")")
+		case "system-version":
+			if workcopy.Is(was) {
+				value.SetString(".")
+			}
 		case "node-binary", "agent-binary", "upgrade-to", "ssh-key", "ssh-known-hosts":
 			if strings.Contains(was, "/") {
 				value.SetString("./" + key.Value + "/" + filepath.Base(was)) // two programs may have one name

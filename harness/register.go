@@ -60,6 +60,8 @@ type System struct {
 	// isExercise is true for a program that Maelstrom runs. It implements one workload, may need no quorum, and claims
 	// nothing about its working directory unless a setting says so, because Maelstrom never ends a node.
 	isExercise bool
+	// hasWorkingCopies is true if a version can also be a directory with the source: see package workcopy.
+	hasWorkingCopies bool
 	// simulatedVersion is the default release in virtual time, if that of real runs is an installed program.
 	simulatedVersion string
 	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.

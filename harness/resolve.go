@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems"
@@ -43,6 +44,7 @@ func (p Plan) resolve() (resolved *resolvedPlan, err error) {
 		return nil, InvalidValue("groups", p.Groups,
 			fmt.Sprintf("1 to %d Raft groups, or 0 for the system's default", maxGroups))
 	}
+	p.LocateWorkingCopy("")
 	s := &resolvedSystem{System: systemsByName.get(p.System), title: p.System, file: new(command.Spec)}
 	if p.SystemFile != "" || p.System == plankey.SystemOfFile {
 		s.file, err = p.readSystemFile()
@@ -77,7 +79,7 @@ func (p *resolvedPlan) client() (systems.KV, error) { return p.system.Client(&p.
 // systemName returns the name of the system, with its release if the plan has one.
 func (p *resolvedPlan) systemName() string {
 	if p.SystemVersion != "" {
-		return p.system.title + "-" + p.SystemVersion
+		return p.system.title + "-" + workcopy.Label(p.SystemVersion)
 	}
 	return p.system.title
 }

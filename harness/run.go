@@ -89,12 +89,17 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (RunResult, error) {
 	if err := plan.resolveSecrets(); err != nil {
 		return RunResult{}, err
 	}
+	source, err := o.readWorkingCopy(ctx, plan)
+	if err != nil {
+		return RunResult{}, err
+	}
 	defer secrets.BeginRun()()
 	r, err := o.open(plan)
 	if err != nil {
 		return RunResult{}, err
 	}
 	defer r.release()
+	r.recordWorkingCopy(source)
 	if o.Out != nil {
 		ctx = announce.To(ctx, func(line string) { r.progress.Say("%s", line) })
 	}

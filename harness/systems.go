@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -53,15 +54,16 @@ var systemsByName = newRegistry("system", map[string]System{
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
 		ServeWithin: 15 * time.Second, Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
-		Vary:          func(p *Plan) (map[string][]string, error) { return p.withoutArguments(etcdOptions(p).Vary()), nil },
-		StableLeader:  func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
-		fixedSettings: func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
-		maxValueSize:  700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
+		hasWorkingCopies: true,
+		Vary:             func(p *Plan) (map[string][]string, error) { return p.withoutArguments(etcdOptions(p).Vary()), nil },
+		StableLeader:     func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
+		fixedSettings:    func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
+		maxValueSize:     700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
 	},
 	"nats": {
-		Client: always(nats.Client()), Version: anyVersion, New: makeNATS, ServeWithin: slowElection,
+		Client: always(nats.Client()), Version: versionOf(nats.Module), New: makeNATS, ServeWithin: slowElection,
 		Copies: nats.MaxReplicas, Groups: func(p *Plan) (systems.Groups, error) { return nats.Groups(p.Groups), nil },
-		Source: nats.Source, Simulated: nats.Simulated,
+		Source: nats.Source, Simulated: nats.Simulated, hasWorkingCopies: true,
 		sizes: []int{3, nats.MaxReplicas}, // otherwise a node has no replica, and the states cannot be compared
 	},
 	"ovsdb": {Client: always(ovsdb.Client()), New: makeOVSDB(ovsdb.Options{}), ServeWithin: slowElection},
@@ -71,7 +73,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"redis-sentinel": {Client: always(redis.Client()), New: makeRedis, AppliedTerm: true},
 	"rqlite": {
 		Client: clientOfSpec(rqlite.Spec), Version: rqlite.ValidVersion, New: makeRqlite, ServeWithin: slowElection,
-		Vary: varyOfSpec(sync.OnceValues(rqlite.Spec)),
+		Vary: varyOfSpec(sync.OnceValues(rqlite.Spec)), hasWorkingCopies: true,
 	},
 	"zookeeper": {
 		Client: always(zookeeper.Client()), New: makeZooKeeper, AppliedTerm: true, ServeWithin: slowElection,
@@ -208,12 +210,12 @@ func makeRedis(ctx context.Context, p *Plan) (systems.System, error) {
 	return redis.New(ctx, p.NodeBinary)
 }
 
-// librarySystem returns the system of a store on a Raft library, in any release.
+// librarySystem returns the system of a store on a Raft library, in any release or a working copy.
 func librarySystem(l library.Library, simulated systems.Simulated) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
-		Version: anyVersion,
-		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(sync.OnceValues(l.Spec)),
+		Version: versionOf(l.Module), hasWorkingCopies: true,
+		Module: l.Module, ServeWithin: slowElection, Vary: varyOfSpec(sync.OnceValues(l.Spec)),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
 		Simulated: simulated,
@@ -243,12 +245,17 @@ func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan)
 	}
 }
 
-// anyVersion accepts releases of Go modules.
-func anyVersion(version string) error {
-	if !semver.MatchString(version) {
-		return errors.New("want a release such as v1.7.3")
+// versionOf returns a function that accepts the releases and the working copies of a Go module.
+func versionOf(module string) func(version string) error {
+	return func(version string) error {
+		if workcopy.Is(version) {
+			return workcopy.Check(version, module)
+		}
+		if !semver.MatchString(version) {
+			return errors.New("want a release such as v1.7.3, or a directory")
+		}
+		return nil
 	}
-	return nil
 }
 
 var semver = lazy.Compile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)

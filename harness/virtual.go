@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -109,8 +110,9 @@ func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*virtua
 		return nil, nil, err
 	}
 	input := virtual.Input{
-		Name: p.System + " " + setup.Version, Adapter: registered.Simulated,
-		Source: func(ctx context.Context) (systems.Source, error) { return registered.Source(ctx, setup.Version) },
+		Name: p.System + " " + workcopy.BuildKey(setup.Version), Adapter: registered.Simulated,
+		WritesTraces: system.WritesTraces,
+		Source:       func(ctx context.Context) (systems.Source, error) { return registered.Source(ctx, setup.Version) },
 	}
 	built, err := virtual.Build(ctx, input, out)
 	if err != nil {
@@ -126,6 +128,7 @@ func (p *resolvedPlan) buildVirtualFile(ctx context.Context, out io.Writer) (*vi
 	if err != nil {
 		return nil, nil, err
 	}
+	input.WritesTraces = system.WritesTraces
 	built, err := virtual.Build(ctx, input, out)
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -252,12 +253,13 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	if c[1].Value != installed {
 		plan.SystemVersion = c[1].Value
 	}
+	plan.LocateWorkingCopy(filepath.Dir(m.path))
 	system := plan.System
 	if plan.SystemFile != "" {
 		system = stem(plan.SystemFile)
 	}
 	if plan.SystemVersion != "" {
-		system += "-" + plan.SystemVersion
+		system += "-" + files.SafeName(filepath.Base(plan.SystemVersion), "._-", '_') // it may be a directory
 	}
 	faults := strings.Join(plan.Nemesis, "-")
 	if plan.Schedule != "" {

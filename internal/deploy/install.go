@@ -151,7 +151,7 @@ func (d *Deployment) listFiles(ctx context.Context) error {
 		return fmt.Errorf("prepare %s: %w", d.System.Name(), err)
 	}
 	release := releaseOf(ctx, d.System, files, d.plan.Module)
-	d.record.Update(func(f *rundir.Facts) { f.Release = release })
+	d.record.Update(func(f *rundir.Facts) { f.Release = cmp.Or(f.Release, release) })
 	d.files = append(files, clusters.File{Local: agent.Path, Name: programs.Agent, Mode: 0o755})
 	d.agentArgs = agent.Args
 	d.installer = d.plan.newInstaller(d.plan.MakeSystem)

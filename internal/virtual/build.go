@@ -49,6 +49,8 @@ type Input struct {
 	Flags []string
 	// Adapter is nil for a system file, which the simulator reads itself.
 	Adapter systems.Simulated
+	// WritesTraces is true if the nodes do, so that no check depends on the hooks in their library.
+	WritesTraces bool
 }
 
 // InputOfFile returns the input of a system file. The simulation gets the build tags of the real program.
@@ -111,6 +113,7 @@ type parts struct {
 	flags   buildFlags      // of all programs
 	adapter adapterFunction // zero for a system file
 	library string          // see [systems.Source]
+	traced  bool            // see [Input].WritesTraces
 	root    string          // of Capsize's source
 }
 
@@ -146,6 +149,7 @@ func (in Input) resolve(ctx context.Context) (all parts, err error) {
 	all.mains = append(all.mains, node)
 	all.flags.tags = cmp.Or(all.flags.tags, source.Tags)
 	all.library = source.Library
+	all.traced = in.WritesTraces
 	all.root, err = build.SourceRoot()
 	return all, err
 }
@@ -227,6 +231,9 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
 	}
+	if all.traced {
+		notes = nil
+	}
 	p.Limits = append(p.Limits, notes...)
 	fmt.Fprintf(progress, "built in %s\n", time.Since(began).Round(time.Second/10))
 	if err := os.Rename(fresh, p.path); err != nil {
@@ -249,12 +256,18 @@ func compileObserved(dir string, node *rewrite.Program, compile func() error) (n
 	if err == nil || undo == nil {
 		return notes, err
 	}
+	cause := "Capsize's hooks do not compile there"
+	if match := compilerMessage.FindStringSubmatch(err.Error()); match != nil {
+		cause += " (" + match[1] + ")"
+	}
 	if err := undo(); err != nil {
 		return nil, err
 	}
-	notes = append(notes, "Raft's invariants are not observed, because Capsize's hooks do not compile in the library")
-	return notes, compile()
+	return append(notes, libraries.Unobserved("the Raft library", errors.New(cause))), compile()
 }
+
+// compilerMessage matches an error of the compiler, without its position, which may be in the file of the hooks.
+var compilerMessage = lazy.Compile(`\.go:\d+(?::\d+)?: (.*)`)
 
 // load lists the packages of each program, and notes what the build leaves out of them.
 func (p *Program) load(

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -26,8 +27,13 @@ type System struct {
 	Data    string   // the directory of its durable data, relative to that of the node; empty: it has none
 	Stop    []string // the command that stops it; empty: a signal does
 
+	WritesTraces bool // the nodes do so themselves
+
 	helpers []string // the names of the other programs in the simulation
 }
+
+// TraceFile is the name of a node's trace in a run directory.
+const TraceFile = "trace.jsonl"
 
 // NewSystem returns the system of an adapter in Go.
 func NewSystem(simulated systems.Simulated, setup systems.Setup, nodes []string) (*System, error) {
@@ -84,6 +90,10 @@ func newSystem(adapter systems.System, groups systems.Groups, nodes, helpers []s
 	s := &System{
 		Adapter: adapter, Can: systems.CapabilitiesOf(adapter), Groups: groups, helpers: helpers,
 		Program: relativeToNode(process.Argv[0]), Data: relativeToNode(process.Data), Stop: process.Stop.Argv,
+	}
+	if s.Can.Artifacts != nil {
+		isTrace := func(name string) bool { return strings.HasPrefix(name, TraceFile) }
+		s.WritesTraces = slices.ContainsFunc(slices.Collect(maps.Values(s.Can.Artifacts(nodes[0]))), isTrace)
 	}
 	if s.Can.StatusCommand == nil {
 		return s, nil

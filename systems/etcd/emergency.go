@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/release"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -60,7 +61,13 @@ func buildRestoreTool(ctx context.Context, version string) (string, error) {
 		source.Name = "etcdctl"
 		source.Package = source.Module + "/etcdctl"
 	} else {
-		source.Module = "go.etcd.io/etcd/etcdutl/v3"
+		source.Module = toolModule
+	}
+	if workcopy.Is(version) {
+		source.Version = filepath.Join(filepath.Dir(source.Version), "etcdutl")
+		if workcopy.ModuleIn(source.Version) != toolModule { // the working copy has only the server
+			source.Version = releaseOf(version)
+		}
 	}
 	return release.Build(ctx, source)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/release"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -28,7 +30,7 @@ import (
 // Options select the etcd to run.
 type Options struct {
 	Binary  string // path of the program; empty: build Version, or use the installed program
-	Version string // a release, such as v3.5.2
+	Version string // a release, such as v3.5.2, or the absolute path of a working copy
 	// Settings are NAME=VALUE, and become flags before Arguments. Only [VerifySetting] is no flag.
 	Settings []string
 	// Arguments are appended to the command line, such as --snapshot-count=100.
@@ -147,14 +149,41 @@ var older = map[string]string{
 
 var versionForm = lazy.Compile(`^v3\.(\d+)\.\d+(-[a-z]+\.\d+)?$`)
 
-// sourceOf returns the source of a release.
+// The modules of etcd since 3.5.
+const (
+	serverModule = "go.etcd.io/etcd/server/v3"
+	toolModule   = "go.etcd.io/etcd/etcdutl/v3"
+	apiModule    = "go.etcd.io/etcd/api/v3"
+)
+
+// serverIn returns the directory of the server's module in a working copy, which is the repository or only that module.
+func serverIn(dir string) string {
+	if inner := filepath.Join(dir, "server"); workcopy.ModuleIn(inner) == serverModule {
+		return inner
+	}
+	return dir
+}
+
+// releaseOf returns a version, or the release on which a working copy is based. All modules of etcd have one version.
+func releaseOf(version string) string {
+	if workcopy.Is(version) {
+		return workcopy.Required(serverIn(version), apiModule)
+	}
+	return version
+}
+
+// sourceOf returns the source of a release or of a working copy.
 func sourceOf(version string) (release.Source, error) {
+	if workcopy.Is(version) {
+		dir := serverIn(version)
+		return release.Source{Name: "etcd", Module: serverModule, Version: dir}, workcopy.Check(dir, serverModule)
+	}
 	part := versionForm.FindStringSubmatch(version)
 	if part == nil {
-		return release.Source{}, fmt.Errorf("version %q: want one such as v3.5.2", version)
+		return release.Source{}, fmt.Errorf("version %q: want one such as v3.5.2, or a directory", version)
 	}
 	if minor, err := strconv.Atoi(part[1]); err == nil && minor >= 5 {
-		return release.Source{Name: "etcd", Module: "go.etcd.io/etcd/server/v3", Version: version}, nil
+		return release.Source{Name: "etcd", Module: serverModule, Version: version}, nil
 	}
 	pseudo, known := older[version]
 	if !known {
@@ -164,7 +193,7 @@ func sourceOf(version string) (release.Source, error) {
 	return release.Source{Name: "etcd", Module: "go.etcd.io/etcd", Version: pseudo}, nil
 }
 
-// ValidVersion returns an error if a release cannot be built.
+// ValidVersion returns an error if a release or a working copy cannot be built.
 func ValidVersion(version string) error {
 	_, err := sourceOf(version)
 	return err

@@ -45,7 +45,7 @@ func minorIn(text string) (int, error) {
 
 // IsAtLeast reports whether a version is known to belong to a minor release of etcd 3, or to a later one.
 func IsAtLeast(version string, minor int) bool {
-	own, err := minorIn(strings.TrimPrefix(version, "v"))
+	own, err := minorIn(strings.TrimPrefix(releaseOf(version), "v"))
 	return err == nil && own >= minor
 }
 

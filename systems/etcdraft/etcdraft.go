@@ -4,6 +4,7 @@ package etcdraft
 import (
 	_ "embed"
 
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/library"
 )
@@ -14,6 +15,15 @@ var file []byte
 // Library is go.etcd.io/raft with the key-value store of node/.
 var Library = library.Library{
 	Name: "etcd-raft", Module: "go.etcd.io/raft/v3", Node: "systems/etcdraft/node", File: file,
+	ReleaseOf: releaseOf,
+}
+
+// releaseOf recognizes the API of v3.6 by the package that has generated its messages.
+func releaseOf(dir string) string {
+	if workcopy.Required(dir, "github.com/gogo/protobuf") != "" {
+		return "v3.6.0"
+	}
+	return ""
 }
 
 // Simulated is the [systems.Simulated] of [Library].

@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 	"github.com/capsize-raft/capsize/systems/internal/release"
@@ -34,6 +35,8 @@ type Library struct {
 	SingleChanges, Demotes bool
 	// WithoutLeaderLine matches the versions that do not log the leader-line of File. It may be nil.
 	WithoutLeaderLine *regexp.Regexp
+	// ReleaseOf returns the release whose API a working copy has, or "" for that of the node's go.mod. It may be nil.
+	ReleaseOf func(dir string) string
 }
 
 //go:embed store.yaml
@@ -43,7 +46,7 @@ var storeFile []byte
 type Options struct {
 	Source  string // directory of Capsize's source tree
 	Binary  string // path of a built node; empty: build it
-	Version string // of the library, such as v1.7.3; empty: the version in the node's go.mod
+	Version string // of the library, such as v1.7.3, or the absolute path of its source; empty: as in go.mod
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
 	Settings string
 	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
@@ -122,7 +125,14 @@ func (l Library) Simulated(setup systems.Setup) (systems.System, systems.Groups,
 
 func (l Library) node(root, version string) release.Node {
 	dir := filepath.Join(root, filepath.FromSlash(l.Node))
-	return release.Node{Name: l.Name, Dir: dir, Module: l.Module, Version: version}
+	if !workcopy.Is(version) {
+		return release.Node{Name: l.Name, Dir: dir, Module: l.Module, Version: version}
+	}
+	node := release.Node{Name: l.Name, Dir: dir, Module: l.Module, WorkingCopy: version}
+	if l.ReleaseOf != nil {
+		node.Version = l.ReleaseOf(version)
+	}
+	return node
 }
 
 // specOf returns the description of nodes with a number of groups and with settings.

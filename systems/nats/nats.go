@@ -28,7 +28,7 @@ import (
 // Options select the nats-server to run.
 type Options struct {
 	Binary  string // path of the program; empty: build Version
-	Version string // a release, such as v2.12.1; the default is Release
+	Version string // a release, such as v2.12.1, or the absolute path of a working copy; the default is Release
 	// Buckets is the number of buckets, whose Raft groups are reported together with the meta group: see [Groups]. With 0
 	// there is one bucket, and only its group is reported.
 	Buckets int
@@ -36,6 +36,9 @@ type Options struct {
 
 // Release is the default release.
 const Release = "v2.15.3"
+
+// Module is the Go module of the server.
+const Module = "github.com/nats-io/nats-server/v2"
 
 // System is NATS as a system under test.
 type System struct {
@@ -77,9 +80,7 @@ func New(ctx context.Context, options Options) (*System, error) {
 }
 
 func sourceOf(version string) release.Source {
-	return release.Source{
-		Name: program, Module: "github.com/nats-io/nats-server/v2", Version: cmp.Or(version, Release), Assertions: true,
-	}
+	return release.Source{Name: program, Module: Module, Version: cmp.Or(version, Release), Assertions: true}
 }
 
 // Source returns the source of a release, which it downloads.

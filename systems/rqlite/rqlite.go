@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 	"github.com/capsize-raft/capsize/systems/internal/release"
@@ -27,7 +28,7 @@ const (
 // Options select the rqlite to run.
 type Options struct {
 	Binary  string // path of the program; empty: build Version
-	Version string // a release; the default is v8.36.0
+	Version string // a release, or the absolute path of a working copy; the default is v8.36.0
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
 	Settings string
 }
@@ -62,10 +63,13 @@ func Source(version string) release.Source {
 
 var versionForm = lazy.Compile(`^v8\.\d+\.\d+$`)
 
-// ValidVersion returns an error if a version is not a release that can be built.
+// ValidVersion returns an error if a version is not a release or a working copy that can be built.
 func ValidVersion(version string) error {
+	if workcopy.Is(version) {
+		return workcopy.Check(version, module)
+	}
 	if !versionForm.MatchString(version) {
-		return fmt.Errorf("want a release of rqlite 8, such as %s", standard)
+		return fmt.Errorf("want a release of rqlite 8, such as %s, or a directory", standard)
 	}
 	return nil
 }

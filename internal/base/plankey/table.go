@@ -15,7 +15,7 @@ var (
 	System = add("system", SystemGroup, InProgram,
 		"system to test: a system file, such as mine.yaml, or a name that checker systems lists")
 	SystemVersion = add("system-version", SystemGroup, InProgram,
-		"release of the system, such as v3.5.2, to download or build (default: the installed one)")
+		"release of the system to build, such as v3.5.2, or a directory with its Go source (default: the installed one)")
 	SystemFile = add("system-file", SystemGroup, InProgram, "system file; the same as --system FILE")
 	Settings   = add("settings", SystemGroup, InProgram,
 		"values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)")

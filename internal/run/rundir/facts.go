@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
 // Facts is run.json: what the harness observed during the run. It is written when the run starts and
@@ -21,6 +22,8 @@ type Facts struct {
 	Nodes   []string  `json:"nodes" mask:"-"`
 	Version string    `json:"version"`           // of Capsize
 	Release string    `json:"release,omitempty"` // of the system, as its program reports it
+	// WorkingCopy is set if the system was built from a directory. Release then describes it.
+	WorkingCopy *workcopy.State `json:"workingCopy,omitempty"`
 	// Job is the CI job that made the run.
 	Job Job `json:"job,omitzero" mask:"-"`
 	// Environment describes the machine of the checker. Runs of earlier versions do not have it.

@@ -19,9 +19,9 @@ var etcdRaftEdits = []edit{
 	before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
 	before("raft.go", "traceBecomeLeader(r)", "r.capsizeElected()"),
 	before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted()"),
-	{"raft.go", "traceReplicate(r, ", "r.capsizeAppended("},
-	{"raft.go", "traceSendMessage(r, ", "r.capsizeQueued("},
-	{"raft.go", "traceReceiveMessage(r, ", "r.capsizeReceived("},
+	replace("raft.go", "traceReplicate(r, ", "r.capsizeAppended("),
+	replace("raft.go", "traceSendMessage(r, ", "r.capsizeQueued("),
+	replace("raft.go", "traceReceiveMessage(r, ", "r.capsizeReceived("),
 	before("rawnode.go", "traceReady(rn.raft)", "rn.raft.capsizeApplied(rd)"),
 }
 

@@ -20,7 +20,8 @@ var hashicorpEdits = []edit{
 	before("raft.go", "if err := r.logs.DeleteRange(entry.Index,", "r.capsizeAdopts(entry.Index, entry.Term)"),
 	before("raft.go", "sink, err := r.snapshots.Create(version, req.LastLogIndex,",
 		"r.capsizeAdopts(req.LastLogIndex, req.LastLogTerm)"),
-	before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)"),
+	before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)").
+		in("appendEntries", "requestVote", "installSnapshot"),
 	after("raft.go", "func (r *Raft) prepareLog(l *Log, future *logFuture) *commitTuple {", "r.capsizeApplied(l);"),
 }
 

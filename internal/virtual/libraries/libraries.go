@@ -6,13 +6,18 @@
 package libraries
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // library is a range of releases with the same hooks.
@@ -24,10 +29,45 @@ type library struct {
 }
 
 // edit replaces each occurrence of a text in a file.
-type edit struct{ file, old, new string }
+type edit struct {
+	file, old, new string
+	// methods must each have the text, because a hook that sees only some events of a kind would cause false alarms.
+	methods []string
+}
 
-func before(file, anchor, code string) edit { return edit{file, anchor, code + "; " + anchor} }
-func after(file, anchor, code string) edit  { return edit{file, anchor, anchor + " " + code} }
+func replace(file, old, code string) edit   { return edit{file: file, old: old, new: code} }
+func before(file, anchor, code string) edit { return replace(file, anchor, code+"; "+anchor) }
+func after(file, anchor, code string) edit  { return replace(file, anchor, anchor+" "+code) }
+
+func (e edit) in(methods ...string) edit {
+	e.methods = methods
+	return e
+}
+
+// check returns an error unless the source of a file has the places for the edit.
+func (e edit) check(source string) error {
+	if !strings.Contains(source, e.old) {
+		return fmt.Errorf("its file %s lacks the text %q, at which Capsize adds a hook", e.file, e.old)
+	}
+	for _, method := range e.methods {
+		_, rest, _ := strings.Cut(source, ") "+method+"(")
+		body, _, _ := strings.Cut(rest, "\n}")
+		if !strings.Contains(body, e.old) {
+			return fmt.Errorf("its method %s in %s lacks the text %q, at which Capsize adds a hook", method, e.file, e.old)
+		}
+	}
+	return nil
+}
+
+// Unobserved returns the note about a library without hooks, which names the checks that are lost.
+func Unobserved(library string, cause error) string {
+	lost := slices.DeleteFunc(invariants.All(), func(i invariants.Invariant) bool {
+		return i == invariants.TermMonotone || slices.Contains(invariants.Unobservable(), i) // statuses show the terms
+	})
+	names := lists.Map(lost, func(i invariants.Invariant) string { return fmt.Sprintf("%s (%s)", i.Name(), i) })
+	return fmt.Sprintf("Raft's invariants are not observed in %s, because %v. So these checks are lost: %s", library,
+		cause, lists.And(names))
+}
 
 // family is a library with its earlier import paths and its forks.
 type family struct {
@@ -85,10 +125,9 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 		if !linked {
 			continue
 		}
-		edited, fits := editedFiles(dir, l.importPath, version)
-		if !fits {
-			notes = append(notes, fmt.Sprintf("Raft's invariants are not observed in %s, because Capsize knows only the "+
-				"unchanged releases %s of %s", strings.TrimSpace(l.importPath+" "+version), l.of.releases, l.of.importPath))
+		edited, misfit := l.editedFiles(dir, version)
+		if misfit != nil {
+			notes = append(notes, Unobserved(l.importPath, misfit))
 		}
 		for path, text := range edited {
 			originals[path], _ = os.ReadFile(path) // only the added file is missing
@@ -103,17 +142,18 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 	return notes, func() error { return restore(originals) }, nil
 }
 
-// editedFiles returns the files of a library with its hooks, by their paths, and whether it has hooks for this source.
-func editedFiles(dir, importPath, version string) (map[string][]byte, bool) {
+// editedFiles returns the files of a library with its hooks, by their paths, or why it has no hooks for this source.
+func (c foundCopy) editedFiles(dir, version string) (map[string][]byte, error) {
 	for _, l := range known {
-		if l.importPath == importPath && l.versions.MatchString(version) {
-			return l.edited(filepath.Join(dir, importPath))
+		if l.importPath == c.importPath && l.versions.MatchString(version) {
+			return l.edited(filepath.Join(dir, c.importPath))
 		}
 	}
-	return nil, false
+	return nil, fmt.Errorf("it is %s, and Capsize knows only the releases %s of %s",
+		cmp.Or(version, "a part of the program"), c.of.releases, c.of.importPath)
 }
 
-func (l library) edited(dir string) (map[string][]byte, bool) {
+func (l library) edited(dir string) (map[string][]byte, error) {
 	texts := map[string][]byte{filepath.Join(dir, hookFile): []byte(l.source)}
 	for _, e := range l.edits {
 		path := filepath.Join(dir, e.file)
@@ -121,12 +161,12 @@ func (l library) edited(dir string) (map[string][]byte, bool) {
 		if !read {
 			text, _ = os.ReadFile(path) // a missing file lacks the text, too
 		}
-		if !strings.Contains(string(text), e.old) {
-			return nil, false
+		if err := e.check(string(text)); err != nil {
+			return nil, err
 		}
 		texts[path] = []byte(strings.ReplaceAll(string(text), e.old, e.new))
 	}
-	return texts, true
+	return texts, nil
 }
 
 func restore(originals map[string][]byte) error {

@@ -12,13 +12,16 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 	for _, c := range []struct {
 		version string
 		edits   []edit // whose texts the source has
-		hooked  bool
+		renamed string // a method that has another name
+		cause   string // in the note; empty: the library is hooked
 	}{
-		{"v1.7.3", hashicorpEdits, true},
-		{"v1.3.4", hashicorpEdits, false},
-		{"v1.40.0", hashicorpEdits, false},
-		{"v1.7.3", hashicorpEdits[:len(hashicorpEdits)-1], false},
+		{"v1.7.3", hashicorpEdits, "", ""},
+		{"v1.3.4", hashicorpEdits, "", "it is v1.3.4"},
+		{"v1.40.0", hashicorpEdits, "", "it is v1.40.0"},
+		{"v1.7.3", hashicorpEdits[:len(hashicorpEdits)-1], "", `raft.go lacks the text "func (r *Raft) prepareLog(`},
+		{"v1.7.3", hashicorpEdits, "requestVote", "method requestVote in raft.go lacks"},
 	} {
+		hooked := c.cause == ""
 		dir := t.TempDir()
 		source := filepath.Join(dir, hashicorpRaft)
 		if err := os.MkdirAll(source, 0o755); err != nil {
@@ -27,6 +30,12 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 		texts := make(map[string]string)
 		for _, e := range c.edits {
 			texts[e.file] += e.old + "\n"
+			for _, method := range e.methods {
+				if method == c.renamed {
+					method = "other"
+				}
+				texts[e.file] += "func (r *Raft) " + method + "() {\r\n" + e.old + "\r\n}\r\n"
+			}
 		}
 		for name, text := range texts {
 			if err := os.WriteFile(filepath.Join(source, name), []byte(text), 0o644); err != nil {
@@ -39,11 +48,11 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 			return len(entries) == len(texts) && string(text) == texts["raft.go"]
 		}
 		notes, undo, err := Hook(dir, func(path string) (string, bool) { return c.version, path == hashicorpRaft })
-		noted := len(notes) == 1 && strings.Contains(notes[0], c.version)
-		if err != nil || noted == c.hooked || unchanged() == c.hooked || (undo != nil) != c.hooked {
+		noted := len(notes) == 1 && strings.Contains(notes[0], c.cause) && strings.Contains(notes[0], "durability (I12)")
+		if err != nil || noted == hooked || unchanged() == hooked || (undo != nil) != hooked {
 			t.Fatalf("%s with %d places: %q, %v", c.version, len(c.edits), notes, err)
 		}
-		if c.hooked && (undo() != nil || !unchanged()) {
+		if hooked && (undo() != nil || !unchanged()) {
 			t.Error("the hooks were not removed")
 		}
 	}

@@ -7,31 +7,21 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-const traceFile = "trace.jsonl"
-
 // observeLibraries begins to record what the Raft libraries of the nodes do, unless the nodes write traces themselves
 // or have several groups.
 func (t *test) observeLibraries() {
-	if artifacts := t.system.Can.Artifacts; artifacts != nil {
-		isTrace := func(name string) bool { return strings.HasPrefix(name, traceFile) }
-		if slices.ContainsFunc(slices.Collect(maps.Values(artifacts(t.Nodes[0]))), isTrace) {
-			return
-		}
-	}
-	if max(t.system.Can.Groups, len(t.described.Groups.Names)) <= 1 {
+	if !t.described.WritesTraces && max(t.system.Can.Groups, len(t.described.Groups.Names)) <= 1 {
 		t.recording = observed.Begin(t.phases.Observer.Elected)
 	}
 }
@@ -56,7 +46,7 @@ func (t *test) saveObserved() error {
 	t.result.Observed = traces != nil
 	for node, events := range traces {
 		write := func(file io.Writer) error { return writeTrace(file, events) }
-		if err := files.Replace(filepath.Join(t.NodeDir[node], traceFile), 0o644, write); err != nil {
+		if err := files.Replace(filepath.Join(t.NodeDir[node], virtual.TraceFile), 0o644, write); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 
@@ -20,13 +19,15 @@ import (
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
-// Source is a program whose source Go's module proxy serves.
+// Source is a program whose source Go's module proxy serves, or that is in a working copy.
 type Source struct {
 	Name    string // of the program
 	Module  string // such as go.etcd.io/etcd/server/v3
-	Version string // such as v3.5.2
+	Version string // such as v3.5.2, or the directory of the module in a working copy
 	Package string // of the program; empty: the root package of the module
 	C       bool   // the program has parts in C, so the build needs a C compiler
 	// Failpoints builds the program with its failpoints, which are comments otherwise.
@@ -64,8 +65,14 @@ func Keep(name string, text []byte) (string, error) {
 }
 
 // Build builds a release as a static binary with the installed Go, and returns the path of the program.
-// Programs stay in the cache.
+// Programs stay in the cache, except for those of a working copy.
 func Build(ctx context.Context, s Source) (string, error) {
+	if workcopy.Is(s.Version) {
+		return buildOwn(fmt.Sprint(s, workcopy.BuildKey(s.Version), targetSuffix(ctx)), s.Name, func(path string) error {
+			announce.Build(ctx, "%s from %s", s.Name, s.Version)
+			return s.build(ctx, path)
+		})
+	}
 	dir := filepath.Join(scratch.CacheDir(), "releases")
 	path := filepath.Join(dir, fmt.Sprintf("%s-%s", s.Name, s.Version))
 	if s.Assertions {
@@ -79,22 +86,35 @@ func Build(ctx context.Context, s Source) (string, error) {
 		return path, nil
 	}
 	announce.Build(ctx, "%s %s from source, which is needed once and may take minutes", s.Name, s.Version)
-	if err := s.build(ctx, dir, path); err != nil {
-		return "", fmt.Errorf("build %s %s: %w", s.Name, s.Version, err)
+	if err := s.build(ctx, path); err != nil {
+		return "", err
 	}
 	return path, nil
 }
 
 // build builds in a new module, so that the release determines the versions of its dependencies.
-func (s Source) build(ctx context.Context, dir, path string) (err error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+func (s Source) build(ctx context.Context, path string) error {
+	err := inScratch(filepath.Dir(path), func(work *scratch.Dir) error { return s.buildIn(ctx, work, path) })
+	if err != nil {
+		return fmt.Errorf("build %s %s: %w", s.Name, s.Version, err)
+	}
+	return nil
+}
+
+// inScratch calls use with a new temporary directory in parent, and removes that afterwards.
+func inScratch(parent string, use func(work *scratch.Dir) error) error {
+	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return err
 	}
-	work, err := scratch.New(dir, "build-")
+	work, err := scratch.New(parent, "build-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, work.Remove()) }()
+	err = use(work)
+	return errors.Join(err, work.Remove())
+}
+
+func (s Source) buildIn(ctx context.Context, work *scratch.Dir, path string) error {
 	if err := s.require(ctx, work, work.Path); err != nil {
 		return err
 	}
@@ -122,50 +142,78 @@ func (s Source) require(ctx context.Context, work *scratch.Dir, dir string) erro
 	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module scratch\n"), 0o644); err != nil {
 		return err
 	}
-	var module struct{ GoMod, Dir string }
-	if err := goJSON(ctx, dir, &module, "mod", "download", "-json", s.Module+"@"+s.Version); err != nil {
-		return err
-	}
-	replace, err := replacements(ctx, module.GoMod)
+	source, replace, err := s.locate(ctx, dir)
 	if err != nil {
 		return err
 	}
-	steps := [][]string{{"get", s.Module + "@" + s.Version}}
+	var steps [][]string
 	if len(replace) > 0 {
-		steps = slices.Insert(steps, 0, append([]string{"mod", "edit"}, replace...))
+		steps = append(steps, append([]string{"mod", "edit"}, replace...))
 	}
 	if s.Failpoints {
-		enable, err := s.enableFailpoints(ctx, work, module.Dir)
+		enable, err := s.enableFailpoints(ctx, work, source)
 		if err != nil {
 			return err
 		}
-		steps = slices.Insert(steps, 0, enable...)
+		steps = append(steps, enable...)
 	}
-	return goSteps(ctx, work, dir, steps)
+	if workcopy.Is(s.Version) { // the listing adds the dependencies to go.mod
+		return goSteps(ctx, work, dir, append(steps, []string{"list", "-deps", s.main()}))
+	}
+	return goSteps(ctx, work, dir, append(steps, []string{"get", s.Module + "@" + s.Version}))
 }
 
-// replacements returns flags for "go mod edit" that repeat the replace directives of a go.mod, because Go
-// applies only those of the main module. Directives with directories are omitted: they are for the module's
-// developers.
-func replacements(ctx context.Context, goMod string) ([]string, error) {
+// locate returns the directory with the source of the module, which it may download, and the flags of "go mod edit"
+// that the module in dir needs for it.
+func (s Source) locate(ctx context.Context, dir string) (source string, flags []string, err error) {
+	if workcopy.Is(s.Version) {
+		flags, err = useWorkingCopy(ctx, dir, s.Module, s.Version)
+		return s.Version, append(flags, "-require="+s.Module+"@"+firstVersion(s.Module)), err
+	}
+	var module struct{ GoMod, Dir string }
+	if err := goJSON(ctx, dir, &module, "mod", "download", "-json", s.Module+"@"+s.Version); err != nil {
+		return "", nil, err
+	}
+	flags, err = replacements(ctx, "mod", module.GoMod, false)
+	return module.Dir, flags, err
+}
+
+var majorSuffix = lazy.Compile(`/(v\d+)$`)
+
+// firstVersion returns a version that a module path can have. It is only a name, because a directory replaces it.
+func firstVersion(module string) string {
+	if match := majorSuffix.FindStringSubmatch(module); match != nil {
+		return match[1] + ".0.0"
+	}
+	return "v0.0.0"
+}
+
+// replacements returns flags for "go mod edit" that repeat the replace directives of a go.mod or a go.work, because Go
+// applies only those of the main module. command is "mod" or "work". Directives with directories are for the module's
+// developers, so they count only in a working copy, and only if it has the directory.
+func replacements(ctx context.Context, command, path string, isWorkingCopy bool) ([]string, error) {
 	var file struct {
 		Replace []struct {
 			Old, New struct{ Path, Version string }
 		}
 	}
-	if err := goJSON(ctx, filepath.Dir(goMod), &file, "mod", "edit", "-json", goMod); err != nil {
+	if err := goJSON(ctx, filepath.Dir(path), &file, command, "edit", "-json", path); err != nil {
 		return nil, err
 	}
 	var flags []string
 	for _, r := range file.Replace {
-		if r.New.Version == "" {
-			continue
-		}
 		old := r.Old.Path
 		if r.Old.Version != "" {
 			old += "@" + r.Old.Version
 		}
-		flags = append(flags, fmt.Sprintf("-replace=%s=%s@%s", old, r.New.Path, r.New.Version))
+		switch dir := workcopy.Locate(filepath.Dir(path), r.New.Path); {
+		case r.New.Version != "":
+			flags = append(flags, fmt.Sprintf("-replace=%s=%s@%s", old, r.New.Path, r.New.Version))
+		case isWorkingCopy && files.Exists(dir):
+			flags = append(flags, fmt.Sprintf("-replace=%s=%s", old, dir))
+		case isWorkingCopy:
+			announce.Build(ctx, "with the release of %s that go.mod requires, because %s does not exist", old, dir)
+		}
 	}
 	return flags, nil
 }
@@ -176,6 +224,8 @@ type Node struct {
 	Dir     string // of the module
 	Module  string // the library
 	Version string // of the library; empty: the version in the module's go.mod
+	// WorkingCopy is a directory that replaces the source of that version. Empty: none does.
+	WorkingCopy string
 }
 
 // BuildNode builds a node as a static binary with a version of its library, and returns the path of the
@@ -184,49 +234,47 @@ type Node struct {
 //
 // With reuse, a program that this process has built is not built again.
 func BuildNode(ctx context.Context, n Node, reuse bool) (string, error) {
-	key := fmt.Sprint(n, targetSuffix(ctx))
+	key := fmt.Sprint(n, workcopy.BuildKey(n.WorkingCopy), targetSuffix(ctx))
+	if n.WorkingCopy != "" {
+		return buildOwn(key, n.Name, func(path string) error { return n.build(ctx, path) })
+	}
 	if path, known := builtNodes.Load(key); known && reuse {
 		return path.(string), nil
 	}
-	announce.Build(ctx, "a node of %s with Go", n.title())
-	path, err := n.build(ctx)
-	if err == nil {
-		builtNodes.Store(key, path)
+	path := filepath.Join(scratch.CacheDir(), "nodes", strings.TrimSuffix(n.Name+"-"+n.Version, "-")+targetSuffix(ctx))
+	if err := n.build(ctx, path); err != nil {
+		return "", err
 	}
-	return path, err
+	builtNodes.Store(key, path)
+	return path, nil
 }
 
 // builtNodes has the paths of the programs that this process has built, by node and platform.
 var builtNodes sync.Map
 
-func (n Node) build(ctx context.Context) (path string, err error) {
-	dir := filepath.Join(scratch.CacheDir(), "nodes")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	work, err := scratch.New(dir, "build-")
+func (n Node) build(ctx context.Context, path string) error {
+	announce.Build(ctx, "a node of %s with Go", n.title())
+	err := inScratch(filepath.Dir(path), func(work *scratch.Dir) error {
+		if err := n.require(ctx, work, work.Path); err != nil {
+			return err
+		}
+		built := filepath.Join(work.Path, "program")
+		modfile := "-modfile=" + filepath.Join(work.Path, "go.mod")
+		build := []string{"build", modfile, "-trimpath", "-ldflags=-s -w", "-tags=" + minorOf(n.Version), "-o", built, "."}
+		if err := goSteps(ctx, work, n.Dir, [][]string{build}); err != nil {
+			return err
+		}
+		return os.Rename(built, path)
+	})
 	if err != nil {
-		return "", err
+		return fmt.Errorf("build %s: %w", n.title(), err)
 	}
-	defer func() { err = errors.Join(err, work.Remove()) }()
-	if err := n.require(ctx, work, work.Path); err != nil {
-		return "", fmt.Errorf("build %s: %w", n.title(), err)
-	}
-	path = filepath.Join(dir, n.Name)
-	modfile := "-modfile=" + filepath.Join(work.Path, "go.mod")
-	build := []string{"build", modfile, "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(work.Path, "program")}
-	if n.Version != "" {
-		path += "-" + n.Version
-		build = append(build, "-tags="+minorOf(n.Version))
-	}
-	if err := goSteps(ctx, work, n.Dir, [][]string{append(build, ".")}); err != nil {
-		return "", fmt.Errorf("build %s: %w", n.title(), err)
-	}
-	path += targetSuffix(ctx)
-	return path, os.Rename(filepath.Join(work.Path, "program"), path)
+	return nil
 }
 
-func (n Node) title() string { return strings.TrimSpace(n.Name + " " + n.Version) }
+func (n Node) title() string {
+	return strings.TrimSpace(n.Name + " " + cmp.Or(n.WorkingCopy, n.Version))
+}
 
 // moduleFiles are the files that say which versions a module requires.
 var moduleFiles = []string{"go.mod", "go.sum"}
@@ -242,10 +290,21 @@ func (n Node) require(ctx context.Context, work *scratch.Dir, dir string) error 
 			return err
 		}
 	}
+	modfile := "-modfile=" + filepath.Join(dir, "go.mod")
+	if n.WorkingCopy != "" {
+		edit, err := useWorkingCopy(ctx, dir, n.Module, n.WorkingCopy)
+		if err != nil {
+			return err
+		}
+		if n.Version != "" {
+			edit = append(edit, "-require="+n.Module+"@"+n.Version)
+		}
+		complete := []string{"list", modfile, "-deps", "-tags=" + minorOf(n.Version), "."}
+		return goSteps(ctx, work, n.Dir, [][]string{append([]string{"mod", "edit", modfile}, edit...), complete})
+	}
 	if n.Version == "" {
 		return nil
 	}
-	modfile := "-modfile=" + filepath.Join(dir, "go.mod")
 	return goSteps(ctx, work, n.Dir, [][]string{{"get", modfile, n.Module + "@" + n.Version}, {"mod", "tidy", modfile}})
 }
 
@@ -269,8 +328,10 @@ func goSteps(ctx context.Context, work *scratch.Dir, dir string, steps [][]strin
 	for _, args := range steps {
 		cmd := goCommand(ctx, dir, args, env...)
 		work.Lend(cmd)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, last(string(out), 1000))
+		var problems strings.Builder
+		cmd.Stderr = &problems
+		if err := cmd.Run(); err != nil {
+			return fmt.Errorf("go %s: %w\n%s", args[0], err, last(problems.String(), 1000))
 		}
 	}
 	return nil
