@@ -282,6 +282,9 @@ func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness
 	} else if plan.System != harness.DefaultPlan().System {
 		next += " --system " + words.Shell(plan.System)
 	}
+	if plan.SystemVersion != "" {
+		next += " --system-version " + words.Shell(plan.SystemVersion)
+	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "  next     %s    # a short test for each rule of Raft\n", next)
 	return err
 }
