@@ -57,3 +57,14 @@ func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
 		}
 	}
 }
+
+func TestAClusterWithoutALeaderIsNotBlamedOnANode(t *testing.T) {
+	for leaderless, title := range map[bool]string{true: "The nodes answer but elect no leader", false: "A node did not work"} {
+		r := rundir.NewActive("", Facts{Ended: time.Now()}, nil)
+		r.AddProblem(blame(&phases.NodeError{Leaderless: leaderless, Err: errors.New("n1 is a candidate in term 9")}))
+		j := answered(func(*recording) {}, 7).judgement(t, r.Facts())
+		if j.Status != StatusFailed || !strings.HasPrefix(j.Headline, title) || !strings.HasSuffix(j.Headline, "term 9") {
+			t.Errorf("%s: %s", j.Verdict, j.Headline)
+		}
+	}
+}

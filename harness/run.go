@@ -251,7 +251,7 @@ func (r *run) recordEnd(ctx context.Context, err error) {
 // blame marks the error of a node that did not start or serve, because that is no failure of the harness.
 func blame(err error) error {
 	if failed, ofNode := errors.AsType[*phases.NodeError](err); ofNode {
-		return &rundir.ProblemError{Kind: rundir.NodeFailed, Node: failed.Node, Err: err}
+		return &rundir.ProblemError{Kind: rundir.NodeFailed, Node: failed.Node, Leaderless: failed.Leaderless, Err: err}
 	}
 	return err
 }

@@ -200,7 +200,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	}
 	switch {
 	case result.Node != "":
-		return &phases.NodeError{Node: result.Node, Err: errors.New(result.Problem)}
+		return &phases.NodeError{Node: result.Node, Leaderless: result.Leaderless, Err: errors.New(result.Problem)}
 	case result.Problem != "":
 		return errors.New(result.Problem)
 	}

@@ -45,6 +45,7 @@ type Job struct {
 type Result struct {
 	// Problem is why the run is incomplete. Node is set if that node did not start or serve.
 	Problem, Node string
+	Leaderless    bool          // the nodes answered, but elected nobody
 	SetupFailed   bool          // every node exited in the same way before the cluster had served
 	Limits        []string      // what the program did that is not simulated
 	Notes         []string      // for the readers of the report

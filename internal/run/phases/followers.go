@@ -43,6 +43,12 @@ func (f *followers) grace(err error, nodes int) time.Duration {
 	return 0
 }
 
+func (f *followers) anyServed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.served
+}
+
 // add records that a node has served a write if err is nil, and otherwise that it keeps refusing with err. It reports
 // whether the node is the first follower with an ambiguous error.
 func (f *followers) add(node string, err error) (firstAmbiguous bool) {

@@ -28,7 +28,9 @@ type Launcher interface {
 // NodeError is a node that did not start or serve. It is evidence against the system, not a failure of the harness.
 type NodeError struct {
 	Node string // empty: no single node
-	Err  error
+	// Leaderless is true if the nodes answer, but have elected nobody.
+	Leaderless bool
+	Err        error
 }
 
 func (e *NodeError) Error() string { return e.Err.Error() }
@@ -43,7 +45,7 @@ func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 	if err := r.launch(ctx, launcher); err != nil {
 		return err
 	}
-	err := r.awaitStart(ctx, launcher, func(ctx context.Context) error {
+	err := r.awaitStart(ctx, launcher, r.Nodes, func(ctx context.Context) error {
 		if r.Can.Form != nil {
 			if err := r.Can.Form(ctx, r.Hosts, r.runOn); err != nil {
 				return err
@@ -58,7 +60,7 @@ func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 	if r.Can.Membership == nil {
 		return nil
 	}
-	return r.awaitStart(ctx, launcher, r.awaitVoters)
+	return r.awaitStart(ctx, launcher, r.Nodes, r.awaitVoters)
 }
 
 // launch starts all nodes at once, or in order if the system needs that.
@@ -72,7 +74,7 @@ func (r *Run) launch(ctx context.Context, launcher Launcher) error {
 	}
 	for i, node := range r.Nodes {
 		if i > 0 {
-			if err := r.awaitTurn(ctx, launcher, r.Nodes[i-1]); err != nil {
+			if err := r.awaitTurn(ctx, launcher, r.Nodes[:i]); err != nil {
 				return err
 			}
 		}
@@ -83,11 +85,12 @@ func (r *Run) launch(ctx context.Context, launcher Launcher) error {
 	return nil
 }
 
-// awaitTurn waits until the node after previous may start.
-func (r *Run) awaitTurn(ctx context.Context, launcher Launcher, previous string) error {
+// awaitTurn waits until the node after those that were started may start.
+func (r *Run) awaitTurn(ctx context.Context, launcher Launcher, started []string) error {
 	pause, _ := time.ParseDuration(r.Can.StartAfter) // 0 for systems.Serving
 	if pause == 0 {
-		return r.awaitStart(ctx, launcher, func(ctx context.Context) error { return r.Serves(ctx, previous) })
+		previous := started[len(started)-1]
+		return r.awaitStart(ctx, launcher, started, func(ctx context.Context) error { return r.Serves(ctx, previous) })
 	}
 	clock.Sleep(ctx, r.Clock, pause)
 	return ctx.Err()
@@ -101,9 +104,11 @@ func (r *Run) runOn(ctx context.Context, node string, argv []string) error {
 	return err
 }
 
-// awaitStart calls wait, and gives up when ctx ends or the limit of the plan is over.
-func (r *Run) awaitStart(ctx context.Context, launcher Launcher, wait func(context.Context) error) error {
-	ctx, cancel := r.withLimit(ctx, r.ReadyLimit)
+// awaitStart calls wait, and gives up when ctx ends or the limit of the plan is over. started are the nodes that run.
+func (r *Run) awaitStart(
+	starting context.Context, launcher Launcher, started []string, wait func(context.Context) error,
+) error {
+	ctx, cancel := r.withLimit(starting, r.ReadyLimit)
 	defer cancel()
 	r.Clock.Go(func() { r.explainSlowStart(ctx, launcher) })
 	waiting := clock.Start(ctx, r.Clock, wait)
@@ -115,6 +120,9 @@ func (r *Run) awaitStart(ctx context.Context, launcher Launcher, wait func(conte
 	}
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return err
+	}
+	if leaderless := r.explainNoLeader(starting, launcher, started); leaderless != nil {
+		return leaderless
 	}
 	err = r.startErrors.insteadOfRedirect(err)
 	err = fmt.Errorf("the cluster did not serve requests within %s of its start (%s): %w",
@@ -172,7 +180,7 @@ func (r *Run) Serves(ctx context.Context, node string) error {
 			return fmt.Errorf("%s does not support a request of the workload %s: %w", node, r.Workload.Name(), last)
 		}
 		if !clock.Sleep(ctx, r.Clock, pause) {
-			return &NodeError{node, &notServing{node, fmt.Errorf("%w (%w)", last, ctx.Err())}}
+			return &NodeError{Node: node, Err: &notServing{node, fmt.Errorf("%w (%w)", last, ctx.Err())}}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package phases
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -122,4 +123,68 @@ func TestAClusterThatDoesNotServeIsReportedWithTheLogOfANode(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 	})
+}
+
+func TestNodesThatAnswerButElectNobodyAreReportedWithTheirRolesAndTerms(t *testing.T) {
+	type statusAt func(node string, elapsed time.Duration) histories.Status // zero: the node does not answer
+	campaigning := func(node string, elapsed time.Duration) histories.Status {
+		if node == "n2" {
+			return histories.Status{Role: "candidate", Term: uint64(elapsed / time.Second)}
+		}
+		return histories.Status{Role: "follower", Term: 1}
+	}
+	except := func(status histories.Status, from time.Duration, nodes ...string) statusAt {
+		return func(node string, elapsed time.Duration) histories.Status {
+			if slices.Contains(nodes, node) && elapsed >= from {
+				return status
+			}
+			return campaigning(node, elapsed)
+		}
+	}
+	groups := func(second string) statusAt {
+		return func(string, time.Duration) histories.Status {
+			return histories.Status{Groups: &[]histories.GroupStatus{
+				{Group: "1", Status: histories.Status{Role: "candidate", Term: 4}},
+				{Group: "2", Status: histories.Status{Role: second, Term: 2}},
+			}}
+		}
+	}
+	refusal := &histories.NotLeader{Answer: "503"}
+	for name, c := range map[string]struct {
+		status statusAt // nil: the system has none
+		answer error
+		want   string // empty: a node is blamed
+	}{
+		"nobody wins": {campaigning, refusal,
+			"n1 is a follower in term 1, n2 is a candidate in term 23 (20 about 3s earlier), n3 is a follower in term 1"},
+		"a majority answers":     {except(histories.Status{}, 0, "n3"), refusal, "n3 reports no role"},
+		"a minority answers":     {except(histories.Status{}, 0, "n1", "n3"), refusal, ""},
+		"a node leads at last":   {except(histories.Status{Role: "leader"}, 22*time.Second, "n3"), refusal, ""},
+		"a node knows a leader":  {except(histories.Status{Role: "follower", Leader: "n2"}, 0, "n3"), refusal, ""},
+		"no group has a leader":  {groups("follower"), refusal, "n1 is a candidate in term 4"},
+		"one group has a leader": {groups("leader"), refusal, ""},
+		"all refuse":             {nil, refusal, "every node says that it does not lead"},
+		"all name a leader":      {nil, &histories.NotLeader{Leader: "n2"}, ""},
+		"all fail":               {nil, errors.New("500"), ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			system := System{Adapter: puts{put: func(context.Context) error { return c.answer }}}
+			if c.status != nil {
+				system.Can.Status = func(_ context.Context, _ clusters.Cluster, node string) (histories.Status, error) {
+					status := c.status(node, time.Since(began))
+					if status == (histories.Status{}) {
+						return status, errors.New("connection refused")
+					}
+					return status, nil
+				}
+			}
+			err := newTestRun(system).Start(t.Context(), started{log: []string{"no quorum"}})
+			failed, ofNode := errors.AsType[*NodeError](err)
+			if !ofNode || failed.Leaderless != (c.want != "") || !strings.Contains(err.Error(), c.want) ||
+				!strings.HasSuffix(err.Error(), "\n    no quorum") {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
 }

@@ -52,7 +52,8 @@ func (s *startErrors) insteadOfRedirect(err error) error {
 	last := s.all()
 	for _, node := range slices.Sorted(maps.Keys(last)) {
 		if !leaders.IsRedirect(last[node]) {
-			return &NodeError{node, &notServing{node, fmt.Errorf("%w (%w)", last[node], context.DeadlineExceeded)}}
+			cause := fmt.Errorf("%w (%w)", last[node], context.DeadlineExceeded)
+			return &NodeError{Node: node, Err: &notServing{node, cause}}
 		}
 	}
 	return err

@@ -78,6 +78,7 @@ func (a *Active) AddProblem(err error) {
 	if typed, hasKind := errors.AsType[*ProblemError](err); hasKind {
 		problem.Kind = typed.Kind
 		problem.Node = typed.Node
+		problem.Leaderless = typed.Leaderless
 	}
 	a.Update(func(f *Facts) {
 		f.Problems = append(f.Problems, problem.Text)
@@ -87,9 +88,10 @@ func (a *Active) AddProblem(err error) {
 
 // ProblemError gives an error the kind and the node that it will have as a [Problem].
 type ProblemError struct {
-	Kind ProblemKind
-	Node string
-	Err  error
+	Kind       ProblemKind
+	Node       string
+	Leaderless bool
+	Err        error
 }
 
 func (e *ProblemError) Error() string { return e.Err.Error() }

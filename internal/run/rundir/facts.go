@@ -107,6 +107,8 @@ type Problem struct {
 	Kind ProblemKind `json:"kind"`
 	Node string      `json:"node,omitempty"` // empty if it concerns no single node
 	Text string      `json:"text"`           // for people; no decision depends on it
+	// Leaderless marks a [NodeFailed] of a cluster whose nodes answered, but elected nobody.
+	Leaderless bool `json:"leaderless,omitempty"`
 }
 
 // ProblemKind says what has failed, which decides whether the harness or the system is to blame.

@@ -23,10 +23,18 @@ func SetTitle(j *rundir.Judgement, run *checkers.Run) {
 	j.Title, j.Kind = "The harness failed, so there is no verdict on the system", "failed-"+string(problem.Kind)
 	switch problem.Kind {
 	case rundir.NodeFailed:
-		j.Title = "A node did not work, so the system could not be tested"
+		j.Title = titleOfNodes(problem)
 	case rundir.HostLost:
 		j.Title = "The harness lost a host, so there is no verdict on the system"
 	}
+}
+
+// titleOfNodes returns the title of a problem of the kind [rundir.NodeFailed].
+func titleOfNodes(problem rundir.Problem) string {
+	if problem.Leaderless {
+		return "The nodes answer but elect no leader, so the system could not be tested"
+	}
+	return "A node did not work, so the system could not be tested"
 }
 
 // maxTitle is the number of characters of the longest title.

@@ -102,7 +102,7 @@ func Conclude(j *rundir.Judgement) {
 	case j.Status != rundir.StatusFailed:
 		j.Headline = Headline(j.Verdict, j.Results)
 	case j.Failures[0].Kind == rundir.NodeFailed: // the node may be faulty, or have a wrong configuration
-		j.Headline = "A node did not work, so the system could not be tested: " + j.Failures[0].Text
+		j.Headline = titleOfNodes(j.Failures[0]) + ": " + j.Failures[0].Text
 	default:
 		j.Headline = "The harness failed, so there is no verdict on the system: " + j.Failures[0].Text
 	}

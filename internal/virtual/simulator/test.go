@@ -223,6 +223,7 @@ func (t *test) drive() error {
 	if err := t.startNodes(); err != nil {
 		if failed, ofNode := errors.AsType[*phases.NodeError](err); ofNode {
 			t.result.Node = cmp.Or(failed.Node, t.Nodes[0])
+			t.result.Leaderless = failed.Leaderless
 		}
 		return err
 	}
