@@ -54,9 +54,7 @@ func (d *Deployment) stopWatching(ctx context.Context) {
 type phasesCluster struct{ *Deployment }
 
 func (d phasesCluster) Begin(ctx context.Context) error {
-	if d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots() {
-		d.watch(d.followLogs(ctx))
-	}
+	d.watch(d.followLogs(ctx))
 	if d.Phases.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
 		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
 	}

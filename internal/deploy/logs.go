@@ -16,17 +16,28 @@ import (
 )
 
 const (
-	leaderLogPoll = 50 * time.Millisecond
-	oldLogTimeout = 5 * time.Second
+	leaderLogPoll   = 50 * time.Millisecond
+	snapshotLogPoll = 100 * time.Millisecond
+	oldLogTimeout   = 5 * time.Second
+	maxLogBacklog   = 64 << 10 // bytes
 )
 
-// followLogs reads what the nodes have logged so far, and returns a function that reads on until its context ends.
+// followLogs reads what the nodes have logged so far, and returns a function that reads on until its context ends. If
+// only the report needs the lines, for their snapshots, a node that logs much has most of them skipped.
 func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Context)) {
+	needsAll := d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots()
+	interval := snapshotLogPoll
+	if needsAll {
+		interval = leaderLogPoll
+	}
 	var readers []func(ctx context.Context, old bool)
 	for _, node := range d.Cluster.Nodes() {
-		read := d.LogReader(node)
+		read := d.logReader(node, needsAll)
+		var previous time.Time
 		readers = append(readers, func(ctx context.Context, old bool) {
-			read(ctx, func(line string) { d.Phases.Logged(node, line, old) })
+			began := time.Now()
+			read(ctx, func(line string) { d.Phases.Logged(node, line, old, time.Since(previous)) })
+			previous = began
 		})
 	}
 	ctx, cancel := context.WithTimeout(ctx, oldLogTimeout)
@@ -38,9 +49,12 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 		var reading sync.WaitGroup
 		for _, read := range readers {
 			reading.Go(func() {
-				for control.Sleep(ctx, leaderLogPoll) {
+				for control.Sleep(ctx, interval) {
 					read(ctx, false)
 				}
+				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), crashReadTimeout)
+				defer cancel()
+				read(last, false) // a crash ends the run at once
 			})
 		}
 		reading.Wait()
@@ -49,6 +63,11 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 
 // LogReader returns a function that reads the lines which a node has logged since the previous call.
 func (d *Deployment) LogReader(node string) func(ctx context.Context, each func(line string)) {
+	return d.logReader(node, true)
+}
+
+// logReader is like [Deployment.LogReader]. Without needsAll, it skips a backlog of lines.
+func (d *Deployment) logReader(node string, needsAll bool) func(ctx context.Context, each func(line string)) {
 	request := agent.Lines{Process: d.Process(node).Name}
 	return func(ctx context.Context, each func(string)) {
 		for more := true; more; {
@@ -60,7 +79,10 @@ func (d *Deployment) LogReader(node string) func(ctx context.Context, each func(
 				each(line)
 			}
 			request.From = reply.Next
-			more = reply.Size > reply.Next
+			more = needsAll && reply.Size > reply.Next
+			if !needsAll && reply.Size-reply.Next > maxLogBacklog {
+				request.From = reply.Size
+			}
 		}
 	}
 }

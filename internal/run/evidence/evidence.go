@@ -87,3 +87,8 @@ func TracedNode(e *invariants.Event) string {
 
 // CommonName returns the common name of one of Adya's phenomena, such as "a write skew"; "" if it has none.
 func CommonName(phenomenon string) string { return commonNames[phenomenon] }
+
+// SnapshotEvent is F in the events of the observer that say what Node has done with a snapshot after Since. Their Key
+// is a loglines.Action. Either Error has the line of the node's log, or Value has the indexes of the snapshot in the
+// previous status and in this one.
+const SnapshotEvent = "snapshot"

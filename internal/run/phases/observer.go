@@ -24,7 +24,8 @@ type Observer struct {
 	crashes  atomic.Int64                  // see [load.ExtraClients]
 	faultAt  atomic.Pointer[time.Duration] // see [Observer.lastFault]
 
-	snapshots moves.SnapshotLog // for a script that awaits them
+	snapshots *snapshotRecorder
+	transfers moves.SnapshotLog // for a script that awaits snapshots
 
 	mu      sync.Mutex
 	notify  func(schedule.Event) // nil until the test begins
@@ -36,7 +37,7 @@ type Observer struct {
 // NewObserver returns an observer. main is the Raft group at whose leader faults aim; empty: the first one reported.
 func NewObserver(history History, main string) *Observer {
 	o := &Observer{
-		Leaders: schedule.Leadership{Main: main}, history: history,
+		Leaders: schedule.Leadership{Main: main}, history: history, snapshots: newSnapshotRecorder(history),
 		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
 	}
 	o.inferred.Groups = &o.Leaders
@@ -51,6 +52,7 @@ func NewObserver(history History, main string) *Observer {
 // Report records the status of a node if its role, leader or term has changed, and tells the nemesis.
 func (o *Observer) Report(node string, polled histories.Status) {
 	defer hooks.Leave().Enter() // a simulated process must not be killed with a lock
+	o.snapshots.polled(node, polled)
 	status, changed := o.changeOf(node, polled)
 	if !changed {
 		return
@@ -190,13 +192,16 @@ func (r *Run) ReadsLogs() bool {
 }
 
 // Logged looks for the leader and for snapshots in a line of a node's log. An old line was logged before the history
-// began. Logged is safe for concurrent use.
-func (r *Run) Logged(node, line string, old bool) {
+// began, and another one at most the time age ago. Logged is safe for concurrent use.
+func (r *Run) Logged(node, line string, old bool, age time.Duration) {
+	if !old && r.Groups.Count <= 1 { // a line does not say which group it is about
+		r.Observer.snapshots.logged(node, line, age)
+	}
 	if r.ReadsLogs() {
 		r.Observer.inferred.ReadLine(&r.Can, node, line, old)
 	}
 	if r.AwaitsSnapshots() {
 		defer hooks.Leave().Enter() // a simulated process must not be killed with a lock
-		r.Observer.snapshots.Add(node, line, old)
+		r.Observer.transfers.Add(node, line, old)
 	}
 }

@@ -100,7 +100,7 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		Marks:    marks.In(r.Workload.Name(), r.Can.Queues),
 		Election: cluster.Script().Election, OpTimeout: r.OpTimeout, Patience: r.probeLimit(), TimeLimit: r.End,
 		Resets: cluster.Script().Resets, StatusAdvice: r.Can.StatusAdvice, NeverLead: r.Traits.NeverLead,
-		Follow: r.Follow, Recorded: r.Observer.latestOf, Snapshots: &r.Observer.snapshots,
+		Follow: r.Follow, Recorded: r.Observer.latestOf, Snapshots: &r.Observer.transfers,
 		OnlyLeaderWrites: followers.Refuse, Record: func(e histories.Event) { Observed(r.History, e) },
 	}
 	if transparent, is := r.Cluster.(transparentCluster); is {

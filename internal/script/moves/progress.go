@@ -21,7 +21,7 @@ func (s *Player) AwaitSeen(elections float64, observe func() Observation) (o Obs
 
 // Sends observes a log line about the transfer of a snapshot.
 func (s *Player) Sends(c CatchUp) Observation {
-	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !failsSnapshot.MatchString(l.text) })
+	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !l.text.Fails() })
 	if len(lines) == 0 {
 		return Hidden("a log line at the beginning of a transfer would show that a snapshot was on its way")
 	}

@@ -7,23 +7,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/answers"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/loglines"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
-)
-
-// A node also takes, loads and restores snapshots of its own, so these words prove nothing. Neither does a line that
-// denies a snapshot, such as a dump of the node's state with "receiving snapshot: false".
-var (
-	receivesSnapshot = lazy.Compile(`(?i)\b(install|receiv|replac)[^/]{0,40}snapshot|` +
-		`snapshot[^/]{0,40}\b(installed|received|from (the )?leader)\b`)
-	sendsSnapshot  = lazy.Compile(`(?i)\b(sen[dt]|install)[^/]{0,40}snapshot|snapshot[^/]{0,40}\b(sent|installed)\b`)
-	deniesSnapshot = lazy.Compile(`(?i)snapshots?\W{1,4}(false|no|none|nil|null|off|disabled|0)(\s|[,;)}]|$)|` +
-		`\b(no|not|never|without|skip\w*)\b[^/]{0,30}snapshot`)
-	failsSnapshot = lazy.Compile(`(?i)\b(fail\w*|abort\w*|cannot|unable)\b`)
 )
 
 // SnapshotLog collects the log lines about snapshots that go from one node to another. The zero value is empty. It is
@@ -34,30 +22,23 @@ type SnapshotLog struct {
 }
 
 type snapshotLine struct {
-	node, text string
-	isOld      bool // it was logged before the script began
+	node  string
+	text  loglines.SnapshotLine
+	isOld bool // it was logged before the script began
 }
 
 // maxSnapshotLines bounds a [SnapshotLog], which ignores further lines.
 const maxSnapshotLines = 1 << 14
 
-// IsAboutTransfer reports whether a log line is about a snapshot that goes from one node to another.
-func IsAboutTransfer(line string) bool {
-	if !strings.Contains(strings.ToLower(line), "snapshot") || deniesSnapshot.MatchString(line) {
-		return false
-	}
-	return receivesSnapshot.MatchString(line) || sendsSnapshot.MatchString(line)
-}
-
 // Add notes a line of a node's log. An old line was logged before the script began.
 func (l *SnapshotLog) Add(node, line string, isOld bool) {
-	if !IsAboutTransfer(line) {
+	if !loglines.SnapshotLine(line).IsAboutTransfer() {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.lines) < maxSnapshotLines {
-		l.lines = append(l.lines, snapshotLine{node, answers.Shorten(secrets.Hide(line)), isOld})
+		l.lines = append(l.lines, snapshotLine{node, loglines.SnapshotLine(answers.Shorten(secrets.Hide(line))), isOld})
 	}
 }
 
@@ -67,7 +48,7 @@ func (l *SnapshotLog) all() []snapshotLine {
 	return l.lines
 }
 
-func (l snapshotLine) kind() string { return strings.Join(loglines.Words(l.text), " ") }
+func (l snapshotLine) kind() string { return strings.Join(loglines.Words(string(l.text)), " ") }
 
 // CatchUp is the time from which a node can get the writes that it has missed.
 type CatchUp struct {
@@ -121,7 +102,7 @@ func (s *Player) ConfirmSnapshot(c CatchUp) {
 
 // evidenceOfSnapshot says what shows that a node has received a snapshot; "" if nothing does.
 func (s *Player) evidenceOfSnapshot(c CatchUp) string {
-	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !failsSnapshot.MatchString(l.text) })
+	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !l.text.Fails() })
 	if len(lines) > 0 {
 		own := slices.IndexFunc(lines, func(l snapshotLine) bool { return l.node == c.node })
 		return lines[max(own, 0)].quote()
@@ -132,14 +113,14 @@ func (s *Player) evidenceOfSnapshot(c CatchUp) string {
 	return ""
 }
 
-func (l snapshotLine) quote() string { return l.node + ` logged "` + l.text + `"` }
+func (l snapshotLine) quote() string { return l.node + ` logged "` + string(l.text) + `"` }
 
 // Interrupted observes that the transfer of a snapshot has failed or was repeated.
 func (s *Player) Interrupted(c CatchUp) Observation {
 	lines := s.linesDuring(c)
 	for i, l := range lines {
 		repeats := func(earlier snapshotLine) bool { return earlier.node == l.node && earlier.kind() == l.kind() }
-		if failsSnapshot.MatchString(l.text) {
+		if l.text.Fails() {
 			return Seen("%s", l.quote())
 		}
 		if l.node != c.node && slices.ContainsFunc(lines[:i], repeats) {
@@ -160,8 +141,8 @@ func (s *Player) linesDuring(c CatchUp) []snapshotLine {
 		}
 	}
 	return lists.Filter(all[c.lines:], func(l snapshotLine) bool {
-		receives := l.node == c.node && receivesSnapshot.MatchString(l.text)
-		sends := l.node == c.leader && sendsSnapshot.MatchString(l.text)
+		receives := l.node == c.node && l.text.MayReceive()
+		sends := l.node == c.leader && l.text.MaySend()
 		return (receives || sends) && len(atStart[l.kind()]) < len(s.cluster.Nodes)
 	})
 }

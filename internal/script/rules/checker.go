@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -66,8 +66,10 @@ const maxLogBytes = 16 << 20
 func logsTransfer(logs map[string]string) bool {
 	for _, path := range logs {
 		text, _ := files.Tail(path, 0, maxLogBytes) // the checker of logs reports one that cannot be read
-		if slices.ContainsFunc(strings.Split(text, "\n"), moves.IsAboutTransfer) {
-			return true
+		for line := range strings.SplitSeq(text, "\n") {
+			if loglines.SnapshotLine(line).IsAboutTransfer() {
+				return true
+			}
 		}
 	}
 	return false

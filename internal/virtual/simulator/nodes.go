@@ -224,7 +224,7 @@ func (t *test) start(name string, process clusters.Process) {
 		Variables: t.variables, Main: t.main,
 		Output: func(line string) {
 			n.print(line)
-			t.phases.Logged(name, line, !t.history.HasBegun())
+			t.phases.Logged(name, line, !t.history.HasBegun(), 0)
 			t.nemesis.Happened(schedule.Event{Node: name, Log: line})
 		},
 		Exited: func(code int, refused string) { t.exited(n, code, refused) },

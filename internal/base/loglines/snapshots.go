@@ -1,0 +1,82 @@
+package loglines
+
+import (
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+)
+
+// A node also takes, loads and restores snapshots of its own, so these words prove no transfer. Neither does a line
+// that denies a snapshot, such as a dump of the node's state with "receiving snapshot: false".
+var (
+	receivesSnapshot = lazy.Compile(`(?i)\b(install|receiv|replac)[^/]{0,40}snapshot|` +
+		`snapshot[^/]{0,40}\b(installed|received|from (the )?leader)\b`)
+	sendsSnapshot  = lazy.Compile(`(?i)\b(sen[dt]|install)[^/]{0,40}snapshot|snapshot[^/]{0,40}\b(sent|installed)\b`)
+	deniesSnapshot = lazy.Compile(`(?i)snapshots?\W{1,4}(false|no|none|nil|null|off|disabled|0)(\s|[,;)}]|$)|` +
+		`\b(no|not|never|without|skip\w*)\b[^/]{0,30}snapshot`)
+	failsSnapshot = lazy.Compile(`(?i)\b(fail\w*|abort\w*|cannot|unable)\b`)
+
+	namesSender   = lazy.Compile(`(?i)\bsen(d|ds|ding|t)\b`)
+	namesAnswer   = lazy.Compile(`(?i)repl(y|ies|ied)|respon(se|d)|resp\b|\back(s|ed|nowledg\w*)?\b`)
+	dropsSnapshot = lazy.Compile(`(?i)\b(ignor|reject|refus|delet|remov|reap|purg)\w*[^/]{0,30}snapshot`)
+	takesSnapshot = lazy.Compile(`(?i)\b(took|tak(e|es|ing)|creat|sav(e|ing)|wr[io]t|compact|trigger|persist)` +
+		`[^/]{0,40}snapshot|snapshot[^/]{0,40}\b(taken|created|saved|written|complete)|\bsnapshott(ed|ing)\b`)
+	loadsSnapshot = lazy.Compile(`(?i)\b(appl(y|ie)|restor|load)[^/]{0,40}snapshot|` +
+		`snapshot[^/]{0,40}\b(applied|restored|loaded)\b`)
+)
+
+// SnapshotLine is a line that may be about a snapshot. No system file says how a system words those, so its methods go
+// by the words that most systems use.
+type SnapshotLine string
+
+func (l SnapshotLine) namesSnapshot() bool {
+	return strings.Contains(strings.ToLower(string(l)), "snapshot") && !deniesSnapshot.MatchString(string(l))
+}
+
+// IsAboutTransfer reports whether the line is about a snapshot that goes from one node to another.
+func (l SnapshotLine) IsAboutTransfer() bool {
+	return l.namesSnapshot() && (l.MayReceive() || l.MaySend())
+}
+
+// MayReceive reports whether the receiver of a snapshot may have logged the line.
+func (l SnapshotLine) MayReceive() bool { return receivesSnapshot.MatchString(string(l)) }
+
+// MaySend reports whether the sender of a snapshot may have logged the line.
+func (l SnapshotLine) MaySend() bool { return sendsSnapshot.MatchString(string(l)) }
+
+// Fails reports whether the line says that something has failed.
+func (l SnapshotLine) Fails() bool { return failsSnapshot.MatchString(string(l)) }
+
+// Action is what a node does with a snapshot. Histories have these values.
+type Action string
+
+// The actions.
+const (
+	Takes    Action = "taken"
+	Installs Action = "installed" // it has come from another node
+	Loads    Action = "loaded"    // it may be the node's own, at a start
+	Sends    Action = "sent"
+	Fails    Action = "failed" // at any of these
+)
+
+// Action returns what the node that has logged the line does with a snapshot; "" if the line does not say.
+func (l SnapshotLine) Action() Action {
+	line := string(l)
+	switch {
+	case !l.namesSnapshot():
+		return ""
+	case l.Fails():
+		return Fails
+	case namesAnswer.MatchString(line), dropsSnapshot.MatchString(line):
+		return ""
+	case namesSender.MatchString(line):
+		return Sends
+	case l.MayReceive():
+		return Installs
+	case takesSnapshot.MatchString(line):
+		return Takes
+	case loadsSnapshot.MatchString(line):
+		return Loads
+	}
+	return ""
+}
