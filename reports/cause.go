@@ -20,7 +20,7 @@ func (r *Run) Cause() causes.Cause {
 	r = r.inGroup(r.shownGroup(r.deciding()))
 	c := (&causes.Run{
 		Results: r.Results, Violations: evidence.Violations(r.Results), History: r.History, Faults: r.Faults,
-		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation, Keys: r.Keys,
+		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation, Keys: r.Keys, Timeline: r.timeline(),
 	}).Likely()
 	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
 	if at < 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/reports/internal/traceback"
 )
 
@@ -20,7 +20,7 @@ type crash struct {
 	Log  string // a link to its log; empty: none
 	// Loss says which files had lost data in the power failure before the crash; empty: none had.
 	Loss string
-	stop *evidence.Fault // from which the node had not recovered; nil: it was running normally
+	stop *timeline.Fault // from which the node had not recovered; nil: it was running normally
 	// quote is the line by which checkers and notes describe the crash.
 	quote string
 }
@@ -86,24 +86,18 @@ func (r *Run) crashOfExit(end checkers.ProcessEnd, earlier []checkers.ProcessEnd
 }
 
 // stopBefore returns the fault from which a node had not recovered when it exited, or nil.
-func (r *Run) stopBefore(end checkers.ProcessEnd) *evidence.Fault {
-	stop := evidence.StoppedBy(r.History, r.Faults, end.Node, end.Time)
-	if stop == nil {
-		return nil
-	}
-	for _, step := range evidence.Faults(r.History) {
-		if step.ID == stop.ID && step.HasEffect {
-			return &step
-		}
+func (r *Run) stopBefore(end checkers.ProcessEnd) *timeline.Fault {
+	if stop := r.timeline().StoppedBy(end.Node, end.Time); stop != nil && stop.HasEffect {
+		return stop
 	}
 	return nil
 }
 
-func describeLoss(stop *evidence.Fault, node string) string {
+func describeLoss(stop *timeline.Fault, node string) string {
 	if stop == nil {
 		return ""
 	}
-	loss := evidence.LossOf(*stop, node)
+	loss := stop.LossOf(node)
 	if loss == "" {
 		return ""
 	}

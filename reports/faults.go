@@ -7,23 +7,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // faultView is a fault with the texts that reports show.
-type faultView struct{ evidence.Fault }
+type faultView struct{ timeline.Fault }
 
 // faultViews returns the faults in order of injection.
-func faultViews(events []histories.Event) []faultView {
-	return lists.Map(evidence.Faults(events), func(f evidence.Fault) faultView { return faultView{f} })
+func (r *Run) faultViews() []faultView {
+	return lists.Map(r.timeline().Faults, func(f timeline.Fault) faultView { return faultView{f} })
 }
 
 // shownFaults omits the steps that the end of the run has canceled, as when it stops at a violation. If such a step
 // keeps the run from being valid, the checker of the faults reports it.
 func (r *Run) shownFaults() []faultView {
-	return slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return f.Canceled })
+	return slices.DeleteFunc(r.faultViews(), func(f faultView) bool { return f.Canceled })
 }
 
 // Whom returns the target of the fault as planned, and its nodes.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 func TestTheSummarySaysWhatAFaultHasHit(t *testing.T) {
@@ -16,7 +16,7 @@ func TestTheSummarySaysWhatAFaultHasHit(t *testing.T) {
 		{"kill", "n1,n2", "n1 n2", "", "kill n1 n2"},
 		{"kill", "n2,n1", "n1 n2", "", "kill n1 n2"},
 	} {
-		fault := faultView{evidence.Fault{
+		fault := faultView{timeline.Fault{
 			Name: c.name, Target: c.target, Nodes: strings.Fields(c.nodes), Cut: strings.Fields(c.cut), Detail: "its detail",
 		}}
 		if got := fault.inWords(); got != c.want {

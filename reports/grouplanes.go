@@ -146,7 +146,7 @@ func (t tenure) String() string {
 }
 
 // groupLanes adds a lane with the leaders of each of the first groups, and one for all the others.
-func (t *timeline) groupLanes(groups []groupView, claims map[string]leaderClaims) {
+func (t *timeAxis) groupLanes(groups []groupView, claims map[string]leaderClaims) {
 	groups = lists.Filter(groups, func(g groupView) bool { return len(g.tenures) > 0 })
 	drawn, more := limited(groups, groupsDrawn)
 	for _, g := range drawn {
@@ -174,7 +174,7 @@ func (t *timeline) groupLanes(groups []groupView, claims map[string]leaderClaims
 }
 
 // addStay adds to the last lane.
-func (t *timeline) addStay(during tenure, state pictures.State, text string, names ...string) {
+func (t *timeAxis) addStay(during tenure, state pictures.State, text string, names ...string) {
 	t.Stays = append(t.Stays, pictures.Stay{
 		Node: len(t.Nodes) - 1, From: pictures.Micros(during.from), To: pictures.Micros(during.to), State: state,
 		Text: text, Names: names,
@@ -182,7 +182,7 @@ func (t *timeline) addStay(during tenure, state pictures.State, text string, nam
 }
 
 // sharedLane shows when all groups had a leader, and otherwise how many lacked one at the same time.
-func (t *timeline) sharedLane(groups []groupView) {
+func (t *timeAxis) sharedLane(groups []groupView) {
 	changes := make(map[time.Duration]int) // of the number of groups without a leader
 	for _, g := range groups {
 		changes[g.began()] += 0

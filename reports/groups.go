@@ -37,6 +37,7 @@ func (r *Run) inGroup(group string) *Run {
 	own := *r
 	if split := histories.SplitGroups(r.History); len(split.Names()) > 0 {
 		own.History = split.Events(group)
+		own.happened = nil
 		if members, _ := split.Voters(group); len(members) > 0 {
 			own.Nodes = members
 		}

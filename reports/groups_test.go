@@ -49,7 +49,7 @@ func groupsRun(r *Run, groups int) *Run {
 	return r
 }
 
-func axisOfRun(r *Run) *timeline {
+func axisOfRun(r *Run) *timeAxis {
 	return gather(r, histories.Operations(r.History), r.shownFaults())
 }
 

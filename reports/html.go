@@ -84,7 +84,7 @@ type pageData struct {
 	Story      *storyView
 	Facts      []fact
 	Contents   []Field // headings and their anchors
-	Timeline   *timeline
+	Timeline   *timeAxis
 	Groups     []tableView // empty: the system has one Raft group
 	Violations []violationView
 	Further    []checkers.Violation // listed without pictures

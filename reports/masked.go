@@ -60,5 +60,6 @@ func (r *Run) masked() *Run {
 			shown.History[i] = e
 		}
 	}
+	shown.happened = shown.timeline()
 	return &shown
 }

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 func TestTheLogsBeginAtTheFaultOrTheElectionThatExplainsTheFailure(t *testing.T) {
 	const s = time.Second
 	fault := func(from, to time.Duration) faultView {
-		return faultView{evidence.Fault{Inject: from, TookEffect: from, HasEffect: true, Healed: to, HasEnded: true}}
+		return faultView{timeline.Fault{Inject: from, TookEffect: from, HasEffect: true, Healed: to, HasEnded: true}}
 	}
 	elected := func(at time.Duration) []election { return []election{{at: at}} }
 	for name, c := range map[string]struct {
@@ -43,7 +43,7 @@ func TestTheElectionBeforeAViolationHasRowsOfItsOwn(t *testing.T) {
 		map[string]string{"n2": logged(500*ms, "follows") + logged(2030*ms, "campaigns") + logged(3774*ms, "serves")}, nil)
 	files := newNodeFiles(r)
 	defer files.close()
-	view := files.around(excerptScope{from: 3700 * ms, to: 3800 * ms, faults: []faultView{{evidence.Fault{
+	view := files.around(excerptScope{from: 3700 * ms, to: 3800 * ms, faults: []faultView{{timeline.Fault{
 		Name: "partition", Inject: 1000 * ms, TookEffect: 1010 * ms, HasEffect: true,
 	}}}})
 	var rows []string

@@ -25,9 +25,9 @@ func someOperations(n int, seed uint64) []histories.Operation {
 	return ops
 }
 
-func gathered(t *testing.T, r *Run) *timeline {
+func gathered(t *testing.T, r *Run) *timeAxis {
 	t.Helper()
-	drawn, err := timelineOf(r, histories.Operations(r.History), faultViews(r.History), newNodeFiles(r))
+	drawn, err := timelineOf(r, histories.Operations(r.History), r.faultViews(), newNodeFiles(r))
 	if err != nil {
 		t.Fatal(err)
 	}

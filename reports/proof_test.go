@@ -59,7 +59,7 @@ func TestWhatTheNodesWroteStandsSideBySideByTime(t *testing.T) {
 		"n3": logged(at+time.Millisecond, "at the moment of n3"),
 		"n4": "this log tells no times\n",
 	}, map[string]string{"n1": traced(time.Second, 1, "n1#1", `"ev":"term","t":3`) + traced(at, 2, "n1#1", `"ev":"campaign","t":4`)})
-	view := &pageData{Run: r, Faults: faultViews(r.History)}
+	view := &pageData{Run: r, Faults: r.faultViews()}
 	files := newNodeFiles(r)
 	defer files.close()
 	view.prove(files)

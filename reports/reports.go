@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // Run is the input of every report.
@@ -57,6 +58,16 @@ type Run struct {
 	Keys        *follow.Record         // where the keys of a script were stored; may be nil
 
 	mask *mask.Mask // for the lines of those files; nil until the run is masked
+	// happened is the timeline of the masked history; nil until the run is masked.
+	happened *timeline.Timeline
+}
+
+// timeline returns what happened to the nodes. A run that is not masked belongs to its caller, who may still change it.
+func (r *Run) timeline() *timeline.Timeline {
+	if r.happened != nil {
+		return r.happened
+	}
+	return timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
 }
 
 // Condition is a setting of the system or a link delay, without which shrinking has tried a failed test.

@@ -22,8 +22,7 @@ func (r *Run) failureStory() story.Story {
 	if cause.Checker == result.Checker {
 		failure.At = cause.At
 	}
-	own := r.inGroup(r.shownGroup(result))
-	return story.NewCluster(own.History, own.Nodes, own.Faults, own.Keys).Tell(failure)
+	return story.Tell(r.inGroup(r.shownGroup(result)).timeline(), failure)
 }
 
 // storyView is a story as panels, like those of figure 8 in the Raft paper.

@@ -81,7 +81,7 @@ func writeList(b *strings.Builder, fields []Field, most int) {
 func faultsInWords(r *Run) string {
 	const most = 8
 	var list []string
-	views := slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return !f.HasEffect })
+	views := slices.DeleteFunc(r.faultViews(), func(f faultView) bool { return !f.HasEffect })
 	for _, f := range views[:min(len(views), most)] {
 		list = append(list, fmt.Sprintf("%s (%s to %s)", markdown(f.inWords(), 60),
 			clock(f.TookEffect), clock(f.End(r.end()))))

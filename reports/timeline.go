@@ -22,9 +22,9 @@ const (
 	maxClocks      = 12                    // lines that can still be distinguished
 )
 
-// timeline is the section with the time axis: as data for the page's script, as a picture where no script runs, and as
+// timeAxis is the section with the time axis: as data for the page's script, as a picture where no script runs, and as
 // tables.
-type timeline struct {
+type timeAxis struct {
 	*pictures.Timeline
 	Picture    template.HTML
 	Script     packedScene
@@ -44,7 +44,7 @@ type packedScene struct {
 }
 
 // timelineOf returns nil for a run without a history.
-func timelineOf(r *Run, operations []histories.Operation, faults []faultView, files *nodeFiles) (*timeline, error) {
+func timelineOf(r *Run, operations []histories.Operation, faults []faultView, files *nodeFiles) (*timeAxis, error) {
 	if len(r.History) == 0 {
 		return nil, nil
 	}
@@ -81,7 +81,7 @@ func Pictures(r *Run) ([]pictures.File, error) {
 	return pictures.Draw(gather(r, histories.Operations(r.History), r.shownFaults()).Timeline)
 }
 
-func gather(r *Run, operations []histories.Operation, faults []faultView) *timeline {
+func gather(r *Run, operations []histories.Operation, faults []faultView) *timeAxis {
 	claims := claimsOf(r)
 	failed := r.shownGroup(r.deciding())
 	groups := groupsOf(r, failed)
@@ -96,7 +96,7 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timel
 	stays := staysOf(history, r.end(), faults, r.Faults, claims[shown])
 	signs, timelessErrors := signsOf(r)
 	incidents, timeless := incidentsOf(r, claims)
-	t := &timeline{Violations: incidents, Timeless: timeless, TimelessErrors: timelessErrors, groups: groups}
+	t := &timeAxis{Violations: incidents, Timeless: timeless, TimelessErrors: timelessErrors, groups: groups}
 	begin, end := axisOf(r.History, operations, incidents)
 	t.Timeline = &pictures.Timeline{
 		Title:    safeLine(fmt.Sprintf("%s: %s, seed %d", strings.ToUpper(r.Verdict), cmp.Or(r.System, r.Name), r.Seed), 200),
@@ -209,7 +209,7 @@ func (f *faultView) drawn(end time.Duration) pictures.Fault {
 }
 
 // lanes adds the nodes with their states and signs: the run's nodes, then others that were observed.
-func (t *timeline) lanes(nodes []string, stays []stay, signs []laneSign) {
+func (t *timeAxis) lanes(nodes []string, stays []stay, signs []laneSign) {
 	lane := make(map[string]int)
 	add := func(node string) {
 		if _, known := lane[node]; !known && len(lane) < maxLanes {

@@ -22,7 +22,7 @@ const (
 
 // tablesOf returns the data of the time axis as tables.
 func tablesOf(
-	t *timeline, operations []histories.Operation, faults []faultView, stays []stay, signs []laneSign,
+	t *timeAxis, operations []histories.Operation, faults []faultView, stays []stay, signs []laneSign,
 ) []tableView {
 	violations := checkers.Table{Title: "Violations by time", Columns: []string{"time", "violation"}}
 	for _, v := range t.Violations {

@@ -55,21 +55,6 @@ func Subject(v checkers.Violation) (op histories.Operation, known bool) {
 	return v.Core[i], true
 }
 
-// Isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
-// of the nodes, even through other nodes.
-func Isolates(cut, nodes []string, node string) bool {
-	reached := []string{node}
-	for i := 0; i < len(reached); i++ {
-		for _, other := range nodes {
-			if !slices.Contains(reached, other) && !slices.Contains(cut, reached[i]+">"+other) &&
-				!slices.Contains(cut, other+">"+reached[i]) {
-				reached = append(reached, other)
-			}
-		}
-	}
-	return slices.Contains(nodes, node) && 2*len(reached) <= len(nodes)
-}
-
 // commonNames has the common names of Adya's phenomena.
 var commonNames = map[string]string{
 	"G0": "a dirty write", "G1a": "an aborted read", "G1b": "an intermediate read", "G1c": "circular information flow",

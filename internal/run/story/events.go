@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // wrongAnswers are the mechanisms in which the write should not have been acknowledged or returned.
@@ -19,14 +20,14 @@ var wrongAnswers = []evidence.Mechanism{
 }
 
 // events returns what happened to a write, without the elections and the faults. The last event is the wrong answer.
-func (w *Write) events(m evidence.Mechanism) (events []event) {
+func (w *write) events(m evidence.Mechanism) (events []event) {
 	c := w.c
 	add := func(at time.Duration, node, text string, i importance, isWrong bool) {
 		e := event{at: at, text: node + " " + text, nodes: []string{node}, importance: i, isWrong: isWrong}
 		events = append(events, e)
 	}
 	if tail, has := c.TailOf(w.tailOwner(m), w.Op.Call); has {
-		events = append(events, tail.event())
+		events = append(events, tailEvent(tail))
 	}
 	name := w.Name()
 	if _, waits := w.Rival(); waits || !w.IsAcknowledged() {
@@ -39,7 +40,7 @@ func (w *Write) events(m evidence.Mechanism) (events []event) {
 	}
 	hasIt := w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes
 	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt) ||
-		m == evidence.NotApplied && !w.c.IsMajority(NodesOf(w.Stores(w.Shown.Return)))
+		m == evidence.NotApplied && !w.c.IsMajority(timeline.NodesOf(w.Stores(w.Shown.Return)))
 	showing := w.showing(name)
 	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
 		showing += ", before an fsync on " + lists.And(unsynced)
@@ -47,7 +48,7 @@ func (w *Write) events(m evidence.Mechanism) (events []event) {
 	}
 	add(w.Shown.Return, w.Shown.Node, showing, essential, isPremature)
 	if m == evidence.OverwrittenRequest { // the answer follows the message that deposes the node
-		events[len(events)-1].seenAt = w.Shown.Return + PollDelay/2
+		events[len(events)-1].seenAt = w.Shown.Return + timeline.PollDelay/2
 	}
 	for _, store := range w.Stores(w.Missed.Call) {
 		if store.Node == w.Missed.Node && store.At > w.Shown.Return {
@@ -68,12 +69,12 @@ func (w *Write) events(m evidence.Mechanism) (events []event) {
 }
 
 // unsyncedCopies returns the nodes that had stored the write, but not synced it, when it took effect.
-func (w *Write) unsyncedCopies() []string {
+func (w *write) unsyncedCopies() []string {
 	return lists.Filter(w.c.Nodes, func(node string) bool { return w.copyOn(node, w.Shown.Return) == Unsynced })
 }
 
 // tailOwner returns the node whose uncommitted entries matter to a mechanism; "" if there is none.
-func (w *Write) tailOwner(m evidence.Mechanism) string {
+func (w *write) tailOwner(m evidence.Mechanism) string {
 	switch m {
 	case evidence.StaleMatchIndex:
 		return w.Leader
@@ -87,12 +88,12 @@ func (w *Write) tailOwner(m evidence.Mechanism) string {
 }
 
 // showing describes the answer that showed the write, and who had stored it by then.
-func (w *Write) showing(name string) string {
+func (w *write) showing(name string) string {
 	text := "returns " + name + " to a read"
 	if w.IsAcknowledged() {
 		text = "acknowledges " + name
 	}
-	holders := NodesOf(w.Stores(w.Shown.Return))
+	holders := timeline.NodesOf(w.Stores(w.Shown.Return))
 	switch {
 	case !w.IsFollowed:
 		return text
@@ -115,8 +116,8 @@ func count(n int, noun string) string {
 
 // ending returns the last events of a failure that is not about one write. A run without a script has them only for a
 // stall or two leaders, because nothing selects the faults that matter to another failure.
-func (c *Cluster) ending(f Failure) []event {
-	last := event{at: min(f.At, c.history[len(c.history)-1].Time), text: f.Title, importance: essential, isWrong: true}
+func (c *teller) ending(f Failure) []event {
+	last := event{at: min(f.At, c.End()), text: f.Title, importance: essential, isWrong: true}
 	switch e := f.Result.Evidence.(type) {
 	case *checkers.ServingEvidence:
 		if len(e.Silent) == 0 {
@@ -131,46 +132,46 @@ func (c *Cluster) ending(f Failure) []event {
 			checkers.Clock(s.To))
 		return append(c.tails(s.Quorum, s.From), last)
 	case *checkers.LivenessEvidence:
-		last.at, last.nodes = min(e.HealedAt+e.Bound, c.history[len(c.history)-1].Time), e.Silent
+		last.at, last.nodes = min(e.HealedAt+e.Bound, c.End()), e.Silent
 		last.text = fmt.Sprintf("No operation succeeds at %s within %s of the last fault", lists.And(e.Silent), e.Bound)
 		return append(c.tails(e.Silent, e.HealedAt), last)
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts {
 			if leaders := c.LeadersOf(conflict.Term); len(leaders) > 1 {
-				return []event{leaders[0].event(essential), leaders[1].second()}
+				return []event{electionEvent(leaders[0], essential), secondElection(leaders[1])}
 			}
 		}
 	}
-	if _, isScript := c.beginning(last.at); !isScript {
+	if _, isScript := c.Beginning(last.at); !isScript {
 		return nil
 	}
 	return []event{last}
 }
 
 // tails returns the events at which some nodes got uncommitted entries, which a leader must replace before it serves.
-func (c *Cluster) tails(nodes []string, before time.Duration) (events []event) {
+func (c *teller) tails(nodes []string, before time.Duration) (events []event) {
 	for _, node := range nodes {
 		if tail, has := c.TailOf(node, before); has {
-			events = append(events, tail.event())
+			events = append(events, tailEvent(tail))
 		}
 	}
 	return events
 }
 
-func (t Tail) event() event {
+func tailEvent(t timeline.Tail) event {
 	text := fmt.Sprintf("%s accepts %s%s that it cannot commit", t.Node, count(t.Writes, "write"),
 		histories.InTerm(" in term %d", t.Term))
 	return event{at: t.At, text: text, nodes: []string{t.Node}, importance: relevant}
 }
 
-func (e Election) event(i importance) event {
+func electionEvent(e timeline.Election, i importance) event {
 	text := e.Node + " is elected" + histories.InTerm(" in term %d", e.Term)
 	return event{at: e.At, text: text, nodes: []string{e.Node}, importance: i, isChange: true}
 }
 
-// second returns the event of an election in a term that has had one before.
-func (e Election) second() event {
-	again := e.event(essential)
+// secondElection returns the event of an election in a term that has had one before.
+func secondElection(e timeline.Election) event {
+	again := electionEvent(e, essential)
 	again.isWrong = true
 	if e.IsUnpolled {
 		again.text = fmt.Sprintf("%s serves in term %d, which has a second leader now", e.Node, e.Term)
@@ -182,10 +183,10 @@ func (e Election) second() event {
 
 // background returns the elections and the faults around some events, of which the last one is the failure. w may be
 // nil.
-func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (more []event) {
+func (c *teller) background(events []event, w *write, m evidence.Mechanism) (more []event) {
 	first := slices.MinFunc(events, func(a, b event) int { return int(a.at - b.at) }).at
 	last := events[len(events)-1]
-	since, _ := c.beginning(first)
+	since, _ := c.Beginning(first)
 	importanceAt := func(at time.Duration) importance {
 		if at < first {
 			return earlier
@@ -193,22 +194,22 @@ func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (mo
 		return between
 	}
 	for _, election := range c.ElectionsIn(since, last.at) {
-		e := election.event(importanceAt(election.At))
+		e := electionEvent(election, importanceAt(election.At))
 		if w != nil {
 			e = w.aboutElection(e, election, m)
 		}
 		if leaders := c.LeadersOf(election.Term); len(leaders) > 1 && slices.Contains(twoLeaders, m) {
-			e = election.event(essential)
+			e = electionEvent(election, essential)
 			if election != leaders[0] {
-				e = election.second()
+				e = secondElection(election)
 			}
 		}
 		if !slices.ContainsFunc(events, func(told event) bool { return told.isChange && told.at == e.at }) {
 			more = append(more, e)
 		}
 	}
-	for i := range c.faults {
-		f := &c.faults[i]
+	for i := range c.Faults {
+		f := &c.Faults[i]
 		e := event{at: f.TookEffect, text: c.describeFault(f), nodes: f.Nodes, isChange: true}
 		e.importance = importanceAt(e.at)
 		if slices.ContainsFunc(f.Nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
@@ -220,7 +221,7 @@ func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (mo
 		if w != nil {
 			e = w.aboutFault(e, m)
 		}
-		if e.text != "" && since <= e.at && e.at <= last.at {
+		if f.HasEffect && e.text != "" && since <= e.at && e.at <= last.at {
 			more = append(more, e)
 		}
 	}
@@ -230,13 +231,13 @@ func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (mo
 var twoLeaders = []evidence.Mechanism{evidence.TwoLeaders, evidence.ForgottenVote}
 
 // followsElection reports whether a fault is a crash soon after an election, when a vote still matters.
-func (c *Cluster) followsElection(f *evidence.Fault) bool {
-	return c.effects.Of(f.Kind).Process == histories.ProcessEnded &&
-		len(c.ElectionsIn(f.TookEffect-maxPollDelay, f.TookEffect+PollDelay)) > 0
+func (c *teller) followsElection(f *timeline.Fault) bool {
+	return c.Effects.Of(f.Kind).Process == histories.ProcessEnded &&
+		len(c.ElectionsIn(f.TookEffect-time.Second, f.TookEffect+timeline.PollDelay)) > 0
 }
 
 // aboutElection adds to the event of an election what it means for the write.
-func (w *Write) aboutElection(e event, election Election, m evidence.Mechanism) event {
+func (w *write) aboutElection(e event, election timeline.Election, m evidence.Mechanism) event {
 	if election.At < w.Op.Call || election.Node == w.Leader && election.Term == w.Term {
 		return e
 	}
@@ -257,12 +258,12 @@ func (w *Write) aboutElection(e event, election Election, m evidence.Mechanism) 
 }
 
 // aboutFault adds to the event of a fault which nodes have lost the write at it.
-func (w *Write) aboutFault(e event, m evidence.Mechanism) event {
-	losses := lists.Filter(w.Losses(), func(loss Change) bool { return loss.Crash != nil && loss.Crash.At == e.at })
+func (w *write) aboutFault(e event, m evidence.Mechanism) event {
+	losses := lists.Filter(w.Losses(), func(loss timeline.Copy) bool { return loss.Crash != nil && loss.Crash.At == e.at })
 	if len(losses) == 0 {
 		return e
 	}
-	e.text += ", and the write disappears from " + lists.And(NodesOf(losses))
+	e.text += ", and the write disappears from " + lists.And(timeline.NodesOf(losses))
 	e.seenAt = losses[len(losses)-1].At
 	e.importance = relevant
 	if m == evidence.Unsynced || m == evidence.UnsyncedSnapshot || m == evidence.LostAtRestart {
@@ -273,9 +274,9 @@ func (w *Write) aboutFault(e event, m evidence.Mechanism) event {
 }
 
 // describeFault returns the sentence of a fault; "" for one of the links, which every step shows anyway.
-func (c *Cluster) describeFault(f *evidence.Fault) string {
+func (c *teller) describeFault(f *timeline.Fault) string {
 	nodes := lists.And(f.Nodes)
-	switch effect := c.effects.Of(f.Kind); {
+	switch effect := c.Effects.Of(f.Kind); {
 	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0:
 		return ""
 	case f.LosesPower:

@@ -1,7 +1,4 @@
-// Package story reconstructs how a cluster came to fail. [Cluster] answers what was true of the nodes at a time,
-// [Write] follows the write that a wrong answer has missed, and [Cluster.Tell] selects the few steps that matter.
-//
-// All of it is evidence from polls, and none of it decides a verdict.
+// Package story selects the few steps of a timeline that have led to a failure, and words them. It decides nothing.
 package story
 
 import (
@@ -15,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // Story is the steps that lead to a failure, like the panels of figure 8 in the Raft paper.
@@ -61,15 +59,27 @@ type Failure struct {
 	At        time.Duration // of its cause, or [evidence.Untimed]
 }
 
+// teller words the events of a timeline.
+type teller struct{ *timeline.Timeline }
+
+// write is the write that a story follows.
+type write struct {
+	*timeline.Write
+	c *teller
+}
+
 // Tell returns the story of a failure. It has no steps if no election or fault has led to it.
-func (c *Cluster) Tell(f Failure) Story {
-	if len(c.history) == 0 || len(c.Nodes) == 0 {
+func Tell(t *timeline.Timeline, f Failure) Story {
+	c := &teller{t}
+	if c.End() == 0 || len(c.Nodes) == 0 {
 		return Story{}
 	}
-	var w *Write
+	var w *write
 	var events []event
 	if all := evidence.Violations([]checkers.Result{f.Result}); len(all) > 0 {
-		w, _ = c.DecisiveWrite(all[0])
+		if decisive, found := c.DecisiveWrite(all[0]); found {
+			w = &write{decisive, c}
+		}
 		f.At = all[0].At
 	}
 	if w != nil {
@@ -81,7 +91,7 @@ func (c *Cluster) Tell(f Failure) Story {
 		return Story{}
 	}
 	events = mostImportant(append(events, c.background(events, w, f.Mechanism)...))
-	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.cutAt(e.at)) > 0 })
+	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at)) > 0 })
 	if !isEventful {
 		return Story{}
 	}
@@ -128,10 +138,10 @@ func mostImportant(events []event) []event {
 }
 
 // steps adds the state of the cluster to each event, and says how the links have changed since the one before.
-func (c *Cluster) steps(events []event, w *Write) (steps []Step) {
+func (c *teller) steps(events []event, w *write) (steps []Step) {
 	links := c.describeLinks(nil)
 	for i, e := range events {
-		step := Step{At: e.at, Text: e.text + ".", IsWrong: e.isWrong, Cut: c.cutAt(e.at)}
+		step := Step{At: e.at, Text: e.text + ".", IsWrong: e.isWrong, Cut: c.CutAt(e.at)}
 		if now := c.describeLinks(step.Cut); now != links {
 			links = now
 			step.Text = now + ". " + step.Text
@@ -155,22 +165,22 @@ func (c *Cluster) steps(events []event, w *Write) (steps []Step) {
 
 // nodeAt returns the role of a node at an event whose effect was seen at a time. A voter has that of the next poll,
 // because it has reached the term of the new leader before any poll can show it.
-func (c *Cluster) nodeAt(name string, at, seen time.Duration) Node {
+func (c *teller) nodeAt(name string, at, seen time.Duration) Node {
 	status := c.StatusAt(name, seen)
-	later := c.StatusAt(name, at+PollDelay)
-	hasVoted := slices.ContainsFunc(c.ElectionsIn(at-PollDelay, at), func(e Election) bool {
+	later := c.StatusAt(name, at+timeline.PollDelay)
+	hasVoted := slices.ContainsFunc(c.ElectionsIn(at-timeline.PollDelay, at), func(e timeline.Election) bool {
 		return e.Node != name && e.Term == later.Term && e.Term > status.Term && c.Reaches(name, e.Node, e.At, e.At)
 	})
-	if hasVoted && !leads(later) {
+	if hasVoted && later.Role != "leader" {
 		status = later
 	}
 	node := Node{Name: name, Role: status.Role, Term: status.Term}
-	for i := range c.faults {
-		f := &c.faults[i]
-		if !isActive(f, at) || !slices.Contains(f.Nodes, name) {
+	for i := range c.Faults {
+		f := &c.Faults[i]
+		if !f.IsActive(at) || !slices.Contains(f.Nodes, name) {
 			continue
 		}
-		switch effect := c.effects.Of(f.Kind); {
+		switch effect := c.Effects.Of(f.Kind); {
 		case effect.Process == histories.ProcessPaused:
 			node.Role = "paused"
 		case effect.Process == histories.ProcessEnded && effect.Silences:
@@ -181,21 +191,21 @@ func (c *Cluster) nodeAt(name string, at, seen time.Duration) Node {
 }
 
 // copyOn returns what a node had of the write at a time.
-func (w *Write) copyOn(node string, at time.Duration) Copy {
-	isOwn := func(c Change) bool { return c.Node == node && c.At <= at }
+func (w *write) copyOn(node string, at time.Duration) Copy {
+	isOwn := func(c timeline.Copy) bool { return c.Node == node && c.At <= at }
 	switch {
 	case !slices.ContainsFunc(w.Stores(at), isOwn):
 		return Absent
 	case slices.ContainsFunc(w.Losses(), isOwn) && w.IsOn(node, at) != follow.Yes:
 		return Lost
-	case w.c.keys.SeesSyncs(node) && w.c.keys.IsSynced(node, w.key, at) == follow.No:
+	case w.IsUnsynced(node, at):
 		return Unsynced
 	}
 	return Stored
 }
 
 // describeLinks says who cannot reach whom, as a sentence without its full stop.
-func (c *Cluster) describeLinks(cut []string) string {
+func (c *teller) describeLinks(cut []string) string {
 	text := words.Links(c.Nodes, cut)
 	first, _, _ := strings.Cut(text, " ")
 	if slices.Contains(c.Nodes, strings.TrimSuffix(first, ",")) {

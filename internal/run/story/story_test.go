@@ -3,9 +3,8 @@ package story
 import (
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 var five = []string{"n1", "n2", "n3", "n4", "n5"}
@@ -38,38 +37,8 @@ func TestTheLinksAreDescribedByWhoCannotReachWhom(t *testing.T) {
 		"n1 and n2 cannot reach n4 or n5, and n4 and n5 cannot reach n1 or n2": split("n1 n2 n3|n3 n4 n5"),
 		"Most nodes reach only some of the others":                             split("n1 n2|n2 n3|n3 n4|n4 n5|n5 n1"),
 	} {
-		if got := (&Cluster{Nodes: five}).describeLinks(cut); got != want {
+		if got := (&teller{&timeline.Timeline{Nodes: five}}).describeLinks(cut); got != want {
 			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
-
-func partition(id int, groups string, phase histories.Phase, at time.Duration) histories.Event {
-	fault := &histories.Fault{ID: id, Name: "partition", Phase: phase, Cut: split(groups)}
-	return histories.Event{Time: at * time.Millisecond, Process: histories.Nemesis, Fault: fault}
-}
-
-func TestANodeIsIsolatedOnlyIfNoMajorityWasReachableOverThePeriod(t *testing.T) {
-	for second, want := range map[string]bool{"n1 n2": true, "n1 n3": false} {
-		c := NewCluster([]histories.Event{
-			partition(1, "n1 n2|n3 n4 n5", histories.TookEffect, 1), partition(2, second, histories.TookEffect, 5),
-			partition(1, "n1 n2|n3 n4 n5", histories.Heal, 6),
-		}, five, nil, nil)
-		if got := c.IsIsolated("n1", 2*time.Millisecond, time.Second); got != want {
-			t.Errorf("with %s connected later: %t", second, got)
-		}
-	}
-}
-
-func TestAnElectionThatAPollShowsLateIsBeforeTheCut(t *testing.T) {
-	for cutAt, want := range map[time.Duration]time.Duration{4950: 4950*time.Millisecond - 1, 1000: 5 * time.Second} {
-		leader := &histories.Status{Up: true, Role: "leader", Term: 2}
-		c := NewCluster([]histories.Event{
-			partition(1, "", histories.TookEffect, cutAt),
-			{Time: 5 * time.Second, Process: histories.Observer, Node: "n2", Status: leader},
-		}, five, nil, nil)
-		if got := c.Elections[0].At; got != want {
-			t.Errorf("with a cut at %d ms it is at %s, want %s", cutAt, got, want)
 		}
 	}
 }

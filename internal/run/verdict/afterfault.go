@@ -43,8 +43,10 @@ func (t *trial) noteLateFault(j *rundir.Judgement) {
 // firstFault returns when the first fault took effect; [histories.Forever] if none did.
 func (t *trial) firstFault() time.Duration {
 	first := histories.Forever
-	for _, fault := range t.faults {
-		first = min(first, fault.First(histories.TookEffect).Time)
+	for _, fault := range t.timeline.Faults {
+		if fault.HasEffect {
+			first = min(first, fault.TookEffect)
+		}
 	}
 	return first
 }
@@ -60,9 +62,9 @@ func (t *trial) hasUpdateAfter(since time.Duration) bool {
 		}
 	}
 	lastHealing := histories.Forever // the first one after the clients have stopped
-	for _, fault := range t.faults {
-		if at := fault.First(histories.Heal).Time; at > lastCall {
-			lastHealing = min(lastHealing, at)
+	for _, fault := range t.timeline.Faults {
+		if heal := fault.Course.First(histories.Heal).Time; heal > lastCall {
+			lastHealing = min(lastHealing, heal)
 		}
 	}
 	return slices.ContainsFunc(t.operations, func(op histories.Operation) bool {

@@ -53,11 +53,11 @@ func (t *trial) countUnmatched() unmatchedAnswers {
 // calmPeriods returns the parts of the history without an active fault.
 func (t *trial) calmPeriods() (periods [][]histories.Event) {
 	from := 0
-	for _, fault := range t.faults {
-		if began := fault.Events[0].Position; began > from {
+	for _, fault := range t.timeline.Faults {
+		if began := fault.Course.Events[0].Position; began > from {
 			periods = append(periods, t.events[from:began])
 		}
-		end := fault.Last(histories.Healed, histories.Missed)
+		end := fault.Course.Last(histories.Healed, histories.Missed)
 		if !end.Happened() {
 			return periods
 		}

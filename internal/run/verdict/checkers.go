@@ -105,7 +105,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
 		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
 		Traits: o.Traits,
-		Groups: run.Facts.Groups, Known: o.Known.Has, LinksUnused: run.Facts.LinksUnused,
+		Groups: run.Facts.Groups, LinksUnused: run.Facts.LinksUnused,
 		SetupFailed: run.Facts.SetupFailed,
 	})
 }

@@ -128,7 +128,7 @@ func (t *trial) noteStarvedSwaps(j *rundir.Judgement) {
 		return
 	}
 	j.Notes = append(j.Notes, caveat)
-	if len(t.faults) == 0 {
+	if len(t.timeline.Faults) == 0 {
 		j.Caveats = append(j.Caveats, caveat)
 	}
 }

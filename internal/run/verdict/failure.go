@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // failure is the first violation of a result. Its texts never quote the system, because a title is truncated before its
@@ -206,7 +207,7 @@ const afterPowerFailure = " after a power failure"
 
 // circumstance names the fault that matters most to a failure: the one from which a crashed node had not recovered, one
 // on its node, which was active or had just ended, or else one that was active elsewhere.
-func circumstance(r *checkers.Run, f failure) string {
+func circumstance(r *judged, f failure) string {
 	const recently = 5 * time.Second
 	if f.to <= 0 {
 		return ""
@@ -218,7 +219,7 @@ func circumstance(r *checkers.Run, f failure) string {
 		return ""
 	}
 	var recent, elsewhere string
-	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
+	for _, fault := range slices.Backward(r.timeline.Faults) {
 		end := fault.End(histories.Forever)
 		if !fault.HasEffect || fault.TookEffect > f.to || end < f.from-recently {
 			continue
@@ -267,41 +268,34 @@ func isAfterProbe(history []histories.Event, at time.Duration) bool {
 }
 
 // failedStart names the fault after which the node of a crash did not serve again; "" if there is none.
-func failedStart(r *checkers.Run, f failure) string {
+func failedStart(r *judged, f failure) string {
 	if f.kind != known.Crash || len(f.nodes) != 1 {
 		return ""
 	}
 	if when := outsideCluster(r, f.nodes[0], f.to); when != "" {
 		return when
 	}
-	switch stop := evidence.StoppedBy(r.History, r.Faults, f.nodes[0], f.to); {
+	switch stop := r.timeline.StoppedBy(f.nodes[0], f.to); {
 	case stop == nil:
 		return ""
-	case evidence.IsPowerFailure(stop):
+	case stop.LosesPower:
 		return afterPowerFailure
-	case evidence.Damages(stop) || r.Faults.Of(stop.Name).Process != histories.ProcessEnded:
-		return " after its " + histories.FaultTitle(stop.Name) + " fault"
-	case !slices.ContainsFunc(evidence.Faults(r.History), func(step evidence.Fault) bool {
-		return step.ID == stop.ID && isHealing(&step, f.to)
-	}):
+	case stop.Damages() || r.Faults.Of(stop.Kind).Process != histories.ProcessEnded:
+		return " after its " + stop.Name + " fault"
+	case !stop.IsHealing(f.to):
 		return " while it was being stopped"
 	}
 	return " after its restart"
 }
 
-// isHealing reports whether the nemesis had begun to heal a fault at a time.
-func isHealing(fault *evidence.Fault, at time.Duration) bool {
-	return fault.HasHeal && fault.Heal <= at || fault.End(histories.Forever) <= at
-}
-
 // outsideCluster says that a node was leaving or joining the cluster at a time; "" if it was an ordinary member.
-func outsideCluster(r *checkers.Run, node string, at time.Duration) string {
-	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
+func outsideCluster(r *judged, node string, at time.Duration) string {
+	for _, fault := range slices.Backward(r.timeline.Faults) {
 		effect := r.Faults[fault.Kind] // nothing is assumed of an unknown fault
 		isActive := fault.Inject <= at && at <= fault.End(histories.Forever) && (fault.HasEffect || fault.Trouble == "")
 		switch {
 		case !effect.Rejoins || !isActive || !slices.Contains(fault.Nodes, node):
-		case isHealing(&fault, at) || effect.Process != histories.ProcessEnded:
+		case fault.IsHealing(at) || effect.Process != histories.ProcessEnded:
 			return " while it joined the cluster"
 		default:
 			return " after its removal"
@@ -311,10 +305,10 @@ func outsideCluster(r *checkers.Run, node string, at time.Duration) string {
 }
 
 // targetOf returns the words by which a title refers to the node of a failure that a fault acts on; "" for none.
-func (f failure) targetOf(r *checkers.Run, fault *evidence.Fault) (it, its string) {
+func (f failure) targetOf(r *judged, fault *timeline.Fault) (it, its string) {
 	targets := lists.Filter(f.nodes, func(node string) bool {
 		if len(fault.Cut) > 0 {
-			return evidence.Isolates(fault.Cut, r.Nodes, node)
+			return timeline.Isolates(fault.Cut, r.Nodes, node)
 		}
 		return slices.Contains(fault.Nodes, node)
 	})
@@ -328,7 +322,7 @@ func (f failure) targetOf(r *checkers.Run, fault *evidence.Fault) (it, its strin
 }
 
 // stateUnder returns what a fault makes of its nodes; "" if no word says it.
-func stateUnder(r *checkers.Run, fault *evidence.Fault) string {
+func stateUnder(r *judged, fault *timeline.Fault) string {
 	switch process := r.Faults.Of(fault.Kind).Process; {
 	case len(fault.Cut) > 0 || fault.Kind == "partition":
 		return "partitioned"

@@ -16,12 +16,12 @@ type finding struct {
 }
 
 // named gives a finding the title and the kind that the run would have if it were the only one.
-func named(f checkers.Finding, result checkers.Result, run *checkers.Run) finding {
+func named(f checkers.Finding, result checkers.Result, run *judged) finding {
 	if f.Kind != "" {
 		return finding{Finding: f}
 	}
 	alone := []checkers.Result{result.About(f)}
-	title, kind := TitleOf(string(checkers.Invalid), alone, run)
+	title, kind := titleOf(string(checkers.Invalid), alone, run)
 	f.Title = cmp.Or(f.Title, title)
 	f.Kind = entryKind(kind)
 	violations := evidence.Violations(alone)
@@ -46,7 +46,7 @@ const staleUpdate = "stale-update"
 
 // withoutKnown names the findings of a result, so that the table of excuses can compare them with the known ones. It
 // returns those that have turned out to be known. Exits and log lines had their names from the beginning.
-func withoutKnown(result checkers.Result, run *checkers.Run) (_ checkers.Result, familiar []finding) {
+func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, familiar []finding) {
 	if result.EffectiveVerdict() != checkers.Invalid {
 		return result, nil
 	}
@@ -58,7 +58,7 @@ func withoutKnown(result checkers.Result, run *checkers.Run) (_ checkers.Result,
 			all[i] = open[i].Finding
 		}
 	}
-	result = checkers.ApplyExcuses(run, result.WithFindings(all...))
+	result = checkers.ApplyExcuses(run.Run, result.WithFindings(all...))
 	for i, f := range result.Findings() {
 		if before, wasOpen := open[i]; wasOpen && f.IsExcusedBy(checkers.RuleKnown) {
 			familiar = append(familiar, finding{f, before.violation})

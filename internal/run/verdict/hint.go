@@ -15,12 +15,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // hintFor says what to add to the system file so that the finding of an invalid run is none any more. Its lines of YAML
 // can be pasted as they are. listed are the entries that the file has.
-func hintFor(j *rundir.Judgement, run *checkers.Run, rule string, o Options, listed known.List) string {
+func hintFor(j *rundir.Judgement, run *judged, rule string, o Options, listed known.List) string {
 	result := evidence.Deciding(j.Verdict, j.Results)
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
@@ -56,12 +56,11 @@ func hintFor(j *rundir.Judgement, run *checkers.Run, rule string, o Options, lis
 }
 
 // stallHint names the keys that allow a stall. A quorum without a leader may have waited for a node that never leads.
-func stallHint(stall checkers.Silence, run *checkers.Run) string {
+func stallHint(stall checkers.Silence, run *judged) string {
 	const hint = "If a quorum may take longer, raise serve-within in the system file, or set it to none."
-	cluster := story.NewCluster(run.History, run.Nodes, run.Faults, nil)
-	isLeader := func(node string) bool { return cluster.StatusAt(node, (stall.From+stall.To)/2).Role == "leader" }
+	isLeader := func(node string) bool { return run.timeline.StatusAt(node, (stall.From+stall.To)/2).Role == "leader" }
 	neverLed := lists.Filter(run.Traits.MayLead(stall.Quorum), func(node string) bool {
-		return !slices.ContainsFunc(cluster.Elections, func(e story.Election) bool { return e.Node == node })
+		return !slices.ContainsFunc(run.timeline.Elections, func(e timeline.Election) bool { return e.Node == node })
 	})
 	if len(neverLed) == 0 || slices.ContainsFunc(stall.Quorum, isLeader) {
 		return hint
@@ -71,7 +70,7 @@ func stallHint(stall checkers.Silence, run *checkers.Run) string {
 }
 
 // removalHint names members.exits for a node that has exited without a crash while it was no member; otherwise "".
-func removalHint(result checkers.Result, run *checkers.Run, o Options) string {
+func removalHint(result checkers.Result, run *judged, o Options) string {
 	exits, isExit := result.Evidence.(*checkers.ExitsEvidence)
 	if !isExit {
 		return ""
@@ -99,7 +98,7 @@ func removalHint(result checkers.Result, run *checkers.Run, o Options) string {
 
 // isNothingLost reports whether the evidence shows that the first violation is only a late answer, and whether no other
 // one shows a loss or a wrong state.
-func isNothingLost(results []checkers.Result, run *checkers.Run) bool {
+func isNothingLost(results []checkers.Result, run *judged) bool {
 	violations := evidence.Violations(results)
 	showsLoss := func(v checkers.Violation) bool {
 		return v.Anomaly == checkers.DivergedReplica || slices.Contains(lossKinds, operationsFailure(v).kind)
@@ -110,16 +109,16 @@ func isNothingLost(results []checkers.Result, run *checkers.Run) bool {
 	if len(violations) == 0 || slices.ContainsFunc(violations, showsLoss) || slices.ContainsFunc(results, isAboutNodes) {
 		return false
 	}
-	write, found := story.NewCluster(run.History, run.Nodes, run.Faults, nil).DecisiveWrite(violations[0])
+	write, found := run.timeline.DecisiveWrite(violations[0])
 	return found && write.IsKept()
 }
 
 // faultBefore returns the fault to which an entry restricts a failure. Of those that took effect before it, that is one
 // which damages files, or else one which acts on a process, because these are rarer than faults of links.
-func faultBefore(run *checkers.Run, f failure) string {
+func faultBefore(run *judged, f failure) string {
 	const recently = 5 * time.Second
 	name, best := known.NoFault, -1
-	for _, fault := range evidence.Faults(run.History) {
+	for _, fault := range run.timeline.Faults {
 		rank := 0
 		switch {
 		case !fault.HasEffect:

@@ -19,7 +19,7 @@ func (s *script) hint(t *testing.T, rule string, checker checkers.Checker, added
 	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), WithFaults(&s.Run), []checkers.Checker{checker})}
 	Conclude(j)
 	SetTitle(j, &s.Run)
-	return j.Title + "\n" + hintFor(j, &s.Run, rule, Options{Registered: added}, nil)
+	return j.Title + "\n" + hintFor(j, withTimeline(&s.Run, nil), rule, Options{Registered: added}, nil)
 }
 
 func (s *script) fault(name, node string, phases ...histories.Phase) {
@@ -112,7 +112,7 @@ func TestAStallWithoutALeaderLeadsToNeverLead(t *testing.T) {
 	for leader, want := range map[string]bool{"n1": true, "n2": false} {
 		s := new(script)
 		s.add(histories.Event{Process: histories.Observer, Node: leader, Status: &histories.Status{Up: true, Role: "leader"}})
-		if got := stallHint(stall, &s.Run); strings.Contains(got, "If n2 or n3 never leads") != want {
+		if got := stallHint(stall, withTimeline(&s.Run, nil)); strings.Contains(got, "If n2 or n3 never leads") != want {
 			t.Errorf("with the leader %s: %s", leader, got)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // maxRechecks bounds how often the checkers of the workload run again without the operations of known findings.
@@ -19,16 +19,16 @@ const maxRechecks = 20
 // knownFindings takes the known findings out of the results of a run, and counts them.
 type knownFindings struct {
 	list   known.List
-	run    *checkers.Run
+	run    *judged
 	counts []known.Count // of each entry
 	// keepsDown is true if known exits have kept the cluster from recovering.
 	keepsDown bool
 }
 
 // knownIn returns the entries that apply to a run.
-func knownIn(run *rundir.Run, listed known.List) known.List {
+func knownIn(run *rundir.Run, t *timeline.Timeline, listed known.List) known.List {
 	var faults []string
-	for _, fault := range evidence.Faults(run.History.Events) {
+	for _, fault := range t.Faults {
 		if fault.HasEffect {
 			faults = append(faults, fault.Kind)
 		}
@@ -46,7 +46,7 @@ func ruleOf(run *rundir.Run) string {
 
 // separateKnown changes results, which begin with those of the workload's checkers, so that only new findings are
 // violations.
-func separateKnown(ctx context.Context, results []checkers.Result, run *checkers.Run, o Options) *knownFindings {
+func separateKnown(ctx context.Context, results []checkers.Result, run *judged, o Options) *knownFindings {
 	k := &knownFindings{list: o.Known, run: run}
 	if len(k.list) == 0 {
 		return k
@@ -108,7 +108,7 @@ func knownEnds(results []checkers.Result) []checkers.ProcessEnd {
 // recheck runs the checkers of the workload again, without the operations of their known findings, until they find no
 // more of them. A checker may stop at the first violation of a key, so a known one could otherwise hide another.
 func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, all []checkers.Checker) {
-	relaxed := *k.run
+	relaxed := *k.run.Run
 	relaxed.History = slices.Clone(k.run.History)
 	earlier := make([][]checkers.Finding, len(results)) // the known findings that the last check no longer sees
 	found := k.excuse(results)

@@ -57,7 +57,7 @@ func (s *script) judge(t *testing.T, list known.List, others ...checkers.Checker
 	o := Options{Known: list, Workload: []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}}}
 	results := checkers.JudgeAll(t.Context(), &s.Run, slices.Concat(o.Workload, others))
 	total := 0
-	for _, c := range separateKnown(t.Context(), results, &s.Run, o).counts {
+	for _, c := range separateKnown(t.Context(), results, withTimeline(&s.Run, nil), o).counts {
 		total += c.Count
 	}
 	overall := checkers.Overall(results)
@@ -143,7 +143,7 @@ func hinted(t *testing.T, s *script, checker checkers.Checker) known.List {
 	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), &s.Run, []checkers.Checker{checker})}
 	Conclude(j)
 	SetTitle(j, &s.Run)
-	_, lines, _ := strings.Cut(hintFor(j, &s.Run, "", Options{}, nil), "file:\n")
+	_, lines, _ := strings.Cut(hintFor(j, withTimeline(&s.Run, nil), "", Options{}, nil), "file:\n")
 	var file map[string]known.List
 	if err := yaml.Unmarshal([]byte(lines), &file); err != nil || len(file) > 1 {
 		t.Fatalf("%s: %v", lines, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
@@ -44,7 +45,7 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2", "n3"}}, History: &histories.History{Events: c.events}}
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "any", Verdict: c.verdict, Evidence: c.evidence}}}
-		newTrial(run, Options{HasSystemFile: true}).mistake(j.Results).apply(j)
+		newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true}).mistake(j.Results).apply(j)
 		got := checkers.Overall(j.Results)
 		if c.want == "" && (got != c.verdict || j.Mistake != "") {
 			t.Errorf("%s: %s: %s", name, got, j.Mistake)

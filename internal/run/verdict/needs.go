@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // need is evidence without which a run is not valid, although no checker has found a violation.
@@ -77,17 +78,17 @@ type trial struct {
 	options    Options
 	events     []histories.Event
 	operations []histories.Operation
-	faults     []histories.FaultInterval
+	timeline   *timeline.Timeline
 	unmatched  unmatchedAnswers
 	usage      usage
 	declared   rundir.Features
 }
 
-func newTrial(run *rundir.Run, o Options) *trial {
+func newTrial(run *rundir.Run, line *timeline.Timeline, o Options) *trial {
 	events := run.History.Events
 	t := &trial{
 		Run: run, options: o, events: events, operations: histories.Operations(events),
-		faults: histories.FaultIntervals(events),
+		timeline: line,
 	}
 	t.usage = usageOf(t.operations)
 	t.declared = o.Declared.judge(t.usage, len(run.Traces) > 0)

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 var updateNeeds = flag.Bool("update-needs", false, "write the table of needs in docs/verdicts.md anew")
@@ -103,7 +104,7 @@ func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2"}}, History: &histories.History{Events: spelled(c.history)}}
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "linearizability", Verdict: checkers.Valid}}}
-		tried := newTrial(run, Options{HasSystemFile: true})
+		tried := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
 		tried.addMissing(j)
 		Conclude(j)
 		tried.addCaveats(j)
@@ -119,7 +120,7 @@ func TestOnlyARunWithoutAViolationLacksSomething(t *testing.T) {
 	run := &rundir.Run{Facts: rundir.Facts{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}, History: new(histories.History)}
 	for verdict, want := range map[checkers.Verdict]string{checkers.Unknown: "formed recovery", checkers.Invalid: ""} {
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "liveness", Verdict: verdict}}}
-		newTrial(run, Options{}).addMissing(j)
+		newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{}).addMissing(j)
 		if got := strings.Join(j.Missing, " "); got != want {
 			t.Errorf("%s: %q", verdict, got)
 		}

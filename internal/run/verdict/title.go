@@ -10,13 +10,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // SetTitle gives a concluded judgement its title and its kind.
-func SetTitle(j *rundir.Judgement, run *checkers.Run) {
+func SetTitle(j *rundir.Judgement, run *checkers.Run) { setTitle(j, withTimeline(run, nil)) }
+
+func setTitle(j *rundir.Judgement, run *judged) {
 	if j.Status != rundir.StatusFailed {
-		j.Title, j.Kind = TitleOf(j.Verdict, j.Results, run)
+		j.Title, j.Kind = titleOf(j.Verdict, j.Results, run)
 		return
 	}
 	problem := j.Failures[0]
@@ -44,6 +45,10 @@ const maxTitle = 80
 // kind, such as "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
 // Both are empty unless a checker has made the run invalid or unknown.
 func TitleOf(verdict string, results []checkers.Result, run *checkers.Run) (title, kind string) {
+	return titleOf(verdict, results, withTimeline(run, nil))
+}
+
+func titleOf(verdict string, results []checkers.Result, run *judged) (title, kind string) {
 	result := evidence.Deciding(verdict, results)
 	switch {
 	case result == nil:
@@ -70,13 +75,13 @@ func TitleOf(verdict string, results []checkers.Result, run *checkers.Run) (titl
 
 // withLoss returns a result whose first stale read is a lost write, if the rest of the run shows that. The checker says
 // so only after a wait of several seconds, which most runs do not have.
-func withLoss(result *checkers.Result, run *checkers.Run) *checkers.Result {
+func withLoss(result *checkers.Result, run *judged) *checkers.Result {
 	e, isOfRegisters := result.Evidence.(*checkers.LinearizabilityEvidence)
 	if !isOfRegisters || len(e.Violations) == 0 || e.Violations[0].Anomaly != checkers.StaleRead {
 		return result
 	}
 	v := e.Violations[0]
-	write, found := story.NewCluster(run.History, run.Nodes, run.Faults, nil).DecisiveWrite(v)
+	write, found := run.timeline.DecisiveWrite(v)
 	if !found || !write.IsLost() {
 		return result
 	}

@@ -12,18 +12,33 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
+
+// judged is a run as the checkers read it, with its timeline.
+type judged struct {
+	*checkers.Run
+	timeline *timeline.Timeline
+}
+
+// withTimeline builds the timeline of a run. keys may be nil.
+func withTimeline(run *checkers.Run, keys *follow.Record) *judged {
+	return &judged{run, timeline.New(run.History, run.Nodes, run.Faults, keys)}
+}
 
 // Judge runs all checkers on a run.
 func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	facts := &run.Facts
 	events := run.History.Events
 	listed := o.Known
-	o.Known = knownIn(run, listed)
 	evidence := input(run, o)
+	timed := withTimeline(evidence, run.Keys)
+	o.Known = knownIn(run, timed.timeline, listed)
+	evidence.Known = o.Known.Has
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
-	familiar := separateKnown(ctx, j.Results, evidence, o)
+	familiar := separateKnown(ctx, j.Results, timed, o)
 	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
@@ -51,18 +66,18 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 		demoteConsequences(j, events)
 	}
 	allowForMount(j, run, evidence)
-	tried := newTrial(run, o)
+	tried := newTrial(run, timed.timeline, o)
 	tried.addMissing(j)
 	wrong := tried.mistake(j.Results)
 	wrong.apply(j)
 	Conclude(j)
 	tried.addCaveats(j)
-	SetTitle(j, evidence)
+	setTitle(j, timed)
 	familiar.describe(j)
 	j.Advice = unmatched(run, o)
 	j.Notes = append(j.Notes, j.Advice...)
 	if o.HasSystemFile {
-		j.Hint = hintFor(j, evidence, ruleOf(run), o, listed)
+		j.Hint = hintFor(j, timed, ruleOf(run), o, listed)
 	}
 	switch {
 	case j.Status == rundir.StatusUnknown && facts.Refusal != "":

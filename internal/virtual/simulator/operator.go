@@ -14,8 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/journal"
 	"github.com/capsize-raft/capsize/internal/base/stall"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -89,7 +89,7 @@ func (t *test) recordFault(e histories.Event) {
 		t.abandoned = fmt.Errorf("step %d, %s, is not healed: %s", e.Fault.ID, e.Fault.Name, e.Error)
 		t.mu.Unlock()
 	}
-	if e.Fault.Phase == histories.Heal && evidence.IsPowerFailure(e.Fault) {
+	if e.Fault.Phase == histories.Heal && timeline.IsPowerFailure(e.Fault) {
 		e.Fault.Proof = append(e.Fault.Proof, t.lossesOf(e.Fault.Nodes)...)
 	}
 	t.nemesis.RecordFault(e)

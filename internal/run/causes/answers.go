@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // HiddenWrite returns a write that definitely failed, and the index of the operation of a violation's core that
@@ -48,12 +49,10 @@ func observed(op histories.Operation) (int64, bool) {
 	return n, is && (op.F == "read" || op.F == "dequeue" || op.Refused)
 }
 
+// written returns the value that an operation writes, if a later one can return it as a whole.
 func written(op histories.Operation) (int64, bool) {
-	if pair, _ := op.Input.Ints(); op.F == "cas" && len(pair) == 2 {
-		return pair[1], true
-	}
-	n, is := op.Input.Int()
-	return n, is && (op.F == "write" || op.F == "enqueue")
+	effect := timeline.EffectOf(op)
+	return effect.Value, effect.Kind == timeline.Sets && effect.Key == op.Key || op.F == "enqueue"
 }
 
 // failedWrite: an operation took effect although its answer was a definite failure.
@@ -119,24 +118,26 @@ func (r *Run) writtenTwice() Cause {
 	}.in(part(retries, sessions))
 }
 
-// updates are the operations that need a quorum whatever the state is.
-var updates = []string{"write", "cas", "put", "delete", "append", "add", "add-and-get", "enqueue", "send"}
+// needsQuorum reports whether an operation needs a quorum whatever the state is.
+func needsQuorum(op histories.Operation) bool {
+	return histories.IsUpdate(op.F, op.Input) && op.F != "broadcast"
+}
 
 // minorityWrite: a node acknowledged a write while a partition kept it from every majority. A client may have
 // followed the redirect of a follower, so a follower counts only if it has also given the wrong answer in its minority.
 func (r *Run) minorityWrite() Cause {
-	if len(r.Violations) == 0 || r.changesMembers() {
+	if len(r.Violations) == 0 || r.Timeline.ChangesMembers() {
 		return Cause{}
 	}
 	v := r.Violations[0]
 	wrong, _ := evidence.Subject(v)
 	alone := r.isolated(wrong)
 	inMinority := func(op histories.Operation) bool {
-		return op.Type == histories.OK && op.Return <= v.At && slices.Contains(updates, op.F) && r.isolated(op)
+		return op.Type == histories.OK && op.Return <= v.At && needsQuorum(op) && r.isolated(op)
 	}
 	inProof := lists.Filter(v.Core, inMinority)
-	for i, op := range slices.Concat(inProof, r.cluster().Completed(inMinority)) {
-		role := r.nodesAt(op.Call)[op.Node].Role
+	for i, op := range slices.Concat(inProof, r.Timeline.Completed(inMinority)) {
+		role := r.Timeline.ReportsUntil(op.Call)[op.Node].Role
 		mayLeadInProof := i < len(inProof) && role != "follower"
 		gaveWrongAnswer := alone && op.Node == wrong.Node
 		if role == "leader" || mayLeadInProof || gaveWrongAnswer {
@@ -190,13 +191,13 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	}
 	c := Cause{At: op.Return, Mechanism: evidence.UnconfirmedRead}
 	c = c.in(part("whether a node confirms a read with a majority before it answers", reads))
-	if r.cluster().HasClockFault(op.Node, op.Call) {
+	if r.Timeline.HasClockFault(op.Node, op.Call) {
 		c.Mechanism = evidence.ClockLease
 		c.LookAt += ", and, since its clock was changed, whether a lease uses a monotonic clock"
 	}
-	own, nodes := r.nodesAt(op.Call)[op.Node], r.nodesAt(op.Return)
+	own, nodes := r.Timeline.ReportsUntil(op.Call)[op.Node], r.Timeline.ReportsUntil(op.Return)
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.restarted && other.Role == "leader" &&
+		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.Restarted && other.Role == "leader" &&
 			other.Term > own.Term {
 			c.Text = fmt.Sprintf("two leaders at once: %s answered as the leader of term %d, while %s led term %d.",
 				op.Node, own.Term, name, other.Term)
@@ -204,7 +205,7 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 			return c
 		}
 	}
-	if r.isolated(op) && !r.changesMembers() {
+	if r.isolated(op) && !r.Timeline.ChangesMembers() {
 		c.Text = op.Node + " answered a read from its own state while it was cut off from most nodes."
 		c.Certainty = "likely: the partition was active for the whole operation"
 	}
@@ -227,8 +228,8 @@ func (r *Run) oldValue() Cause {
 		Text:      who + " answered before it had applied a write that another client had seen complete.",
 		Certainty: "likely: nothing suggests that the write was lost", At: op.Return, Mechanism: evidence.EarlyRead,
 	}
-	for _, e := range r.cluster().ElectionsIn(op.Call-time.Second, op.Return) {
-		if e.Node == who && r.cluster().StatusAt(who, op.Return).Role == "leader" {
+	for _, e := range r.Timeline.ElectionsIn(op.Call-time.Second, op.Return) {
+		if e.Node == who && r.Timeline.StatusAt(who, op.Return).Role == "leader" {
 			c.Text += " It had just been elected" + histories.InTerm(" in term %d", e.Term) + "."
 			return c.in(part("whether a new leader commits an entry of its own term before it answers a read", reads, server))
 		}
@@ -312,12 +313,8 @@ func (r *Run) calm() bool {
 
 // restarted reports whether a fault has ended the process of a node, or of any node, before a time.
 func (r *Run) restarted(node string, until time.Duration) bool {
-	return slices.ContainsFunc(r.History, func(e histories.Event) bool {
-		endsProcess := e.Fault != nil && r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded
-		if !endsProcess || e.Time >= until {
-			return false
-		}
-		return node == "" || slices.Contains(e.Fault.Nodes, node)
+	return slices.ContainsFunc(r.Timeline.Crashes(0, until), func(c timeline.Crash) bool {
+		return node == "" || c.Node == node
 	})
 }
 
@@ -358,8 +355,8 @@ func (r *Run) oneNode() Cause {
 // isNewestLeader reports whether a node led the highest term during the violations. A poll may show that a moment late.
 func (r *Run) isNewestLeader(name string) bool {
 	return slices.ContainsFunc([]time.Duration{0, time.Second}, func(delay time.Duration) bool {
-		nodes := r.nodesAt(r.Violations[0].At + delay)
-		isNewer := func(other node) bool { return other.Term > nodes[name].Term && other.Role == "leader" }
+		nodes := r.Timeline.ReportsUntil(r.Violations[0].At + delay)
+		isNewer := func(other timeline.Report) bool { return other.Term > nodes[name].Term && other.Role == "leader" }
 		return nodes[name].Role == "leader" && !slices.ContainsFunc(slices.Collect(maps.Values(nodes)), isNewer)
 	})
 }

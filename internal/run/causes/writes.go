@@ -9,8 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 const majorityFirst = "whether a write waits for a majority before it is acknowledged"
@@ -23,7 +24,7 @@ func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
 		return nil
 	}
 	for _, op := range r.Violations[0].Core {
-		if op.Type == histories.OK && slices.Contains(updates, op.F) {
+		if op.Type == histories.OK && needsQuorum(op) {
 			writes = append(writes, op)
 		}
 	}
@@ -34,8 +35,8 @@ func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
 // majority can have accepted it.
 func (r *Run) deposedWriter() Cause {
 	for _, write := range r.acknowledgedWrites() {
-		own, nodes := r.nodesAt(write.Return)[write.Node], r.nodesAt(write.Call)
-		if !own.Up || own.Role != "leader" || own.restarted || write.Attempts > 1 {
+		own, nodes := r.Timeline.ReportsUntil(write.Return)[write.Node], r.Timeline.ReportsUntil(write.Call)
+		if !own.Up || own.Role != "leader" || own.Restarted || write.Attempts > 1 {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(nodes)) {
@@ -58,7 +59,7 @@ func (r *Run) lostInElection() Cause {
 	for _, write := range r.acknowledgedWrites() {
 		wrong := r.lastAnswer()
 		before := r.leaderDuring(write)
-		after := r.nodesAt(wrong.Return + story.PollDelay)[wrong.Node]
+		after := r.Timeline.ReportsUntil(wrong.Return + timeline.PollDelay)[wrong.Node]
 		if before.Role == "leader" && after.Role == "leader" && wrong.Node != write.Node && after.Term > before.Term &&
 			r.hasVanished(write, wrong.Call) {
 			return Cause{
@@ -73,13 +74,13 @@ func (r *Run) lostInElection() Cause {
 
 // leaderDuring returns the status of the node that has answered an operation, if that was the leader. A node may answer
 // as the leader before a poll shows that it leads.
-func (r *Run) leaderDuring(op histories.Operation) node {
-	for _, at := range []time.Duration{op.Call, op.Return, op.Return + story.PollDelay} {
-		if status := r.nodesAt(at)[op.Node]; status.Role == "leader" {
+func (r *Run) leaderDuring(op histories.Operation) timeline.Report {
+	for _, at := range []time.Duration{op.Call, op.Return, op.Return + timeline.PollDelay} {
+		if status := r.Timeline.ReportsUntil(at)[op.Node]; status.Role == "leader" {
 			return status
 		}
 	}
-	return node{}
+	return timeline.Report{}
 }
 
 // lastAnswer returns the operation whose answer completed the first violation.
@@ -92,30 +93,17 @@ func (r *Run) lastAnswer() histories.Operation {
 
 // hasVanished reports whether no operation that began after a time has observed the value of a write.
 func (r *Run) hasVanished(write histories.Operation, since time.Duration) bool {
-	value, isValue := written(write)
-	if !isValue {
-		value, isValue = write.Input.Int() // an element
-	}
-	return !isValue || !slices.ContainsFunc(histories.Operations(r.History), func(op histories.Operation) bool {
-		seen, observes := observed(op)
-		elements, _ := op.Output.Ints()
-		return op.Key == write.Key && op.Call >= since &&
-			(observes && seen == value || op.F == "read" && slices.Contains(elements, value))
-	})
+	effect := timeline.EffectOf(write)
+	return len(r.Timeline.Completed(func(op histories.Operation) bool {
+		return effect.Kind != timeline.NoEffect && op.Call >= since && effect.IsSeenBy(op)
+	})) == 0
 }
 
-// powerFailures returns the events at which faults discarded what nodes had not synced, between two times.
-func (r *Run) powerFailures(from, to time.Duration) (failures []histories.Event) {
-	for i := range r.History {
-		e := &r.History[i]
-		if e.Fault == nil || e.Fault.Phase != histories.TookEffect || e.Time < from || e.Time > to {
-			continue
-		}
-		if evidence.IsPowerFailure(e.Fault) {
-			failures = append(failures, *e)
-		}
-	}
-	return failures
+// powerFailures returns the faults that discarded what nodes had not synced, between two times.
+func (r *Run) powerFailures(from, to time.Duration) []timeline.Fault {
+	return lists.Filter(r.Timeline.Faults, func(f timeline.Fault) bool {
+		return f.LosesPower && f.HasEffect && from <= f.TookEffect && f.TookEffect <= to
+	})
 }
 
 // unsynced: what was acknowledged before a power failure is missing after it.
@@ -125,14 +113,14 @@ func (r *Run) unsynced() Cause {
 		return Cause{}
 	}
 	var nodes []string
-	for _, e := range failures {
-		nodes = append(nodes, e.Fault.Nodes...)
+	for _, f := range failures {
+		nodes = append(nodes, f.Nodes...)
 	}
 	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
 	c := Cause{
 		Text: fmt.Sprintf("an fsync is missing: a write that was acknowledged before the power failure of %s at %s is gone "+
-			"after it.", strings.Join(nodes, " "), checkers.Clock(failures[0].Time)),
-		Certainty: "possible: most nodes kept their power", At: failures[0].Time,
+			"after it.", strings.Join(nodes, " "), checkers.Clock(failures[0].TookEffect)),
+		Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect,
 	}
 	if 2*len(nodes) > len(r.Nodes) {
 		c.Certainty = "likely: a power failure discards only what was not synced"
@@ -142,10 +130,11 @@ func (r *Run) unsynced() Cause {
 }
 
 // lossesOfData returns the power failures between an acknowledged write and the answer that shows its loss.
-func (r *Run) lossesOfData() []histories.Event {
+func (r *Run) lossesOfData() []timeline.Fault {
 	for _, write := range r.acknowledgedWrites() {
 		failures := r.powerFailures(write.Call, r.lastAnswer().Return)
-		if len(failures) > 0 && write.Call < r.lastAnswer().Call && r.hasVanished(write, failures[len(failures)-1].Time) {
+		isBetween := len(failures) > 0 && write.Call < r.lastAnswer().Call
+		if isBetween && r.hasVanished(write, failures[len(failures)-1].TookEffect) {
 			return failures
 		}
 	}

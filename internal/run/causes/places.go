@@ -3,12 +3,13 @@ package causes
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // place is the part of an implementation that keeps an invariant.
@@ -63,7 +64,7 @@ func (r *Run) placeOf(v invariants.Violation) place {
 	}
 	switch v.Invariant {
 	case invariants.ElectionSafety, invariants.VoteQuorum, invariants.CommitRule:
-		if r.changesMembers() {
+		if r.Timeline.ChangesMembers() {
 			return part(p.lookAt+", also while the members change", membership, p.layers[0])
 		}
 	case invariants.Durability:
@@ -97,8 +98,8 @@ func (r *Run) fellWhileRunning(v invariants.Violation) bool {
 		lower, higher := v.Events[0], v.Events[len(v.Events)-1]
 		return lower.Kind != invariants.Boot && lower.Incarnation == higher.Incarnation
 	}
-	lower := r.nodesAt(v.At)[v.Node].Term
-	higher := -1 // the position at which the node last reported a higher term
+	lower := r.Timeline.ReportsUntil(v.At)[v.Node].Term
+	higher := time.Duration(-1) // when the node last reported a higher term
 	exited := false
 	for i := 0; i < len(r.History) && r.History[i].Time <= v.At; i++ {
 		switch e := &r.History[i]; {
@@ -106,15 +107,14 @@ func (r *Run) fellWhileRunning(v invariants.Violation) bool {
 		case e.F == histories.Exited:
 			exited = true
 		case e.Status != nil && e.Status.Up && e.Status.Term > lower:
-			higher = i
+			higher = e.Time
 			exited = false
 		}
 	}
-	mayHaveStopped := func(step histories.FaultInterval) bool {
-		overlaps := step.Events[0].Time <= v.At && step.First(histories.Healed).Position > higher
-		return overlaps && evidence.MayStop(step.Fault, r.Faults, v.Node)
+	mayHaveStopped := func(f timeline.Fault) bool {
+		return f.Inject <= v.At && f.End(histories.Forever) >= higher && r.Timeline.MayStop(&f, v.Node)
 	}
-	return !exited && !slices.ContainsFunc(histories.FaultIntervals(r.History), mayHaveStopped)
+	return !exited && !slices.ContainsFunc(r.Timeline.Faults, mayHaveStopped)
 }
 
 // The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
@@ -130,11 +130,11 @@ var (
 // placeOfExit concludes a place from the error with which a node exited, and from the fault that had stopped it. Other
 // failed assertions have none, because they only reveal damage that any layer can have done.
 func (r *Run) placeOfExit(end checkers.ProcessEnd, message string) place {
-	stop := evidence.StoppedBy(r.History, r.Faults, end.Node, end.Time)
+	stop := r.Timeline.StoppedBy(end.Node, end.Time)
 	switch {
 	case missingEntries.MatchString(message):
 		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
-	case replacedEntry.MatchString(message) && r.changesMembers():
+	case replacedEntry.MatchString(message) && r.Timeline.ChangesMembers():
 		return part("which majorities commit and elect while the members change", replication, membership)
 	case replacedEntry.MatchString(message):
 		return part("when an entry counts as committed, and how voters compare logs", replication, consensus)
@@ -144,7 +144,7 @@ func (r *Run) placeOfExit(end checkers.ProcessEnd, message string) place {
 		return part("what a snapshot contains, and how it is restored", snapshot, stateMachine)
 	case snapshotError.MatchString(message):
 		return part("what a snapshot contains, and how it is restored")
-	case stop != nil && evidence.Damages(stop):
+	case stop != nil && stop.Damages():
 		return part("what is synced before a crash, and whether a start accepts a file that is empty or torn", storage)
 	}
 	return place{}

@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // missed returns a run in which n1 acknowledges a write of 7 at 5 s, which a read on n2 misses at 10 s.
@@ -117,7 +117,7 @@ func TestACauseGivesAdviceOnlyIfTheEvidencePointsThere(t *testing.T) {
 	oneLeader := []histories.Event{status(1, "n1", "leader", 1)}
 	twoLeaders := []histories.Event{status(1, "n1", "leader", 1), status(7, "n2", "leader", 2)}
 	seenLate := status(5, "n1", "leader", 1)
-	seenLate.Time += story.PollDelay / 2
+	seenLate.Time += timeline.PollDelay / 2
 	lost := missed(seenLate, fault(6, "pause", "", "n1"), status(7, "n2", "leader", 2))
 	lost.Results = different
 	for name, c := range map[string]struct {

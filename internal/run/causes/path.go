@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
-	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // mechanismPlaces has the part of Raft that prevents each way of losing a write.
@@ -51,11 +51,11 @@ func (r *Run) unfollowedWrite() Cause { return r.lostWrite(false) }
 // lostWrite follows a write that a node has missed for good: who stored it, who acknowledged it, and who was elected
 // without it.
 func (r *Run) lostWrite(isFollowed bool) Cause {
-	if len(r.Violations) == 0 || r.changesMembers() {
+	if len(r.Violations) == 0 || r.Timeline.ChangesMembers() {
 		return Cause{}
 	}
 	v := r.Violations[0]
-	w, found := r.cluster().DecisiveWrite(v)
+	w, found := r.Timeline.DecisiveWrite(v)
 	if !found || w.IsFollowed != isFollowed || slices.Contains(w.ReturnedLater(), w.Missed.Node) {
 		return Cause{}
 	}
@@ -79,7 +79,7 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 }
 
 // describeStores says who stored a write and when. Nodes that did so together share the time of the last one.
-func describeStores(w *story.Write) string {
+func describeStores(w *timeline.Write) string {
 	const together = 50 * time.Millisecond
 	stores := w.Stores(w.Missed.Call)
 	if len(stores) == 0 {
@@ -87,12 +87,12 @@ func describeStores(w *story.Write) string {
 	}
 	var parts []string
 	for len(stores) > 0 {
-		group := lists.Filter(stores, func(s story.Change) bool { return s.At <= stores[0].At+together })
+		group := lists.Filter(stores, func(s timeline.Copy) bool { return s.At <= stores[0].At+together })
 		verb := ""
 		if len(parts) == 0 {
 			verb = " stored " + w.Name() + histories.InTerm(" in term %d", w.Term)
 		}
-		parts = append(parts, lists.And(story.NodesOf(group))+verb+" at "+checkers.Clock(group[len(group)-1].At))
+		parts = append(parts, lists.And(timeline.NodesOf(group))+verb+" at "+checkers.Clock(group[len(group)-1].At))
 		stores = stores[len(group):]
 	}
 	if len(parts) == 1 && len(w.Stores(w.Missed.Call)) == 1 {
@@ -102,7 +102,7 @@ func describeStores(w *story.Write) string {
 }
 
 // describeAnswer says who showed in which term that a write had taken effect. It is the beginning of a sentence.
-func (r *Run) describeAnswer(w *story.Write) string {
+func (r *Run) describeAnswer(w *timeline.Write) string {
 	name := w.Name()
 	if w.IsFollowed { // an earlier sentence names it
 		name = "it"
@@ -112,9 +112,10 @@ func (r *Run) describeAnswer(w *story.Write) string {
 		did = " acknowledged " + name
 	}
 	term := ""
-	status := r.cluster().StatusAt(w.Shown.Node, w.Shown.Return)
-	mayHaveYielded := slices.ContainsFunc(r.cluster().ElectionsIn(w.Op.Call, w.Shown.Return), func(e story.Election) bool {
-		return e.Term > status.Term && r.cluster().Reaches(e.Node, w.Shown.Node, e.At, w.Shown.Return)
+	status := r.Timeline.StatusAt(w.Shown.Node, w.Shown.Return)
+	elections := r.Timeline.ElectionsIn(w.Op.Call, w.Shown.Return)
+	mayHaveYielded := slices.ContainsFunc(elections, func(e timeline.Election) bool {
+		return e.Term > status.Term && r.Timeline.Reaches(e.Node, w.Shown.Node, e.At, w.Shown.Return)
 	})
 	if status.Role == "leader" && !mayHaveYielded {
 		term = histories.InTerm(" in term %d", status.Term)
@@ -122,16 +123,15 @@ func (r *Run) describeAnswer(w *story.Write) string {
 	return w.Shown.Node + did + term + " at " + checkers.Clock(w.Shown.Return)
 }
 
-func describeElection(e story.Election) string {
+func describeElection(e timeline.Election) string {
 	return e.Node + " was elected" + histories.InTerm(" in term %d", e.Term)
 }
 
 // prematureAnswer: the write was not committed when a node acknowledged or returned it.
-func (r *Run) prematureAnswer(w *story.Write) Cause {
-	cluster := r.cluster()
+func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 	answer := r.describeAnswer(w)
-	hadMajority := w.IsFollowed && cluster.IsMajority(story.NodesOf(w.Stores(w.Shown.Return)))
-	if cluster.IsIsolated(w.Leader, w.Op.Call, w.Shown.Return) && !hadMajority {
+	hadMajority := w.IsFollowed && r.Timeline.IsMajority(timeline.NodesOf(w.Stores(w.Shown.Return)))
+	if r.Timeline.IsIsolated(w.Leader, w.Op.Call, w.Shown.Return) && !hadMajority {
 		return r.withoutMajority(w, answer+", although it could reach no majority.")
 	}
 	rival, hasRival := w.Rival()
@@ -140,7 +140,7 @@ func (r *Run) prematureAnswer(w *story.Write) Cause {
 	}
 	took := rival.Node + " took over" + histories.InTerm(" in term %d", rival.Term) + ", while " + w.Leader +
 		" was cut off"
-	own := lists.Filter(cluster.ElectionsIn(rival.At, w.Shown.Return), func(e story.Election) bool {
+	own := lists.Filter(r.Timeline.ElectionsIn(rival.At, w.Shown.Return), func(e timeline.Election) bool {
 		return w.IsOn(e.Node, e.At) == follow.Yes || !w.IsFollowed && e.Node == w.Leader
 	})
 	switch {
@@ -156,7 +156,7 @@ func (r *Run) prematureAnswer(w *story.Write) Cause {
 			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return,
 			Text: took + ". " + answer + ", when the new leader could already have replaced the entry.",
 		}
-	case len(own) == 0 || cluster.HasCommitted(own[len(own)-1]):
+	case len(own) == 0 || r.Timeline.HasCommitted(own[len(own)-1]):
 		return Cause{}
 	}
 	text := fmt.Sprintf("%s, although the entry is from an earlier term.", answer)
@@ -167,10 +167,10 @@ func (r *Run) prematureAnswer(w *story.Write) Cause {
 }
 
 // withoutMajority is the cause for a leader that has counted too few nodes, or the wrong ones.
-func (r *Run) withoutMajority(w *story.Write, text string) Cause {
+func (r *Run) withoutMajority(w *timeline.Write, text string) Cause {
 	c := Cause{Mechanism: evidence.CommitWithoutMajority, At: w.Shown.Return, Text: text}
-	tail, hasTail := r.cluster().TailOf(w.Leader, w.Op.Call)
-	restarted := slices.ContainsFunc(r.cluster().Crashes(tail.At, w.Op.Call), func(crash story.Crash) bool {
+	tail, hasTail := r.Timeline.TailOf(w.Leader, w.Op.Call)
+	restarted := slices.ContainsFunc(r.Timeline.Crashes(tail.At, w.Op.Call), func(crash timeline.Crash) bool {
 		return crash.Node == w.Leader
 	})
 	if hasTail && tail.Term < w.Term && !restarted {
@@ -181,23 +181,22 @@ func (r *Run) withoutMajority(w *story.Write, text string) Cause {
 }
 
 // lossAfterCommit explains by the files how a write got lost that a majority could have had.
-func (r *Run) lossAfterCommit(w *story.Write) Cause {
-	cluster := r.cluster()
+func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 	answer := r.describeAnswer(w)
 	successor, hasSuccessor := w.Successor()
 	until := w.Missed.Call
 	if hasSuccessor {
 		until = successor.At
 	}
-	holders := story.NodesOf(w.Stores(until))
-	if !cluster.IsMajority(holders) {
+	holders := timeline.NodesOf(w.Stores(until))
+	if !r.Timeline.IsMajority(holders) {
 		return r.neverStored(w, holders)
 	}
 	for _, loss := range w.Losses() {
 		// A running node drops the entry rightly if the new leader lacks it, and a poll may show that leader late.
 		isOwnLoss := loss.Crash != nil && loss.Crash.At <= until || loss.At <= until && loss.Node == w.Missed.Node
 		holders = lists.Filter(holders, func(node string) bool { return !isOwnLoss || node != loss.Node })
-		if isOwnLoss && (!cluster.IsMajority(holders) || loss.Node == w.Missed.Node) {
+		if isOwnLoss && (!r.Timeline.IsMajority(holders) || loss.Node == w.Missed.Node) {
 			c := describeLoss(loss)
 			c.Text = answer + ". " + c.Text
 			return c
@@ -205,14 +204,14 @@ func (r *Run) lossAfterCommit(w *story.Write) Cause {
 	}
 	if hasSuccessor {
 		text := answer + ". " + describeElection(successor) + " without it, although a majority had it."
-		if tail, hasTail := cluster.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
+		if tail, hasTail := r.Timeline.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
 			text += fmt.Sprintf(" The log of %s ended with uncommitted writes of term %d.", tail.Node, tail.Term)
 		}
 		return r.unlessOvertaken(w, Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, Text: text})
 	}
 	if w.IsOn(w.Missed.Node, w.Missed.Call) != follow.Yes {
 		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return}
-		if len(cluster.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
+		if len(r.Timeline.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
 			c.Mechanism = evidence.OutdatedLeader
 		}
 		c.Text = fmt.Sprintf("%s. %s did not store it, and went on without it.", answer, w.Missed.Node)
@@ -223,8 +222,8 @@ func (r *Run) lossAfterCommit(w *story.Write) Cause {
 
 // unlessOvertaken returns a cause, unless another node had won a later term before a majority stored the write. Some
 // voter of that node has then accepted an append of the earlier term.
-func (r *Run) unlessOvertaken(w *story.Write, c Cause) Cause {
-	for _, e := range r.cluster().ElectionsIn(0, w.Op.Call) {
+func (r *Run) unlessOvertaken(w *timeline.Write, c Cause) Cause {
+	for _, e := range r.Timeline.ElectionsIn(0, w.Op.Call) {
 		if w.Term > 0 && e.Term > w.Term && e.Node != w.Leader {
 			text := fmt.Sprintf("%s, although %s had already won term %d.", r.describeAnswer(w), e.Node, e.Term)
 			return Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return, Text: text}
@@ -235,10 +234,10 @@ func (r *Run) unlessOvertaken(w *story.Write, c Cause) Cause {
 
 // neverStored explains a write that never was in the files of a majority. A follower that crashed may have had it in a
 // buffer.
-func (r *Run) neverStored(w *story.Write, holders []string) Cause {
+func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 	answer := r.describeAnswer(w)
-	for _, crash := range r.cluster().Crashes(w.Op.Call, w.Missed.Call) {
-		if slices.Contains(holders, crash.Node) || !r.cluster().Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
+	for _, crash := range r.Timeline.Crashes(w.Op.Call, w.Missed.Call) {
+		if slices.Contains(holders, crash.Node) || !r.Timeline.Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
 			continue
 		}
 		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At}
@@ -252,7 +251,7 @@ func (r *Run) neverStored(w *story.Write, holders []string) Cause {
 	return r.withoutMajority(w, answer+", although no majority had stored it.")
 }
 
-func crashName(crash story.Crash) string {
+func crashName(crash timeline.Crash) string {
 	if crash.LosesPower {
 		return "power failure"
 	}
@@ -260,7 +259,7 @@ func crashName(crash story.Crash) string {
 }
 
 // describeLoss returns the cause for a node that had a committed write, and no longer has it.
-func describeLoss(loss story.Change) Cause {
+func describeLoss(loss timeline.Copy) Cause {
 	if loss.Crash == nil {
 		text := fmt.Sprintf("%s removed it from its files at %s, while it was running.", loss.Node, checkers.Clock(loss.At))
 		return Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Text: text}
@@ -282,7 +281,7 @@ func describeLoss(loss story.Change) Cause {
 
 // notApplied: the node that missed a write has it in its files. It may have skipped the entry, or have replaced it in a
 // log that is only appended to.
-func (r *Run) notApplied(w *story.Write) Cause {
+func (r *Run) notApplied(w *timeline.Write) Cause {
 	node := w.Missed.Node
 	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return}
 	c.Text = fmt.Sprintf("%s. %s has it in its files, but answered without it.", r.describeAnswer(w), node)
@@ -292,14 +291,14 @@ func (r *Run) notApplied(w *story.Write) Cause {
 			stored = store.At
 		}
 	}
-	for _, crash := range r.cluster().Crashes(stored, w.Missed.Call) {
+	for _, crash := range r.Timeline.Crashes(stored, w.Missed.Call) {
 		if crash.Node == node {
 			c.Mechanism = evidence.LostAtRestart
 			c.Text += fmt.Sprintf(" It had restarted after its %s at %s.", crashName(crash), checkers.Clock(crash.At))
 			return c
 		}
 	}
-	tail, hasTail := r.cluster().TailOf(node, stored)
+	tail, hasTail := r.Timeline.TailOf(node, stored)
 	if !hasTail && stored <= w.Shown.Return { // its log matched the leader's, so there was nothing else to apply
 		c.Mechanism = evidence.EntryRemoved
 		c.Text += " It had no conflicting entries, so a later record in its files may have removed this one."
@@ -308,7 +307,7 @@ func (r *Run) notApplied(w *story.Write) Cause {
 		return c
 	}
 	c.Text += " It may have applied its uncommitted writes" + histories.InTerm(" of term %d", tail.Term) + " instead"
-	for _, e := range r.cluster().ElectionsIn(tail.At, stored) {
+	for _, e := range r.Timeline.ElectionsIn(tail.At, stored) {
 		if e.Node == node {
 			c.Mechanism = evidence.OldEntryCounted
 			c.Text += ", when it led again" + histories.InTerm(" in term %d", e.Term)

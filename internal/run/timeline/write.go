@@ -1,4 +1,4 @@
-package story
+package timeline
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 // Write is a write that had taken effect, and that a later read has missed.
 type Write struct {
 	Op     histories.Operation
+	Effect Effect
 	Shown  histories.Operation // whose answer showed that it had taken effect: the write itself, or a read
 	Missed histories.Operation
 	Leader string // that accepted it; the node of Op if no other is known to have led
@@ -22,31 +23,29 @@ type Write struct {
 	// IsFollowed is true if the files of all nodes were searched for its key.
 	IsFollowed bool
 
-	c     *Cluster
-	key   follow.Key
-	value int64
+	t   *Timeline
+	key follow.Key
 }
 
 // DecisiveWrite returns the write that the last answer of a violation has missed, if it is of that kind.
-func (c *Cluster) DecisiveWrite(v checkers.Violation) (*Write, bool) {
+func (t *Timeline) DecisiveWrite(v checkers.Violation) (*Write, bool) {
 	v.Subject = nil // that of a lost write is the write
 	missed, known := evidence.Subject(v)
-	if _, isWrite := valueOf(missed); !known || isWrite && missed.F != "cas" || missed.Node == "" {
+	if !known || isWrite(missed) && missed.F != "cas" || missed.Node == "" {
 		return nil, false
 	}
-	w := &Write{c: c, Missed: missed}
+	w := &Write{t: t, Missed: missed}
 	found := false
 	for _, op := range v.Core {
-		value, isWrite := valueOf(op)
-		if !isWrite || op.IsInitial() || op.Invoked == missed.Invoked || op.Node == "" {
+		if !isWrite(op) || op.IsInitial() || op.Invoked == missed.Invoked || op.Node == "" {
 			continue
 		}
-		candidate := Write{c: c, Op: op, Missed: missed, value: value}
+		candidate := Write{t: t, Op: op, Missed: missed, Effect: EffectOf(op)}
 		shown := slices.IndexFunc(v.Core, func(other histories.Operation) bool {
 			isOwn := other.Invoked == op.Invoked && op.Type == histories.OK
-			return other.Return <= missed.Call && (isOwn || candidate.isSeenBy(other))
+			return other.Return <= missed.Call && (isOwn || candidate.Effect.IsSeenBy(other))
 		})
-		if shown >= 0 && keyOf(op) == keyOf(missed) && !candidate.isSeenBy(missed) && (!found || op.Call > w.Op.Call) {
+		if shown >= 0 && keyOf(op) == keyOf(missed) && !candidate.Effect.IsSeenBy(missed) && (!found || op.Call > w.Op.Call) {
 			candidate.Shown = v.Core[shown]
 			*w = candidate
 			found = true
@@ -55,9 +54,9 @@ func (c *Cluster) DecisiveWrite(v checkers.Violation) (*Write, bool) {
 	if !found || !missesWrite(v, w.Op) {
 		return nil, false
 	}
-	w.Leader = c.leaderOf(w.Op.Node, w.Op.Call, min(w.Op.Return, w.Op.Call+PollDelay))
-	w.key, w.IsFollowed = c.followed(w.Op)
-	w.Term = c.termOfLeader(w.Leader, w.Op)
+	w.Leader = t.leaderOf(w.Op.Node, w.Op.Call, min(w.Op.Return, w.Op.Call+PollDelay))
+	w.key, w.IsFollowed = t.followed(w.Op)
+	w.Term = t.termOfLeader(w.Leader, w.Op)
 	return w, true
 }
 
@@ -71,22 +70,22 @@ func missesWrite(v checkers.Violation, write histories.Operation) bool {
 }
 
 // followed returns the key of an operation, and whether the files of every node show if they have it.
-func (c *Cluster) followed(op histories.Operation) (follow.Key, bool) {
+func (t *Timeline) followed(op histories.Operation) (follow.Key, bool) {
 	key, isOfScript := follow.KeyOf(op)
-	isUnknown := func(node string) bool { return c.keys.Holds(node, key, follow.Latest) == follow.Unknown }
-	return key, isOfScript && len(c.Nodes) > 0 && !slices.ContainsFunc(c.Nodes, isUnknown)
+	isUnknown := func(node string) bool { return t.keys.Holds(node, key, follow.Latest) == follow.Unknown }
+	return key, isOfScript && len(t.Nodes) > 0 && !slices.ContainsFunc(t.Nodes, isUnknown)
 }
 
 // leaderOf returns the leader to which a node has passed a request between two times; itself if none is known.
-func (c *Cluster) leaderOf(node string, from, to time.Duration) string {
+func (t *Timeline) leaderOf(node string, from, to time.Duration) string {
 	leader := node
 	var term uint64
-	for _, other := range c.Nodes {
-		status := c.StatusAt(other, to)
-		if other == node && (leads(status) || leads(c.StatusAt(node, from))) {
+	for _, other := range t.Nodes {
+		status := t.StatusAt(other, to)
+		if other == node && (leads(status) || leads(t.StatusAt(node, from))) {
 			return node
 		}
-		if leads(status) && status.Term >= term && c.Reaches(node, other, from, to) {
+		if leads(status) && status.Term >= term && t.Reaches(node, other, from, to) {
 			leader, term = other, status.Term
 		}
 	}
@@ -94,54 +93,13 @@ func (c *Cluster) leaderOf(node string, from, to time.Duration) string {
 }
 
 // termOfLeader returns the term in which a leader has accepted a write. A request may have waited for the election.
-func (c *Cluster) termOfLeader(leader string, write histories.Operation) uint64 {
+func (t *Timeline) termOfLeader(leader string, write histories.Operation) uint64 {
 	for _, at := range []time.Duration{write.Call, min(write.Return, write.Call+PollDelay)} {
-		if status := c.StatusAt(leader, at); leads(status) {
+		if status := t.StatusAt(leader, at); leads(status) {
 			return status.Term
 		}
 	}
 	return 0
-}
-
-// valueOf returns the value or the element that an operation writes.
-func valueOf(op histories.Operation) (value int64, isWrite bool) {
-	if steps, _ := op.Input.Micros(); len(steps) == 1 && steps[0].F != "r" {
-		return steps[0].Value.Int()
-	}
-	if pair, _ := op.Input.Ints(); len(pair) == 2 && (op.F == "cas" || op.F == "put") {
-		return pair[1], !op.Refused
-	}
-	value, isWrite = op.Input.Int()
-	return value, isWrite && op.F != "read"
-}
-
-func isAcknowledged(op histories.Operation) bool {
-	_, isWrite := valueOf(op)
-	return isWrite && op.Type == histories.OK
-}
-
-func keyOf(op histories.Operation) string {
-	if steps, _ := op.Input.Micros(); len(steps) == 1 {
-		return steps[0].Key
-	}
-	return op.Key
-}
-
-// isSeenBy reports whether the answer to an operation has the value of the write.
-func (w *Write) isSeenBy(op histories.Operation) bool {
-	if keyOf(op) != keyOf(w.Op) || op.Type != histories.OK && !op.Refused {
-		return false
-	}
-	if _, isWrite := valueOf(op); isWrite {
-		pair, _ := op.Input.Ints()
-		return op.F == "cas" && pair[0] == w.value
-	}
-	answer := op.Output
-	if steps, _ := answer.Micros(); len(steps) > 0 {
-		answer = steps[0].Value
-	}
-	elements, _ := answer.Elements()
-	return answer.Equal(histories.Int(w.value)) || !op.Refused && slices.Contains(elements, w.value)
 }
 
 // Name returns the write as a sentence names it.
@@ -149,7 +107,7 @@ func (w *Write) Name() string {
 	if key, isOfScript := follow.KeyOf(w.Op); isOfScript {
 		return "the write of " + key.String()
 	}
-	return "the write of " + histories.Int(w.value).String()
+	return "the write of " + histories.Int(w.Effect.Value).String()
 }
 
 // IsAcknowledged reports whether the write's own answer showed that it had taken effect.
@@ -157,16 +115,16 @@ func (w *Write) IsAcknowledged() bool { return w.Shown.Invoked == w.Op.Invoked }
 
 // ReturnedLater returns the nodes that have answered with the value of the write after it was missed.
 func (w *Write) ReturnedLater() []string {
-	isLater := func(op histories.Operation) bool { return op.Return > w.Missed.Return && w.isSeenBy(op) }
-	return evidence.NodesOf(w.c.Completed(isLater))
+	isLater := func(op histories.Operation) bool { return op.Return > w.Missed.Return && w.Effect.IsSeenBy(op) }
+	return evidence.NodesOf(w.t.Completed(isLater))
 }
 
 // IsSkipped reports whether the node that missed the write had, as the leader, already acknowledged a later one. Its
 // state was therefore not merely behind.
 func (w *Write) IsSkipped() bool {
-	return len(w.c.Completed(func(op histories.Operation) bool {
+	return len(w.t.Completed(func(op histories.Operation) bool {
 		isBetween := op.Call > w.Shown.Return && op.Return < w.Missed.Call
-		return isBetween && isAcknowledged(op) && op.Node == w.Missed.Node && leads(w.c.StatusAt(op.Node, op.Return))
+		return isBetween && isAcknowledged(op) && op.Node == w.Missed.Node && leads(w.t.StatusAt(op.Node, op.Return))
 	})) > 0
 }
 
@@ -178,8 +136,8 @@ func (w *Write) IsLost() bool {
 	if slices.Contains(later, w.Missed.Node) || w.isOverwritten() {
 		return false
 	}
-	isMissedAtEnd := len(w.c.Completed(func(op histories.Operation) bool {
-		return op.Final && op.Type == histories.OK && keyOf(op) == keyOf(w.Op) && !w.isSeenBy(op)
+	isMissedAtEnd := len(w.t.Completed(func(op histories.Operation) bool {
+		return op.Final && op.Type == histories.OK && keyOf(op) == keyOf(w.Op) && !w.Effect.IsSeenBy(op)
 	})) > 0
 	if len(later) == 0 {
 		return isMissedAtEnd || w.IsSkipped()
@@ -191,7 +149,7 @@ func (w *Write) IsLost() bool {
 // missed it returned it later, if that node was cut off from the majority or had been deposed, or if no node was
 // elected or crashed in between. In the last two cases another node must have returned it, unless it was overwritten.
 func (w *Write) IsKept() bool {
-	c, node := w.c, w.Missed.Node
+	t, node := w.t, w.Missed.Node
 	later := w.ReturnedLater()
 	if slices.Contains(later, node) {
 		return true
@@ -199,25 +157,24 @@ func (w *Write) IsKept() bool {
 	if len(later) == 0 && !w.isOverwritten() {
 		return false
 	}
-	own := c.StatusAt(node, w.Missed.Call)
+	own := t.StatusAt(node, w.Missed.Call)
 	isDeposed := leads(own) && own.Term < w.Term
-	isCalm := leads(c.StatusAt(w.Leader, w.Missed.Return)) && !leads(own) &&
-		len(c.ElectionsIn(w.Op.Call, w.Missed.Return+PollDelay))+len(c.Crashes(w.Op.Call, w.Missed.Return)) == 0
-	isWriteCutOff := c.IsIsolated(w.Leader, w.Op.Call, w.Op.Call)
-	return !isWriteCutOff && (isDeposed || isCalm || c.IsIsolated(node, w.Shown.Return, w.Missed.Call))
+	isCalm := leads(t.StatusAt(w.Leader, w.Missed.Return)) && !leads(own) &&
+		len(t.ElectionsIn(w.Op.Call, w.Missed.Return+PollDelay))+len(t.Crashes(w.Op.Call, w.Missed.Return)) == 0
+	isWriteCutOff := t.IsIsolated(w.Leader, w.Op.Call, w.Op.Call)
+	return !isWriteCutOff && (isDeposed || isCalm || t.IsIsolated(node, w.Shown.Return, w.Missed.Call))
 }
 
 // isOverwritten reports whether another write of the key may have taken effect afterwards.
 func (w *Write) isOverwritten() bool {
-	return len(w.c.Completed(func(op histories.Operation) bool {
-		_, isWrite := valueOf(op)
-		return isWrite && keyOf(op) == keyOf(w.Op) && op.Type != histories.Fail && op.Invoked != w.Op.Invoked &&
+	return len(w.t.Completed(func(op histories.Operation) bool {
+		return isWrite(op) && keyOf(op) == keyOf(w.Op) && op.Type != histories.Fail && op.Invoked != w.Op.Invoked &&
 			op.Return > w.Op.Call
 	})) > 0
 }
 
-// Change is the first time at which a node was seen to have the write in its files, or to have lost it.
-type Change struct {
+// Copy is the first time at which a node was seen to have the write in its files, or to have lost it.
+type Copy struct {
 	Node string
 	At   time.Duration
 	// Crash is that at which the node lost the write; nil if it was running.
@@ -227,8 +184,8 @@ type Change struct {
 }
 
 // Stores returns the nodes that may have stored the write until a time, in that order.
-func (w *Write) Stores(until time.Duration) (stores []Change) {
-	for _, step := range w.c.keys.Path(w.key) {
+func (w *Write) Stores(until time.Duration) (stores []Copy) {
+	for _, step := range w.t.keys.Path(w.key) {
 		if step.Kind != follow.Stored || !w.mayPrecede(step, until) || slices.Contains(NodesOf(stores), step.Node) {
 			continue
 		}
@@ -236,9 +193,9 @@ func (w *Write) Stores(until time.Duration) (stores []Change) {
 		if w.mayPrecede(step, w.Shown.Return) { // a poll may have seen it only after the answer
 			at = min(at, w.Shown.Return)
 		}
-		stores = append(stores, Change{Node: step.Node, At: at})
+		stores = append(stores, Copy{Node: step.Node, At: at})
 	}
-	slices.SortStableFunc(stores, func(a, b Change) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(stores, func(a, b Copy) int { return cmp.Compare(a.At, b.At) })
 	return stores
 }
 
@@ -248,29 +205,29 @@ func (w *Write) mayPrecede(store follow.Step, at time.Duration) bool {
 	if store.By <= at || store.After >= at {
 		return store.By <= at
 	}
-	isSender := func(e Election) bool { return e.Node != store.Node && w.c.Reaches(e.Node, store.Node, e.At, at) }
-	return w.c.Reaches(w.Leader, store.Node, w.Op.Call, at) ||
-		slices.ContainsFunc(w.c.ElectionsIn(w.Op.Call, at), isSender)
+	isSender := func(e Election) bool { return e.Node != store.Node && w.t.Reaches(e.Node, store.Node, e.At, at) }
+	return w.t.Reaches(w.Leader, store.Node, w.Op.Call, at) ||
+		slices.ContainsFunc(w.t.ElectionsIn(w.Op.Call, at), isSender)
 }
 
-// NodesOf returns the sorted nodes of some changes.
-func NodesOf(changes []Change) []string {
-	return slices.Sorted(slices.Values(lists.Map(changes, func(c Change) string { return c.Node })))
+// NodesOf returns the sorted nodes of some copies.
+func NodesOf(copies []Copy) []string {
+	return slices.Sorted(slices.Values(lists.Map(copies, func(c Copy) string { return c.Node })))
 }
 
 // Losses returns when the write disappeared from the files of each node, until the answer that missed it.
-func (w *Write) Losses() (losses []Change) {
+func (w *Write) Losses() (losses []Copy) {
 	synced := make(map[string]bool)
-	for _, step := range w.c.keys.Path(w.key) {
+	for _, step := range w.t.keys.Path(w.key) {
 		synced[step.Node] = synced[step.Node] || step.Kind == follow.Synced
 		if step.Kind != follow.Gone || step.After > w.Missed.Return || slices.Contains(NodesOf(losses), step.Node) {
 			continue
 		}
-		loss := Change{Node: step.Node, At: min(step.By, w.Missed.Call), WasSynced: synced[step.Node]}
-		for _, crash := range w.c.Crashes(w.Op.Call, w.Missed.Return) {
+		loss := Copy{Node: step.Node, At: min(step.By, w.Missed.Call), WasSynced: synced[step.Node]}
+		for _, crash := range w.t.Crashes(w.Op.Call, w.Missed.Return) {
 			// A restart can also wait for a quorum, so an entry that a leader has replaced meanwhile is not meant.
-			isReplaced := slices.ContainsFunc(w.c.ElectionsIn(crash.At, step.After), func(e Election) bool {
-				return e.Node != step.Node && w.c.Reaches(e.Node, step.Node, e.At, step.By)
+			isReplaced := slices.ContainsFunc(w.t.ElectionsIn(crash.At, step.After), func(e Election) bool {
+				return e.Node != step.Node && w.t.Reaches(e.Node, step.Node, e.At, step.By)
 			})
 			if crash.Node == step.Node && crash.began <= step.By && step.After <= crash.restarted && !isReplaced {
 				loss.Crash = &crash
@@ -286,12 +243,17 @@ func (w *Write) IsOn(node string, at time.Duration) follow.Answer {
 	if !w.IsFollowed {
 		return follow.Unknown
 	}
-	return w.c.keys.Holds(node, w.key, at)
+	return w.t.keys.Holds(node, w.key, at)
+}
+
+// IsUnsynced reports whether a node was seen not to have synced the write at a time.
+func (w *Write) IsUnsynced(node string, at time.Duration) bool {
+	return w.t.keys.SeesSyncs(node) && w.t.keys.IsSynced(node, w.key, at) == follow.No
 }
 
 // Successor returns the first leader that was elected without the write after it had taken effect.
 func (w *Write) Successor() (Election, bool) {
-	for _, e := range w.c.ElectionsIn(w.Shown.Return, w.Missed.Return) {
+	for _, e := range w.t.ElectionsIn(w.Shown.Return, w.Missed.Return) {
 		if w.IsOn(e.Node, e.At) == follow.No {
 			return e, true
 		}
@@ -302,16 +264,16 @@ func (w *Write) Successor() (Election, bool) {
 // Rival returns another leader that took over while the write waited at a leader that was cut off. If no poll shows
 // one, it is a node that acknowledged writes meanwhile.
 func (w *Write) Rival() (Election, bool) {
-	c := w.c
-	isCutOff := func(at time.Duration) bool { return c.IsIsolated(w.Leader, at, at) }
-	for _, e := range c.ElectionsIn(w.Op.Call, w.Shown.Return) {
+	t := w.t
+	isCutOff := func(at time.Duration) bool { return t.IsIsolated(w.Leader, at, at) }
+	for _, e := range t.ElectionsIn(w.Op.Call, w.Shown.Return) {
 		if e.Node != w.Leader && (e.Term > w.Term || e.Term == 0) && isCutOff(e.At) {
 			return e, true
 		}
 	}
-	others := c.Completed(func(op histories.Operation) bool {
+	others := t.Completed(func(op histories.Operation) bool {
 		return isAcknowledged(op) && op.Call > w.Op.Call && op.Return < w.Shown.Return &&
-			!c.Reaches(op.Node, w.Leader, op.Call, op.Return) && c.IsIsolated(w.Leader, op.Call, op.Return)
+			!t.Reaches(op.Node, w.Leader, op.Call, op.Return) && t.IsIsolated(w.Leader, op.Call, op.Return)
 	})
 	if len(others) == 0 {
 		return Election{}, false
@@ -322,23 +284,23 @@ func (w *Write) Rival() (Election, bool) {
 // PrecedesRepair reports whether the files show that the write was acknowledged before its leader had any of the writes
 // that others had committed meanwhile. Its entry had then not been replaced yet.
 func (w *Write) PrecedesRepair() bool {
-	others := w.c.Completed(func(op histories.Operation) bool {
+	others := w.t.Completed(func(op histories.Operation) bool {
 		return isAcknowledged(op) && op.Node != w.Leader && op.Call > w.Op.Call && op.Return < w.Shown.Return
 	})
 	return w.IsFollowed && len(others) > 0 && !slices.ContainsFunc(others, func(op histories.Operation) bool {
 		key, _ := follow.KeyOf(op)
-		return w.c.keys.Holds(w.Leader, key, w.Shown.Return) != follow.No
+		return w.t.keys.Holds(w.Leader, key, w.Shown.Return) != follow.No
 	})
 }
 
 // HasCommitted reports whether a leader acknowledged a write that it had received after its election, before the next
 // one. That commits all earlier entries too (Raft paper, section 5.4.2).
-func (c *Cluster) HasCommitted(e Election) bool {
+func (t *Timeline) HasCommitted(e Election) bool {
 	until := histories.Forever
-	if next := c.ElectionsIn(e.At, until); len(next) > 0 {
+	if next := t.ElectionsIn(e.At, until); len(next) > 0 {
 		until = next[0].At
 	}
-	return len(c.Completed(func(op histories.Operation) bool {
+	return len(t.Completed(func(op histories.Operation) bool {
 		return isAcknowledged(op) && op.Node == e.Node && op.Call >= e.At && op.Return <= until
 	})) > 0
 }
@@ -352,14 +314,13 @@ type Tail struct {
 }
 
 // TailOf returns the first tail that a node got in the recent past of a time.
-func (c *Cluster) TailOf(node string, before time.Duration) (Tail, bool) {
-	since, _ := c.beginning(before)
-	writes := c.Completed(func(op histories.Operation) bool {
-		_, isWrite := valueOf(op)
+func (t *Timeline) TailOf(node string, before time.Duration) (Tail, bool) {
+	since, _ := t.Beginning(before)
+	writes := t.Completed(func(op histories.Operation) bool {
 		// A write also fails when its entry is replaced, but a node that refuses one does so at once.
-		hasWaited := isWrite && op.Type != histories.OK && op.Return-op.Call > PollDelay/2
+		hasWaited := isWrite(op) && op.Type != histories.OK && op.Return-op.Call > PollDelay/2
 		isRecent := op.Node == node && since <= op.Call && op.Call < before
-		return hasWaited && isRecent && leads(c.StatusAt(node, op.Call)) && c.IsIsolated(node, op.Call, op.Call)
+		return hasWaited && isRecent && leads(t.StatusAt(node, op.Call)) && t.IsIsolated(node, op.Call, op.Call)
 	})
 	if len(writes) == 0 {
 		return Tail{}, false
@@ -368,26 +329,25 @@ func (c *Cluster) TailOf(node string, before time.Duration) (Tail, bool) {
 	for _, op := range writes {
 		tail.At = min(tail.At, op.Call)
 	}
-	tail.Term = c.StatusAt(node, tail.At).Term
+	tail.Term = t.StatusAt(node, tail.At).Term
 	tail.Writes = len(lists.Filter(writes, func(op histories.Operation) bool {
-		return c.StatusAt(node, op.Call).Term == tail.Term
+		return t.StatusAt(node, op.Call).Term == tail.Term
 	}))
 	return tail, true
 }
 
 // Unreplicated returns those of some nodes that stored none of the writes which another of them stored in a period. It
 // returns none unless the files show that.
-func (c *Cluster) Unreplicated(nodes []string, from, to time.Duration) []string {
+func (t *Timeline) Unreplicated(nodes []string, from, to time.Duration) []string {
 	holders := make(map[string]bool)
-	for _, op := range c.Completed(func(op histories.Operation) bool {
-		_, isWrite := valueOf(op)
-		return isWrite && op.Type != histories.Fail && from <= op.Call && op.Call <= to && slices.Contains(nodes, op.Node)
+	for _, op := range t.Completed(func(op histories.Operation) bool {
+		return isWrite(op) && op.Type != histories.Fail && from <= op.Call && op.Call <= to && slices.Contains(nodes, op.Node)
 	}) {
-		key, isFollowed := c.followed(op)
+		key, isFollowed := t.followed(op)
 		if !isFollowed {
 			return nil
 		}
-		for _, step := range c.keys.Path(key) {
+		for _, step := range t.keys.Path(key) {
 			holders[step.Node] = holders[step.Node] || step.After < to
 		}
 	}

@@ -1,7 +1,8 @@
-package evidence
+package timeline
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -14,24 +15,28 @@ type Fault struct {
 	Kind                             string // its name in schedules
 	Name, Target, Detail             string
 	Group                            string // the Raft group of the target, if there are several
+	Params                           map[string]string
 	Nodes, Cut                       []string
 	Inject, TookEffect, Heal, Healed time.Duration
 	HasEffect, HasHeal, HasEnded     bool // HasEnded: Healed is known
 	InjectTook, HealTook             time.Duration
 	Canceled                         bool // the clients ended before it could take effect
 	LosesPower                       bool // see [IsPowerFailure]
+	MayEnd                           bool // the processes of its nodes may exit
 	Proof                            []string
-	Trouble                          string // why it did not take effect, or was not healed
+	Trouble                          string                  // why it did not take effect, or was not healed
+	Course                           histories.FaultInterval // its events
 }
 
-// Faults follows each fault through its phases, in order of injection.
-func Faults(events []histories.Event) []Fault {
+// faultsIn follows each fault through its phases, in order of injection.
+func faultsIn(events []histories.Event) []Fault {
 	var faults []Fault
 	for _, step := range histories.FaultIntervals(events) {
 		first := step.Events[0]
 		fault := Fault{
 			ID: first.Fault.ID, Kind: first.Fault.Name, Name: histories.FaultTitle(first.Fault.Name),
 			Target: first.Fault.Target, Inject: first.Time, LosesPower: IsPowerFailure(first.Fault),
+			Params: first.Fault.Params, Course: step,
 		}
 		for _, e := range step.Events {
 			fault.note(e)
@@ -49,6 +54,7 @@ func (f *Fault) note(e histories.FaultEvent) {
 	if len(fault.Cut) > 0 {
 		f.Cut = fault.Cut
 	}
+	f.MayEnd = f.MayEnd || fault.MayEnd
 	f.Group = cmp.Or(fault.Group, f.Group)
 	f.Detail = cmp.Or(fault.Detail, f.Detail)
 	for _, line := range fault.Proof {
@@ -79,4 +85,37 @@ func (f *Fault) End(limit time.Duration) time.Duration {
 		return f.Healed
 	}
 	return limit
+}
+
+// activeUntil returns when the nemesis began to heal the fault.
+func (f *Fault) activeUntil() time.Duration {
+	if f.HasHeal {
+		return f.Heal
+	}
+	return f.End(histories.Forever)
+}
+
+// IsActive reports whether the fault had taken effect at a time, and its healing had not begun.
+func (f *Fault) IsActive(at time.Duration) bool {
+	return f.HasEffect && f.TookEffect <= at && at < f.activeUntil()
+}
+
+// IsHealing reports whether the nemesis had begun to heal the fault at a time.
+func (f *Fault) IsHealing(at time.Duration) bool { return f.activeUntil() <= at }
+
+// Damages reports whether the fault can leave other files behind than a process that is killed.
+func (f *Fault) Damages() bool { return f.LosesPower || f.Kind == "disk" || f.Kind == "file" }
+
+// ChangesMembers reports whether a fault has changed the members, so that the size of a majority is unknown.
+func (t *Timeline) ChangesMembers() bool {
+	return slices.ContainsFunc(t.Faults, func(f Fault) bool {
+		return t.Effects[f.Kind].Rejoins || f.Kind == "demote" || f.Kind == "promote"
+	})
+}
+
+// HasClockFault reports whether a fault had changed the clock of a node at a time.
+func (t *Timeline) HasClockFault(node string, at time.Duration) bool {
+	return slices.ContainsFunc(t.faults, func(f Fault) bool {
+		return f.Kind == "clock" && f.IsActive(at) && slices.Contains(f.Nodes, node)
+	})
 }

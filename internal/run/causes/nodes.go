@@ -12,51 +12,13 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
-
-// node is the last status that a node reported; Up is that of the last poll.
-type node struct {
-	histories.Status
-	restarted bool // a fault has ended its process since
-}
-
-// hasGroups reports whether the status is that of several Raft groups, so that the node has no single role.
-func (n node) hasGroups() bool { return n.Groups != nil }
-
-func (r *Run) nodesAt(until time.Duration) map[string]node {
-	nodes := make(map[string]node)
-	for i := 0; i < len(r.History) && r.History[i].Time <= until; i++ {
-		switch e := &r.History[i]; {
-		case e.Status != nil && e.Status.Up:
-			nodes[e.Node] = node{Status: *e.Status}
-		case e.Status != nil:
-			n := nodes[e.Node]
-			n.Up = false
-			nodes[e.Node] = n
-		case e.Fault != nil && e.Fault.Phase == histories.TookEffect &&
-			r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded:
-			for _, name := range e.Fault.Nodes {
-				if n, known := nodes[name]; known {
-					nodes[name] = node{n.Status, true}
-				}
-			}
-		}
-	}
-	return nodes
-}
-
-// changesMembers reports whether a fault has changed the members, so that the size of a majority is unknown.
-func (r *Run) changesMembers() bool {
-	return slices.ContainsFunc(r.History, func(e histories.Event) bool {
-		return e.Fault != nil && (r.Faults[e.Fault.Name].Rejoins || e.Fault.Name == "demote" || e.Fault.Name == "promote")
-	})
-}
 
 // isolated reports whether the node of an operation was in a minority from its start to its return. A request that was
 // sent again may have gone to another node.
 func (r *Run) isolated(op histories.Operation) bool {
-	return op.Attempts <= 1 && r.cluster().IsIsolated(op.Node, op.Call, op.Return)
+	return op.Attempts <= 1 && r.Timeline.IsIsolated(op.Node, op.Call, op.Return)
 }
 
 // differentStatesOfOneLog: nodes differ although their logs cannot, so the bug is in what they make of the entries.
@@ -72,15 +34,9 @@ func (r *Run) differentStatesOfOneLog() Cause {
 // logsAgree reports whether the nodes must have the same entries, because their traces say so, or because all entries
 // are from one leader.
 func (r *Run) logsAgree() bool {
-	type leadership struct {
-		node string
-		term uint64
-	}
-	leaders := make(map[leadership]bool)
-	for i := range r.History {
-		if e := &r.History[i]; e.Status != nil && e.Status.Up && e.Status.Role == "leader" {
-			leaders[leadership{e.Node, e.Status.Term}] = true
-		}
+	leaders := make(map[timeline.Election]bool)
+	for _, e := range r.Timeline.Elections {
+		leaders[timeline.Election{Node: e.Node, Term: e.Term}] = true
 	}
 	return len(leaders) == 1 || r.tracesAreCorrect()
 }
@@ -120,8 +76,8 @@ func (r *Run) stall() Cause {
 	} else {
 		return Cause{}
 	}
-	after := r.nodesAt(c.At)
-	if len(after) == 0 || slices.ContainsFunc(slices.Collect(maps.Values(after)), node.hasGroups) {
+	after := r.Timeline.ReportsUntil(c.At)
+	if len(after) == 0 || r.Timeline.HasGroups {
 		return Cause{}
 	}
 	text, p, mechanism := r.leadership(from, c.At, silent)
@@ -129,7 +85,7 @@ func (r *Run) stall() Cause {
 	c.Mechanism = mechanism
 	c.Text = fmt.Sprintf("from %s on %s.", checkers.Clock(from), text)
 	hasNoLeader := mechanism == evidence.StalledElection || mechanism == evidence.UnlearnedTerm
-	if lacking := r.cluster().Unreplicated(silent, from, c.At); len(lacking) > 0 && !hasNoLeader {
+	if lacking := r.Timeline.Unreplicated(silent, from, c.At); len(lacking) > 0 && !hasNoLeader {
 		c.Text += " None of its new entries reached the files of " + lists.And(lacking) + "."
 		c.Mechanism = evidence.StalledReplication
 		c = c.in(part(catchUp, replication, snapshot))
@@ -144,13 +100,13 @@ func (r *Run) stall() Cause {
 // leadership compares the connected nodes at the beginning and the end of a stall. A node that is cut off raises its
 // term without any effect on them.
 func (r *Run) leadership(from, to time.Duration, silent []string) (string, place, evidence.Mechanism) {
-	before, after := r.nodesAt(from), r.nodesAt(to)
+	before, after := r.Timeline.ReportsUntil(from), r.Timeline.ReportsUntil(to)
 	var first, last uint64
 	var leader, outsider string
 	var roles []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		n := after[name]
-		reaches := func(other string) bool { return r.cluster().Reaches(name, other, from, to) }
+		reaches := func(other string) bool { return r.Timeline.Reaches(name, other, from, to) }
 		if !slices.ContainsFunc(silent, reaches) {
 			if n.Up && n.Role == "leader" {
 				outsider = name
@@ -170,7 +126,7 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 		}
 	}
 	who := " (" + strings.Join(roles, ", ") + ")"
-	elected := lists.Filter(r.cluster().ElectionsIn(from, to), func(e story.Election) bool {
+	elected := lists.Filter(r.Timeline.ElectionsIn(from, to), func(e timeline.Election) bool {
 		return slices.Contains(silent, e.Node)
 	})
 	leader = cmp.Or(leader, outsider)
@@ -190,7 +146,7 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 	case leader == "":
 		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes"),
 			evidence.StalledElection
-	case !r.changesMembers() && r.cluster().IsIsolated(leader, from, to):
+	case !r.Timeline.ChangesMembers() && r.Timeline.IsIsolated(leader, from, to):
 		return leader + " remained the leader while it was cut off from most nodes, and they elected no other" + who,
 			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),
 			evidence.StalledElection
@@ -201,7 +157,7 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 
 // areTermsApart reports whether one of some nodes is at least two terms behind another. A difference of one blocks no
 // election, because a pre-vote is for the next term.
-func areTermsApart(nodes map[string]node, names []string) bool {
+func areTermsApart(nodes map[string]timeline.Report, names []string) bool {
 	reporting := lists.Filter(names, func(name string) bool {
 		return nodes[name].Up && nodes[name].Term > 0 && !nodes[name].AppliedTerm
 	})

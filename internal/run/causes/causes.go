@@ -1,0 +1,313 @@
+// Package causes names the likely cause of an invalid run. A checker reports a symptom, such as a stale read. The cause
+// is the earliest finding about a node or, without one, a pattern in the answers of the nodes. A cause never changes a
+// verdict, and says how sure it is.
+package causes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
+)
+
+// Cause is the likely cause of a run's violations.
+type Cause struct {
+	Text      string // empty: no cause was found
+	Certainty string // "proven", "likely" or "possible", with the reason
+	LookAt    string // the part of an implementation; empty: unknown
+	// Layers are the one or two layers in which the bug most likely is. If the evidence fits more, both are empty.
+	Layers  [2]string
+	Checker string // whose evidence shows the cause; empty: the first violation does
+	At      time.Duration
+	Finding string // the part of Text that is a checker's own explanation; empty: Text has none
+	// Mechanism is the same for all failures of one bug; empty: the evidence fits several.
+	Mechanism evidence.Mechanism
+}
+
+// The layers of an implementation, as mutants declare them.
+const (
+	consensus    = "consensus" // elections, terms and votes
+	replication  = "log"
+	snapshot     = "snapshot"
+	storage      = "storage"
+	server       = "server" // which answers clients
+	stateMachine = "state machine"
+	sessions     = "sessions"
+	membership   = "membership"
+	reads        = "reads"
+)
+
+// Advice says where to look, in a sentence; "" if that is unknown.
+func (c Cause) Advice() string {
+	switch {
+	case c.LookAt == "":
+		return ""
+	case c.Layers[0] == "":
+		return "Look at " + c.LookAt + "."
+	}
+	return "Look at " + c.LookAt + " (layer: " + strings.TrimSuffix(strings.Join(c.Layers[:], " or "), " or ") + ")."
+}
+
+// Untimed is the time of a finding without one.
+const Untimed = evidence.Untimed
+
+// Run is what a cause is concluded from.
+type Run struct {
+	Results    []checkers.Result
+	Violations []checkers.Violation // of all results, that of the headline first
+	History    []histories.Event
+	Nodes      []string
+	Faults     histories.FaultEffects
+	// TimeOf returns when an invariant was violated, or Untimed.
+	TimeOf func(invariants.Violation) time.Duration
+	Keys   *follow.Record // where the keys of a script were stored; may be nil
+	// Timeline is that of the history; nil: [Run.Likely] builds it.
+	Timeline *timeline.Timeline
+}
+
+// Likely returns the likely cause.
+func (r *Run) Likely() Cause {
+	own := *r
+	if own.Timeline == nil {
+		own.Timeline = timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
+	}
+	return own.likely()
+}
+
+func (r *Run) likely() Cause {
+	first := r.firstFinding()
+	late := first.At != Untimed && first.At > r.noticed()
+	if first.Text != "" && !late && !r.isSymptomOfLoss(first) {
+		return first
+	}
+	for _, pattern := range []func() Cause{
+		r.failedWrite, r.writtenTwice, r.secondLeader, r.followedWrite, r.minorityWrite, r.deposedLeader,
+		r.deposedWriter, r.unsynced,
+	} {
+		if c := pattern(); c.Text != "" {
+			return c
+		}
+	}
+	if first.Text != "" {
+		first.Certainty = "possible: this happened after the first wrong answer, and may be another symptom"
+		return first
+	}
+	for _, pattern := range []func() Cause{
+		r.differentStatesOfOneLog, r.diverged, r.oldValue, r.wrongResult, r.unfollowedWrite, r.lostInElection,
+		r.differentStates, r.oneNode, r.stall, r.neededFollower,
+	} {
+		if c := pattern(); c.Text != "" {
+			return c
+		}
+	}
+	return Cause{}
+}
+
+// noticed returns when the clients or the final states first showed a violation, or Untimed.
+func (r *Run) noticed() time.Duration {
+	at := Untimed
+	if len(r.Violations) > 0 {
+		at = r.Violations[0].At
+	}
+	if e, _ := violated[*checkers.ServingEvidence](r); e != nil && len(e.Silent) > 0 {
+		at = min(at, e.Silent[0].To)
+	}
+	if e, _ := violated[*checkers.AgreementEvidence](r); e != nil && len(e.States) > 0 {
+		at = min(at, e.States[0].Time)
+	}
+	return at
+}
+
+// isUnrelated reports whether an exit explains nothing, because it came after the violation. It still does if the node
+// complains of entries that are lost or replaced, which may have happened much earlier.
+func (r *Run) isUnrelated(end checkers.ProcessEnd) bool {
+	text := r.exit(end).Text
+	return end.Time > r.noticed() && !missingEntries.MatchString(text) && !replacedEntry.MatchString(text)
+}
+
+// isOfLaterExit reports whether a line of a log is the crash of a node whose first exit came after the violation.
+func (r *Run) isOfLaterExit(line checkers.LogLine) bool {
+	e, _ := violated[*checkers.ExitsEvidence](r)
+	if e == nil || !known.IsCrash(strings.ReplaceAll(line.Kind, " ", "-")) {
+		return false
+	}
+	isUnexpected := func(end checkers.ProcessEnd) bool { return end.Node == line.Node && end.Excused == "" }
+	at := slices.IndexFunc(e.Ends, isUnexpected)
+	return at >= 0 && e.Ends[at].Time > r.noticed()
+}
+
+// in returns the cause with its place.
+func (c Cause) in(p place) Cause {
+	c.LookAt, c.Layers = p.lookAt, [2]string{}
+	copy(c.Layers[:], p.layers)
+	return c
+}
+
+// firstFinding returns the earliest finding about a node. The time until a client sees its effect has no limit: a lost
+// entry can be read much later.
+func (r *Run) firstFinding() Cause {
+	var found []Cause
+	for _, result := range r.Results {
+		if result.Verdict != checkers.Invalid {
+			continue
+		}
+		for _, c := range r.findings(result) {
+			c.Checker = result.Checker
+			found = append(found, c)
+		}
+	}
+	if len(found) == 0 {
+		return Cause{}
+	}
+	return slices.MinFunc(found, func(a, b Cause) int { return cmp.Compare(a.At, b.At) })
+}
+
+func (r *Run) findings(result checkers.Result) (found []Cause) {
+	switch e := result.Evidence.(type) {
+	case *checkers.InvariantsEvidence:
+		source := "traces"
+		if len(e.Untraced) > 0 && len(e.Nodes) == 0 {
+			source = "status"
+		}
+		for _, v := range e.Report.Violations {
+			found = append(found, Cause{
+				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
+				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
+				At:        r.TimeOf(v), Finding: v.Explanation, Mechanism: r.mechanismOf(v),
+			}.in(r.placeOf(v)))
+		}
+	case *checkers.LeadersEvidence:
+		for _, conflict := range e.Conflicts {
+			found = append(found, r.twoLeaders(conflict))
+		}
+	case *checkers.ExitsEvidence:
+		for _, end := range e.Ends {
+			if end.Excused == "" && !r.isUnrelated(end) {
+				found = append(found, r.exit(end))
+			}
+		}
+	case *checkers.Table:
+		if p, hasPlace := checkerPlaces[result.Checker]; hasPlace {
+			found = append(found, Cause{Text: result.Summary, Certainty: "proven by the nodes' own records", At: Untimed}.in(p))
+		}
+	case *checkers.LogsEvidence:
+		for _, line := range e.Found {
+			if line.Excused == "" && !r.isOfLaterExit(line) {
+				found = append(found, Cause{
+					Text: line.Node + " logged: " + line.Text, Certainty: "likely: a correct node logs no such line", At: Untimed,
+				})
+			}
+		}
+	}
+	return found
+}
+
+// twoLeaders has the time at which a second node reported that it leads the term.
+func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
+	nodes := lists.Join(conflict.Claims, " and ", func(claim checkers.Leadership) string { return claim.Node })
+	c := Cause{
+		Text:      fmt.Sprintf("%s were leaders of the same term %d.", nodes, conflict.Term),
+		Certainty: "proven by the nodes' own reports", At: Untimed,
+	}.in(r.placeOf(invariants.Violation{Invariant: invariants.ElectionSafety}))
+	first := ""
+	for i := range r.History {
+		if e := &r.History[i]; conflict.IsClaim(e.Status) {
+			if first = cmp.Or(first, e.Node); first != e.Node {
+				c.At = e.Time
+				break
+			}
+		}
+	}
+	claims := r.Timeline.LeadersOf(conflict.Term)
+	if len(claims) < 2 || r.Timeline.ChangesMembers() {
+		return c
+	}
+	return r.withVotes(c, claims[0].At, claims[1].At)
+}
+
+// secondLeader: before the first wrong answer, a term had a second leader that no poll shows.
+func (r *Run) secondLeader() Cause {
+	if len(r.Violations) == 0 || r.Timeline.ChangesMembers() {
+		return Cause{}
+	}
+	for _, e := range r.Timeline.ElectionsIn(0, r.Violations[0].At) {
+		if !e.IsUnpolled {
+			continue
+		}
+		first := r.Timeline.LeadersOf(e.Term)[0]
+		return r.withVotes(Cause{
+			Text: fmt.Sprintf("term %d had two leaders: %s acknowledged a write in it while %s, which had won it, was cut off.",
+				e.Term, e.Node, first.Node),
+			Certainty: "likely: the terms are from polls, which missed the second leader", At: e.At,
+		}, first.At, e.At)
+	}
+	return Cause{}
+}
+
+// withVotes completes the cause of two leaders, who were elected at two times, by whether a voter can have forgotten
+// its vote. That takes a restart after the first election began.
+func (r *Run) withVotes(c Cause, first, second time.Duration) Cause {
+	for _, crash := range slices.Backward(r.Timeline.Crashes(first-timeline.PollDelay, second)) {
+		c.Mechanism = evidence.ForgottenVote
+		c.Text += fmt.Sprintf(" Between their elections, %s restarted after its %s at %s.", crash.Node, crashName(crash),
+			checkers.Clock(crash.At))
+		return c.in(part("whether the vote and the term are synced before a node answers, and restored at a start",
+			consensus, storage))
+	}
+	c.Mechanism = evidence.TwoLeaders
+	c.Text += " No node restarted between their elections."
+	return c.in(part("whether a candidate counts only votes of its current term, and a node votes once in a term",
+		consensus))
+}
+
+// mechanismOf returns the mechanism of a violated invariant, if it has only one.
+func (r *Run) mechanismOf(v invariants.Violation) evidence.Mechanism {
+	switch {
+	case v.Invariant == invariants.TermMonotone && !r.fellWhileRunning(v):
+		return evidence.ForgottenTerm
+	case v.Invariant == invariants.UpToDateVotes:
+		return evidence.OutdatedLeader
+	}
+	return ""
+}
+
+// exit names a process with the line of its log that explains the exit: the very last line is often a stack frame.
+func (r *Run) exit(end checkers.ProcessEnd) Cause {
+	text, _, _ := strings.Cut(end.Text, "\n")
+	if end.Exit != nil {
+		if line, _ := checkers.CauseOf(end.Exit.Tail); !strings.Contains(text, line) {
+			text += "; its log has: " + line
+		}
+	}
+	if !strings.HasPrefix(text, end.Node) {
+		text = end.Node + ": " + text
+	}
+	c := Cause{
+		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
+		Certainty: "likely: the first exit that no fault explains",
+	}
+	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil && stop.Damages() {
+		c.Mechanism = evidence.FailedStart
+	}
+	return c.in(r.placeOfExit(end, text))
+}
+
+// violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.
+func violated[E checkers.Evidence](r *Run) (evidence E, checker string) {
+	for _, result := range r.Results {
+		if e, is := result.Evidence.(E); is && result.Verdict == checkers.Invalid {
+			return e, result.Checker
+		}
+	}
+	return evidence, ""
+}

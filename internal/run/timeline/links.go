@@ -1,0 +1,56 @@
+package timeline
+
+import (
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// CutAt returns the links that were certainly cut at a time, as in [histories.Fault].Cut.
+func (t *Timeline) CutAt(at time.Duration) (links []string) {
+	for i := range t.faults {
+		if f := &t.faults[i]; f.IsActive(at) {
+			links = append(links, f.Cut...)
+		}
+	}
+	return links
+}
+
+// cutDuring returns the links that were cut for all of a period, even if one partition replaced another.
+func (t *Timeline) cutDuring(from, to time.Duration) []string {
+	links := t.CutAt(from)
+	for i := 0; i < len(t.faults) && len(links) > 0; i++ {
+		if healed := t.faults[i].activeUntil(); from < healed && healed < to {
+			remaining := t.CutAt(healed)
+			links = lists.Filter(links, func(link string) bool { return slices.Contains(remaining, link) })
+		}
+	}
+	return links
+}
+
+// IsIsolated reports whether a node was in a minority for all of a period.
+func (t *Timeline) IsIsolated(node string, from, to time.Duration) bool {
+	links := t.cutDuring(from, to)
+	return len(links) > 0 && Isolates(links, t.Nodes, node)
+}
+
+// Reaches reports whether the messages of one node may have arrived at another at some time of a period.
+func (t *Timeline) Reaches(sender, receiver string, from, to time.Duration) bool {
+	return !slices.Contains(t.cutDuring(from, to), sender+">"+receiver)
+}
+
+// Isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
+// of the nodes, even through other nodes.
+func Isolates(cut, nodes []string, node string) bool {
+	reached := []string{node}
+	for i := 0; i < len(reached); i++ {
+		for _, other := range nodes {
+			if !slices.Contains(reached, other) && !slices.Contains(cut, reached[i]+">"+other) &&
+				!slices.Contains(cut, other+">"+reached[i]) {
+				reached = append(reached, other)
+			}
+		}
+	}
+	return slices.Contains(nodes, node) && 2*len(reached) <= len(nodes)
+}
