@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -36,7 +37,8 @@ type cluster struct {
 	observer *phases.Observer
 	nemesis  *phases.Simulated
 	clients  *clients
-	closing  sync.WaitGroup // Close of the processes that were killed
+	phases   atomic.Pointer[phases.Run] // nil until the test begins
+	closing  sync.WaitGroup             // Close of the processes that were killed
 
 	mu       sync.Mutex       // guards the rest; never held while a goroutine waits for time
 	nodes    map[string]*Node // the running ones
@@ -80,6 +82,9 @@ func (c *cluster) observed(e histories.Event) { phases.Observed(c.history, e) }
 // log adds a line to the log of a node, and lets the nemesis act on it before the node continues.
 func (c *cluster) log(node string, level slog.Level, line string) {
 	c.logs[node].Print(fmt.Sprintf("%12.6f %-5s %s", c.history.Elapsed().Seconds(), level, line))
+	if run := c.phases.Load(); run != nil && c.plan.Rules { // a script looks for snapshots in the logs
+		run.Logged(node, line, false, 0)
+	}
 	c.happened(schedule.Event{Node: node, Log: line})
 }
 

@@ -9,9 +9,10 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-// assumed describes a system whose times are not known. Its election is that of the defaults of most libraries.
+// assumed describes a system whose times are not known. Its election is that of the defaults of most libraries. Many
+// a Raft counts its votes only when a reply arrives, so a single node is tested only if Plan.Nodes asks for it.
 var assumed = explore.System{
-	Election: 1500 * time.Millisecond, Throughput: 100,
+	Election: 1500 * time.Millisecond, Throughput: 100, MinNodes: 2,
 	Workloads: []string{register.Usual, register.Usual, register.Contention},
 }
 
@@ -60,7 +61,7 @@ func (p *Plan) of(seed uint64) *Plan {
 	if g.Workload == nil {
 		options := register.OptionsOf(test.Workload, test.Keys, 0, nil)
 		options.Zipfian = test.KeyDistribution == "zipfian"
-		drawn.Workload, _ = register.New(options) // they are valid
+		drawn.useRegisters(options)
 	}
 	return &drawn
 }

@@ -62,7 +62,15 @@ func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
 	if strings.HasPrefix(t.Name(), "Fuzz") { // its input has seed and faults
 		return line
 	}
-	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), line)
+	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), workspace()+line)
+}
+
+// workspace returns the assignment of GOWORK before a command, if the test was built with that variable.
+func workspace() string {
+	if path := os.Getenv("GOWORK"); filepath.IsAbs(path) {
+		return "GOWORK=" + quoted(path) + " "
+	}
+	return ""
 }
 
 // debugLine returns the command with which Delve builds the test with the hooks, and runs a seed in that process.
@@ -87,7 +95,7 @@ func debugLine(t *testing.T, plan *Plan, seed uint64) string {
 	if testing.Short() {
 		command = append(command, "-test.short")
 	}
-	return variables + " " + lists.Join(append(command, ownArguments(os.Args[1:])...), " ", quoted)
+	return variables + " " + workspace() + lists.Join(append(command, ownArguments(os.Args[1:])...), " ", quoted)
 }
 
 // quoted returns a text as one word of a POSIX shell, which the variables before a command need on every system.

@@ -105,8 +105,37 @@ func (v decision) String() string {
 // stacks returns the stacks that explain a decision, after a line break; nothing if it is not about liveness.
 func (o *outcome) stacks(v decision) string {
 	aboutLiveness := v.Checker == new(checkers.Liveness).Name() || v.Checker == new(checkers.QuorumServes).Name()
-	if !aboutLiveness || o.Blocked == "" {
+	if !aboutLiveness {
+		return ""
+	}
+	if roles := o.rolesWithoutLeader(); roles != "" && o.Deadlocked == "" { // the stacks would only show idle nodes
+		return "\nthe nodes answer but elect no leader: " + roles
+	}
+	if o.Blocked == "" {
 		return ""
 	}
 	return "\n\n" + excerpt(o.Blocked) + "\n"
+}
+
+// rolesWithoutLeader describes the last status of each node, if all have one and none has ever led.
+func (o *outcome) rolesWithoutLeader() string {
+	last := make(map[string]*histories.Status)
+	for _, e := range o.History {
+		if e.Status == nil {
+			continue
+		}
+		if e.Status.Role == "leader" {
+			return ""
+		}
+		last[e.Node] = e.Status
+	}
+	var roles []string
+	for _, node := range o.Nodes {
+		status := last[node]
+		if status == nil || status.Role == "" {
+			return ""
+		}
+		roles = append(roles, node+" is a "+status.Role+histories.InTerm(" in term %d", status.Term))
+	}
+	return strings.Join(roles, ", ")
 }

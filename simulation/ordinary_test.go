@@ -211,12 +211,17 @@ func TestBehaviour(t *testing.T) {
 		plan.Seeds, plan.Nodes, plan.Schedule = 1, 1, &schedule.Schedule{Steps: []schedule.Step{kill}}
 	case "slow":
 		plan.TimeLimit, plan.Budget = 1000*time.Hour, second
+	case "unfit", "leaderless":
+		plan = Plan{Rules: true}
 	}
 	Test(t, plan, func(n *Node) (Server, error) {
 		if *behaviour == "hooked" && !hooks.Installed() {
 			return nil, errors.New("there are no hooks")
 		}
 		server, err := open("")(n)
+		if wrong := wrongSetups[*behaviour]; wrong != nil {
+			return wrong(server), err
+		}
 		b := behaving{store: server.(*store)}
 		if behave := behaviours[*behaviour]; behave != nil {
 			behave(n, &b)

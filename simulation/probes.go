@@ -8,7 +8,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
-	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 // update is an operation of the workload that changes the store.
@@ -75,13 +74,13 @@ func (p probeClient) repeatUpdate(ctx context.Context) error {
 }
 
 func (p probeClient) Get(ctx context.Context, key string) (histories.Reply, error) {
-	return p.sendToStore(ctx, func(ctx context.Context, store register.Store) (histories.Reply, error) {
+	return p.sendToStore(ctx, func(ctx context.Context, store readWriter) (histories.Reply, error) {
 		return store.Get(ctx, key)
 	})
 }
 
 func (p probeClient) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return p.sendToStore(ctx, func(ctx context.Context, store register.Store) (histories.Reply, error) {
+	return p.sendToStore(ctx, func(ctx context.Context, store readWriter) (histories.Reply, error) {
 		return store.Put(ctx, key, value)
 	})
 }
@@ -92,10 +91,10 @@ func (p probeClient) CompareAndSwap(context.Context, string, int64, int64) (hist
 
 // sendToStore sends a request that needs the methods of the register workload.
 func (p probeClient) sendToStore(
-	ctx context.Context, do func(context.Context, register.Store) (histories.Reply, error),
+	ctx context.Context, do func(context.Context, readWriter) (histories.Reply, error),
 ) (histories.Reply, error) {
 	return p.send(ctx, p.home, func(ctx context.Context, server Server) (histories.Reply, error) {
-		store, isStore := server.(register.Store)
+		store, isStore := server.(readWriter)
 		if !isStore {
 			return histories.Reply{}, errors.ErrUnsupported
 		}

@@ -39,6 +39,11 @@ func (s *searching) chooseProgram() error {
 	if os.Getenv(overlayVariable) == never {
 		return nil
 	}
+	if rebuilt.program == nil {
+		if err := s.tryStart(); err != nil {
+			return err
+		}
+	}
 	s.program = filepath.Join(s.t.TempDir(), filepath.Base(own))
 	rebuilt.Do(func() {
 		var err error

@@ -37,6 +37,9 @@ type checklist struct {
 // testRules runs the script of each rule in a subtest.
 func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	t.Helper()
+	if !checkSetup(t, *plan, start) {
+		return
+	}
 	plan.checklist = new(checklist)
 	for _, rule := range rules.All {
 		if plan.checklist.foundExpected {

@@ -93,6 +93,10 @@ func (s *searching) until(limit time.Duration) (context.Context, context.CancelF
 func (s *searching) all() {
 	s.t.Helper()
 	failure := s.withinBudget(s.plan)
+	if s.plan.checksSetup {
+		s.finishSetup(failure)
+		return
+	}
 	if s.plan.Rules {
 		s.finishRule(failure)
 		return

@@ -23,7 +23,7 @@ func shrinkBudget(plan *Plan) (time.Duration, error) {
 	text := os.Getenv(shrinkVariable)
 	switch {
 	case text != "":
-	case plan.reduced || plan.Rules:
+	case plan.reduced || plan.Rules || plan.checksSetup:
 		return 0, nil // the test is small already
 	default:
 		return defaultShrinkBudget, nil
@@ -136,6 +136,9 @@ type shrinking struct {
 // fails tries a case with the seed of the smallest test, and then with the next ones, because a change of the test
 // also changes the order of goroutines. Each seed runs once, unless the first failure did not repeat exactly.
 func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
+	if c.Nodes < min(assumed.MinNodes, k.plan.Nodes) { // it might fail only because a single node never elects itself
+		return false, nil
+	}
 	seed := k.smallest.Seed
 	plan, err := k.plan.reduce(smaller{
 		Seed: seed, Nodes: c.Nodes, Clients: c.Concurrency, Rate: c.Rate, Time: c.TimeLimit, Faults: c.Steps,

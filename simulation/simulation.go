@@ -12,9 +12,9 @@
 // such as timers, locks and busy loops, works as it is, because [Test] builds the test again with hooks in Go's
 // runtime.
 //
-// A [Server] has the methods that the workload names, such as Get, Put and CompareAndSwap of register.Store. It can
-// also have those of [Reporter] and [Stater], and the node can compare entries with [Node.Logged] and [Node.Applied]:
-// the more is known of a node, the more bugs are detected.
+// A [Server] has the methods that the workload names, by default Get and Put of register.Store. It can also have its
+// CompareAndSwap and the methods of [Reporter] and [Stater], and the node can compare entries with [Node.Logged] and
+// [Node.Applied]: the more is known of a node, the more bugs are detected.
 package simulation
 
 import (
@@ -37,7 +37,7 @@ import (
 
 // Plan is the configuration of a test. Zero fields have their defaults. All times except Budget are virtual.
 type Plan struct {
-	Nodes int // default 3
+	Nodes int // default 3; Explore draws at least 2
 	// Seeds is how many seeds are tried, from 1 on; default 100. Each is a cluster with operations and faults of its own.
 	Seeds int
 	// Budget ends the test after this real time, whatever the number of seeds; 0: only the test's deadline does.
@@ -49,6 +49,7 @@ type Plan struct {
 	// Rules makes [Test] run the script of each rule of Raft instead, as checker rules does, in a subtest that is named
 	// after the rule. A subtest is skipped if its rule is not applicable or its situation was not reached. Each has one
 	// seed by default. The scripts choose the faults, so Rules cannot be combined with Explore, Nemesis or Schedule.
+	// The first subtest, setup, has no faults, and ends the test if the cluster serves no request.
 	Rules bool
 	// Election is about how long the cluster takes to replace a leader, which is the unit of time of the scripts;
 	// default 1.5 s.
@@ -86,6 +87,10 @@ type Plan struct {
 	version   string                // of the Capsize that has printed the smaller test; empty: it is not known
 	checklist *checklist            // of Rules
 	planned   func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
+
+	registers   *register.Options // of Workload; nil if the user has chosen that
+	checksSetup bool              // it is the test without faults that precedes the rules
+	onlyStart   bool              // a seed ends when its nodes have started
 }
 
 // Server is a running node of the system under test.
@@ -144,10 +149,7 @@ func (p Plan) withDefaults() (Plan, error) {
 	p.NemesisInterval = cmp.Or(p.NemesisInterval, 5*time.Second)
 	p.ServeWithin = cmp.Or(p.ServeWithin, 30*time.Second)
 	if p.Workload == nil {
-		var err error
-		if p.Workload, err = register.New(register.Options{}); err != nil {
-			return p, err
-		}
+		p.useRegisters(register.Options{})
 	}
 	if p.Nemesis == nil {
 		p.Nemesis = []string{"partition", "pause", "kill", "packet"}

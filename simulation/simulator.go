@@ -27,9 +27,10 @@ type share struct {
 	Each int // runs of a seed; more than one is of use only if they differ
 	wanted
 
-	Done     int  // runs that earlier simulators have made
-	Alone    bool // the simulator makes only one run
-	SelfTest bool // it proves the hooks instead
+	Done      int  // runs that earlier simulators have made
+	Alone     bool // the simulator makes only one run
+	SelfTest  bool // it proves the hooks instead
+	OnlyStart bool // it only starts the nodes
 }
 
 // wanted is the failure that a person or a search wants of a seed.
@@ -49,6 +50,8 @@ type message struct {
 	Done       bool
 	Virtual    time.Duration
 	Operations int
+	Served     bool   // an operation has succeeded
+	Unfit      string // what the servers lack for the workload
 	decision
 	Failure string // for people; empty: the seed did not fail
 	History replay.Record
@@ -127,10 +130,15 @@ func (s share) try(
 	if err != nil {
 		t.Fatal(err)
 	}
+	plan.onlyStart = s.OnlyStart
 	for run := s.Done + 1; run <= s.Runs; run++ {
 		seed := first + uint64((run-1)/s.Each)*s.Step
 		plan.planned = func(faults []schedule.Step) { tell(message{Seed: seed, Runs: run, Faults: faults}) }
 		tell(message{Seed: seed, Runs: run})
+		if s.OnlyStart {
+			tell(message{Seed: seed, Runs: run, Done: true, Unfit: play(t, plan, seed, start).Unfit})
+			return
+		}
 		try := func() message { return s.message(t, plan, play(t, plan, seed, start)) }
 		m := try()
 		if s.Twice && !s.Alone && m.Failure != "" && !failsWithin(minimize.Repetitions(run, confidence), try) {
@@ -161,6 +169,10 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	m := message{
 		Seed: one.Seed, Runs: 1, Faults: one.Schedule.Steps, Done: true, Virtual: one.Virtual,
 		Operations: one.operations(), decision: one.judge(t.Context(), plan), Reach: plan.reachIn(one.History),
+		Served: one.served(),
+	}
+	if one.Swapless && m.Test != nil && !plan.Rules {
+		m.Test.Caveats = append(m.Test.Caveats, "the server has no method CompareAndSwap, so clients only read and write")
 	}
 	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) && (w.Kind == "" || w.Kind == m.Kind) {
 		m.Failure = m.String() + one.stacks(m.decision)

@@ -173,6 +173,12 @@ type Store interface {
 	CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error)
 }
 
+// readWriter is the part of a [Store] that a workload without compare-and-swaps needs.
+type readWriter interface {
+	Get(ctx context.Context, key string) (histories.Reply, error)
+	Put(ctx context.Context, key string, value int64) (histories.Reply, error)
+}
+
 // StaleStore is the additional interface for reads that may be stale.
 type StaleStore interface {
 	// GetStale reads a key from the state of one node, which may be old, but must be committed.
@@ -193,11 +199,14 @@ func CanDelete(client any) bool {
 	return ok && deleter.CanDelete()
 }
 
-// Fits checks that a client is a [Store], and a [StaleStore] and a [Deleter] if the workload needs them.
+// Fits checks that a client is a [Store], and a [StaleStore] and a [Deleter] if the workload needs them. Without
+// compare-and-swaps, the client needs no method for them.
 func (w *Workload) Fits(client any) error {
-	if _, ok := client.(Store); !ok {
-		return fmt.Errorf("the register workload needs get, put and compare-and-swap, which a %T does not support",
-			client)
+	if _, ok := client.(readWriter); !ok {
+		return fmt.Errorf("the register workload needs get and put, which a %T does not support", client)
+	}
+	if _, ok := client.(Store); !ok && w.options.CAS > 0 {
+		return fmt.Errorf("the register workload needs compare-and-swap, which a %T does not support", client)
 	}
 	if described, ok := client.(interface{ HasRegisters() bool }); ok && !described.HasRegisters() {
 		return fmt.Errorf("the %s workload needs registers, which the system does not have", w.options.Name)
@@ -213,7 +222,7 @@ func (w *Workload) Fits(client any) error {
 
 // Perform performs one operation once.
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
-	store, ok := client.(Store)
+	store, ok := client.(readWriter)
 	if !ok {
 		return histories.Reply{}, histories.InHarness(w.Fits(client))
 	}
@@ -229,8 +238,9 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 			return store.Put(ctx, op.Key, value)
 		}
 	case CAS:
-		if pair, ok := op.Value.Ints(); ok && len(pair) == 2 {
-			return store.CompareAndSwap(ctx, op.Key, pair[0], pair[1])
+		swapper, swaps := client.(Store)
+		if pair, ok := op.Value.Ints(); ok && swaps && len(pair) == 2 {
+			return swapper.CompareAndSwap(ctx, op.Key, pair[0], pair[1])
 		}
 	case Delete:
 		if deleter, ok := client.(Deleter); ok {
