@@ -14,7 +14,7 @@ inputs:
     description: System file, or the name of a built-in system. The command regress needs none
     default: ""
   command:
-    description: run for one test, rules for the rules of Raft, explore for a search, or regress for the saved regression tests
+    description: run for one test, rules for the rules of Raft, explore for a search, simulate for one in virtual time, or regress for the saved regression tests
     default: run
   arguments:
     description: Further flags of the command, separated by white space. Quotes have no meaning

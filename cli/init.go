@@ -15,17 +15,12 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
-func newInit(status *harness.Status) *cobra.Command {
-	var node, system, language string
-	var ci workflow
-	cmd := &cobra.Command{
-		Use:   "init [FILE]",
-		Short: "Create a system file, a client program, and a workflow for CI",
-		Long: `Create a system file with comments, by default system.yaml, and its schema for
+const initHelp = `Create a system file with comments, by default system.yaml, and its schema for
 editors. The file describes how to start a node of your system, and the requests
 of a client. An existing file is never changed.
 
@@ -36,18 +31,36 @@ With --ci, also create a workflow in the root of your git repository. It builds
 Capsize from --repository, runs checker rules and checker regress for each pull
 request, and runs checker explore every night.
 
+In the repository of a built-in system, such as hashicorp-raft, name that system
+instead of a FILE. Only the workflow is then created, and it tests the checkout.
+
 With --node, send the requests of the file to a running node, and print how the
-file interprets each answer.`,
+file interprets each answer.`
+
+func newInit(status *harness.Status) *cobra.Command {
+	var node, system, version, language string
+	var ci workflow
+	cmd := &cobra.Command{
+		Use:   "init [FILE]",
+		Short: "Create a system file, a client program, and a workflow for CI",
+		Long:  initHelp,
 		Example: `  checker init mystore.yaml
   checker init mystore.yaml --client python
   checker init mystore.yaml --node 127.0.0.1:8080
-  checker init mystore.yaml --ci github --repository https://example.org/capsize`,
+  checker init mystore.yaml --ci github --repository https://example.org/capsize
+  checker init --system etcd-raft --ci github --repository URL`,
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && system != "" {
 				return harness.InvalidValue("--system", system, "either this flag or a FILE")
 			}
 			path := append(args, cmp.Or(system, "system.yaml"))[0]
+			if version != "" || isCheckoutOf(path) {
+				if language != "" || node != "" {
+					return &harness.UsageError{Reason: "--client and --node are for a system file, not for a built-in system"}
+				}
+				return createJobs(cmd.OutOrStdout(), path, cmp.Or(version, repositoryRoot()), ci)
+			}
 			client, err := clientIn(language)
 			if err != nil {
 				return err
@@ -81,6 +94,8 @@ file interprets each answer.`,
 	f.StringVar(&ci.Repository, "repository", "", "with --ci: address of the git repository from which CI builds Capsize")
 	f.StringVar(&ci.Ref, "ref", "", "with --ci: tag, branch or commit of Capsize (default that of this program)")
 	f.StringVar(&system, "system", "", "the same as FILE")
+	f.StringVar(&version, "system-version", "",
+		"with --ci and a built-in system: directory of its source (default the root of the repository)")
 	f.StringVar(&system, "system-file", "", "")
 	hideFlags(cmd, plankey.SystemFile)
 	// It only fails for an unknown flag.
@@ -124,12 +139,53 @@ func createProject(out io.Writer, path string, client *clientProgram, ci workflo
 		missing = append(missing, client.fileBeside(path, exists))
 	}
 	if ci != (workflow{}) {
-		list, err := ci.filesFor(path)
+		ci.System = inRepository(path)
+		list, err := ci.files()
 		if err != nil {
 			return err
 		}
 		missing = append(missing, list...)
 	}
+	return createFiles(out, missing, ci)
+}
+
+// isCheckoutOf reports whether a name is no file, but a built-in system whose source the repository has.
+func isCheckoutOf(name string) bool {
+	_, err := workingCopyPlan(name, repositoryRoot())
+	return err == nil && !files.Exists(name)
+}
+
+// workingCopyPlan returns a valid plan for a built-in system with the source in a directory.
+func workingCopyPlan(system, dir string) (harness.Plan, error) {
+	plan := harness.DefaultPlan()
+	plan.System = system
+	plan.SystemVersion = dir
+	plan.LocateWorkingCopy("")
+	if !workcopy.Is(plan.SystemVersion) {
+		return plan, harness.InvalidValue("--system-version", dir,
+			"a directory, and as --system the built-in system whose Go source it has")
+	}
+	return plan, plan.Validate()
+}
+
+// createJobs creates a workflow that tests the source of a built-in system in the repository.
+func createJobs(out io.Writer, system, dir string, ci workflow) error {
+	plan, err := workingCopyPlan(system, dir)
+	if err != nil {
+		return err
+	}
+	ci.System = system
+	ci.WorkingCopy = inRepository(plan.SystemVersion)
+	ci.Simulates = plan.HasGoSource()
+	list, err := ci.files()
+	if err != nil {
+		return err
+	}
+	return createFiles(out, list, ci)
+}
+
+// createFiles creates all files, or none if one of them exists.
+func createFiles(out io.Writer, missing []projectFile, ci workflow) error {
 	for _, file := range missing {
 		if files.Exists(file.path) {
 			return &harness.UsageError{Reason: file.path + " exists: remove it to create it again"}

@@ -118,3 +118,47 @@ func TestTheManualHasAPageForEachCommand(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
+	const library, server = "module go.etcd.io/raft/v3\n", "module github.com/rqlite/rqlite/v8\n"
+	for _, c := range []struct {
+		existing   map[string]string
+		line, file string
+		want       []string
+	}{
+		{map[string]string{"go.mod": library}, "--system=etcd-raft --ci=github", ".github/workflows/capsize.yml", []string{
+			`system: "etcd-raft"` + "\n        command: simulate", "arguments: --budget 1h --system-version . --known shipped\n",
+		}},
+		{map[string]string{"store/go.mod": library}, "etcd-raft --system-version=. --ci=gitlab", ".gitlab-ci.yml", []string{
+			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 5m --system-version ./store --known shipped`,
+		}},
+		{map[string]string{"go.mod": server}, "rqlite --system-version=.. --ci=github", ".github/workflows/capsize.yml", []string{
+			"command: rules\n        arguments: --system-version . --known shipped\n        sudo: true",
+		}},
+	} {
+		if err := initIn(t, c.existing, append(strings.Fields("init "+c.line), capsizeAddress)...); err != nil {
+			t.Fatalf("%s: %v", c.line, err)
+		}
+		wantInFile(t, "../"+c.file, c.want...)
+		if created, _ := filepath.Glob("*[^d]"); len(created) > 0 { // anything but go.mod
+			t.Errorf("%s: it creates %q", c.line, created)
+		}
+	}
+	outside := t.TempDir()
+	if err := os.WriteFile(filepath.Join(outside, "go.mod"), []byte(library), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for line, want := range map[string]string{
+		"etcd-raft":             "missing --ci",
+		"etcd-raft --client=go": "are for a system file",
+		"hashicorp-raft --system-version=.. --ci=github":    "but it has go.etcd.io/raft/v3",
+		"etcd-raft --system-version=v3.6.0 --ci=github":     "a directory",
+		"mine.yaml --system-version=.. --ci=github":         "the built-in system",
+		"etcd-raft --ci=github --system-version=" + outside: "in the repository",
+	} {
+		err := initIn(t, map[string]string{"go.mod": library}, append(strings.Fields("init "+line), capsizeAddress)...)
+		if !errors.As(err, new(*harness.UsageError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want a usage error with %q", line, err, want)
+		}
+	}
+}

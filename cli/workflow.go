@@ -21,17 +21,21 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 //go:embed templates/*.tmpl
-var workflowTemplates embed.FS
+var templates embed.FS
 
 // workflow has the values of a template for CI.
 type workflow struct {
 	platform        string
 	Repository, Ref string // of Capsize
-	System          string // relative to the root of the user's repository
+	System          string // a built-in one, or a file relative to the root of the user's repository
+	WorkingCopy     string // the source of a built-in system, relative to that root
+	Simulates       bool   // it runs in virtual time
 	Stage           string // on GitLab
 }
 
@@ -64,6 +68,9 @@ func (w workflow) validate() error {
 		return harness.InvalidValue("--ref", w.Ref, "a tag, a branch or a commit")
 	case !filepath.IsLocal(w.System):
 		return harness.InvalidValue("FILE", w.System, "a file in the repository of the working directory")
+	case w.WorkingCopy != "" && (!filepath.IsLocal(w.WorkingCopy) || !words.IsPlain(w.WorkingCopy)):
+		return harness.InvalidValue("--system-version", w.WorkingCopy,
+			"a directory in the repository of the working directory, without spaces or characters that CI would evaluate")
 	case evaluated(w.System):
 		return harness.InvalidValue("FILE", w.System, "a name of printable characters without $, which CI would evaluate")
 	}
@@ -77,23 +84,36 @@ func (w workflow) pinnedRef() string { return cmp.Or(w.Ref, self.Revision()) }
 const unpinnedWarning = "warning: this checker does not know its own commit, so the workflow has the ref HEAD, and " +
 	"runs whatever is newest in the repository of Capsize: replace HEAD with a tag or a commit, or pass --ref"
 
-// filesFor returns the files that test a system file in CI. They belong in the root of the repository.
-func (w workflow) filesFor(system string) ([]projectFile, error) {
-	root := repositoryRoot()
-	absolute, err := filepath.Abs(system)
+// Arguments returns the flags that each test of a working copy has; nothing for a system file.
+func (w workflow) Arguments() string {
+	if w.WorkingCopy == "" {
+		return ""
+	}
+	return "--system-version " + w.WorkingCopy + " --known shipped"
+}
+
+// inRepository returns a path relative to the root of the repository. It begins with "./", so that it is taken for a
+// path, whatever its extension.
+func inRepository(path string) string {
+	dir := workcopy.Locate("", filepath.Dir(path))
+	relative, err := filepath.Rel(workcopy.Locate("", repositoryRoot()), filepath.Join(dir, filepath.Base(path)))
 	if err != nil {
-		return nil, err
+		return path // it is on another volume, which [workflow.validate] rejects
 	}
-	absoluteRoot, _ := filepath.Abs(root) // the working directory is known
-	if relative, err := filepath.Rel(absoluteRoot, absolute); err == nil {
-		w.System = "./" + filepath.ToSlash(relative) // a path, whatever its extension
+	if relative == "." {
+		return relative
 	}
+	return "./" + filepath.ToSlash(relative)
+}
+
+// files returns the files that test the system in CI. They belong in the root of the repository.
+func (w workflow) files() (list []projectFile, err error) {
+	root := repositoryRoot()
 	w.platform = strings.ToLower(w.platform)
 	w.Ref = cmp.Or(w.pinnedRef(), "HEAD")
 	if err := w.validate(); err != nil {
 		return nil, err
 	}
-	var list []projectFile
 	const included = ".gitlab/capsize.yml"
 	switch own := filepath.Join(root, ".gitlab-ci.yml"); {
 	case w.platform == "github":
@@ -112,18 +132,21 @@ func (w workflow) filesFor(system string) ([]projectFile, error) {
 		w.Stage = "test"
 		list = []projectFile{{path: own, next: "create a pipeline schedule for the nightly search"}}
 	}
-	name := w.platform + ".tmpl"
-	page, err := template.New(name).Funcs(template.FuncMap{"quote": strconv.Quote}).
-		ParseFS(workflowTemplates, "templates/"+name)
+	list[0].text, err = fillTemplate(w.platform+".tmpl", w)
+	return list, err
+}
+
+// fillTemplate returns the text of a file that a command creates.
+func fillTemplate(name string, values any) ([]byte, error) {
+	page, err := template.New(name).Funcs(template.FuncMap{"quote": strconv.Quote}).ParseFS(templates, "templates/"+name)
 	var text bytes.Buffer
 	if err == nil {
-		err = page.Execute(&text, w)
+		err = page.Execute(&text, values)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make the workflow: %w", err)
+		return nil, fmt.Errorf("fill in %s: %w", name, err)
 	}
-	list[0].text = text.Bytes()
-	return list, nil
+	return text.Bytes(), nil
 }
 
 // repositoryRoot returns the relative path of the git repository that contains the working directory, or else ".".

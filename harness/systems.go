@@ -54,11 +54,12 @@ var systemsByName = newRegistry("system", map[string]System{
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
 		ServeWithin: 15 * time.Second, Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
+		Vary:          func(p *Plan) (map[string][]string, error) { return p.withoutArguments(etcdOptions(p).Vary()), nil },
+		StableLeader:  func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
+		fixedSettings: func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
+		maxValueSize:  700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
+
 		hasWorkingCopies: true,
-		Vary:             func(p *Plan) (map[string][]string, error) { return p.withoutArguments(etcdOptions(p).Vary()), nil },
-		StableLeader:     func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
-		fixedSettings:    func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
-		maxValueSize:     700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: versionOf(nats.Module), New: makeNATS, ServeWithin: slowElection,

@@ -1,6 +1,7 @@
 package regress
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -113,6 +115,9 @@ func (p place) adopt(plan *harness.Plan, run harness.Directory) error {
 			checkouts = append(checkouts, spec.CopyOf.Checkout)
 		}
 	}
+	if err := p.adoptWorkingCopy(plan, run); err != nil {
+		return err
+	}
 	for _, program := range []*string{&plan.NodeBinary, &plan.UpgradeTo} {
 		if strings.Contains(*program, "/") || program == &plan.NodeBinary && *program != "" {
 			*program, _ = filepath.Abs(*program) // placeOf has found the working directory
@@ -155,6 +160,31 @@ func (p place) systemFile(origin *command.Origin) (string, error) {
 			"make its paths relative", path, p.checkout)}
 	}
 	return p.relative(path), nil
+}
+
+// adoptWorkingCopy lets the plan name the source of the system in this checkout, if the run has tested a working copy.
+// That may have been in another working tree, such as that of a CI job.
+func (p place) adoptWorkingCopy(plan *harness.Plan, run harness.Directory) error {
+	facts, err := rundir.LoadFacts(run)
+	if err != nil || facts.WorkingCopy == nil {
+		return err
+	}
+	tested := facts.WorkingCopy
+	checkout := workcopy.Locate("", p.checkout)
+	root := cmp.Or(tested.Checkout, tested.Directory)
+	if isBelow(tested.Directory, checkout) {
+		root = checkout
+	}
+	inner, _ := filepath.Rel(root, tested.Directory) // both are absolute
+	local := harness.DefaultPlan()
+	local.System = plan.System
+	local.SystemVersion = filepath.Join(p.checkout, inner)
+	if local.Validate() != nil {
+		return &harness.UsageError{Reason: fmt.Sprintf("the source of the run, %s, is not in %s: save the test in the "+
+			"repository of that source", tested.Directory, p.checkout)}
+	}
+	plan.SystemVersion = p.relative(local.SystemVersion)
+	return nil
 }
 
 func isBelow(path, dir string) bool {

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -106,5 +108,36 @@ func TestTheCopyOfARunIsRejectedInAnotherCheckout(t *testing.T) {
 		if err := plan.Validate(); (err != nil) != rejected {
 			t.Errorf("rejected %t: %v", rejected, err)
 		}
+	}
+}
+
+func TestASavedTestRunsTheWorkingCopyThatItIsIn(t *testing.T) {
+	const inner = "third party/raft"
+	newLibrary := func() string {
+		root := workcopy.Locate("", newCheckout(t, ""))
+		must(t, os.CopyFS(root, fstest.MapFS{inner + "/go.mod": {Data: []byte("module github.com/hashicorp/raft\n")}}))
+		return root
+	}
+	recorded, running := newLibrary(), newLibrary()
+	run := harness.Directory(t.TempDir())
+	plan := harness.DefaultPlan()
+	plan.System = "hashicorp-raft"
+	plan.SystemVersion = filepath.Join(recorded, inner)
+	plan.Nemesis = []string{"none"}
+	facts := rundir.Facts{WorkingCopy: &workcopy.State{Directory: plan.SystemVersion, Checkout: recorded}}
+	judgement := &rundir.Judgement{Status: harness.StatusInvalid, Verdict: harness.StatusInvalid.String()}
+	must(t, plan.Save(run.Plan()), facts.Save(run), rundir.SaveJudgement(run, judgement))
+	for _, saving := range []string{recorded, newLibrary()} {
+		_, err := Save(run, filepath.Join(saving, "tests", "lost"))
+		must(t, err, os.RemoveAll(filepath.Join(running, "tests")))
+		must(t, os.Rename(filepath.Join(saving, "tests"), filepath.Join(running, "tests")))
+		tests, err := LoadSaved(filepath.Join(running, "tests"), nil)
+		if err != nil || tests[0].Plan.SystemVersion != filepath.Join(running, inner) {
+			t.Errorf("%+v, %v", tests, err)
+		}
+	}
+	_, err := Save(run, filepath.Join(newCheckout(t, ""), "tests", "lost"))
+	if err == nil || !strings.Contains(err.Error(), "save the test in the repository of that source") {
+		t.Errorf("in another project: %v", err)
 	}
 }

@@ -72,6 +72,7 @@ func loadPlan(dir string) (harness.Plan, error) {
 		}
 	}
 	plan.ResolveSystem(dir)
+	plan.LocateWorkingCopy(dir)
 	plan.Name = "regress-" + files.SafeName(filepath.Base(dir), "._-", '_')
 	return plan, plan.Validate()
 }

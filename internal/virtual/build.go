@@ -98,7 +98,7 @@ func Build(ctx context.Context, input Input, progress io.Writer) (*Program, erro
 		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
-	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q", parts, built.delve)))
+	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%#v %q", parts, built.delve)))
 	p := &Program{path: filepath.Join(cache, name), delve: built.delve}
 	if err := p.build(ctx, parts, work.Path, cmp.Or(progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/programs"
@@ -143,6 +144,10 @@ func (j *Job) AddPlans(ctx context.Context, used, unused []harness.Plan) error {
 }
 
 func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
+	if workcopy.Is(plan.SystemVersion) {
+		return harness.InvalidValue("--system-version", plan.SystemVersion,
+			"a release, because workers do not get a working copy; --shard divides a search among machines that have it")
+	}
 	j.makesPods = j.makesPods || plan.Cluster == "kubernetes"
 	if j.makesPods && j.Task.Attached && runtime.GOOS != "windows" {
 		j.Task.Kubectl, _ = exec.LookPath("kubectl") // Run reports a missing one

@@ -1,0 +1,71 @@
+package release
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"testing/fstest"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+)
+
+// The program prints a word of its own module, of one that its go.mod replaces, and of one that its go.work uses.
+var projects = fstest.MapFS{
+	"go.work": {Data: []byte("go 1.22\nuse (\n./server@1\n./used\n)\n")},
+	"server@1/go.mod": {Data: []byte("module example.org/server/v2\ngo 1.22\n" +
+		"require (\nexample.org/replaced v1.0.0\nexample.org/used v1.0.0\n)\n" +
+		"replace example.org/replaced => \"../re placed\"\nreplace example.org/unused => ../gone\n")},
+	"server@1/server.go": {Data: []byte("package server\nconst Word = \"first\"\n")},
+	"server@1/cmd/main.go": {Data: []byte(`package main
+import ("example.org/replaced"; "example.org/server/v2"; "example.org/used")
+func main() { print(server.Word, " ", replaced.Word, " ", used.Word) }`)},
+	"re placed/go.mod":  {Data: []byte("module example.org/replaced\n")},
+	"re placed/word.go": {Data: []byte("package replaced\nconst Word = \"replaced\"\n")},
+	"used/go.mod":       {Data: []byte("module example.org/used\n")},
+	"used/word.go":      {Data: []byte("package used\nconst Word = \"used\"\n")},
+	"node/go.mod":       {Data: []byte("module example.org/node\ngo 1.22\nrequire example.org/server/v2 v2.5.0\n")},
+	"node/go.sum":       {},
+	"node/main.go":      {Data: []byte("package main\nimport \"example.org/server/v2\"\nfunc main() { print(server.Word) }")},
+}
+
+func TestAWorkingCopyIsBuiltAsItIsNow(t *testing.T) {
+	testenv.Slow(t)
+	t.Setenv("GOPROXY", "off")
+	t.Setenv("GOWORK", "")
+	root := workcopy.Locate("", t.TempDir())
+	if err := os.CopyFS(root, projects); err != nil {
+		t.Fatal(err)
+	}
+	const module = "example.org/server/v2"
+	dir := filepath.Join(root, "server@1")
+	output := func(program string, err error) string {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		out, _ := exec.CommandContext(t.Context(), program).CombinedOutput()
+		return string(out)
+	}
+	for _, word := range []string{"first", "other"} {
+		source := []byte("package server\nconst Word = \"" + word + "\"\n")
+		if err := os.WriteFile(filepath.Join(dir, "server.go"), source, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := workcopy.Read(t.Context(), dir, false); err != nil {
+			t.Fatal(err)
+		}
+		server := Source{Name: "server", Module: module, Version: dir, Package: module + "/cmd"}
+		if got, want := output(Build(t.Context(), server)), word+" replaced used"; got != want {
+			t.Errorf("the server prints %q, want %q", got, want)
+		}
+		node := Node{Name: "node", Dir: filepath.Join(root, "node"), Module: module, WorkingCopy: dir}
+		if got := output(BuildNode(t.Context(), node, true)); got != word {
+			t.Errorf("the node prints %q, want %q", got, word)
+		}
+	}
+	if entries, _ := os.ReadDir(dir); len(entries) != 3 {
+		t.Errorf("the builds have changed the working copy: %v", entries)
+	}
+}
