@@ -111,6 +111,7 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		newExplore(pod, status),
 		newRun(status),
 		newSimulate(pod, status),
+		newLab(status),
 		newNightly(pod, status),
 		newCompare(status),
 		newShrink(status),

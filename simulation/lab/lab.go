@@ -1,5 +1,6 @@
 // Package lab gives a node of package simulation the surroundings that a Raft has in university labs: an endpoint for
 // the remote procedure calls of each peer, and a persister. The example in docs/examples/simulation/lab uses it.
+// [Test] tests an unchanged Raft of MIT's course 6.5840, which has its own types for these.
 //
 // Calls go over the simulated network, and the persister writes to the simulated disk, so all faults apply to them.
 package lab
@@ -39,21 +40,27 @@ func Peers(n *simulation.Node) (peers []*ClientEnd, me int) {
 // have run or not. Each call has its own connection, so calls can overtake each other. Call panics if package gob
 // cannot encode the arguments, because no retry would help.
 func (e *ClientEnd) Call(method string, args, reply any) bool {
-	request := encode(args)
+	answer, arrived := e.exchange(call{method, encode(args)})
+	if arrived {
+		decode(answer, reply)
+	}
+	return arrived
+}
+
+// exchange returns the encoded reply to a call, and whether that has arrived.
+func (e *ClientEnd) exchange(request call) (answer []byte, arrived bool) {
 	conn, err := e.from.DialTimeout(e.to, callTimeout)
 	if err != nil {
-		return false
+		return nil, false
 	}
 	defer func() { _ = conn.Close() }() // it returns nil
 	if conn.SetDeadline(time.Now().Add(callTimeout)) != nil {
-		return false
+		return nil, false
 	}
-	var answer []byte
-	if gob.NewEncoder(conn).Encode(call{method, request}) != nil || gob.NewDecoder(conn).Decode(&answer) != nil {
-		return false
+	if gob.NewEncoder(conn).Encode(request) != nil || gob.NewDecoder(conn).Decode(&answer) != nil {
+		return nil, false
 	}
-	decode(answer, reply)
-	return true
+	return answer, true
 }
 
 // call is a request on a connection.
