@@ -61,19 +61,36 @@ func replaceInYAML(text string, values *secrets.Values) (masked string, names []
 			names = append(names, name)
 		}
 	}
-	var document yaml.Node
-	if yaml.Unmarshal([]byte(text), &document) != nil {
+	document := new(yaml.Node)
+	if yaml.Unmarshal([]byte(text), document) != nil {
 		return replaceInText(text, true, found), names
 	}
-	replaceInNode(&document, found)
+	replaceInNode(document, found) // the expansion lacks the anchors that nothing refers to
+	if expanded := expand(text); expanded != nil {
+		document = expanded
+		replaceInNode(document, found)
+	}
 	if len(names) == 0 {
 		return text, nil
 	}
-	data, err := yaml.Marshal(&document)
+	data, err := yaml.Marshal(document)
 	if err != nil {
 		return secrets.Redacted, names
 	}
 	return string(data), names
+}
+
+// expand returns a document in which each value stands beside its name, although the text may have only an alias there.
+// It returns nil if the text has no anchor, or cannot be expanded.
+func expand(text string) *yaml.Node {
+	document := new(yaml.Node)
+	if !strings.Contains(text, "&") || yaml.Unmarshal([]byte(text), document) != nil || len(document.Content) == 0 {
+		return nil
+	}
+	if yamlfile.Expand(document.Content[0]) != nil {
+		return nil
+	}
+	return document
 }
 
 // InConfig returns the names of the secrets in a file with settings, of any format. It includes comments.

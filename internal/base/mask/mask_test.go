@@ -61,6 +61,27 @@ client: {headers: {Authorization: Bearer in-a-header}, put: {body: 'key={{.Key}}
 	}
 }
 
+func TestAValueBehindAnAliasIsMasked(t *testing.T) {
+	const value = "invented-for-this-test"
+	for _, text := range []string{
+		"x-a: &a " + value + "\nenv: {DB_PASSWORD: *a}",
+		"x-a: &a " + value + "\nstart: [db, --password, *a]",
+		"x-a: &a --password\nstart: [db, *a, " + value + "]",
+		"x-a: &a " + value + "\nx-b: &b {API_TOKEN: *a}\nenv: {<<: *b}",
+		"x-unused: &a {password: " + value + "}\nname: db",
+	} {
+		m := new(Mask)
+		masked, _ := m.YAML(text)
+		if echoed := m.Text("opened with " + value); strings.Contains(masked+echoed, value) {
+			t.Errorf("%q becomes %q and %q", text, masked, echoed)
+		}
+	}
+	harmless := "x-a: &a " + value + "\nenv: {DB_REGION: *a}"
+	if masked, _ := new(Mask).YAML(harmless); masked != harmless {
+		t.Errorf("%q becomes %q", harmless, masked)
+	}
+}
+
 func FuzzMask(f *testing.F) {
 	f.Add("env: [A_TOKEN=abcdefg, --password, 'x y']\nurl: a://b:c@d")
 	f.Add(`password=\"\" --key "`)
