@@ -62,11 +62,21 @@ func (c *endpoint) sendProbe(unanswered int) {
 	case reachable:
 	case c.out.held > 0 || c.out.unanswered: // TCP repeats its data instead of probing
 		c.probeAfter(c.keepAlive.Interval, 0)
-	case unanswered < c.keepAlive.Count:
-		c.probeAfter(c.keepAlive.Interval, unanswered+1)
-	default:
+	case c.hasProbedEnough(unanswered):
 		c.timeOut()
+	default:
+		c.probeAfter(c.keepAlive.Interval, unanswered+1)
 	}
+}
+
+// hasProbedEnough reports whether an idle connection ends after a number of unanswered probes. As in tcp(7), the user's
+// timeout replaces their count, but does not change when they are sent. At least one is sent.
+func (c *endpoint) hasProbedEnough(unanswered int) bool {
+	if c.userTimeout == 0 {
+		return unanswered >= c.keepAlive.Count
+	}
+	silence := c.keepAlive.Idle + time.Duration(unanswered)*c.keepAlive.Interval
+	return unanswered > 0 && silence >= c.userTimeout
 }
 
 // SetUserTimeout is the socket option TCP_USER_TIMEOUT of Linux. A program sets it to connect again after a partition,

@@ -449,6 +449,15 @@ func TestKeepAliveEndsAConnectionWhoseOtherSideIsGone(t *testing.T) {
 			_, _ = client.Write([]byte("x"))
 			time.AfterFunc(time.Second, func() { n.Cut(nil) })
 		}, os.ErrDeadlineExceeded, time.Hour},
+		"an idle connection with a short user's timeout": {func(n *Network, _ *Process, client *endpoint) {
+			_ = client.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 100})
+			client.SetUserTimeout(3 * time.Second)
+			n.Cut(both)
+		}, syscall.ETIMEDOUT, 3 * time.Second},
+		"an idle connection with a long user's timeout": {func(n *Network, _ *Process, client *endpoint) {
+			client.SetUserTimeout(10 * time.Minute)
+			n.Cut(both)
+		}, syscall.ETIMEDOUT, 10 * time.Minute},
 		"no keepalive": {func(n *Network, to *Process, client *endpoint) {
 			_ = client.SetKeepAliveConfig(net.KeepAliveConfig{})
 			to.PowerOff()
