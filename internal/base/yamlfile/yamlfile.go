@@ -40,13 +40,14 @@ func Read(path string) ([]byte, error) {
 	}
 	defer func() { _ = file.Close() }() // only read
 	text, err := ReadAll(file)
-	if errors.Is(err, errTooLarge) || errors.Is(err, errCompressed) {
+	if err != nil && !errors.As(err, new(*fs.PathError)) {
 		err = &fs.PathError{Op: "read", Path: path, Err: err}
 	}
 	return text, err
 }
 
-// ReadAll returns a text, unless it is compressed or too large. It stops at the limit, so a pipe need not end.
+// ReadAll returns a text, unless it is compressed, too large, or no YAML only because of tabs, non-breaking spaces or
+// the fences of Markdown. It stops at the limit, so a pipe need not end.
 func ReadAll(r io.Reader) ([]byte, error) {
 	const gzip, zstd = "\x1f\x8b", "\x28\xb5\x2f\xfd"
 	text, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
@@ -57,6 +58,9 @@ func ReadAll(r io.Reader) ([]byte, error) {
 		return nil, errCompressed
 	case len(text) > maxBytes:
 		return nil, errTooLarge
+	}
+	if err := checkPasted(string(text)); err != nil {
+		return nil, err
 	}
 	return text, nil
 }
