@@ -112,9 +112,11 @@ func (c *Cluster) host(with features) *container.HostConfig {
 	if c.options.Names { // the name of a node that is between two addresses must not be looked up elsewhere
 		host.DNS, host.DNSSearch = []string{loopback}, []string{"."}
 	}
-	if c.image != nil { // for the agent to inspect and hook the processes of another user
+	// The agent inspects and hooks the processes of another user, and the disk layer inspects its node.
+	if c.image != nil || with.disks {
 		host.CapAdd = append(host.CapAdd, "SYS_PTRACE")
-	} else if c.published {
+	}
+	if c.image == nil && c.published {
 		var free nat.PortBinding // at all addresses, for an engine that is reached by TCP
 		if c.engine.machine == loopback {
 			free.HostIP = loopback

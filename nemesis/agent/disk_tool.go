@@ -222,6 +222,9 @@ func (t *diskTool) cover(ctx context.Context, c *covered) error {
 	if err := errors.Join(os.MkdirAll(c.dir, 0o755), tree.GiveTo(c.user, c.dir)); err != nil {
 		return err
 	}
+	if err := userns.ReplaceUnmappedGroups(c.dir); err != nil {
+		return err
+	}
 	layer, err := self.Argv(slices.Concat([]string{DiskCommand, c.dir}, c.flags)...)
 	if err != nil {
 		return err

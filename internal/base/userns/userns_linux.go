@@ -12,9 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
-// capabilities are those of the layer, which mounts, and also reads a file that its program may only write. They count
-// only inside of the namespace.
-var capabilities = []uintptr{unix.CAP_SYS_ADMIN, unix.CAP_DAC_OVERRIDE}
+// capabilities are those of the layer. It mounts, reads a file that its program may only write, and inspects the system
+// calls of that program, which Yama otherwise allows only to an ancestor. They count only inside of the namespace.
+var capabilities = []uintptr{unix.CAP_SYS_ADMIN, unix.CAP_DAC_OVERRIDE, unix.CAP_SYS_PTRACE}
 
 // Attributes start a process in a new namespace. Its mounts end with its last process.
 func Attributes() *syscall.SysProcAttr {
