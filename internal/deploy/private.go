@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"crypto/rand"
 	"os"
 	"path/filepath"
 
@@ -17,15 +18,51 @@ func (d *Deployment) makeHostsDir() (dir string, err error) {
 	if !secrets.InUse() || d.plan.KeepData {
 		return d.record.Dir.Cluster(), nil
 	}
-	for _, parent := range []string{scratch.CacheDir(), os.TempDir()} { // the user may have no writable cache
+	for _, parent := range hostsParents(string(d.record.Dir)) { // the user may have no writable cache
 		_ = os.MkdirAll(parent, 0o755) // New reports what matters
 		d.private, err = scratch.New(parent, "capsize-hosts-")
 		if err == nil {
-			dir = filepath.Join(d.private.Path, "cluster")
-			return dir, os.Symlink(dir, d.record.Dir.Cluster())
+			break
 		}
 	}
-	return "", err
+	if err != nil {
+		return "", err
+	}
+	// A node may change its user. Other users can therefore pass through the directory, but they cannot list it.
+	if err := os.Chmod(d.private.Path, 0o711); err != nil {
+		return "", err
+	}
+	dir = filepath.Join(d.private.Path, rand.Text()[:hostsNameLength])
+	return dir, os.Symlink(dir, d.record.Dir.Cluster())
+}
+
+// hostsNameLength makes a name hard to guess, and yet leaves room for the paths of Unix sockets below it.
+const hostsNameLength = 8
+
+// rootCacheDir replaces the cache in root's home, which other users cannot enter. Unlike the temporary directory, it is
+// on a disk and allows programs to run.
+const rootCacheDir = "/var/cache/capsize"
+
+// hostsParents returns the places for a private directory, the best one first. A node of another user must reach it if
+// it could have reached the run directory.
+func hostsParents(runDir string) []string {
+	cache := scratch.CacheDir()
+	switch {
+	case isReachableByAll(cache) || !isReachableByAll(runDir):
+		return []string{cache, os.TempDir()}
+	case os.Geteuid() == 0:
+		return []string{rootCacheDir, os.TempDir()}
+	}
+	return []string{os.TempDir(), cache}
+}
+
+// isReachableByAll reports whether every user may pass through a directory and its parents, as far as they exist.
+func isReachableByAll(dir string) bool {
+	if info, err := os.Stat(dir); err == nil && info.Mode()&0o001 == 0 {
+		return false
+	}
+	parent := filepath.Dir(dir)
+	return parent == dir || isReachableByAll(parent)
 }
 
 // removeHostsDir removes the private directory of makeHostsDir, unless the cluster could not remove its hosts. The next
