@@ -30,7 +30,13 @@ func (p *Plan) Warnings() []string {
 	if err != nil || !p.hasSystemFile() {
 		return nil // Validate reports the error
 	}
-	return resolved.system.file.Warnings()
+	spec := resolved.system.file
+	warnings := spec.Warnings()
+	if len(spec.Traits.MayLead(p.nodeNames())) == 0 {
+		warnings = append(warnings, "never-lead: it names every node of this cluster, so no leader is expected, and no "+
+			"quorum is required to serve")
+	}
+	return warnings
 }
 
 // declared returns the optional checks that the system file asks for.

@@ -34,3 +34,18 @@ func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
 		t.Errorf("after the change: %q", notes)
 	}
 }
+
+func TestAFileWhoseNodesAllNeverLeadGetsAWarning(t *testing.T) {
+	plan := DefaultPlan()
+	plan.SystemFile = filepath.Join(t.TempDir(), "mine.yaml")
+	text := command.Starter(plan.SystemFile) + "never-lead: [n1, n2, n3]\n"
+	if err := os.WriteFile(plan.SystemFile, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for nodes, want := range map[int]bool{3: true, 5: false} {
+		plan.Nodes = nodes
+		if warnings := strings.Join(plan.Warnings(), "\n"); strings.Contains(warnings, "never-lead") != want {
+			t.Errorf("%d nodes: %q", nodes, warnings)
+		}
+	}
+}
