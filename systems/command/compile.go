@@ -200,7 +200,7 @@ const etcdStatus = "/v3/maintenance/status"
 func (s *Status) compile(spec *Spec) (err error) {
 	if s.Program {
 		selectors := s.Match + s.Leader + s.Term + s.Last + s.Commit + s.Snapshot + s.Members + s.Incarnation
-		if len(s.Command) > 0 || s.Method+s.Path+s.Body+selectors != "" || s.isSet() {
+		if len(s.Command) > 0 || s.Method+s.Path+s.Body+s.Port+selectors != "" || s.isSet() {
 			return errors.New("status: want no request, command or selector with program: true")
 		}
 		return nil
@@ -208,7 +208,7 @@ func (s *Status) compile(spec *Spec) (err error) {
 	if len(s.Command) > 0 && s.PerGroup {
 		return errors.New("status.per-group: a command must print all groups: use each or group")
 	}
-	s.call = Call{Request: s.Request, Command: s.Command}
+	s.call = Call{Request: s.Request, Port: s.Port, Command: s.Command}
 	sample := sampleOperation
 	if len(s.Command) > 0 {
 		sample = nil
@@ -244,12 +244,12 @@ func (s *Status) compile(spec *Spec) (err error) {
 
 func (s *State) compile(spec *Spec) (err error) {
 	if s.Program {
-		if s.Method+s.Path+s.Body+s.At+s.Incarnation != "" || len(s.Parts) > 0 || s.isSet() {
+		if s.Method+s.Path+s.Body+s.Port+s.At+s.Incarnation != "" || len(s.Parts) > 0 || s.isSet() {
 			return errors.New("state: want no request or selector with program: true")
 		}
 		return nil
 	}
-	s.call = Call{Request: s.Request}
+	s.call = Call{Request: s.Request, Port: s.Port}
 	if err := spec.compileCall("state", "state", &s.call, sampleOperation); err != nil {
 		return err
 	}

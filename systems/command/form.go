@@ -20,6 +20,8 @@ type Step struct {
 	Command []string `yaml:"command"` // runs on that node, in its directory; templates as in start
 	// Request is an alternative to Command. The data of its templates is the node of the step, as in start.
 	Request `yaml:",inline"`
+	// Port is the name of the port to which the request is sent. Empty: "client".
+	Port string `yaml:"port,omitempty"`
 	// Program is true if the client program of the first node performs the operation "form" instead.
 	Program bool `yaml:"program,omitempty"`
 	// On is the node that gets the request, or whose client program is used: "first", or "node" for that of the step.
@@ -49,7 +51,8 @@ func (s *Step) compile(spec *Spec, where string) error {
 	if !slices.Contains([]string{"", forFirst, onNode}, s.On) || s.On == forFirst && len(s.Command) > 0 {
 		return fmt.Errorf("%s.on: %q: want node, or first for a request", where, s.On)
 	}
-	s.call = SequenceStep{Call: Call{Request: s.Request, Command: s.Command, Program: s.Program}, Keep: s.Keep}
+	call := Call{Request: s.Request, Port: s.Port, Command: s.Command, Program: s.Program}
+	s.call = SequenceStep{Call: call, Keep: s.Keep}
 	return s.call.compile(spec, where, "form", nil)
 }
 

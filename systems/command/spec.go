@@ -293,6 +293,8 @@ type Stop struct {
 type Status struct {
 	Request `yaml:",inline"`
 	ByGroup `yaml:",inline"`
+	// Port is the name of the port to which the request is sent. Empty: that of the clients.
+	Port string `yaml:"port,omitempty"`
 	// runs on the node, in its directory; templates as in start; its output is the answer
 	Command []string `yaml:"command"`
 	// Program is true if the client program answers the operation "status".
@@ -325,6 +327,8 @@ type Status struct {
 type State struct {
 	Request `yaml:",inline"`
 	ByGroup `yaml:",inline"`
+	// Port is the name of the port to which the request is sent. Empty: that of the clients.
+	Port string `yaml:"port,omitempty"`
 	// Program is true if the client program answers the operation "state".
 	Program bool              `yaml:"program,omitempty"`
 	At      string            `yaml:"at"`    // selects the index or revision of the last change

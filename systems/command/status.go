@@ -375,7 +375,11 @@ func (s *System) ask(
 	if err != nil {
 		return httpAnswer{}, histories.InHarness(err)
 	}
-	answer, err := s.call(ctx, c, call, invocation{node: node, view: about, about: about, port: port})
+	in := invocation{node: node, view: about, about: about, port: port}
+	if call.Port != "" { // the steps before it then go to "client", as those of other calls do
+		in.port = ""
+	}
+	answer, err := s.call(ctx, c, call, in)
 	if err != nil {
 		return httpAnswer{}, err
 	}
