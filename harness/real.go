@@ -55,7 +55,7 @@ func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.
 	if err != nil {
 		return err
 	}
-	if err := d.Start(ctx, complete); err != nil {
+	if err := r.start(ctx, d, complete); err != nil {
 		return err
 	}
 	d.SayReady()
@@ -90,7 +90,7 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 		},
 		Runs: p.Runs, AgentBinary: p.AgentBinary, Seed: p.Seed, TimeLimit: p.TimeLimit, LinkDelay: p.LinkDelay,
 		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)),
-		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports,
+		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports, Limits: r.limits,
 	}
 	if p.hasSystemFile() {
 		plan.Spec = new(*p.system.file)
@@ -121,13 +121,21 @@ func (realTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (de
 	return described, err
 }
 
-// withDeployment calls use with a run in a temporary directory and its deployment, and removes both afterwards.
+// withDeployment calls use with a run in a temporary directory and its deployment, and removes both afterwards. It
+// calls use again if the nodes did not start because of how they were prepared.
 func (o RunOptions) withDeployment(
 	ctx context.Context, plan resolvedPlan, use func(*run, *deploy.Deployment) error,
 ) error {
 	if err := (RunOptions{}).validateResolved(&plan); err != nil {
 		return err
 	}
+	_, err := withinLimits(func() error { return o.withOneDeployment(ctx, plan, use) })
+	return err
+}
+
+func (o RunOptions) withOneDeployment(
+	ctx context.Context, plan resolvedPlan, use func(*run, *deploy.Deployment) error,
+) error {
 	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
 	if err != nil {
 		return fmt.Errorf("create a temporary run directory: %w", err)
@@ -147,5 +155,5 @@ func (o RunOptions) withDeployment(
 	}
 	err = use(r, d)
 	downErr := d.TakeDown(context.WithoutCancel(ctx))
-	return errors.Join(err, downErr)
+	return errors.Join(err, downErr, r.explainFailedStart(ctx))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/statements"
+	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -55,6 +56,9 @@ type RunResult struct {
 	Facts     Facts
 	// Code is what a Go program in virtual time has run of its own packages. It is not saved.
 	Code statements.Profile
+	// HasNewLimits is true if the run has found that the nodes do not start with something that
+	// [RunOptions.Describe] has offered until now, such as disk faults. It has then run without that.
+	HasNewLimits bool
 }
 
 // runner is a way to run a plan: with real processes, or as a program in virtual time.
@@ -76,7 +80,22 @@ func (p *Plan) runner() runner {
 }
 
 // Run is like the function [Run]. If the run was judged but could not be saved, the result comes with the error.
-func (o RunOptions) Run(ctx context.Context, given Plan) (RunResult, error) {
+func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err error) {
+	isRepeated, err := withinLimits(func() (err error) {
+		result, err = o.runOnce(ctx, given)
+		return err
+	})
+	if err == nil && result.Judgement.AllLead {
+		if formsCluster(ctx, given) {
+			result, err = o.judgeAsCluster(ctx, result)
+		}
+		rundir.LinkLatest(given.Runs, result.Report.Dir) // the control has moved the link
+	}
+	result.HasNewLimits = isRepeated
+	return result, err
+}
+
+func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) {
 	plan, err := given.resolveToRun()
 	if err != nil {
 		return RunResult{}, err
@@ -105,6 +124,10 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (RunResult, error) {
 	}
 	defer r.interruption.Watch(ctx)()
 	err = plan.runner().execute(ctx, r, planned)
+	if err := r.explainFailedStart(ctx); err != nil {
+		r.discard()
+		return RunResult{}, err
+	}
 	r.recordEnd(ctx, err)
 	if err := r.close(); err != nil {
 		return RunResult{}, err
@@ -170,6 +193,8 @@ type run struct {
 	interruption *phases.Interruption
 	release      func()             // unlocks the directory
 	code         statements.Profile // see [RunResult]
+	limits       trials.Limits      // that were known when the run began
+	failedStart  *failedStart       // nil unless the nodes did not start
 }
 
 // open creates the directory of a run, with an empty history. The caller must call release.
@@ -182,6 +207,7 @@ func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
 	r := &run{
 		plan: plan, options: o, interruption: &phases.Interruption{Clock: clock.Goroutines{Origin: now}},
 		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
+		limits:   plan.startRecord().Limits(),
 	}
 	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, newID(now), now, plan.nodeNames()), r.progress.Say)
 	r.release, err = rundir.Lock(dir)
@@ -202,6 +228,11 @@ func (r *run) saveInputs() (err error) {
 		saved.Schedule = filepath.Base(r.Dir.Schedule()) // the copy in the run directory
 	}
 	if saved.hasSystemFile() {
+		if r.limits.CreatesData { // a repetition then needs no trials
+			saved.system = new(*saved.system)
+			saved.system.file = new(*saved.system.file)
+			saved.system.file.CreatesData = new(true)
+		}
 		if err := saved.copySystemFile(r.Dir); err != nil {
 			return err
 		}

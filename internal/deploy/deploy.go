@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -57,6 +58,8 @@ type Plan struct {
 	Hold            time.Duration
 	// StopQuickly gives the nodes only a moment to stop, unless they must complete a trace.
 	StopQuickly bool
+	// Limits are what earlier starts have shown that the nodes do not tolerate.
+	Limits trials.Limits
 }
 
 // Hosts says where the nodes run.
@@ -159,6 +162,7 @@ func (d *Deployment) prepare(process clusters.Process) clusters.Process {
 	process = d.plan.Prepare(process, &d.Can, d.schedule.Steps)
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk = d.schedule.Needs(agent.Disks)
+	process.MakesData = process.MakesData || d.plan.Limits.CreatesData
 	process.Generation = d.generation()
 	process.StrictNames = d.plan.StrictNames
 	return d.withFsyncs(process)

@@ -5,15 +5,11 @@ import (
 	"errors"
 	"net"
 	"os"
-	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -156,22 +152,7 @@ func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
 			cause = whole
 		}
 	}
-	if d.plan.Spec != nil && blamesDataDirectory(d.Process(e.node), e.exit.Tail) {
-		d.record.Note("the directory `data` exists at the first start; if %s expects that it does not, use {{.Restart}} "+
-			"or a directory below it", e.node)
-	}
 	return phases.ExitedAtStart(e.node, e.exit.Status, cause, e.exit.Tail)
-}
-
-var existenceError = lazy.Compile(`(?i)\bexists\b|no such file`)
-
-// blamesDataDirectory reports whether a process that has found its data directory complains that this exists, or that
-// a file in it does not.
-func blamesDataDirectory(process clusters.Process, tail []string) bool {
-	isCreated := process.Data != "" && (process.Disk || !process.MakesData)
-	return isCreated && slices.ContainsFunc(tail, func(line string) bool {
-		return existenceError.MatchString(line) && strings.Contains(line, path.Base(process.Data))
-	})
 }
 
 // findCause searches the log of a node for the cause of its exit.

@@ -85,22 +85,3 @@ func TestAnExitDuringTheStartIsReportedWithItsCause(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyAComplaintAboutTheCreatedDataDirectoryIsExplained(t *testing.T) {
-	created := clusters.Process{Data: "/n1/state"}
-	for _, c := range []struct {
-		process clusters.Process
-		line    string
-		want    bool
-	}{
-		{created, "cat: state/id: No such file or directory", true},
-		{created, "format: /n1/state already exists", true},
-		{created, "open node.conf: no such file or directory", false},
-		{created, "loaded /n1/state", false},
-		{clusters.Process{Data: "/n1/state", MakesData: true}, "cat: state/id: No such file or directory", false},
-	} {
-		if got := blamesDataDirectory(c.process, []string{c.line}); got != c.want {
-			t.Errorf("%s: %t", c.line, got)
-		}
-	}
-}

@@ -33,7 +33,6 @@ type System struct {
 	roster        *roster
 	runCommand    atomic.Pointer[systems.RunCommand]
 	kept          *keptStore
-	makesData     bool        // see [Spec.needsMissingData]
 	formed        atomic.Bool // the steps of form have succeeded
 
 	failure       firstError // of a template for a command, a file or a call
@@ -68,7 +67,6 @@ func newSystem(spec *Spec) (s *System, err error) {
 		}
 	}
 	s = &System{spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore()}
-	s.makesData = spec.needsMissingData()
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)
 	return s, err
@@ -174,7 +172,7 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 	if s.spec.Data != "" {
 		process.Data = path.Join(dir, s.spec.Data)
 		process.WAL = s.spec.WALFiles
-		process.MakesData = s.makesData
+		process.MakesData = s.spec.CreatesData != nil && *s.spec.CreatesData
 	}
 	if s.spec.Trace != "" {
 		process.Trace = path.Join(dir, s.spec.Trace)

@@ -50,9 +50,8 @@ func (s *Spec) Warnings() []string {
 		texts = append(texts, t.text)
 	}
 	warnings := s.warningsOfSequences()
-	if s.needsMissingData() {
-		warnings = append(warnings, "data: a start script expects that this directory is missing at the first start. "+
-			"Capsize leaves it so, except with disk faults, which need it: use {{if .Restart}} to tell a first start")
+	if s.CreatesData != nil && s.Data == "" {
+		warnings = append(warnings, "creates-data: it has no effect, because the file has no key data")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
 		if !usesSetting(texts, name) {

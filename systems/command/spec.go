@@ -78,6 +78,9 @@ type Spec struct {
 	Stop *Stop `yaml:"stop"`
 	// Data is the directory, below the node's, of what the node must not lose. It is created before each start.
 	Data string `yaml:"data"`
+	// CreatesData is true if the node creates Data itself, and must not find it at its first start. Nil: a run finds that
+	// out if the cluster does not start with the directory.
+	CreatesData *bool `yaml:"creates-data,omitempty"`
 	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
 	// must then work with text as well as with integers. 0: values are integers.
 	MaxValueSize int64 `yaml:"max-value-size,omitempty"`

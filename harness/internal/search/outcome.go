@@ -23,6 +23,7 @@ const (
 	drawn       role = iota // to find a bug
 	calibration             // to measure the system
 	startTest               // to see whether the system starts with values that it promises to support
+	control                 // to see with which values of another test it does not start
 )
 
 // test is a plan, with faults that replace its own if there are any.
@@ -43,7 +44,7 @@ type outcome struct {
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
 	ignored     bool // its violations do not count; see [Options].Counts
-	explained   bool // it did not start, and neither did a start test with its promised values
+	culprit     culprit
 }
 
 // testOptions are those of every test. Describe has run the install command, which concurrent runs must not repeat, and
@@ -70,6 +71,10 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	result, err := t.options().Run(ctx, t.plan)
 	if err != nil && (result.Judgement == nil || result.Judgement.Status != harness.StatusInvalid) {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.plan.Seed, err)
+	}
+	if result.HasNewLimits {
+		discard(result.Report.Dir)
+		return nil, errOutdated
 	}
 	o.judgement = result.Judgement
 	o.run = result.Report

@@ -23,14 +23,16 @@ type reach struct {
 	settings  map[string]*attempts // by NAME=VALUE
 	valueSize harness.Bytes        // the largest of a decided test
 	groups    int                  // likewise
-	starts    map[string]bool      // by the description of the values
+	starts    map[startValues]bool // without faults
 }
 
 // attempts counts the tests with a value.
 type attempts struct{ tests, decided int }
 
 func newReach() reach {
-	return reach{sizes: make(map[int]*attempts), settings: make(map[string]*attempts), starts: make(map[string]bool)}
+	return reach{
+		sizes: make(map[int]*attempts), settings: make(map[string]*attempts), starts: make(map[startValues]bool),
+	}
 }
 
 func count[K comparable](all map[K]*attempts, value K, decided bool) {
@@ -100,69 +102,17 @@ func (s *search) testSizes(ctx context.Context) error {
 		if s.reach.worksWith(size) {
 			continue
 		}
-		if _, err := s.testStart(ctx, *s.withNodes(size)); err != nil {
+		if err := s.testStart(ctx, *s.withNodes(size)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// testValuesOf finds out whether a promised value explains why the cluster of a test did not start.
-func (s *search) testValuesOf(ctx context.Context, o *outcome) error {
-	s.mu.Lock()
-	plan := s.calibrationPlan()
-	if slices.Contains(s.system.Sizes, o.plan.Nodes) || s.reach.worksWith(o.plan.Nodes) {
-		plan.Nodes = o.plan.Nodes
-	}
-	s.mu.Unlock()
-	plan.Seed = o.plan.Seed
-	plan.Settings = o.plan.Settings
-	plan.ReadyLimit = o.plan.ReadyLimit
-	if len(s.system.Settings) == 0 && len(s.system.Sizes) == 0 {
-		return nil // nothing is promised
-	}
-	starts, err := s.testStart(ctx, plan)
-	o.explained = !starts
-	return err
-}
-
-// startPatience multiplies the time that a cluster has to start, because a failed start test accuses the system.
-const startPatience = 2
-
-// testStart reports whether a cluster starts without faults, and records a failure if it does not start twice. The same
-// values are tested only once.
-func (s *search) testStart(ctx context.Context, plan harness.Plan) (starts bool, err error) {
-	values := valuesOf(&plan)
-	s.mu.Lock()
-	starts, known := s.reach.starts[values]
-	s.mu.Unlock()
-	if known {
-		return starts, nil
-	}
-	first := test{plan: plan, role: startTest}
-	if !s.set[plankey.ReadyLimit] {
-		first.plan.ReadyLimit *= startPatience
-	}
-	o, err := s.runWithRetry(ctx, first)
-	if err != nil {
-		return false, err
-	}
-	starts = !o.nodeDidNotStart()
-	s.mu.Lock()
-	s.reach.starts[values] = starts
-	s.mu.Unlock()
-	if s.violationOf(o) != nil || o.harnessFailed() {
-		s.record(o)
-	} else {
-		discard(o.run.Dir) // it would count as a decided test
-	}
-	return starts, nil
-}
-
 // narrow keeps later tests from using a value that the system does not promise, and with which this undecided test did
 // not work. It reports whether it has found such a value. Many systems cannot run as a single node, for example.
 func (s *search) narrow(o *outcome) bool {
-	if o.stalled || o.explained || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
+	if o.stalled || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
 		return false
 	}
 	if o.violation(nil) != nil { // it does not count, but it explains the result
@@ -173,9 +123,11 @@ func (s *search) narrow(o *outcome) bool {
 	switch {
 	case o.began():
 		return !o.missesData() && s.narrowValueSize(plan.ValueSize)
-	case plan.Groups > max(1, s.reach.groups) && !s.set[plankey.RaftGroups] && (!open || plan.Nodes >= calibrationNodes):
+	case o.culprit == groupsCulprit && plan.Groups > max(1, s.reach.groups):
 		s.system.MaxGroups = min(s.system.MaxGroups, plan.Groups-1)
 		s.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))
+	case o.culprit != sizeCulprit:
+		return false
 	case open && plan.Nodes < calibrationNodes:
 		s.system.MinNodes = max(s.system.MinNodes, plan.Nodes+1)
 		s.tally.LeaveOut(clustersOf(plan.Nodes) + strings.Repeat(" or fewer", plan.Nodes-1) + ", which did not start")

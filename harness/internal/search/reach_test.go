@@ -13,6 +13,7 @@ import (
 func unstarted(t *testing.T, nodes int) *outcome {
 	o := ran(t, "")
 	o.plan.Nodes = nodes
+	o.culprit = sizeCulprit
 	o.judgement = &harness.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
 	return o
 }
@@ -39,6 +40,33 @@ func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.
 	}
 	if _, headline := concluded(t, calibrated(t, harness.DefaultPlan())); strings.Contains(headline, "left out") {
 		t.Error(headline)
+	}
+}
+
+func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
+	for _, c := range []struct {
+		starts []startValues
+		want   string
+	}{
+		{[]startValues{{"7 nodes", 4}, {"7 nodes", 0}, {"3 nodes", 0}}, "clusters of 7 nodes, with which no test was decided"},
+		{[]startValues{{"7 nodes", 0}, {"3 nodes", 0}}, "4 or more Raft groups, which did not start"},
+		{[]startValues{{"3 nodes", 0}}, "clusters of 7 nodes or more, which did not start"},
+		{nil, "clusters of 7 nodes, with which no test was decided"},
+	} {
+		s := calibrated(t, harness.DefaultPlan())
+		s.reach.starts = map[startValues]bool{{"7 nodes", 4}: false, {"7 nodes", 0}: false, {"3 nodes", 0}: false}
+		for _, values := range c.starts {
+			s.reach.starts[values] = true
+		}
+		o := unstarted(t, 7)
+		o.culprit = noCulprit
+		o.plan.Groups = 4
+		if err := s.findCulprit(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+		if _, headline := concluded(t, s, o); !strings.Contains(headline, c.want) {
+			t.Errorf("if %v start: %s", c.starts, headline)
+		}
 	}
 }
 

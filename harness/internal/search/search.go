@@ -9,6 +9,7 @@ package search
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -72,6 +73,7 @@ type search struct {
 	stop        context.CancelFunc // ends the tests
 	stopped     <-chan struct{}    // is closed by stop, but not by the end of the budget
 	answers     sync.Map           // see [search.worksOnce]
+	startTests  sync.Map           // the values with which one has begun
 
 	mu       sync.Mutex // guards the fields below
 	result   reports.Exploration
@@ -101,6 +103,19 @@ type search struct {
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	ctx, stopAgent := sharedagent.With(ctx)
 	defer stopAgent()
+	for {
+		result, err := runOnce(ctx, o)
+		if !errors.Is(err, errOutdated) {
+			return result, err
+		}
+	}
+}
+
+// errOutdated ends a search whose tests were drawn from faults that the system has turned out not to support. A search
+// without a violation then begins again with its whole budget, and the description of the system gives the reason.
+var errOutdated = errors.New("the nodes do not start with everything for which the tests were drawn")
+
+func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	s, err := open(ctx, o)
 	if err != nil {
 		return nil, err
@@ -113,6 +128,9 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	err = s.search(ctx)
 	stopProgress()
 	s.result.Spent = time.Since(s.started)
+	if errors.Is(err, errOutdated) {
+		s.say("%v", err)
+	}
 	if err == nil {
 		err = s.confirm(ctx)
 	}
@@ -297,8 +315,11 @@ func (s *search) testNext(ctx, budget context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.nodeDidNotStart() && !o.interrupted {
-		if err := s.testValuesOf(ctx, o); err != nil {
+	if !o.began() && !o.interrupted && !o.lost() {
+		if len(s.system.Settings)+len(s.system.Sizes) == 0 {
+			ctx = budget // nothing is promised
+		}
+		if err := s.findCulprit(ctx, o); err != nil {
 			return err
 		}
 	}

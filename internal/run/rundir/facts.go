@@ -39,6 +39,8 @@ type Facts struct {
 	LinksUnused bool `json:"unlinked,omitempty"`
 	// SetupFailed: every node that was started exited in the same way before the cluster had served.
 	SetupFailed bool `json:"setupFailed,omitempty"`
+	// FormsCluster: all nodes led the same term, but a control run of the same setup was valid.
+	FormsCluster bool `json:"formsCluster,omitempty"`
 	// DirectClients: each answer in the history comes from the node that its event names.
 	DirectClients bool `json:"directClients,omitempty"`
 	// LeaderUnreported: no status, trace or log says which node leads a term.

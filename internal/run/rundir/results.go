@@ -74,6 +74,8 @@ type Judgement struct {
 	// Mistake says what the run has shown to be wrong with the setup, such as the system file or a client program. The
 	// run then has no violation, because the clients and the faults may have misunderstood the system.
 	Mistake string `json:"mistake,omitempty"`
+	// AllLead is true if the mistake is only inferred, from the fact that all nodes led the same term.
+	AllLead bool `json:"allLead,omitempty"`
 	// Features has the parts of the system file that have worked in the run, or are in doubt.
 	Features Features `json:"features,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.

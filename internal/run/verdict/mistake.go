@@ -11,16 +11,21 @@ import (
 )
 
 // mistake is what a run has shown to be wrong with its setup. The zero value is none.
-type mistake struct{ title, text string }
+type mistake struct {
+	title, text string
+	allLead     bool // see [rundir.Judgement]
+}
 
 // mistake returns the mistake of a run that has these results.
 func (t *trial) mistake(results []checkers.Result) mistake {
 	for i := range t.events {
 		if e := &t.events[i]; e.Process == histories.Observer && e.F == histories.Mistaken {
-			return mistake{"The system file or its client program has a mistake", "the system file has a mistake: " + e.Error}
+			return mistake{
+				title: "The system file or its client program has a mistake", text: "the system file has a mistake: " + e.Error,
+			}
 		}
 	}
-	if !t.options.HasSystemFile || len(t.Facts.Nodes) < 2 || t.Facts.Groups > 1 {
+	if !t.options.HasSystemFile || len(t.Facts.Nodes) < 2 || t.Facts.Groups > 1 || t.Facts.FormsCluster {
 		return mistake{}
 	}
 	term, shared := t.termOfFirstStatuses()
@@ -39,6 +44,7 @@ func (t *trial) mistake(results []checkers.Result) mistake {
 		title: "The nodes are probably no cluster, or `status` is wrong",
 		text: fmt.Sprintf("all %d nodes lead %s without any fault, so they are probably no cluster, or their roles are "+
 			"read wrongly: check the peers in `start`, `status.leader` and `leader-line`", len(t.Facts.Nodes), when),
+		allLead: term > 0,
 	}
 }
 
@@ -74,6 +80,7 @@ func (m mistake) apply(j *rundir.Judgement) {
 		return
 	}
 	j.Mistake = m.text
+	j.AllLead = m.allLead
 	all := []checkers.Result{{Checker: rundir.NeedSystemFile, Verdict: checkers.Unknown, Summary: m.text}}
 	for _, r := range j.Results {
 		if r.Checker == rundir.NeedSystemFile { // what else the file lacks may follow from the mistake

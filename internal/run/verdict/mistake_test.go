@@ -53,6 +53,11 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 		if c.want != "" && (got != checkers.Unknown || !strings.Contains(Headline("unknown", j.Results), c.want)) {
 			t.Errorf("%s: %+v", name, j.Results)
 		}
+		run.Facts.FormsCluster = true
+		refuted := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true}).mistake(j.Results)
+		if j.AllLead && refuted.text != "" {
+			t.Errorf("%s: after a valid control run: %s", name, refuted.text)
+		}
 	}
 }
 

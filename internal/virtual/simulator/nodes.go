@@ -208,8 +208,10 @@ func (t *test) start(name string, process clusters.Process) {
 	if err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its working directory: " + err.Error()})
 	}
-	if _, err := n.makeDir(process.Data); err != nil { // as on a real host
-		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its data directory: " + err.Error()})
+	if !process.MakesData { // as on a real host
+		if _, err := n.makeDir(process.Data); err != nil {
+			t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its data directory: " + err.Error()})
+		}
 	}
 	if err := n.writeFiles(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its files: " + err.Error()})

@@ -1,0 +1,169 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/deploy/trials"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// This file makes the further runs that tell a wrong setup from a wrong system: the starts that package trials asks
+// for, and the control of a run in which all nodes led.
+
+// startRecords has a *trials.Record for each system that this process has run, so that the tests of a search share it.
+var startRecords sync.Map
+
+func (p *Plan) startRecord() *trials.Record {
+	file, _ := filepath.Abs(p.SystemFile) // without a working directory the file cannot be read either
+	key := fmt.Sprintf("%q", []any{file, p.System, p.SystemVersion, p.NodeBinary, p.NodeArgs, p.NodeEnv, p.Cluster})
+	record, _ := startRecords.LoadOrStore(key, new(trials.Record))
+	return record.(*trials.Record)
+}
+
+// errNewLimits ends a run that would start with what the trials have shown meanwhile.
+var errNewLimits = errors.New("the nodes do not tolerate how they were prepared")
+
+// withinLimits calls attempt until it does not end with [errNewLimits], and reports whether it has ended so before. The
+// limits only grow, and there are few.
+func withinLimits(attempt func() error) (isRepeated bool, err error) {
+	for {
+		err = attempt()
+		if !errors.Is(err, errNewLimits) {
+			return isRepeated, err
+		}
+		isRepeated = true
+	}
+}
+
+// start starts the cluster of a run, and keeps what the trials need to know about that.
+func (r *run) start(ctx context.Context, d *deploy.Deployment, complete nemesis.Schedule) error {
+	if r.limits.CreatesData {
+		r.Note("the cluster starts only if the nodes create the directory `data` themselves, so they do: add " +
+			"`creates-data: true` to the system file, which saves the attempts")
+	}
+	setup := trials.Setup{
+		CreatesData: r.limits.CreatesData, Abilities: lists.Filter(trials.Abilities(), complete.Needs),
+		ReadyLimit: r.plan.ReadyLimit,
+	}
+	err := d.Start(ctx, complete)
+	switch {
+	case err == nil:
+		r.plan.startRecord().Started(setup)
+	case isFailedStart(ctx, err):
+		file := r.plan.system.file
+		r.failedStart = &failedStart{
+			Failure: trials.Failure{Setup: setup, MayCreateData: file.Data != "" && file.CreatesData == nil},
+			steps:   complete.PossibleSteps(),
+		}
+	}
+	return err
+}
+
+type failedStart struct {
+	trials.Failure
+	steps []schedule.Step
+}
+
+// isFailedStart reports whether an error of a start is due to the nodes.
+func isFailedStart(ctx context.Context, err error) bool {
+	return ctx.Err() == nil && errors.As(err, new(*phases.NodeError))
+}
+
+// explainFailedStart returns [errNewLimits] if the cluster of the run has not started because of its preparation. The
+// cluster must be removed, because the trials may need its hosts.
+func (r *run) explainFailedStart(ctx context.Context) error {
+	if r.failedStart == nil {
+		return nil
+	}
+	record := r.plan.startRecord()
+	record.Explain(r.failedStart.Failure, r.limits, func(setup trials.Setup) (trials.Result, bool) {
+		r.progress.Say("the first start has failed, so the cluster is started %s", setup)
+		return r.try(ctx, setup)
+	})
+	if record.Limits().Exceeds(r.limits) {
+		return errNewLimits
+	}
+	return nil
+}
+
+// try starts the cluster of the run in another way, and removes it. Its directory is beside that of the run, because
+// the owners and the file system there may be what matters.
+func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result, ok bool) {
+	plan := *r.plan
+	plan.ReadyLimit = setup.ReadyLimit
+	trial, err := RunOptions{Installed: true, OmitReports: true}.open(&plan)
+	if err != nil {
+		return result, false
+	}
+	defer rundir.LinkLatest(plan.Runs, string(r.Dir))
+	defer trial.release()
+	defer trial.discard()
+	trial.limits.CreatesData = setup.CreatesData
+	d, err := trial.newDeployment()
+	if err != nil {
+		return result, false
+	}
+	defer func() { _ = d.TakeDown(context.WithoutCancel(ctx)) }() // checker clean removes what remains
+	prepared := nemesis.Schedule{Steps: lists.Filter(r.failedStart.steps, func(step schedule.Step) bool {
+		return slices.ContainsFunc(setup.Abilities, nemesis.Schedule{Steps: []schedule.Step{step}}.Needs)
+	})}
+	if _, err := d.Install(ctx, deploy.Needs{Disks: prepared.Needs(agent.Disks)}); err != nil {
+		return result, false
+	}
+	began := time.Now()
+	err = d.Start(ctx, prepared)
+	return trials.Result{Took: time.Since(began), Err: err}, err == nil || isFailedStart(ctx, err)
+}
+
+// discard removes the directory of a run that nobody will read.
+func (r *run) discard() {
+	_ = r.Recorder.Close()
+	_ = os.RemoveAll(string(r.Dir)) // what remains only takes space
+}
+
+// controlTimeLimit is enough for each node to be read after some writes.
+const controlTimeLimit = time.Second
+
+// formsCluster reports whether a run of the same setup without faults is valid. Nodes that are no cluster all lead in
+// every run, whereas a node that votes twice has that effect only if the candidates campaign at the same time.
+func formsCluster(ctx context.Context, plan Plan) bool {
+	plan.Seed++
+	plan.Nemesis = []string{"none"}
+	plan.Schedule = ""
+	plan.UpgradeTo = ""
+	plan.TimeLimit = controlTimeLimit
+	plan.MinOK = 1
+	control, err := RunOptions{Installed: true, OmitReports: true}.runOnce(ctx, plan)
+	if control.Report != nil {
+		_ = os.RemoveAll(control.Report.Dir) // what remains only takes space
+	}
+	return err == nil && control.Judgement.Status == StatusValid
+}
+
+// judgeAsCluster records that the nodes of a run are a cluster, and judges it again.
+func (o RunOptions) judgeAsCluster(ctx context.Context, first RunResult) (RunResult, error) {
+	dir := Directory(first.Report.Dir)
+	first.Facts.FormsCluster = true
+	if err := first.Facts.Save(dir); err != nil {
+		return first, err
+	}
+	result, err := o.judge(ctx, dir)
+	if result.Report == nil {
+		return first, err
+	}
+	result.Code = first.Code
+	return result, err
+}
