@@ -62,6 +62,8 @@ wrong usage.`,
 	f := cmd.Flags()
 	f.DurationVar(&options.Budget, "budget", 10*time.Minute, "time for the calibration and the tests")
 	f.BoolVar(&options.Collect, "collect", false, "continue after a violation, and report each kind of failure")
+	f.IntVar(&options.Tests, "variants", 0,
+		"with the --config of a run: run this many tests that differ from it only in their seeds and times")
 	f.DurationVar(&options.Shrink, "shrink", 0,
 		"time for repeating and shrinking failures after that; 0 for none (default: the budget, at most 5m)")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
@@ -72,6 +74,7 @@ wrong usage.`,
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	addWorkerFlags(cmd, workers)
+	cmd.MarkFlagsMutuallyExclusive("variants", "workers")
 	return cmd
 }
 
@@ -146,6 +149,10 @@ func completeExploration(cmd *cobra.Command, workers *workerOptions, o *hunt.Exp
 	if !cmd.Flags().Changed("shrink") {
 		o.Shrink = min(o.Budget, maxShrink)
 	}
+	if o.Tests < 0 {
+		return harness.InvalidValue("--variants", o.Tests, "a number of tests, such as 100")
+	}
+	o.Near = o.Tests > 0
 	o.Shard, o.Shards = shard.Nth, shard.Of
 	plan, set, err := resolveWithKeys(cmd)
 	o.Plan = plan

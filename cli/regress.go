@@ -32,7 +32,9 @@ func newRegress(status *harness.Status) *cobra.Command {
 		Long: `With --save, turn a failed run into the small directory ` + savedTests + `/NAME in
 the root of your repository. It has relative paths and no secrets, so commit it.
 Without --save, run these tests on the checkout that they are in. Each must be
-valid, and is repeated because the timing of a run varies.
+valid, and is repeated because the timing of a run varies. If another version
+of Capsize has saved a test, many variants of it run too, because its seed then
+gives another run. --explore limits their time, or asks for them in any case.
 
 If there is no such directory, test Capsize itself: run released systems with
 known bugs until a checker detects each bug, and then a control without the bug,
@@ -68,7 +70,8 @@ Of known bugs: 0 all were detected and all controls are valid, 1 otherwise.`,
 	f.StringVar(&flags.corpus, "corpus", "", "directory of the tests (default "+savedTests+", or Capsize's ci/regress)")
 	f.StringVar(&flags.explore.Plan.Runs, "runs", "runs", "directory for the results")
 	f.BoolVar(&flags.controls, "controls", true, "also test the controls of known bugs")
-	f.DurationVar(&flags.explore.Budget, "explore", 0, "search for each known bug for this long, without its plan")
+	f.DurationVar(&flags.explore.Budget, "explore", 0,
+		"time for the variants of each saved test, or to search for each known bug without its plan")
 	f.Uint64Var(&flags.explore.Plan.Seed, "seed", 0, "random seed of --explore; 0 chooses one")
 	f.BoolVarP(&flags.verbose, "verbose", "v", false, "print the progress of each run")
 	addJSONFlag(cmd, "print the results as JSON, and the table on standard error")
@@ -93,6 +96,8 @@ type regressResult struct {
 	Reason  string        `json:"reason,omitempty"`
 	Took    time.Duration `json:"took,omitempty"`
 	Runs    int           `json:"runs,omitempty"`
+	// Variants is the number of variants of a saved test that were decided besides its runs.
+	Variants int `json:"variants,omitempty"`
 }
 
 func newBugResult(name, release, result string, passed bool, found hunt.Found) regressResult {

@@ -56,9 +56,6 @@ func saveTest(cmd *cobra.Command, names []string, flags regressFlags) error {
 
 // runSavedTests runs each saved test, and then prints a row for each.
 func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, status *harness.Status) error {
-	if flags.explore.Budget > 0 {
-		return &harness.UsageError{Reason: "--explore is for known bugs: use checker explore for your own system"}
-	}
 	tests, err := regress.LoadSaved(flags.corpus, names)
 	if err != nil {
 		return err
@@ -71,16 +68,10 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	fmt.Fprintln(table, "\nTEST\tRESULT\tREASON")
 	*status = harness.StatusValid
 	for _, test := range tests {
-		verdict, err := repeatSavedTest(cmd, test, flags)
-		if err != nil {
-			verdict = tally.Verdict{Status: harness.StatusFailed, Reason: err.Error()}
-		}
-		*status = status.Worse(verdict.Status)
-		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, verdict.Status, verdict.Reason)
-		results.Tests = append(results.Tests, regressResult{
-			Name: test.Name, Result: verdict.Status.String(), Passed: verdict.Status == harness.StatusValid,
-			Reason: verdict.Reason,
-		})
+		verdict, result := judgeSavedTest(cmd, test, flags)
+		*status = status.Worse(verdict)
+		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, result.Result, result.Reason)
+		results.Tests = append(results.Tests, result)
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -92,20 +83,47 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	return results.printIfWanted(cmd)
 }
 
-// repeatSavedTest runs a test until it finds a violation, at most as often as the flags say.
-func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags) (tally.Verdict, error) {
+// judgeSavedTest runs a test, and then its variants if it needs them.
+func judgeSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags) (harness.Status, regressResult) {
+	began := time.Now()
+	test.Plan.Runs = flags.explore.Plan.Runs
+	result := regressResult{Name: test.Name}
 	var counted tally.Tally
+	var remark string
+	err := repeatSavedTest(cmd, test, flags, &counted)
+	result.Runs = counted.Tests()
+	if err == nil && counted.Count(tally.Violation) == 0 && cmd.Context().Err() == nil {
+		remark, err = searchVariants(cmd, test, flags, &counted)
+	}
+	verdict := counted.Verdict()
+	verdict.Reason += remark
+	if err != nil {
+		verdict = tally.Verdict{Status: harness.StatusFailed, Reason: err.Error()}
+	}
+	result.Variants = counted.Tests() - result.Runs
+	result.Result = verdict.Status.String()
+	result.Passed = verdict.Status == harness.StatusValid
+	result.Reason = verdict.Reason
+	result.Took = time.Since(began)
+	return verdict.Status, result
+}
+
+// repeatSavedTest runs a test until it finds a violation, at most as often as the flags say.
+func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags, counted *tally.Tally) error {
 	plan := test.Plan
-	plan.Runs = flags.explore.Plan.Runs
+	command := "run"
+	if plan.Cluster == virtual.Cluster {
+		command = "simulate"
+	}
 	for run := 1; run <= flags.repeat && counted.Count(tally.Violation) == 0; run++ {
 		if cmd.Context().Err() != nil {
 			counted.Interrupt()
 			break
 		}
 		fmt.Fprintf(textOutput(cmd), "\n%s, run %d of %d:\n", test.Name, run, flags.repeat)
-		status, err := runInChild(cmd, plan, flags.verbose)
+		status, err := runInChild(cmd, plan, flags.verbose, command)
 		if err != nil {
-			return tally.Verdict{}, err
+			return err
 		}
 		counted.Add(tally.OutcomeOf(status), 1)
 		judgement, err := rundir.LoadJudgement(rundir.Directory(filepath.Join(plan.Runs, "latest")))
@@ -116,15 +134,15 @@ func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags)
 			plan.Seed++
 		}
 	}
-	return counted.Verdict(), nil
+	return nil
 }
 
 // childGrace is how long an interrupted run may take to heal its faults and remove its cluster.
 const childGrace = 3 * time.Minute
 
-// runInChild runs a plan as checker run or checker simulate does, in a process that can enter a user namespace of its
-// own. No variable changes the plan, because the test would then be another one.
-func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool) (harness.Status, error) {
+// runInChild gives a plan to a command of the checker, in a process that can enter a user namespace of its own. No
+// variable changes the plan, because the test would then be another one.
+func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool, command ...string) (harness.Status, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return 0, fmt.Errorf("find this program: %w", err)
@@ -138,10 +156,7 @@ func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool) (harness.St
 	if err := plan.Save(config); err != nil {
 		return 0, err
 	}
-	args := []string{"run", "--config", config}
-	if plan.Cluster == virtual.Cluster {
-		args[0] = "simulate"
-	}
+	args := slices.Concat(command, []string{"--config", config})
 	if !verbose {
 		args = append(args, "--quiet")
 	}

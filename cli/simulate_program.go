@@ -133,7 +133,7 @@ func debugProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status)
 // warnOfOtherVersion warns if another version of Capsize has saved the configuration file of a simulation.
 func warnOfOtherVersion(cmd *cobra.Command, file string) {
 	written, saved := rundir.PlanVersion(file)
-	if warning := replay.VersionWarning(written, self.Version()); saved && warning != "" {
+	if warning := replay.VersionWarning(written, self.Build()); saved && warning != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
 }

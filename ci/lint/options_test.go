@@ -25,6 +25,7 @@ var notSet = map[string]bool{
 	"harness/internal/search.Options.Shrink":   true,
 	"harness/internal/search.Options.Tests":    true,
 	"harness/internal/search.Options.Collect":  true,
+	"harness/internal/search.Options.Near":     true,
 	"harness/internal/search.Options.Counts":   true,
 	"harness/internal/search.Options.Out":      true,
 	"harness/internal/search.Options.Terminal": true,

@@ -250,5 +250,8 @@ func write(dir, title string, plan harness.Plan, run harness.Directory) (err err
 		return err
 	}
 	head := "# A regression test for checker regress. It found: " + strings.Join(strings.Fields(title), " ") + "\n"
+	if version, _ := rundir.PlanVersion(run.Plan()); version != "" { // another version may have made the run
+		head += rundir.VersionLine(version)
+	}
 	return os.WriteFile(test.Plan(), append([]byte(head), text...), 0o644)
 }

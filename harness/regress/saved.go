@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // here stands for the directory of a saved test in the values of its plan.
@@ -19,6 +20,9 @@ const here = "${HERE}"
 type Saved struct {
 	Name string       // of its directory
 	Plan harness.Plan // with the absolute paths of this checkout
+	// Version is that of Capsize when the test failed, and empty if that is unknown. With any other version its seed gives
+	// another run, so one valid run shows little.
+	Version string
 }
 
 // HasSaved reports whether a directory has saved tests.
@@ -51,7 +55,8 @@ func LoadSaved(dir string, names []string) ([]Saved, error) {
 		if err != nil {
 			return nil, &harness.UsageError{Reason: fmt.Sprintf("the regression test %s: %v", name, err)}
 		}
-		tests = append(tests, Saved{name, plan})
+		version, _ := rundir.PlanVersion(harness.Directory(filepath.Join(dir, name)).Plan())
+		tests = append(tests, Saved{Name: name, Plan: plan, Version: version})
 	}
 	return tests, nil
 }

@@ -48,6 +48,10 @@ type Options struct {
 	// it at the same time.
 	Counts func(dir string) bool
 
+	// Near replaces the calibration and the drawn tests by variants of the plan, which differ from it only in their seeds
+	// and in the times of their faults.
+	Near bool
+
 	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero is the only one.
 	Shard, Shards int
 
@@ -260,6 +264,9 @@ func (s *search) search(ctx context.Context) error {
 	s.stopped = searching.Done()
 	budget, expire := context.WithCancel(searching)
 	defer expire()
+	if s.Near {
+		return s.searchNear(budget, expire)
+	}
 
 	waiting, err := s.calibrateBesideRules(budget)
 	if s.only == nil {

@@ -2,8 +2,13 @@ package self
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"os"
 	"runtime/debug"
 	"strings"
+	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
@@ -22,6 +27,23 @@ func Version() string {
 	}
 	return versionIn(info)
 }
+
+// Build is like [Version], but never the same for programs of different sources. If the version names no single commit,
+// as that of go run does not, the size and the time of the program's file tell it from others.
+var Build = sync.OnceValue(func() string {
+	version := Version()
+	if version != "unknown" && version != "(devel)" && !strings.Contains(version, withChanges) {
+		return version
+	}
+	id := rand.Uint32() // without a file, no other process is known to be the same program
+	path, _ := os.Executable()
+	if file, err := os.Stat(path); err == nil {
+		id = crc32.ChecksumIEEE(fmt.Append(nil, file.Size(), file.ModTime().UnixNano()))
+	}
+	return fmt.Sprintf("%s, build %08x", version, id)
+})
+
+const withChanges = " with changes"
 
 // Revision returns the commit of this program or its tag, as git names them. It is empty if neither is known.
 func Revision() string {
@@ -45,7 +67,7 @@ func originIn(info *debug.BuildInfo) (version, commit, changes string) {
 		case setting.Key == "vcs.revision":
 			commit = setting.Value[:min(len(setting.Value), 12)]
 		case setting.Key == "vcs.modified" && setting.Value == "true":
-			changes = " with changes"
+			changes = withChanges
 		}
 	}
 	for _, dependency := range info.Deps {

@@ -152,9 +152,12 @@ func SavePlan(path string, plan any, command string) error {
 	if err != nil {
 		return fmt.Errorf("save plan: %w", err)
 	}
-	head := planMark + " To repeat it: " + command + "\n" + versionMark + self.Version() + "\n"
+	head := planMark + " To repeat it: " + command + "\n" + VersionLine(self.Build())
 	return WriteFile(path, append([]byte(head), data...))
 }
+
+// VersionLine returns the comment by which a plan names the version of Capsize that has run it.
+func VersionLine(version string) string { return versionMark + version + "\n" }
 
 // PlanVersion returns the version of Capsize that has saved a plan, which is empty for those that did not record it.
 // saved is false if a person has written the file, or if it cannot be read.

@@ -1,0 +1,138 @@
+// Package nearby draws variants of a test that has found a bug.
+//
+// A seed gives the same history only with the same build of Capsize, and a shrunk test has just enough time for that
+// one history. So another build needs many attempts, and more room. A variant has the same faults in the same order,
+// but other seeds and other times between them, and it may repeat them.
+package nearby
+
+import (
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Test is the part of a test that its variants change.
+type Test struct {
+	Faults    schedule.Schedule
+	TimeLimit time.Duration
+}
+
+// The bounds of a variant. Times mostly grow, because shrinking has made them as short as possible.
+const (
+	unchangedShare       = 8 // one variant in so many has only other seeds
+	minFactor, maxFactor = 0.7, 3.0
+	maxRounds            = 4
+	// maxLength limits a variant with several rounds. A longer test already has room for many attempts.
+	maxLength = 30 * time.Second
+	// A script takes its unit of time from a measurement, which had about this error.
+	minElectionFactor, maxElectionFactor = 0.8, 1.5
+)
+
+// Variant returns the variant of a seed. It does not change the test.
+func (t Test) Variant(seed uint64) Test {
+	random := rand.New(rand.NewPCG(seed, 0))
+	t.Faults.Seed = seed
+	if random.IntN(unchangedShare) == 0 {
+		return t
+	}
+	if t.Faults.Script != nil {
+		script := *t.Faults.Script
+		script.Election = scale(script.Election, between(random, minElectionFactor, maxElectionFactor))
+		t.Faults.Script = &script
+		return t
+	}
+	rounds := 1
+	if !t.hasOvertime() && !slices.ContainsFunc(t.Faults.Steps, hasLastingEffect) {
+		rounds += random.IntN(maxRounds)
+	}
+	variant := Test{Faults: t.Faults}
+	variant.Faults.Steps = nil
+	variant.Faults.Coverage = nil
+	variant.TimeLimit = 0
+	for range rounds {
+		variant.addRound(t, random)
+		if variant.TimeLimit+t.TimeLimit > maxLength {
+			break
+		}
+	}
+	return variant
+}
+
+// hasOvertime reports whether a step outlasts the time limit. It does so to show that a quorum is stuck, for which the
+// clients continue.
+func (t Test) hasOvertime() bool {
+	return slices.ContainsFunc(t.Faults.Steps, func(step schedule.Step) bool { return endOf(step) > t.TimeLimit })
+}
+
+func endOf(step schedule.Step) time.Duration { return step.At + step.Duration }
+
+// addRound appends the steps of a test. Each time between two of their beginnings and ends gets a factor of its own, so
+// the steps keep their order, and the same ones overlap. The times after the time limit stay as long as they are.
+func (t *Test) addRound(original Test, random *rand.Rand) {
+	moved := map[time.Duration]time.Duration{original.TimeLimit: 0}
+	for _, step := range original.Faults.Steps {
+		moved[step.At] = 0
+		moved[endOf(step)] = 0
+	}
+	var previous time.Duration
+	now := t.TimeLimit + margin(original, random)
+	for _, at := range slices.Sorted(maps.Keys(moved)) {
+		gap := at - previous
+		if at <= original.TimeLimit {
+			gap = scale(gap, between(random, minFactor, maxFactor))
+		}
+		now += gap
+		moved[at] = now
+		previous = at
+	}
+	for _, step := range original.Faults.Steps {
+		step.Duration = moved[endOf(step)] - moved[step.At]
+		step.At = moved[step.At]
+		if !step.IsRandom() { // the faults of an earlier round may still be healing, and then it is skipped
+			step.Entry = step.Fault
+		}
+		t.Faults.Steps = append(t.Faults.Steps, step)
+	}
+	t.TimeLimit = moved[original.TimeLimit]
+	if !original.hasOvertime() {
+		t.TimeLimit += margin(original, random)
+	}
+}
+
+// margin returns a time before or after a round, in which the clients only work.
+func margin(original Test, random *rand.Rand) time.Duration {
+	const minMargin = time.Second
+	return scale(max(original.TimeLimit/4, minMargin), random.Float64())
+}
+
+// hasLastingEffect reports whether the cluster is another one after a step, so that a repetition would be another test,
+// or one that a correct system need not survive.
+func hasLastingEffect(step schedule.Step) bool {
+	fault, known := schedule.Named(step.Fault)
+	if !known {
+		return true
+	}
+	about := fault.About()
+	breaks := func(beyond func(schedule.Params) schedule.Assumption) bool {
+		return beyond != nil && beyond(about.WithDefaults(step.Params)).Why != ""
+	}
+	return about.ChangesMembers() || about.Upgrades() || step.IsEmergency() || breaks(about.Beyond) ||
+		breaks(about.BeyondOnLoss)
+}
+
+// between returns a factor whose logarithm is uniform.
+func between(random *rand.Rand, least, most float64) float64 {
+	return least * math.Pow(most/least, random.Float64())
+}
+
+// scale multiplies a time. Unless that is 0, the result is a millisecond at least.
+func scale(d time.Duration, factor float64) time.Duration {
+	if d == 0 {
+		return 0
+	}
+	return max(time.Millisecond, time.Duration(float64(d)*factor).Round(time.Millisecond))
+}

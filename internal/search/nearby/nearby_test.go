@@ -1,0 +1,102 @@
+package nearby
+
+import (
+	"cmp"
+	"reflect"
+	"testing"
+	"time"
+
+	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const ms = time.Millisecond
+
+func saved(steps ...schedule.Step) Test {
+	return Test{Faults: schedule.Schedule{Seed: 1, Steps: steps}, TimeLimit: 2000 * ms}
+}
+
+func overlapping() Test {
+	return saved(
+		schedule.Step{At: 0, Duration: 600 * ms, Fault: "pause", Target: schedule.Leader},
+		schedule.Step{At: 300 * ms, Duration: ms, Fault: "kill", Target: "n2"},
+		schedule.Step{At: 600 * ms, Duration: 1400 * ms, Fault: "partition", Target: schedule.Leader},
+	)
+}
+
+// instants returns the beginnings and ends of the first steps.
+func instants(t Test, steps int) (all []time.Duration) {
+	for _, step := range t.Faults.Steps[:steps] {
+		all = append(all, step.At, endOf(step))
+	}
+	return all
+}
+
+func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
+	original := overlapping()
+	before := instants(original, 3)
+	lengths := make(map[time.Duration]bool)
+	rounds := make(map[int]bool)
+	for seed := range uint64(200) {
+		variant := original.Variant(seed)
+		if err := variant.Faults.Validate([]string{"n1", "n2", "n3"}, variant.TimeLimit); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		after := instants(variant, 3)
+		for i := range before {
+			for j := range i {
+				if cmp.Compare(before[i], before[j]) != cmp.Compare(after[i], after[j]) {
+					t.Fatalf("seed %d: %v have become %v", seed, before, after)
+				}
+			}
+		}
+		if variant.Faults.Seed != seed || !reflect.DeepEqual(variant, original.Variant(seed)) {
+			t.Fatalf("the variant does not follow from the seed %d", seed)
+		}
+		lengths[variant.TimeLimit] = true
+		rounds[len(variant.Faults.Steps)/3] = true
+	}
+	if len(lengths) < 100 || len(rounds) != maxRounds || !lengths[original.TimeLimit] {
+		t.Errorf("%d lengths, and the rounds %v", len(lengths), rounds)
+	}
+	if !reflect.DeepEqual(original, overlapping()) {
+		t.Errorf("the test has become %+v", original)
+	}
+}
+
+func TestAFaultWithALastingEffectIsNotRepeated(t *testing.T) {
+	for _, fault := range []string{"amnesia", "remove", "upgrade", "restore"} {
+		original := saved(schedule.Step{At: 100 * ms, Duration: 500 * ms, Fault: fault, Target: "n2"})
+		for seed := range uint64(50) {
+			if steps := original.Variant(seed).Faults.Steps; len(steps) != 1 {
+				t.Fatalf("%s has become %+v", fault, steps)
+			}
+		}
+	}
+}
+
+func TestAStepThatOutlastsTheTimeLimitStillDoesSoAsLong(t *testing.T) {
+	original := saved(schedule.Step{At: 1000 * ms, Duration: 31000 * ms, Fault: "pause", Target: "n2"})
+	for seed := range uint64(50) {
+		variant := original.Variant(seed)
+		if steps := variant.Faults.Steps; len(steps) != 1 || endOf(steps[0])-variant.TimeLimit != 30*time.Second {
+			t.Fatalf("%+v", variant)
+		}
+	}
+}
+
+func TestAScriptKeepsItsRuleAndItsTimeLimit(t *testing.T) {
+	original := saved()
+	original.Faults.Script = &schedule.Script{Rule: "log-survives-restart", Election: time.Second}
+	elections := make(map[time.Duration]bool)
+	for seed := range uint64(20) {
+		variant := original.Variant(seed)
+		if variant.Faults.Script.Rule != original.Faults.Script.Rule || variant.TimeLimit != original.TimeLimit {
+			t.Fatalf("%+v", variant)
+		}
+		elections[variant.Faults.Script.Election] = true
+	}
+	if len(elections) < 10 || original.Faults.Script.Election != time.Second {
+		t.Errorf("%s has become %v", original.Faults.Script.Election, elections)
+	}
+}
