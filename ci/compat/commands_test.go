@@ -46,8 +46,16 @@ func executeIn(t *testing.T, dir string, env []string, argv ...string) (output s
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := exec.CommandContext(t.Context(), self, argv[1:]...)
-	command.Dir, command.Env = dir, append(env, programVariable+"="+argv[0], "HOME="+dir, "GORACE=atexit_sleep_ms=0")
+	env = append(env, programVariable+"="+argv[0], "HOME="+dir)
+	return outputOf(t, dir, env, append([]string{self}, argv[1:]...)...)
+}
+
+// outputOf runs a command line with no other environment than env.
+func outputOf(t *testing.T, dir string, env []string, argv ...string) (output string, status int) {
+	t.Helper()
+	command := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
+	command.Dir = dir
+	command.Env = append(env, "GORACE=atexit_sleep_ms=0")
 	out, err := command.CombinedOutput()
 	if err != nil && !errors.As(err, new(*exec.ExitError)) {
 		t.Fatal(err)

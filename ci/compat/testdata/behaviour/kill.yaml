@@ -1,0 +1,1 @@
+steps: [{at: 300ms, duration: 100ms, fault: kill, target: n1}]

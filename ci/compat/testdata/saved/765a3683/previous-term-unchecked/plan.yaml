@@ -1,0 +1,60 @@
+# A regression test for checker regress. It found: Diverged state on n2
+name: ""
+seed: 1685965377
+time-limit: 7.033s
+runs: runs
+cluster: virtual
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 15ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=previous-term-unchecked
+    - sync=true
+agent-binary: ""
+ready-limit: 39s
+workload: register
+concurrency: 5
+rate: 35
+load: steady
+keys: 2
+ops-per-key: 120
+op-timeout: 414ms
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 39s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

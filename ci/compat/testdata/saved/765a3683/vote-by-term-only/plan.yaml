@@ -1,0 +1,61 @@
+# A regression test for checker regress. It found: Stale read on n5 after it was partitioned
+name: ""
+seed: 1685965376
+time-limit: 7.347s
+overtime: 1m2.274s
+runs: runs
+cluster: virtual
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 11ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=vote-by-term-only
+    - sync=true
+agent-binary: ""
+ready-limit: 39s
+workload: members-register
+concurrency: 16
+rate: 8
+load: steady
+keys: 9
+ops-per-key: 120
+op-timeout: 6.762s
+consistency: ""
+key-distribution: zipfian
+value-size: 0B
+deletes: false
+idle: 880ms
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 39s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

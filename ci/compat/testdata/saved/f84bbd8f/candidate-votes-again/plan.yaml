@@ -1,0 +1,59 @@
+# A regression test for checker regress. It found: Two leaders in term 1: n1 and n2
+name: ""
+seed: 736962833
+time-limit: 500ms
+runs: runs
+cluster: virtual
+nodes: 2
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=candidate-votes-again
+    - sync=true
+agent-binary: ""
+ready-limit: 1m0s
+workload: register
+concurrency: 32
+rate: 64
+load: steady
+keys: 12
+ops-per-key: 120
+op-timeout: 1.892s
+consistency: ""
+key-distribution: zipfian
+value-size: 0B
+deletes: false
+idle: 0s
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: ""
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 1m0s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

@@ -1,0 +1,7 @@
+# Which fault, when, on which nodes. To replay it: checker run --schedule FILE
+seed: 1
+steps: []
+script:
+  rule: deposed-leader-read
+  election: 700ms
+  resets: true

@@ -1,0 +1,60 @@
+# A regression test for checker regress. It found: Lost write on n5 under its clock fault
+name: ""
+seed: 1586576969
+time-limit: 4.679s
+overtime: 1m5.708s
+runs: runs
+cluster: virtual
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=vote-by-term-only
+    - sync=true
+agent-binary: ""
+ready-limit: 39s
+workload: register
+concurrency: 16
+rate: 35
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 8.479s
+consistency: ""
+key-distribution: zipfian
+value-size: 0B
+deletes: false
+idle: 0s
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 39s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

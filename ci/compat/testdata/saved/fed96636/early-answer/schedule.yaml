@@ -1,0 +1,11 @@
+# Which fault, when, on which nodes. To replay it: checker run --schedule FILE
+seed: 1571595404
+steps:
+  - at: 315ms
+    duration: 318ms
+    fault: partition
+    target: leader
+    params:
+      kind: isolate-leader
+    drawn: partition
+    lane: 1

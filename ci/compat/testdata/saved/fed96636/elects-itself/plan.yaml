@@ -1,0 +1,60 @@
+# A regression test for checker regress. It found: Two leaders in term 5: n4 and n5
+name: ""
+seed: 1571595411
+time-limit: 645ms
+overtime: 42.052s
+runs: runs
+cluster: virtual
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 15ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=elects-itself
+    - sync=true
+agent-binary: ""
+ready-limit: 33s
+workload: register
+concurrency: 5
+rate: 15
+load: steady
+keys: 2
+ops-per-key: 120
+op-timeout: 401ms
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 750ms
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 33s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false
