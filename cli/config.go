@@ -123,6 +123,9 @@ func printWarnings(cmd *cobra.Command, plan *harness.Plan) {
 	if fromParent() != nil {
 		return
 	}
+	for difference := range strings.Lines(cmd.Root().Annotations[unlikeMaelstrom]) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: unlike in Maelstrom,", strings.TrimSpace(difference))
+	}
 	for _, warning := range plan.Warnings() {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", plan.SystemFile, warning)
 	}
@@ -220,6 +223,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 
 // forMaelstrom annotates the root command if the command line was written for Maelstrom.
 const forMaelstrom = "for-maelstrom"
+
+// unlikeMaelstrom annotates it with a line for each flag that does something else here.
+const unlikeMaelstrom = "unlike-maelstrom"
 
 // requiresFaults annotates a command that must not leave out a fault which the user has asked for.
 const requiresFaults = "requires-faults"

@@ -79,7 +79,9 @@ func execute(args []string) harness.Status {
 func setArguments(root *cobra.Command, args []string) {
 	root.SetArgs(maelstrom.Arguments(args, harness.DefaultPlan().Nodes))
 	if maelstrom.IsMaelstromCommandLine(args) {
-		root.Annotations = map[string]string{forMaelstrom: "true"}
+		root.Annotations = map[string]string{
+			forMaelstrom: "true", unlikeMaelstrom: strings.Join(maelstrom.Differences(args), "\n"),
+		}
 	}
 }
 

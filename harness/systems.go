@@ -285,25 +285,37 @@ const (
 	hasStatus = "status"  // it reports its role and term
 )
 
+// topology is the setting that says which neighbours a node of a broadcast has.
+const topology = "topology"
+
 func maelstromSettings(p *Plan) (map[string][]string, error) {
-	values := []string{"false", "true"}
+	booleans := []string{"false", "true"}
+	values := map[string][]string{isDurable: booleans, hasStatus: booleans}
 	for _, setting := range p.Settings {
-		if _, value, _ := strings.Cut(setting, "="); !slices.Contains(values, value) {
-			return nil, InvalidValue("settings", setting, isDurable+"=true or "+hasStatus+"=true")
+		switch name, value, _ := strings.Cut(setting, "="); {
+		case name == topology && slices.Contains(maelstrom.Topologies(), value):
+			values[topology] = maelstrom.Topologies()
+		case name == topology:
+			return nil, InvalidValue("settings", setting, "one of the topologies "+strings.Join(maelstrom.Topologies(), ", "))
+		case !slices.Contains(booleans, value):
+			return nil, InvalidValue("settings", setting, isDurable+"=true, "+hasStatus+"=true or "+topology+"=NAME")
 		}
 	}
-	return map[string][]string{isDurable: values, hasStatus: values}, nil
+	return values, nil
+}
+
+// lastSetting returns the last value that the plan gives a setting, or nothing.
+func (p *Plan) lastSetting(setting string) (last string) {
+	for _, given := range p.Settings {
+		if name, value, _ := strings.Cut(given, "="); name == setting {
+			last = value
+		}
+	}
+	return last
 }
 
 // declares reports whether the last value of a setting is true.
-func (p *Plan) declares(setting string) (is bool) {
-	for _, given := range p.Settings {
-		if name, value, _ := strings.Cut(given, "="); name == setting {
-			is = value == "true"
-		}
-	}
-	return is
-}
+func (p *Plan) declares(setting string) bool { return p.lastSetting(setting) == "true" }
 
 // claimsDurability reports whether the system claims that a node keeps what is in its data directory.
 func (p *resolvedPlan) claimsDurability() bool { return !p.system.isExercise || p.declares(isDurable) }
@@ -322,7 +334,7 @@ func makeMaelstrom(_ context.Context, p *Plan) (systems.System, error) {
 	}
 	return maelstrom.New(maelstrom.Options{
 		Node: p.NodeBinary, Args: p.NodeArgs, Bridge: bridge.Path, BridgeArgs: bridge.Args, Workload: p.Workload,
-		Status: p.declares(hasStatus),
+		Status: p.declares(hasStatus), Topology: p.lastSetting(topology),
 	})
 }
 

@@ -246,10 +246,18 @@ func (p *resolvedPlan) validateNemesis() error {
 // maxLinkDelay keeps a round trip well below the shortest usual election timeout, 150 ms.
 const maxLinkDelay = 25 * time.Millisecond
 
+// maxMaelstromLinkDelay allows for Maelstrom's exercises, most of which have no elections. A message still crosses a
+// line of 25 nodes within the time in which their copies must converge.
+const maxMaelstromLinkDelay = 250 * time.Millisecond
+
 func (p *Plan) validateLimits() error {
-	if p.LinkDelay < 0 || p.LinkDelay > maxLinkDelay {
+	longest := maxLinkDelay
+	if p.System == "maelstrom" {
+		longest = maxMaelstromLinkDelay
+	}
+	if p.LinkDelay < 0 || p.LinkDelay > longest {
 		return InvalidValue("link-delay", p.LinkDelay,
-			"a duration up to "+maxLinkDelay.String()+"; for a longer delay use the fault packet")
+			"a duration up to "+longest.String()+"; for a longer delay use the fault packet")
 	}
 	if p.Hold < 0 || p.Hold > 24*time.Hour {
 		return InvalidValue("hold", p.Hold, "a duration up to 24h, or 0")

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -78,7 +77,8 @@ func (c *client) tryTotal(ctx context.Context) error {
 // start.
 func (c *client) tryCopy(ctx context.Context, element int64) error {
 	if c.system.options.Workload == broadcast {
-		if _, err := c.ask(ctx, "topology", map[string]any{"topology": grid(c.nodes)}); err != nil {
+		neighbours := neighboursIn(c.system.options.Topology, c.nodes)
+		if _, err := c.ask(ctx, "topology", map[string]any{"topology": neighbours}); err != nil {
 			return err
 		}
 	}
@@ -87,29 +87,6 @@ func (c *client) tryCopy(ctx context.Context, element int64) error {
 	}
 	_, err := c.ReadCopy(ctx)
 	return err
-}
-
-// grid returns the neighbours of each node in a square grid, whose last row may be shorter. Maelstrom's default
-// topology is a grid, too.
-func grid(nodes []string) map[string][]string {
-	width := int(math.Ceil(math.Sqrt(float64(len(nodes)))))
-	neighbours := make(map[string][]string, len(nodes))
-	join := func(i, j int) {
-		neighbours[nodes[i]] = append(neighbours[nodes[i]], nodes[j])
-		neighbours[nodes[j]] = append(neighbours[nodes[j]], nodes[i])
-	}
-	for i, node := range nodes {
-		if neighbours[node] == nil {
-			neighbours[node] = []string{} // not null, for a single node
-		}
-		if (i+1)%width != 0 && i+1 < len(nodes) {
-			join(i, i+1)
-		}
-		if i+width < len(nodes) {
-			join(i, i+width)
-		}
-	}
-	return neighbours
 }
 
 // Echo sends a text with a number, as Maelstrom's workload echo does, and returns the number in the answer, or the text

@@ -53,7 +53,7 @@ func TestTheGridConnectsAllNodes(t *testing.T) {
 		for i := range nodes {
 			nodes[i] = fmt.Sprint(i)
 		}
-		neighbours := grid(nodes)
+		neighbours := neighboursIn("", nodes)
 		reached := map[string]bool{nodes[0]: true}
 		for queue := nodes[:1]; len(queue) > 0; queue = queue[1:] {
 			for _, next := range neighbours[queue[0]] {

@@ -31,6 +31,7 @@ type Options struct {
 	BridgeArgs []string // inserted before the bridge's own arguments
 	Workload   string   // Capsize's workload, which determines the requests of the readiness probe
 	Status     bool     // the program answers requests of the type status, which Maelstrom lacks
+	Topology   string   // one of [Topologies]; empty: the default
 }
 
 // System is a program that speaks Maelstrom's protocol.
@@ -46,6 +47,9 @@ type System struct {
 
 // New checks that the program exists and is executable.
 func New(options Options) (*System, error) {
+	if options.Topology != "" && !slices.Contains(Topologies(), options.Topology) {
+		return nil, fmt.Errorf("topology %q: want one of %s", options.Topology, strings.Join(Topologies(), ", "))
+	}
 	node, err := filepath.Abs(options.Node)
 	if err != nil {
 		return nil, err
