@@ -64,6 +64,8 @@ func (f *file) ofEtcd(op *operation, input, output *edn.Value) error {
 			return err
 		}
 		results = append(results, resultsOf(get(*input, "Txn"), get(*output, "Txn"))...)
+	case "leaseGrant":
+		steps = []histories.Micro{{F: "grant", Value: histories.Int(get(*input, "LeaseGrant", "LeaseID").Int)}}
 	case "leaseRevoke":
 		steps = []histories.Micro{{F: "revoke", Value: histories.Int(get(*input, "LeaseRevoke", "LeaseID").Int)}}
 	case "compact":
@@ -77,7 +79,7 @@ func (f *file) ofEtcd(op *operation, input, output *edn.Value) error {
 	case refused && (name == "range" || name == "compact"):
 		results = []histories.Micro{refusal}
 	case r.err == "" && get(*output, "Persisted").Int != 1:
-	case name == "range":
+	case name == "range" || name == "leaseGrant": // neither changes a key
 		r.outcome = histories.Fail
 		results = steps
 	default:
@@ -179,16 +181,17 @@ func resultsOf(request, response edn.Value) (results []histories.Micro) {
 
 func entriesOf(r edn.Value) (entries []histories.Micro) {
 	for _, kv := range get(r, "KVs").Items {
-		entries = append(entries, histories.Micro{
-			F: "entry", Key: get(kv, "Key").Text,
-			Value: histories.Ints(valueOf(kv), get(kv, "ModRevision").Int, get(kv, "Version").Int),
-		})
+		entries = append(entries, histories.Micro{F: "entry", Key: get(kv, "Key").Text, Value: entryOf(kv)})
 	}
 	count := histories.Micro{F: "count"}
 	if n, reported := r.Get("Count"); reported {
 		count.Value = histories.Int(n.Int)
 	}
 	return append(entries, count)
+}
+
+func entryOf(kv edn.Value) histories.Value {
+	return histories.Ints(valueOf(kv), get(kv, "ModRevision").Int, get(kv, "Version").Int)
 }
 
 func (f *file) hasSeveralClients() bool {
@@ -204,8 +207,8 @@ func (f *file) hasSeveralClients() bool {
 func (m *meanings) describeEtcd() {
 	for _, r := range m.requests.all {
 		switch r.name {
-		case "etcd-range", "etcd-txn", "etcd-leaseRevoke", "etcd-compact", etcdWatch:
-		case "etcd-leaseGrant", "etcd-defragment":
+		case "etcd-range", "etcd-txn", "etcd-leaseGrant", "etcd-leaseRevoke", "etcd-compact", etcdWatch:
+		case "etcd-defragment":
 			m.report.Operations[r.name] = reading.Ignore
 		default:
 			m.report.Operations[r.name] = reading.Open
@@ -214,5 +217,5 @@ func (m *meanings) describeEtcd() {
 	m.report.Format = "the operations of etcd's robustness tests"
 	m.report.Notes = append(m.report.Notes, "ranges, conditions, revisions and compactions are checked on the whole "+
 		"store, which begins empty; a change with an error is indeterminate; the events in watch.json are compared with "+
-		"the requests, except for PrevValue and IsCreate")
+		"the changes that follow from the requests")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // The robustness tests of etcd store each watch with all its responses. Each response becomes an operation, which asks
@@ -22,6 +23,7 @@ const etcdWatch = "etcd-watch"
 // the empty files, which the tests never write.
 func (f *file) readWatches(files map[string]io.Reader) (notes []string, err error) {
 	process := int64(0)
+	requestLists := len(f.lists)
 	for i := range f.count {
 		process = max(process, int64(f.at(i).process))
 	}
@@ -40,7 +42,22 @@ func (f *file) readWatches(files map[string]io.Reader) (notes []string, err erro
 			notes = append(notes, name+" is empty, so the watches of that client are not checked")
 		}
 	}
+	if !f.reportsCreation && dropCreation(f.lists[requestLists:]) {
+		notes = append(notes, "no event has IsCreate, as in reports of older releases, so it is not checked")
+	}
 	return notes, nil
+}
+
+// dropCreation removes from responses whether their events create a key, and reports whether they have any event. A
+// missing IsCreate means false only if the tests know that field.
+func dropCreation(responses []histories.Value) (hasEvents bool) {
+	for i, response := range responses {
+		all, _ := response.Micros()
+		kept := lists.Filter(all, func(m histories.Micro) bool { return m.F != "creates" })
+		responses[i] = histories.Micros(kept...)
+		hasEvents = hasEvents || len(kept) < len(all)
+	}
+	return hasEvents
 }
 
 func (f *file) readWatch(source *edn.Reader, process int64) error {
@@ -63,7 +80,7 @@ func (f *file) readWatch(source *edn.Reader, process int64) error {
 	after := get(asked, "Revision").Int - 1 // negative: the watch begins at the revision that the node has
 	answered := false
 	for _, r := range get(watch, "Responses").Items {
-		changes, upTo, err := changesOf(r)
+		changes, upTo, err := f.changesOf(r, get(asked, "WithPrevKV").Int == 1)
 		switch {
 		case err != nil:
 			return fmt.Errorf("line %d: %w", source.Line(), err)
@@ -87,7 +104,8 @@ func (f *file) readWatch(source *edn.Reader, process int64) error {
 // watchKinds has the types of the fields that would be taken for missing if they had another one.
 var watchKinds = map[string]edn.Kind{
 	"Responses": edn.Vector, "Events": edn.Vector, "Revision": edn.Int, "Time": edn.Int, "Key": edn.String,
-	"WithPrefix": edn.Bool, "IsProgressNotify": edn.Bool,
+	"WithPrefix": edn.Bool, "IsProgressNotify": edn.Bool, "WithPrevKV": edn.Bool, "IsCreate": edn.Bool,
+	"PrevValue": edn.Map,
 }
 
 func checkKinds(v *edn.Value) error {
@@ -108,7 +126,7 @@ func checkKinds(v *edn.Value) error {
 
 // changesOf returns the changes in a response, and the revision up to which all have been sent. Only a notification of
 // progress promises that for the revision of the response itself.
-func changesOf(response edn.Value) (changes []histories.Micro, upTo int64, err error) {
+func (f *file) changesOf(response edn.Value, withPrevious bool) (changes []histories.Micro, upTo int64, err error) {
 	if get(response, "IsProgressNotify").Int == 1 {
 		upTo = get(response, "Revision").Int
 	}
@@ -124,7 +142,14 @@ func changesOf(response edn.Value) (changes []histories.Micro, upTo int64, err e
 		if change.F == "" || change.Revision < 1 {
 			return nil, 0, fmt.Errorf("the event %.200s: want a Revision, and the Type put-operation or delete-operation", event)
 		}
-		changes = append(changes, change)
+		creates, reported := event.Get("IsCreate")
+		f.reportsCreation = f.reportsCreation || reported
+		changes = append(changes, change,
+			histories.Micro{F: "creates", Key: change.Key, Value: histories.Int(creates.Int), Revision: change.Revision})
+		if previous := get(event, "PrevValue"); withPrevious && previous.Kind == edn.Map {
+			changes = append(changes,
+				histories.Micro{F: "previous", Key: change.Key, Value: entryOf(previous), Revision: change.Revision})
+		}
 		upTo = max(upTo, change.Revision)
 	}
 	return changes, upTo, nil

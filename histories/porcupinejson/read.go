@@ -68,6 +68,7 @@ type file struct {
 	count           int
 	events          bool                 // it has events, not operations
 	etcd            bool                 // it is of etcd's robustness tests
+	reportsCreation bool                 // an event of its watches has the field IsCreate
 	called          map[int64]*operation // events without a return yet, by Id
 
 	keyNames  forms.Keys

@@ -6,11 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anishathalye/porcupine"
-
-	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // EtcdOperations are the names of requests to etcd. A request is a list of micro-operations [f, key, value, revision]:
@@ -20,39 +17,14 @@ import (
 //	get                      a read of one key, at the revision if there is one
 //	range, keys              a read from the key on, with or without values, limited to the value; until has its end
 //	else                     what follows applies if a condition is false
-//	revoke                   deletes the keys of a lease
+//	grant, revoke            creates a lease; deletes the keys of a lease
 //	compact                  discards the revisions before its own
 //
 // The response has the revision of the store, else if a condition was false, deleted for each delete, and for each
 // read its entries, as [value, revision, version], followed by their count. Nothing and 0 mean "not reported".
 // A read or a compaction may instead have only the result compacted or future, if the store lacks its revision. The
 // result compacted-error is the same as compacted, but was recorded as a failure of the request.
-var EtcdOperations = []string{"etcd-range", "etcd-txn", "etcd-leaseRevoke", "etcd-compact"}
-
-// EtcdCheckers returns the checkers for a history of requests to etcd.
-func EtcdCheckers(events []histories.Event, limits checkers.Limits) []checkers.Checker {
-	e := etcdOf(histories.Operations(events))
-	model := porcupine.Model{
-		Init: func() any { return &store{revision: e.first, compacted: notCompacted} },
-		Step: func(s, input, _ any) (bool, any) { return e.step(s.(*store), input.(histories.Operation)) },
-
-		Equal:             func(a, b any) bool { return e.equal(a.(*store), b.(*store)) },
-		DescribeOperation: describe,
-		DescribeState:     func(s any) string { return s.(*store).String() },
-	}
-	reads := func(op histories.Operation) bool {
-		steps, _ := op.Input.Micros()
-		return !has(steps, "compact") && !has(steps, "put") && !has(steps, "delete") && !has(steps, "revoke")
-	}
-	ofStore := func(key string) bool { return key != etcdWatch }
-	all := []checkers.Checker{
-		&linearizability.Checker{Model: model, Reads: reads, Optional: true, Keys: ofStore, Limits: limits},
-	}
-	if slices.ContainsFunc(events, func(e histories.Event) bool { return e.F == etcdWatch }) {
-		all = append(all, etcdWatches{})
-	}
-	return all
-}
+var EtcdOperations = []string{"etcd-range", "etcd-txn", "etcd-leaseGrant", "etcd-leaseRevoke", "etcd-compact"}
 
 // store is the state of etcd at one revision. It never changes.
 type store struct {
@@ -60,6 +32,32 @@ type store struct {
 	compacted int64   // the revision of the last compaction
 	entries   []entry // sorted by key
 	previous  *store  // only if the history reads old revisions
+
+	changes []change // that have led to the revision, in their order
+	revoked bool     // they are those of a lease, whose keys have no order
+	applied *applied // the unanswered requests that have made a revision
+}
+
+// applied is a list of requests, the latest first.
+type applied struct {
+	invoked, count int
+	earlier        *applied
+}
+
+func (a *applied) has(invoked int) bool {
+	for ; a != nil; a = a.earlier {
+		if a.invoked == invoked {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *applied) length() int {
+	if a == nil {
+		return 0
+	}
+	return a.count
 }
 
 const notCompacted = -1
@@ -67,6 +65,13 @@ const notCompacted = -1
 type entry struct {
 	key                             string
 	value, revision, version, lease int64
+}
+
+func (e entry) String() string {
+	if e.key == "" && e.revision == 0 {
+		return "no value"
+	}
+	return fmt.Sprintf("%s (revision %d, version %d)", histories.Int(e.value), e.revision, e.version)
 }
 
 // String lists the entries.
@@ -86,14 +91,25 @@ func (s *store) String() string {
 type etcd struct {
 	first     int64           // the revision of the empty store
 	last      int64           // the highest revision that was observed
-	makers    map[int64]int   // by revision: the invoke of the put that was acknowledged with it
+	makers    map[int64]int   // by revision: the invoke of the change that was acknowledged with it
 	seen      map[int64]entry // by revision: an entry that a read returned
 	readsPast bool
 	compacts  bool // the history has compactions; older tests made some without recording them
+
+	watched *watched
+	puts    map[effect]int // the number of requests for each
+	// unanswered has the invokes of the indeterminate requests, each with that of the last equal one before it, or with
+	// -1. An earlier one can take the place of a later one in any order, so the search uses them in turn.
+	unanswered map[int]int
 }
 
 func etcdOf(operations []histories.Operation) *etcd {
-	e := &etcd{first: math.MaxInt64, makers: make(map[int64]int), seen: make(map[int64]entry)}
+	e := &etcd{
+		first: math.MaxInt64, makers: make(map[int64]int), seen: make(map[int64]entry), watched: watchedIn(operations),
+		puts: make(map[effect]int), unanswered: make(map[int]int),
+	}
+	e.last = e.watched.last
+	latest := make(map[string]int) // by request: its last indeterminate invoke
 	for i := range operations {
 		op := &operations[i]
 		steps, _ := op.Input.Micros()
@@ -102,8 +118,20 @@ func etcdOf(operations []histories.Operation) *etcd {
 			e.compacts = true
 			continue
 		}
+		for _, step := range steps {
+			if value, _ := step.Value.Int(); step.F == "put" {
+				e.puts[effect{key: step.Key, value: value}]++
+			}
+		}
 		if op.Type == histories.Info {
 			e.first = 1 // it may have made the first revision
+			request := op.Input.String()
+			before, repeats := latest[request]
+			if !repeats {
+				before = -1
+			}
+			e.unanswered[op.Invoked] = before
+			latest[request] = op.Invoked
 		}
 		if op.Type != histories.OK || refusalOf(op) != "" || op.F == etcdWatch {
 			continue
@@ -113,7 +141,7 @@ func etcdOf(operations []histories.Operation) *etcd {
 		if revision == 0 {
 			e.last = math.MaxInt64
 		}
-		if has(branch(steps, has(results, "else")), "put") {
+		if has(branch(steps, has(results, "else")), "put") || slices.ContainsFunc(results, hasDeleted) {
 			e.makers[revision] = op.Invoked
 			revision--
 		}
@@ -130,6 +158,10 @@ func etcdOf(operations []histories.Operation) *etcd {
 
 func has(steps []histories.Micro, f string) bool {
 	return slices.ContainsFunc(steps, func(m histories.Micro) bool { return m.F == f })
+}
+
+func hasDeleted(result histories.Micro) bool {
+	return result.F == "deleted" && result.Value.Equal(histories.Int(1))
 }
 
 // revisionOf returns the revision in a response; 0: none.
@@ -162,7 +194,7 @@ func branch(steps []histories.Micro, failed bool) []histories.Micro {
 }
 
 func (e *etcd) equal(a, b *store) bool {
-	if a.compacted != b.compacted {
+	if a.compacted != b.compacted || a.applied.length() != b.applied.length() {
 		return false
 	}
 	for ; a != b; a, b = a.previous, b.previous {
@@ -173,7 +205,10 @@ func (e *etcd) equal(a, b *store) bool {
 	return true
 }
 
-func (e *etcd) step(s *store, op histories.Operation) (bool, *store) {
+func (e *etcd) step(s *store, op histories.Operation, use eventUse) (bool, *store) {
+	if op.F == etcdEnd {
+		return op.Type != histories.OK || s.revision >= e.watched.last, s
+	}
 	steps, ok := op.Input.Micros()
 	if !ok || !slices.Contains(EtcdOperations, op.F) {
 		return false, s
@@ -199,11 +234,11 @@ func (e *etcd) step(s *store, op histories.Operation) (bool, *store) {
 	if next != s && e.readsPast {
 		next.previous = s
 	}
+	if next != s && use == requireEvents && e.watched.compare(next) != nil {
+		return op.Type != histories.OK, s
+	}
 	if op.Type != histories.OK {
-		if !e.mayMake(op.Invoked, next) {
-			return true, s
-		}
-		return true, next
+		return true, e.withoutAnswer(op.Invoked, s, next, use)
 	}
 	results, _ := op.Output.Micros()
 	if reported > 0 {
@@ -227,6 +262,22 @@ func (s *store) refusal(steps []histories.Micro) string {
 		return "future"
 	}
 	return ""
+}
+
+// withoutAnswer returns the state after an indeterminate request: next if it can have led there from s, or else s.
+func (e *etcd) withoutAnswer(invoked int, s, next *store, use eventUse) *store {
+	if next == s || !e.mayMake(invoked, next) {
+		return s
+	}
+	before, neverAnswered := e.unanswered[invoked] // in a prefix of the history, an open request is indeterminate too
+	if !neverAnswered {
+		return next
+	}
+	if before >= 0 && !s.applied.has(before) || use == settleByEvents && !e.watched.allows(next, e.puts) {
+		return s
+	}
+	next.applied = &applied{invoked: invoked, count: s.applied.length() + 1, earlier: s.applied}
+	return next
 }
 
 // mayMake reports whether the responses allow that an indeterminate request led to a state.
@@ -276,11 +327,12 @@ func (s *store) apply(steps []histories.Micro) (next *store, results []histories
 	}
 	next = s
 	steps = branch(steps, failed)
-	change := func() []entry { // all changes of a request have one revision
+	begin := func(e effect) { // all changes of a request have one revision
 		if next == s {
 			next = &store{revision: s.revision + 1, compacted: s.compacted, entries: slices.Clone(s.entries)}
+			next.applied = s.applied
 		}
-		return next.entries
+		next.changes = append(next.changes, change{e, s.get(e.key)})
 	}
 	for i, m := range steps {
 		n, _ := m.Value.Int()
@@ -288,22 +340,25 @@ func (s *store) apply(steps []histories.Micro) (next *store, results []histories
 		leased := func(e entry) bool { return e.lease == n }
 		switch {
 		case m.F == "put" && found:
-			entries := change()
-			entries[at] = entry{m.Key, n, next.revision, entries[at].version + 1, m.Revision}
+			begin(effect{key: m.Key, value: n})
+			next.entries[at] = entry{m.Key, n, next.revision, next.entries[at].version + 1, m.Revision}
 		case m.F == "put":
-			entries := change()
-			next.entries = slices.Insert(entries, at, entry{m.Key, n, next.revision, 1, m.Revision})
+			begin(effect{key: m.Key, value: n})
+			next.entries = slices.Insert(next.entries, at, entry{m.Key, n, next.revision, 1, m.Revision})
 		case m.F == "delete":
 			deleted := int64(0)
 			if found {
-				entries := change()
-				next.entries = slices.Delete(entries, at, at+1)
+				begin(effect{key: m.Key, deleted: true})
+				next.entries = slices.Delete(next.entries, at, at+1)
 				deleted = 1
 			}
 			results = append(results, histories.Micro{F: "deleted", Key: m.Key, Value: histories.Int(deleted)})
 		case m.F == "revoke" && n != 0 && slices.ContainsFunc(next.entries, leased):
-			entries := change()
-			next.entries = slices.DeleteFunc(entries, leased)
+			for _, e := range lists.Filter(next.entries, leased) {
+				begin(effect{key: e.key, deleted: true})
+			}
+			next.entries = slices.DeleteFunc(next.entries, leased)
+			next.revoked = true
 		case m.F == "get":
 			results = next.read(m, m.Key+"\x00", results)
 		case (m.F == "range" || m.F == "keys") && i+1 < len(steps):

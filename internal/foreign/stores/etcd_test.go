@@ -64,6 +64,7 @@ func TestResponsesOfEtcdAreChecked(t *testing.T) {
 			`{"Txn":{"Results":[{"Deleted":1}]},"Revision":4}`, `{"Txn":{"Results":[{"Deleted":0}]},"Revision":3}`,
 		},
 		"a lease": {`{"Type":"leaseRevoke","LeaseRevoke":{"LeaseID":7}}`, `{"Revision":4}`, `{"Revision":3}`},
+		"a grant": {`{"Type":"leaseGrant","LeaseGrant":{"LeaseID":8}}`, `{"Revision":3}`, `{"Revision":2}`},
 	} {
 		for response, want := range map[string]checkers.Verdict{c.right: checkers.Valid, c.wrong: checkers.Invalid} {
 			if got := judge(t, before+line(0, 5, 6, c.request, response)); got.Verdict != want {

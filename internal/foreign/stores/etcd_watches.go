@@ -12,21 +12,54 @@ import (
 )
 
 // etcdWatch is the function and the key of one response to a watch. Its request is a micro-operation "key" or "prefix"
-// with the revision after which changes are expected, and its result has the changes up to its own revision.
+// with the revision after which changes are expected, and its result has the changes up to its own revision. A change
+// may be followed by "creates", with 1 or 0, and by "previous", with the entry that it replaced.
 const etcdWatch = "etcd-watch"
 
-// etcdWatches compares the watches in a history of etcd with its requests.
-type etcdWatches struct{}
+// etcdWatches compares the watches in a history of etcd with its requests, which were checked before.
+type etcdWatches struct{ requests *etcdRequests }
 
 // Name is "watch".
 func (etcdWatches) Name() string { return "watch" }
 
-// Check treats the whole store as one log.
-func (etcdWatches) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	const responses = "responses to watchers"
+const responses = "responses to watchers"
+
+// Check compares the watches with what the responses state, and then with what the model derives. The latter needs an
+// order of the requests.
+func (w etcdWatches) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	found := checkers.NewFindings(run, responses)
+	compareWithResponses(found, histories.Operations(run.History))
+	result := found.Result()
+	if result.Verdict != checkers.Valid {
+		return result
+	}
+	switch agreement := w.requests.agreesWithWatches(ctx, run); {
+	case agreement == checkers.Valid:
+		return result
+	case agreement == checkers.Unknown || w.requests.verdict == checkers.Invalid:
+		result.Verdict = checkers.Unknown
+		result.Summary = "no order of the requests was found, so the changes that the watches must show are not known"
+		return result
+	}
+	if m, core := w.requests.firstMismatch(ctx, run); m != nil {
+		found.Add(m.kind, append(core, withoutDetails(*m.response)), "%s", m.text())
+	} else {
+		found.Add("unexpected change", nil, "no order of the requests has the changes that the watches report")
+	}
+	return found.Result()
+}
+
+// withoutDetails returns a response with only its changes, and without the key that is none of the store.
+func withoutDetails(response histories.Operation) histories.Operation {
+	results, _ := response.Output.Micros()
+	response.Output = histories.Micros(lists.Filter(results, isChange)...)
+	response.Key = ""
+	return response
+}
+
+// compareWithResponses treats the whole store as one log.
+func compareWithResponses(found *checkers.Findings, operations []histories.Operation) {
 	log := watches.NewLog(found, "the store")
-	operations := histories.Operations(run.History)
 	leased := leasedKeys(operations)
 	for i := range operations {
 		op := &operations[i]
@@ -36,11 +69,11 @@ func (etcdWatches) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			addEntries(log, op)
 		} else if len(steps) == 1 && op.Type == histories.OK {
 			found.Count(responses, 1)
+			*op = withoutDetails(*op)
 			log.Watched(op, steps[0].Revision, keysOf(steps[0]))
 		}
 	}
 	log.Check()
-	return found.Result()
 }
 
 // keysOf returns which keys the request of a watch covers.

@@ -3,8 +3,10 @@ package stores
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -110,6 +112,116 @@ func FuzzWatchesOfEtcd(f *testing.F) {
 		if err := histories.Validate(events); err != nil {
 			t.Fatal(err)
 		}
-		etcdWatches{}.Check(t.Context(), &checkers.Run{History: events})
+		for _, c := range EtcdCheckers(events, checkers.Limits{}) {
+			c.Check(t.Context(), &checkers.Run{History: events})
+		}
 	})
+}
+
+// judgeReport returns the results for requests with one file of watches.
+func judgeReport(t *testing.T, requests, watches string) []checkers.Result {
+	t.Helper()
+	var events []histories.Event
+	reader := porcupinejson.Reader{AllClients: true, Watches: map[string]io.Reader{"watch.json": strings.NewReader(watches)}}
+	if _, err := reader.Scan(strings.NewReader(requests), collect(&events)); err != nil {
+		t.Fatal(err)
+	}
+	all := EtcdCheckers(events, checkers.Limits{Memory: 1 << 30})
+	return checkers.JudgeAll(t.Context(), &checkers.Run{History: events}, all)
+}
+
+// violationOf returns the kind of the first violation of the watches, which must be the only reason for the verdict.
+func violationOf(t *testing.T, results []checkers.Result) string {
+	t.Helper()
+	if results[0].Verdict != checkers.Valid || results[1].Verdict == checkers.Unknown {
+		t.Errorf("%.500s; %s", results[0].Summary, results[1].Summary)
+	}
+	for _, v := range checkers.Find[*checkers.FindingsEvidence](results...).Violations {
+		if v.Key != "" {
+			t.Errorf("the violation names the key %s", v.Key)
+		}
+		return v.Kind
+	}
+	return ""
+}
+
+func TestWatchesMustShowWhatTheModelDerives(t *testing.T) {
+	const lost = `{"Error":"timeout"}`
+	requests := watchedRequests + line(1, 11, 12, txn("", put("k3", "v6", 0), ""), `{"Revision":6}`) +
+		line(3, 13, 14, txn(`{"Key":"k3","ExpectedRevision":6}`, put("k4", "v7", 0), ""), lost) +
+		line(4, 15, 16, txn(`{"Key":"k3","ExpectedRevision":2}`, put("k5", "v7", 0), ""), lost)
+	for responses, want := range map[string]string{
+		"k1@4 -k2@5 k3@6": "", "k1@4 k3@6": "missed change", "k3@6 k4@7": "", "k3@6 k5@7": "unexpected change",
+	} {
+		if got := violationOf(t, judgeReport(t, requests, watchJSON(`"Key":"k","WithPrefix":true`, responses))); got != want {
+			t.Errorf("%s: %q, want %q", responses, got, want)
+		}
+	}
+}
+
+func TestTheDetailsOfEventsAreChecked(t *testing.T) {
+	const wrong = "wrong previous value"
+	previous := func(value string, revision, version int) string {
+		return fmt.Sprintf(`,"PrevValue":{"Value":{"Value":%q},"ModRevision":%d,"Version":%d}`, value, revision, version)
+	}
+	for _, c := range []struct{ first, second, want string }{
+		{`,"IsCreate":true`, previous("v2", 2, 1), ""},
+		{`,"IsCreate":true`, "", ""},
+		{"", previous("v2", 2, 0), ""},
+		{`,"IsCreate":false`, "", wrong},
+		{`,"IsCreate":true`, `,"IsCreate":true`, wrong},
+		{previous("v2", 2, 1), "", wrong},
+		{"", previous("v1", 2, 1), wrong},
+		{"", previous("v2", 3, 1), wrong},
+		{"", previous("v2", 2, 2), wrong},
+	} {
+		watch := strings.NewReplacer(`"Revision":2}`, `"Revision":2`+c.first+"}", `"Revision":4}`, `"Revision":4`+c.second+"}").
+			Replace(watchJSON(`"Key":"k1","WithPrevKV":true`, "k1@2 k1@4"))
+		if got := violationOf(t, judgeReport(t, watchedRequests, watch)); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+// unansweredReport returns the requests of a correct store and its events. A third of the requests have no answer, and
+// half of those have taken effect.
+func unansweredReport(random *rand.Rand) (requests string, events []string) {
+	exists, revision := make(map[string]bool), 1
+	for i := range 300 {
+		key, luck := fmt.Sprint("k", random.IntN(4)), random.IntN(6)
+		value := fmt.Sprint("v", revision+1)
+		if luck == 0 {
+			value = fmt.Sprint("lost", i)
+		}
+		operation, event, deleted := put(key, value, 0), key, 0
+		deletes := random.IntN(3) == 0
+		if deletes {
+			operation, event = `{"Type":"delete-operation","Delete":{"Key":"`+key+`"}}`, "-"+key
+		}
+		if luck > 0 && (!deletes || exists[key]) {
+			revision++
+			exists[key], deleted = !deletes, 1
+			events = append(events, fmt.Sprint(event, "@", revision))
+		}
+		response := fmt.Sprintf(`{"Txn":{"Results":[{"Deleted":%d}]},"Revision":%d}`, deleted, revision)
+		if luck < 2 {
+			response = `{"Error":"timeout"}`
+		}
+		requests += line(i, 10*i-random.IntN(30), 10*i+random.IntN(30), txn("", operation, ""), response)
+	}
+	return requests, events
+}
+
+func TestEventsSettleUnansweredRequests(t *testing.T) {
+	for seed := range uint64(5) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		requests, events := unansweredReport(random)
+		gap := len(events) - 2 - random.IntN(50)
+		for want, received := range map[string][]string{"": events, "missed change": slices.Delete(slices.Clone(events), gap, gap+1)} {
+			watch := strings.ReplaceAll(watchJSON(`"Key":"k","WithPrefix":true`, strings.Join(received, " ")), `"Time":20`, `"Time":9000`)
+			if got := violationOf(t, judgeReport(t, requests, watch)); got != want {
+				t.Errorf("seed %d: %q, want %q", seed, got, want)
+			}
+		}
+	}
 }
