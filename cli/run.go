@@ -128,6 +128,8 @@ back with --mapping.`,
 		"accept overdrawn accounts in a history FILE")
 	cmd.Flags().StringVar(&options.Total, "total", "",
 		"sum of the balances of a bank in a history FILE (default: that of the first read)")
+	cmd.Flags().StringVar(&options.Lease, "lease", "",
+		"lease of a lock in a history FILE, such as 2s; with unknown, only its fencing tokens are checked")
 	cmd.Flags().StringVar(&options.Mapping, "mapping", "",
 		"file with the meanings of operations and fields in a history FILE")
 	cmd.Flags().DurationVar(&options.CheckTimeout, "check-timeout", 0,

@@ -194,7 +194,7 @@ func TestAHistoryWithoutInvocationsIsCheckedWithoutRealTime(t *testing.T) {
 	checkStatuses(t, FileOptions{}, lists, statuses{"[2]": StatusUnknown, "nil": StatusInvalid})
 	register := eventsOf("0 ok write 1", "0 ok write 2", "% ok read 1")
 	checkStatuses(t, FileOptions{Consistency: "sequential"}, register, statuses{"1": StatusValid, "0": StatusInvalid})
-	checkStatuses(t, FileOptions{}, ednOf("write 1")+eventsOf("1 ok read %"), statuses{"1": StatusUsage})
+	checkStatuses(t, FileOptions{}, ednOf("write 1")+eventsOf("0 ok read %"), statuses{"1": StatusUsage})
 }
 
 func TestALongLoadPhaseDoesNotDecideTheLayout(t *testing.T) {

@@ -30,7 +30,9 @@ type FileOptions struct {
 	// NegativeBalances: the accounts of a bank may be overdrawn.
 	NegativeBalances bool
 	Total            string // the sum of a bank's balances, an integer; empty: that of its first read
-	Mapping          string // the path of a [reading.Mapping] in YAML; empty: none
+	// Lease is how long a lock is granted for, such as "2s". With "unknown", only its fencing tokens are checked.
+	Lease   string
+	Mapping string // the path of a [reading.Mapping] in YAML; empty: none
 	// The limits of the checkers, as in a [Plan]; 0: the default. The history itself must fit into CheckMemory, too.
 	CheckTimeout time.Duration
 	CheckMemory  Bytes
@@ -112,7 +114,7 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 	}
 	options := historyfile.Options{
 		Workload: o.Workload, Consistency: o.Consistency, Initial: o.Initial, NegativeBalances: o.NegativeBalances,
-		Limits: limitsOf(&plan, ""), MaxEvents: maxEvents, Workloads: Workloads(),
+		Lease: o.Lease, Limits: limitsOf(&plan, ""), MaxEvents: maxEvents, Workloads: Workloads(),
 		Promise: func(workload any, name string) error { return promise(workload, name, o.Consistency) },
 		Checkers: func(workload string) ([]checkers.Checker, error) {
 			plan.Workload, plan.Consistency = workload, o.Consistency
@@ -167,7 +169,7 @@ func (o FileOptions) command(path, workload string) string {
 	command := fmt.Sprintf("%s check %s", reports.Program(), rundir.ShellPath(path))
 	for _, flag := range []struct{ name, value string }{
 		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial}, {"total", o.Total},
-		{"mapping", o.Mapping},
+		{"lease", o.Lease}, {"mapping", o.Mapping},
 	} {
 		if flag.value != "" {
 			command += " --" + flag.name + " " + reports.ShellWord(flag.value)

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,6 +18,8 @@ type decoder struct {
 	lists []int64 // the rest of a chunk for the integers of values
 	steps []Micro // of the last transaction
 	line  []byte  // the last line without its spaces
+	// unknown has the first names of fields that an event does not have.
+	unknown []string
 }
 
 func newDecoder() *decoder { return new(decoder) }
@@ -31,7 +35,41 @@ func (d *decoder) event(line []byte, e *Event) error {
 	if d.canonical(d.line, e) {
 		return nil
 	}
+	d.noteUnknown(line)
 	return decodeEvent(line, e)
+}
+
+// eventFields are the names that [decodeEvent] reads, in any letter case.
+var eventFields = strings.Fields(`index time process type f key value revision node error attempts stale refused final
+	cut harness fault status state clock exit since group unmatched earlier`)
+
+const maxUnknown = 20
+
+// noteUnknown adds the names of the other fields of a line. Decoding it into a map would take much longer.
+func (d *decoder) noteUnknown(line []byte) {
+	var text []byte // the last string
+	depth := 0
+	for i := 0; i < len(line) && len(d.unknown) < maxUnknown; i++ {
+		switch line[i] {
+		case '"':
+			start := i + 1
+			for i++; i < len(line) && line[i] != '"'; i++ {
+				if line[i] == '\\' {
+					i++
+				}
+			}
+			text = line[start:min(i, len(line))]
+		case '{':
+			depth++
+		case '}':
+			depth--
+		case ':':
+			isText := func(name string) bool { return len(name) == len(text) && strings.EqualFold(name, string(text)) }
+			if depth == 1 && !slices.ContainsFunc(eventFields, isText) && !slices.ContainsFunc(d.unknown, isText) {
+				d.unknown = append(d.unknown, string(text))
+			}
+		}
+	}
 }
 
 // maxDepth bounds the nesting of a line. Events have five levels at most.

@@ -147,6 +147,9 @@ func (s *Scanner) Event() *Event { return &s.event }
 // during a write. It is empty for a complete file.
 func (s *Scanner) Truncated() string { return s.truncated }
 
+// UnknownFields returns the first names of fields that events had, but that the format lacks. They were ignored.
+func (s *Scanner) UnknownFields() []string { return s.decode.unknown }
+
 // Err returns why Next stopped before the end of the file, or nil. An incomplete last line is no error.
 // Any other invalid line is an error with line and byte offset, and an event that contradicts earlier
 // ones is an [*InvalidError].

@@ -34,6 +34,8 @@ type Reader struct {
 	Sorted  bool // as in [jepsen.Reader]
 	// NextTest is as in [jepsen.Reader].
 	NextTest func(ended reading.Report) error
+	// MayBeCut accepts completions without an invocation, as in [jepsen.Reader].
+	MayBeCut bool
 	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
 	Progress func() error
 }
@@ -66,29 +68,32 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 		return report, err
 	}
 	watched := &watcher{text: text, progress: r.Progress}
+	reader := jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut}
 	switch formatOf(head) {
 	case capsize:
 		report.Format = OwnFormat
 		if len(r.Mapping.Operations) > 0 {
 			return report, errors.New("a mapping applies only to the histories of other tools")
 		}
-		report.Truncated, err = scanOwn(watched, yield)
+		err = scanOwn(watched, &report, yield)
 		return report, err
 	case porcupine:
 		return r.scanPorcupine(path, paths[0] != path, watched, yield)
 	case jepsenJSON:
-		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
+		reader.Syntax = jepsen.JSON
 	case jepsenLog:
-		return jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest}.Scan(watched, yield)
+		reader = jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest}
 	}
-	return jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
+	return reader.Scan(watched, yield)
 }
 
 // scanPorcupine reads a history of Porcupine. If path is a directory, it adds the watches of etcd's clients.
 func (r Reader) scanPorcupine(
 	path string, isDir bool, operations io.Reader, yield func(*histories.Event) error,
 ) (report reading.Report, err error) {
-	reader := porcupinejson.Reader{Mapping: r.Mapping, AllClients: isDir, Watches: make(map[string]io.Reader)}
+	reader := porcupinejson.Reader{
+		Mapping: r.Mapping, AllClients: isDir, Watches: make(map[string]io.Reader), MayBeCut: r.MayBeCut,
+	}
 	names, _ := fs.Glob(os.DirFS(path), etcdWatches) // the pattern is valid
 	for _, name := range names {
 		file, err := os.Open(filepath.Join(path, name))
@@ -118,17 +123,24 @@ func Plain(path string) bool {
 	return bytes.HasPrefix(head[:n], []byte(`{"`)) && formatOf(head[:n]) == capsize
 }
 
-func scanOwn(r io.Reader, yield func(*histories.Event) error) (truncated string, err error) {
+func scanOwn(r io.Reader, report *reading.Report, yield func(*histories.Event) error) error {
 	s, err := histories.NewScanner(r)
 	if err != nil {
-		return "", err
+		return err
 	}
 	for s.Next() {
 		if err := yield(s.Event()); err != nil {
-			return "", err
+			return err
 		}
 	}
-	return s.Truncated(), s.Err()
+	report.Truncated = s.Truncated()
+	for _, name := range s.UnknownFields() {
+		if report.Input == nil {
+			report.Input = make(map[string]string)
+		}
+		report.Input[name] = reading.Ignore
+	}
+	return s.Err()
 }
 
 // kept are the files of a Jepsen test with its history, the most precise first.

@@ -29,6 +29,11 @@ func (c *converter) transfer(v *edn.Value) (histories.Value, error) {
 	return histories.Ints(giver, taker, amount.Int), nil
 }
 
+func hasAmount(v *edn.Value) bool {
+	_, has := v.Get("amount")
+	return has
+}
+
 // balances reads the result of a read, {0 10, 1 90}, as the list of balances by account. Missing accounts have balance
 // 0. A balance that is no integer, such as nil, is a [histories.Word].
 func (c *converter) balances(v *edn.Value) (histories.Value, error) {

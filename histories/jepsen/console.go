@@ -22,6 +22,9 @@ var endsOfHistory = []string{
 	"Run complete, writing", "Test crashed!", "Linearizable prefix was", "Everything looks good!", "Analysis invalid!",
 }
 
+// startsOfHistory are parts of the lines that precede a history.
+var startsOfHistory = []string{"Running test", "Relative time begins now", "Worker 0 starting", "Running worker 0"}
+
 var colour = lazy.Compile("\x1b\\[[0-9;]*[mK]")
 
 // scanLog reads the tests of a log one after the other.
@@ -36,6 +39,13 @@ func (h Reader) scanLog(r io.Reader, yield func(*histories.Event) error) (readin
 		}
 		report := c.report()
 		report.Line = text.first
+		switch {
+		case report.Cut.Likelihood == reading.CutProven:
+		case skipped > 0 || text.announced || text.first > 0 && text.endedBefore:
+			report.Cut = reading.Cut{}
+		case text.ended:
+			report.Cut = reading.Cut{Likelihood: reading.CutLikely, Evidence: "the log has the end of a test, but not its start"}
+		}
 		switch {
 		case !text.hasNext:
 			return report, nil
@@ -54,10 +64,14 @@ func (h Reader) scanLog(r io.Reader, yield func(*histories.Event) error) (readin
 // console reads the lines of one test: an operation from its process on, and any other line as an empty one, so that
 // lines keep their numbers.
 type console struct {
-	lines   *bufio.Scanner
-	number  int // of the last line
-	first   int // the line of the first operation of the test; 0: none so far
-	section section
+	lines       *bufio.Scanner
+	number      int // of the last line
+	first       int // the line of the first operation of the test; 0: none so far
+	section     section
+	announced   bool // a line in front of the first operation shows the start of a test
+	ended       bool // a line shows the end of a test
+	endedBefore bool // it is in front of the first operation
+
 	working bool   // the first worker of the test has started
 	line    []byte // the last one, as it is read
 	unread  []byte // the end of line
@@ -132,8 +146,11 @@ func (c *console) operationOf(line []byte) []byte {
 
 // follow notes where a line that is no operation begins a test or ends its history.
 func (c *console) follow(line []byte) {
+	c.announced = c.announced || c.first == 0 && contains(line, startsOfHistory...)
 	switch {
 	case contains(line, endsOfHistory...):
+		c.ended = true
+		c.endedBefore = c.endedBefore || c.first == 0
 		c.section = analysis
 		c.working = false
 	case contains(line, "Running test:"):

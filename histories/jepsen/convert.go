@@ -18,6 +18,10 @@ const maxProcess = 1 << 30
 // converter turns operations into events. It keeps the open operations and the processes that it renumbered.
 type converter struct {
 	meanings
+	results
+	beginning beginning
+	begun     map[int]bool // processes, as in the file, that have had an operation
+	colons    *bool        // see [converter.hasColons]; nil: not known yet
 	layout    layout
 	yield     func(*histories.Event) error
 	event     histories.Event
@@ -45,12 +49,14 @@ type invocation struct {
 	index   int64 // in the file
 	f, key  string
 	value   histories.Value
+	// isRecord: the argument is a map that stands for itself, so a map in the result has no fields either.
+	isRecord bool
 }
 
 func newConverter(h Reader, yield func(*histories.Event) error) *converter {
 	return &converter{
 		meanings: newMeanings(h), yield: yield, open: make(map[int]*invocation), retired: make(map[int]bool),
-		fresh: maxProcess,
+		fresh: maxProcess, results: newResults(), begun: make(map[int]bool),
 	}
 }
 
@@ -77,10 +83,16 @@ func (c *converter) begin(sample []op) {
 // add converts an operation and yields its event.
 func (c *converter) add(o *op) error {
 	c.interpret(o)
+	if !c.uninvoked {
+		c.beginning.add(o)
+	}
 	if o.F == reading.Ignore && o.Process >= 0 {
 		return c.noteOperation(o.name, o.F)
 	}
-	if o.logged && o.Type != histories.Invoke && c.open[o.Process] == nil {
+	if c.isOrphan(o) {
+		if o.Process >= 0 {
+			c.addOrphan(o)
+		}
 		return nil
 	}
 	c.event = o.Event
@@ -128,7 +140,10 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	}
 	defer c.end(o, begun)
 	e.Process = begun.process
-	err := c.convert(o, e, begun)
+	value, err := c.convert(o, e, begun)
+	if e.Type == histories.OK && err == nil && (e.F == checkTxn) == (begun.f == checkTxn) {
+		c.readResult(o, e, value, begun)
+	}
 	if e.Type == histories.OK || e.Refused {
 		if err == nil && e.Key != begun.key && e.F == begun.f {
 			err = fmt.Errorf(":%s of key %s completes the one of key %s", o.F, e.Key, begun.key)
@@ -153,9 +168,11 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 }
 
 func (c *converter) invoke(o *op, e *histories.Event) error {
-	if err := c.convert(o, e, nil); err != nil {
+	argument, err := c.convert(o, e, nil)
+	if err != nil {
 		return err
 	}
+	c.noteRequest(o, argument)
 	if e.F == "" {
 		return fmt.Errorf(":f is missing: want a keyword, such as :read; only transactions need none")
 	}
@@ -168,6 +185,7 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 	}
 	e.Revision = 0
 	process := o.Process
+	c.noteProcess(process)
 	if _, busy := c.open[process]; busy && !o.anonymous {
 		return fmt.Errorf("process %d invokes :%s, but its last operation has no completion yet", process, o.F)
 	}
@@ -182,6 +200,7 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 		begun = new(invocation)
 	}
 	*begun = invocation{process: process, index: o.index, f: e.F, key: e.Key, value: e.Value}
+	begun.isRecord = argument.Kind == edn.Map && !hasFields(e.F)
 	if e.Process = process; o.anonymous {
 		c.unnamed = append(c.unnamed, begun)
 	} else {
@@ -217,9 +236,9 @@ func (c *converter) end(o *op, begun *invocation) {
 }
 
 // convert sets what the value of an operation contains: function, key, value and revision. Begun is what it completes,
-// if anything.
-func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err error) {
-	value := &o.value
+// if anything. It returns the value without its key and its version.
+func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (value *edn.Value, err error) {
+	value = &o.value
 	if c.layout.keyed {
 		switch _, decides := hasKey(o); {
 		case pair(value) && (decides || !transaction(o.F, value)):
@@ -231,7 +250,7 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 		case begun != nil:
 			e.Key = begun.key // some tests leave it out of the result
 		default:
-			return fmt.Errorf(":value %.100s: want [key value], as other operations have", value)
+			return value, fmt.Errorf(":value %.100s: want [key value], as other operations have", value)
 		}
 	}
 	if o.F == "read-init" {
@@ -242,11 +261,11 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 	}
 	if (o.F == "assign" || o.F == "subscribe") && transaction(o.F, value) { // as Write writes it
 		e.Value, err = c.transaction(value.Items, "")
-		return err
+		return value, err
 	}
 	if o.F == "assign" || o.F == "subscribe" {
 		e.Value = assigned(o, value)
-		return nil
+		return value, nil
 	}
 	if transaction(o.F, value) {
 		e.F = checkTxn
@@ -257,12 +276,12 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 			e.Value = withRebalances(e.Value, o, value)
 		}
 		e.Key = ""
-		return err
+		return value, err
 	}
 	if begun == nil {
 		c.layout.noteChange(o.F, value)
 	}
-	return c.argument(o, e, value, begun)
+	return value, c.argument(o, e, value, begun)
 }
 
 // argument sets the value of an operation that is no transaction.
@@ -278,7 +297,11 @@ func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun 
 		}
 	case o.F == "echo":
 		e.Value = c.echoed(value, begun)
-	case o.F == "transfer":
+	case o.F == "dequeue" && e.Type == histories.OK && value.Kind == edn.Map && c.hasEnvelope(o.F):
+		var element edn.Value
+		element, err = c.resultOf(value)
+		e.Value = c.value(&element)
+	case o.F == "transfer" && (begun == nil || hasAmount(value)):
 		e.Value, err = c.transfer(value)
 	case o.F == "insert" && pair(value): // of jepsen.tests.adya: only one for each key may find nothing
 		id := &value.Items[0]
@@ -286,12 +309,7 @@ func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun 
 			id = &value.Items[1]
 		}
 		e.F, e.Value = "cas", histories.Ints(histories.Word("nil"), forms.Integer(id))
-	case value.Kind == edn.Map && (o.F == "acquire" || o.F == "release"): // of a lock with fencing tokens
-		fence, _ := value.Get("fence")
-		e.Revision = max(0, fence.Int)
-		if client, _ := value.Get("client"); client.Kind != edn.Nil && begun != nil {
-			e.Value = histories.Ints(forms.Integer(&client)) // a list, unlike the identifier of a request
-		}
+	case value.Kind == edn.Map && (o.F == "acquire" || o.F == "release"): // see [converter.readFields]
 	case o.F == "drain" && value.Kind == edn.Set:
 		e.Value = c.value(value)
 		e.Stale = true // see [WithoutDrains]
@@ -336,7 +354,7 @@ func (c *converter) read(v *edn.Value) (histories.Value, error) {
 		return c.single(v), nil
 	case v.Kind != edn.Map:
 		return c.value(v), nil
-	case !c.layout.writes:
+	case !c.hasEnvelope("read"):
 		return c.balances(v)
 	}
 	field, err := c.resultOf(v)
@@ -346,7 +364,6 @@ func (c *converter) read(v *edn.Value) (histories.Value, error) {
 // echoed converts the answer to an echo. Maelstrom records the whole body of the reply.
 func (c *converter) echoed(v *edn.Value, begun *invocation) histories.Value {
 	if payload, is := v.Get("echo"); is && begun != nil && !c.value(v).Equal(begun.value) {
-		c.output["echo"] = "value"
 		return c.value(&payload)
 	}
 	return c.value(v)

@@ -55,6 +55,8 @@ type Reader struct {
 	// NextTest is called between two tests of a log, with the report on the one that has ended. The events of the next
 	// one are a history of their own. Nil: a second test is an error.
 	NextTest func(ended reading.Report) error
+	// MayBeCut accepts a process that begins with a completion, which only the report has then. A log is always read so.
+	MayBeCut bool
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {
@@ -83,11 +85,35 @@ func (c *converter) next(source *edn.Reader, o *op) error {
 	if err != nil {
 		return err
 	}
-	*o = op{line: source.Line(), size: source.Size(), anonymous: true, index: noIndex}
+	*o = op{line: source.Line(), size: source.Size(), anonymous: true, index: noIndex, extras: o.extras[:0]}
+	if c.reader.Syntax == JSON && c.hasColons(&form) {
+		restoreKeywords(&form)
+	}
 	if err := c.fill(o, &form); err != nil {
 		return fmt.Errorf("line %d: %w", o.line, err)
 	}
 	return nil
+}
+
+// hasColons reports whether the keywords in JSON keep their colon, which the type of the first operation shows.
+func (c *converter) hasColons(form *edn.Value) bool {
+	if c.colons == nil {
+		_, inKey := form.Get(":type")
+		outcome, _ := form.Get("type")
+		c.colons = new(inKey || strings.HasPrefix(outcome.Text, ":"))
+	}
+	return *c.colons
+}
+
+// restoreKeywords turns the strings that begin with a colon into keywords.
+func restoreKeywords(v *edn.Value) {
+	if name, is := strings.CutPrefix(v.Text, ":"); is && name != "" {
+		v.Kind = edn.Keyword
+		v.Text = name
+	}
+	for i := range v.Items {
+		restoreKeywords(&v.Items[i])
+	}
 }
 
 const noIndex = -1
@@ -97,16 +123,17 @@ type op struct {
 	histories.Event
 	value       edn.Value
 	offsets     edn.Value
-	rebalanced  []string // the keys in its :rebalance-log
-	rewinds     bool     // it has :seek-to-beginning?
-	anonymous   bool     // it has no :process
-	logged      bool     // it is from a log, which may begin in the middle
-	name        string   // its :f in the file
-	processName string   // of a process that is no client
-	errorKind   string   // the first element of its error, as in [:timeout "n1"]
-	index       int64    // its :index in the file
-	timed       bool     // it has a :time
-	mismatch    bool     // the mapping says that it is a compare-and-swap that found another value
+	extras      []edn.Value // the names and values of other fields that may be a part of the result
+	rebalanced  []string    // the keys in its :rebalance-log
+	rewinds     bool        // it has :seek-to-beginning?
+	anonymous   bool        // it has no :process
+	logged      bool        // it is from a log, which may begin in the middle
+	name        string      // its :f in the file
+	processName string      // of a process that is no client
+	errorKind   string      // the first element of its error, as in [:timeout "n1"]
+	index       int64       // its :index in the file
+	timed       bool        // it has a :time
+	mismatch    bool        // the mapping says that it is a compare-and-swap that found another value
 	line        int
 	size        int // forms within it
 }
@@ -166,6 +193,12 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 			o.rewinds = value.Kind == edn.Bool && value.Int == 1
 		case "rebalance-log":
 			o.rebalanced = rebalancedIn(value)
+		case mayMatter:
+			o.extras = append(o.extras, *key, *value)
+		case unknownField:
+			if isFalse(value) {
+				o.extras = append(o.extras, *key, *value)
+			}
 		}
 		if err != nil {
 			return err
@@ -202,6 +235,7 @@ func (o *op) clone() op {
 	kept := *o
 	kept.value = o.value.Clone()
 	kept.offsets = o.offsets.Clone()
+	kept.extras = edn.Value{Items: o.extras}.Clone().Items
 	return kept
 }
 

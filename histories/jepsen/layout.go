@@ -25,6 +25,8 @@ type layout struct {
 	writes bool
 	// records: a map or a vector is written, so one that a read returns is the value of a register, not a set.
 	records bool
+	// grows: there are counters, sets, lists or queues, and no transfers, so such a map is no balances either.
+	grows bool
 }
 
 // noteChange notes what an invocation writes.
@@ -40,9 +42,11 @@ func (l *layout) noteChange(f string, value *edn.Value) {
 // layoutOf returns what most invocations have.
 func layoutOf(ops iter.Seq[*op]) layout {
 	l := layout{keyed: haveKeys(ops)}
-	versions := 0
+	versions, transfers := 0, false
 	for o := range ops {
 		l.nothing = l.nothing || o.F == "insert"
+		l.grows = l.grows || o.F == "add" || o.F == "append" || o.F == "enqueue" || o.F == "broadcast"
+		transfers = transfers || o.F == "transfer"
 		if o.Type != histories.Invoke || o.Process < 0 || !ofRegister(o.F) || transaction(o.F, &o.value) {
 			continue
 		}
@@ -62,6 +66,7 @@ func layoutOf(ops iter.Seq[*op]) layout {
 			pair(value) && value.Items[0].Kind == edn.Nil
 	}
 	l.versioned = versions > 0
+	l.grows = l.grows && !transfers
 	return l
 }
 

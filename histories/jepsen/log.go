@@ -14,8 +14,8 @@ import (
 )
 
 // ReadLog reads the operations in a console log of Jepsen, or in its history.txt. It ignores other lines, the
-// analysis after the history, and completions without an invoke. Each line counts as a millisecond. A log of several
-// tests needs [Reader.NextTest].
+// analysis after the history, and completions without an invoke, which [Reader.Scan] reports. Each line counts as a
+// millisecond. A log of several tests needs [Reader.NextTest].
 func ReadLog(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: Log}.all(r) }
 
 const maxLine = 16 << 20

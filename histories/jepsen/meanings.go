@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/histories/reading"
 )
@@ -17,9 +16,10 @@ type meanings struct {
 	reader     Reader
 	store      bool // put and get are the operations of a key-value store
 	operations map[string]string
-	fields     map[string]string
-	output     map[string]string // fields of a result that is a map
-	outcomes   map[string]string // the entries of the mapping that matched
+	fields     map[string]string // as the report has them
+	allFields  map[string]string // as [converter.fill] needs them
+	output     map[string]string // fields of a result
+	outcomes   map[string]string // the entries of the mapping that matched, and those that it lacks
 	processes  map[string]bool   // the names of those that are neither clients nor the nemesis
 	// lastFields are by position, since most operations have the fields of the one before.
 	lastFields [16]struct{ name, meaning string }
@@ -28,7 +28,7 @@ type meanings struct {
 func newMeanings(h Reader) meanings {
 	return meanings{
 		reader: h, operations: make(map[string]string), fields: make(map[string]string), output: make(map[string]string),
-		outcomes: make(map[string]string), processes: make(map[string]bool),
+		outcomes: make(map[string]string), processes: make(map[string]bool), allFields: make(map[string]string),
 	}
 }
 
@@ -92,7 +92,7 @@ func (m *meanings) outcome(o *op) (outcome string) {
 // setOutcome changes a completion by a meaning of a mapping.
 func (o *op) setOutcome(outcome string) {
 	switch {
-	case outcome == "":
+	case outcome == "", outcome == reading.Old, outcome == reading.New, outcome == reading.Token:
 	case outcome == "unknown" || outcome == "maybe":
 		o.Type = histories.Info
 		o.Refused = false
@@ -127,7 +127,7 @@ func (m *meanings) noteOperation(name, meaning string) error {
 	return nil
 }
 
-// fieldMeanings has the fields of an operation that [converter.fill] reads. Like Jepsen's checkers, it ignores others.
+// fieldMeanings has the fields of an operation that [converter.fill] reads.
 var fieldMeanings = map[string]string{
 	"type": "outcome", "f": "operation", "process": "process", "time": "time", "error": "error", "node": "node",
 	"key": "key", "stale": "stale", "final": "final", "final?": "final", "refused": "refused", "revision": "revision",
@@ -140,50 +140,61 @@ func (m *meanings) field(position int, name string) string {
 	last := &m.lastFields[position%len(m.lastFields)]
 	if last.name != name {
 		last.name = name
-		last.meaning = cmp.Or(m.reader.Mapping.Input[name], fieldMeanings[name], reading.Ignore)
-		if len(m.fields) < reading.MaxNames {
-			m.fields[name] = last.meaning
-		}
+		last.meaning = m.meaningOfField(name)
 	}
 	return last.meaning
 }
 
-// resultOf returns the value in a map that a read of a register returned although no map was written. Only the user
-// knows which field that is.
-func (m *meanings) resultOf(result *edn.Value) (edn.Value, error) {
-	var value edn.Value // if the field is missing, the register is empty
-	open := make(map[string]string)
-	for i := 0; i+1 < len(result.Items); i += 2 {
-		field := forms.Name(&result.Items[i])
-		switch m.reader.Mapping.Output[field] {
-		case "value":
-			m.output[field] = "value"
-			value = result.Items[i+1]
-		case "":
-		default:
-			m.output[field] = reading.Ignore
-		}
-		if len(open) < reading.MaxNames {
-			open[field] = reading.Open
+// What is known about a field that [converter.fill] does not read itself.
+const (
+	mayMatter    = "result"  // its name or the mapping suggests a part of the result
+	unknownField = "unknown" // nothing; only false may be one
+)
+
+func (m *meanings) meaningOfField(name string) string {
+	meaning, known := m.allFields[name]
+	if known {
+		return meaning
+	}
+	meaning = cmp.Or(m.reader.Mapping.Input[name], fieldMeanings[name])
+	record(m.fields, name, cmp.Or(meaning, reading.Ignore))
+	switch role := roleOf(name); {
+	case meaning != "":
+	case m.isMappedResult(name), role != unknownRole && role != harmlessRole && role != ownerRole:
+		meaning = mayMatter
+	case role == unknownRole:
+		meaning = unknownField
+	}
+	if len(m.allFields) < reading.MaxNames {
+		m.allFields[name] = meaning
+	}
+	return meaning
+}
+
+// isMappedResult reports whether the mapping has a field as a part of a result.
+func (m *meanings) isMappedResult(name string) bool {
+	for entry := range m.reader.Mapping.Outcomes {
+		if strings.Contains(entry, " "+name+"=") {
+			return true
 		}
 	}
-	for _, meaning := range m.output {
-		if meaning == "value" {
-			return value, nil
-		}
+	if meaning := m.reader.Mapping.Output[name]; meaning != "" {
+		m.output[name] = meaning
+		return true
 	}
-	if len(open) == 0 {
-		return value, nil
-	}
-	return edn.Value{}, &reading.Uncertain{Mapping: reading.Mapping{Operations: m.operations, Output: open}}
+	return false
 }
 
 // report says how the history was read.
 func (c *converter) report() reading.Report {
+	maps.DeleteFunc(c.fields, func(name, meaning string) bool { // the output has what became of them
+		return meaning == reading.Ignore && c.output[name] != "" && c.reader.Mapping.Input[name] == ""
+	})
 	r := reading.Report{
 		Format:   [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
 		Mapping:  reading.Mapping{Operations: c.operations, Input: c.fields, Output: c.output, Outcomes: c.outcomes},
 		Disorder: c.order.disorder, Unordered: c.unordered, Jepsen: true, Uninvoked: c.uninvoked,
+		Unread: c.unread, Guessed: c.guessed, Cut: c.beginning.evidence(),
 	}
 	if c.reader.Syntax == Log {
 		r.Notes = append(r.Notes, "an operation is a line that ends with process, type, function, value and error")

@@ -56,6 +56,10 @@ func (c *converter) each(r io.Reader, visit func(*op) error) error {
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
+		if errors.Is(err, edn.ErrNoBeginning) && c.reader.MayBeCut {
+			c.beginning.unopened = true
+			return nil
+		}
 		if err != nil {
 			return fmt.Errorf("read a Jepsen history: %w", err)
 		}
@@ -152,6 +156,7 @@ func (c *converter) scanInMemory(r io.Reader) error {
 	}
 	if !slices.ContainsFunc(all, func(o op) bool { return o.Process >= 0 && o.Type == histories.Invoke }) {
 		c.uninvoked = true
+		c.beginning.addUninvoked(all)
 		all = withInvocations(all)
 	}
 	c.begin(all)

@@ -177,6 +177,9 @@ func (m *meanings) outcome(op *operation) string {
 	if op.end == math.MaxInt64 && op.isZero(result) && !m.events { // how tests with Porcupine record a timeout
 		return "unknown"
 	}
+	if r.refused {
+		return "refused"
+	}
 	end := ending{request: op.request, answer: op.answer}
 	switch {
 	case returnsResult(f):
@@ -195,7 +198,8 @@ func (m *meanings) outcome(op *operation) string {
 
 func returnsResult(f string) bool {
 	switch f {
-	case "write", "cas", "delete", "append", "versioned-put", "add", "enqueue", "transfer", "broadcast":
+	case "write", "cas", "delete", "append", "versioned-put", "add", "enqueue", "transfer", "broadcast", "acquire",
+		"release":
 		return false
 	}
 	return true
@@ -395,6 +399,34 @@ func (m *meanings) completion(op *operation, e *histories.Event) {
 	e.Error = cmp.Or(r.err, strings.Join(r.split(), ", "))
 }
 
+// resultOfChange sets the parts of a result that the mapping has named.
+func (m *meanings) resultOfChange(op *operation, e *histories.Event) {
+	if len(m.given.Outcomes) == 0 && m.stated == nil {
+		return
+	}
+	parts := m.stated[op]
+	name := m.requests.all[op.request].name
+	switch meaning := cmp.Or(m.given.Outcomes[e.F+" value=*"], m.given.Outcomes[name+" value=*"]); meaning {
+	case reading.Token:
+		e.Revision = op.values[result]
+	case reading.Old, reading.New:
+		part := histories.Micro{F: meaning}
+		if m.single(op, result) != nilWord {
+			part.Value = m.value(op, result)
+		}
+		parts = append(slices.Clip(parts), part)
+	}
+	isOwner := func(part histories.Micro) bool { return part.F == reading.Owner }
+	if e.F == "acquire" || e.F == "release" {
+		if at := slices.IndexFunc(parts, isOwner); at >= 0 && !parts[at].Value.IsNil() {
+			owner, _ := parts[at].Value.Int()
+			e.Value = histories.Ints(owner)
+		}
+	} else if parts = slices.DeleteFunc(slices.Clone(parts), isOwner); len(parts) > 0 {
+		e.Value = histories.Micros(parts...)
+	}
+}
+
 // result sets what a successful operation returned.
 func (m *meanings) result(op *operation, e *histories.Event) {
 	if !m.versioned {
@@ -402,6 +434,7 @@ func (m *meanings) result(op *operation, e *histories.Event) {
 	}
 	switch {
 	case !returnsResult(e.F):
+		m.resultOfChange(op, e)
 	case e.F == "append-returning-old":
 		e.Value = histories.Int(m.text(op, result))
 	case e.F != "read" || m.collections && op.kinds[result] == list:

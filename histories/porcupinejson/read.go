@@ -34,6 +34,8 @@ type Reader struct {
 	AllClients bool
 	// Watches has the texts of the files with the watches of such a history, by their names.
 	Watches map[string]io.Reader
+	// MayBeCut accepts returns without a call, which only the report has then.
+	MayBeCut bool
 }
 
 // Scan is like [Read], and also reports how it read the history. Operations can be in
@@ -41,6 +43,7 @@ type Reader struct {
 // first event. Yield must not keep the event.
 func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
 	f := &file{given: h.Mapping, inputs: make(fields), outputs: make(fields), called: make(map[int64]*operation)}
+	f.mayBeCut = h.MayBeCut
 	if err := f.read(edn.NewJSONReader(r)); err != nil {
 		return reading.Report{}, fmt.Errorf("read Porcupine's events: %w", err)
 	}
@@ -57,6 +60,10 @@ func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.R
 		return reading.Report{}, err
 	}
 	m.report.Notes = append(m.report.Notes, notes...)
+	m.report.Cut = f.cut
+	if f.cut.Likelihood == reading.NotCut && !f.etcd {
+		m.report.Cut.Likelihood = reading.CutPossible
+	}
 	return m.report, f.assemble(m, yield)
 }
 
@@ -70,6 +77,9 @@ type file struct {
 	etcd            bool                 // it is of etcd's robustness tests
 	reportsCreation bool                 // an event of its watches has the field IsCreate
 	called          map[int64]*operation // events without a return yet, by Id
+	mayBeCut        bool
+	cut             reading.Cut
+	stated          map[*operation][]histories.Micro // the old and the new value, if fields of the response have them
 
 	keyNames  forms.Keys
 	keys      table[string]
@@ -126,6 +136,11 @@ func (f *file) read(source *edn.Reader) error {
 	for position := 0; ; position++ {
 		form, err := source.Next()
 		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if errors.Is(err, edn.ErrNoBeginning) && f.mayBeCut {
+			f.cut.Likelihood = reading.CutProven
+			f.cut.Evidence = cmp.Or(f.cut.Evidence, "the file ends an array that it has not begun")
 			return nil
 		}
 		if err != nil {
@@ -216,6 +231,13 @@ func (f *file) element(position int, e *entry) error {
 func (f *file) event(position int64, e *entry) error {
 	op := f.called[e.id.Int]
 	switch isReturn := e.kind.Int == 1; {
+	case isReturn && op == nil && f.mayBeCut:
+		if f.cut.Evidence == "" {
+			f.cut.Evidence = fmt.Sprintf("the return of Id %d has no call", e.id.Int)
+		}
+		f.cut.Likelihood = reading.CutProven
+		f.cut.Orphans = append(f.cut.Orphans, histories.Event{Process: int(e.client.Int)})
+		return nil
 	case isReturn && op == nil:
 		return fmt.Errorf("a return of Id %d without a call", e.id.Int)
 	case isReturn:

@@ -198,15 +198,17 @@ func (f *file) output(op *operation, output *edn.Value, others []edn.Value) (err
 	items, f.outcomes = append(items[:len(items):len(items)], others...), f.outcomes[:0]
 	for i := 0; i < len(items) && err == nil; i += 2 {
 		name, value := items[i].Text, &items[i+1]
-		switch used.meaning(f.outputs, name, f.outputs.meaning(name, f.given.Output, known), value) {
+		switch meaning := used.meaning(f.outputs, name, f.outputs.meaning(name, f.given.Output, known), value); meaning {
 		case "value":
 			err = f.keep(op, result, value, r.own)
 		case "outcome":
 			if !r.own {
 				f.outcomes = append(append(append(append(f.outcomes, name...), '='), forms.Text(value)...), 0)
 			}
-		case "version", "revision":
+		case "version", "revision", reading.Token:
 			op.revision = value.Int
+		case reading.Old, reading.New, reading.Owner:
+			f.state(op, meaning, value)
 		case "refused":
 			r.refused = value.Int == 1
 		case "error":
@@ -220,6 +222,21 @@ func (f *file) output(op *operation, output *edn.Value, others []edn.Value) (err
 	r.outcomes = string(f.outcomes)
 	op.answer = f.responses.number(r)
 	return err
+}
+
+// state stores a part of the result of a change.
+func (f *file) state(op *operation, meaning string, v *edn.Value) {
+	part := histories.Micro{F: meaning}
+	switch {
+	case v.Sequence():
+		part.Value = forms.List(v)
+	case v.Kind != edn.Nil && (v.Kind != edn.String || v.Text != ""):
+		part.Value = histories.Int(forms.Integer(v))
+	}
+	if f.stated == nil {
+		f.stated = make(map[*operation][]histories.Micro)
+	}
+	f.stated[op] = append(f.stated[op], part)
 }
 
 // keep stores a value of an operation. In a [Call] or a [Return], a list of lists is a transaction.

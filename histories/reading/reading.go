@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
 )
@@ -38,7 +39,34 @@ type Report struct {
 	Uninvoked bool `json:"uninvoked,omitempty"`
 	// Jepsen is set for all of Jepsen's formats, which Maelstrom writes as well.
 	Jepsen bool `json:"-"`
+	// Unread describes the first completion with a part that the verdict may depend on, but whose meaning is [Open].
+	Unread string `json:"unread,omitempty"`
+	// Guessed is an entry of a mapping for a part that was taken for the [Old] or the [New] value, although its name or
+	// its form only suggests that.
+	Guessed string `json:"guessed,omitempty"`
+	// Cut says whether the beginning of the history is missing.
+	Cut Cut `json:"-"`
 }
+
+// Cut is what a file shows about the beginning of its history.
+type Cut struct {
+	Likelihood Likelihood
+	Evidence   string // empty below [CutLikely]
+	// Orphans has an invocation for each completion that lacks one. Its F is empty if the completion does not tell what
+	// was asked for, and "read" if it had no effect.
+	Orphans []histories.Event
+}
+
+// Likelihood is how sure it is that the beginning of a history is missing.
+type Likelihood uint8
+
+// The likelihoods, in ascending order.
+const (
+	NotCut      Likelihood = iota
+	CutPossible            // nothing marks the beginning
+	CutLikely              // a mark is missing that such files usually have
+	CutProven              // a completion has no invocation, or a list has only its end
+)
 
 // Mapping has the meanings of names in a file. A meaning that the user gives replaces the one that a reader would
 // choose.
@@ -58,6 +86,15 @@ const (
 	Ignore = "ignore" // it has no influence on the verdict
 )
 
+// Meanings of the parts of a result. If a change states the old or the new value, the value of its completion is a
+// micro-operation for each, which has that meaning as its function.
+const (
+	Token = "token" // the fencing token of a lock
+	Owner = "owner" // the client for which a lock is acquired or released
+	Old   = "old"   // the value of the whole object before the change
+	New   = "new"   // and after it
+)
+
 // ZeroRead is the outcome that says whether a read that returned 0 found that value ("ok") or none ("absent").
 const ZeroRead = "read value=0"
 
@@ -74,8 +111,9 @@ func (m Mapping) Sections() []Section {
 		{"operations", m.Operations, strings.Fields(`read write cas delete append append-returning-old versioned-put add
 			add-and-get enqueue dequeue drain acquire release transfer broadcast echo generate txn ignore`)},
 		{"input", m.Input, strings.Fields("operation key value expected version node time stale final ignore")},
-		{"output", m.Output, strings.Fields("value outcome version revision refused error attempts time ignore")},
-		{"outcomes", m.Outcomes, strings.Fields("ok fail unknown absent refused maybe")},
+		{"output", m.Output, strings.Fields(`value outcome token owner old new version revision refused error attempts time
+			ignore`)},
+		{"outcomes", m.Outcomes, strings.Fields("ok fail unknown absent refused maybe token old new")},
 	}
 }
 

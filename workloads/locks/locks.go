@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checks/fencing"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 	"github.com/capsize-raft/capsize/workloads/rolling"
@@ -124,7 +125,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{
 		&linearizability.Checker{Object: linearizability.Register, Keys: protected, Limits: limits},
-		&fencing{},
+		&fencing.Checker{},
 	}
 }
 

@@ -109,6 +109,11 @@ func (r *Reader) Next() (Value, error) {
 			return Value{}, r.fail(err)
 		case r.ends != 0 && c == r.ends:
 			return Value{}, r.end()
+		case r.ends == 0 && c == ']':
+			if err := r.end(); !errors.Is(err, io.EOF) {
+				return Value{}, r.fail(fmt.Errorf("unexpected %q", c))
+			}
+			return Value{}, r.fail(ErrNoBeginning)
 		}
 		r.start = r.in.line
 		v, is, err := r.form(c, maxDepth)
@@ -120,6 +125,9 @@ func (r *Reader) Next() (Value, error) {
 		}
 	}
 }
+
+// ErrNoBeginning is the error of a document that ends with the end of a vector that it has not begun.
+var ErrNoBeginning = errors.New("unexpected ']' at the end of the document, whose beginning may be missing")
 
 // end checks that nothing follows the list that Enter stepped into.
 func (r *Reader) end() error {

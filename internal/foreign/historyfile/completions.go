@@ -32,7 +32,7 @@ type argument struct {
 // add looks at the next event of a client.
 func (c *completions) add(e *histories.Event) {
 	switch e.F {
-	case "txn", "write", "cas", "add", "append", "enqueue", "broadcast", "transfer":
+	case "txn", "write", "cas", "add", "append", "enqueue", "broadcast", "transfer", "acquire":
 	default:
 		return
 	}
@@ -54,10 +54,13 @@ func (c *completions) add(e *histories.Event) {
 		invoked = c.others[e.Process]
 		delete(c.others, e.Process)
 	}
-	if e.Type != histories.OK || !contradicts(e.F, invoked, e.Value) {
+	if e.Type != histories.OK || statedParts(e) != nil || !contradicts(e, invoked) {
 		return
 	}
-	c.misleads = c.misleads || e.F != "txn"
+	_, wasSingle := invoked.Int()
+	_, isSingle := e.Value.Int()
+	isFalse := e.Value.Equal(histories.Int(histories.Word("false")))
+	c.misleads = c.misleads || e.F != "txn" && (wasSingle == isSingle || invoked.IsNil() || isFalse)
 	c.count++
 	if c.count == 1 {
 		c.first = fmt.Sprintf("process %d invoked %s of %.200s, but its completion (event %d) has %.200s",
@@ -65,32 +68,32 @@ func (c *completions) add(e *histories.Event) {
 	}
 }
 
-func contradicts(f string, invoked, completed histories.Value) bool {
-	if f == "txn" {
+// contradicts reports whether a completion differs from the argument of its change. It replaces an acknowledgement by
+// that argument, because the checkers would take it for a result that they have judged.
+func contradicts(e *histories.Event, invoked histories.Value) bool {
+	if e.F == "txn" {
 		asked, _ := invoked.Micros()
-		done, _ := completed.Micros()
+		done, _ := e.Value.Micros()
 		onLogs := slices.ContainsFunc(asked, func(m histories.Micro) bool { return m.F == "send" || m.F == "poll" })
 		return !onLogs && !slices.EqualFunc(asked, done, func(a, b histories.Micro) bool {
 			return a.F == b.F && a.Key == b.Key && (a.F == "r" || a.Value.IsNil() || a.Value.Equal(b.Value))
 		})
 	}
-	if completed.IsNil() || completed.Equal(invoked) {
+	if e.Value.IsNil() || e.Value.Equal(invoked) {
 		return false
 	}
-	n, isSingle := completed.Int()
-	word, _ := histories.TextOf(n)
-	word = strings.ToLower(strings.TrimPrefix(word, ":"))
-	switch {
-	case word == "false":
-		return true
-	case word == "ok" || word == "true" || word == "nil" || word == "" && kindOf(completed) == text,
-		strings.HasPrefix(word, "{") && kindOf(invoked) != text: // an acknowledgement, or the body of one
-		return false
-	case f == "append" && kindOf(completed) != number: // some tests return the whole object
+	if isAcknowledgement(e.Value) {
+		e.Value = invoked
 		return false
 	}
-	_, wasSingle := invoked.Int()
-	return wasSingle == isSingle || invoked.IsNil()
+	_, isOwner := e.Value.Ints()
+	return e.F != "acquire" || !isOwner && e.Revision == 0
+}
+
+func isAcknowledgement(v histories.Value) bool {
+	n, _ := v.Int()
+	word, isText := histories.TextOf(n)
+	return isText && slices.Contains([]string{"", "ok", "true", "nil"}, strings.ToLower(strings.TrimPrefix(word, ":")))
 }
 
 // Name is "completions".

@@ -71,7 +71,7 @@ func (f *File) read(path string, o Options, sorted bool, limit *memoryLimit) err
 		f.History, keep = newHistory(path, o)
 		f.tests = append(f.tests, f.History)
 	}
-	reader := files.Reader{Mapping: o.Mapping, Sorted: sorted, Progress: limit.check}
+	reader := files.Reader{Mapping: o.Mapping, Sorted: sorted, MayBeCut: true, Progress: limit.check}
 	reader.NextTest = func(ended reading.Report) error {
 		if err := f.finish(ended); err != nil {
 			return err
@@ -186,7 +186,7 @@ func (h *History) prepareAndDecide(ctx context.Context) (*rundir.Judgement, erro
 // release frees the events of a test that was judged.
 func (h *History) release() {
 	h.remove()
-	h.events, h.checkers = nil, nil
+	h.events, h.checkers, h.statements = nil, nil, nil
 }
 
 // describeTests makes the judgement of one test that of the log. Others describes the tests that are not simply valid.
@@ -200,7 +200,7 @@ func (f *File) describeTests(j *rundir.Judgement, shown string, others []string)
 	}
 	j.Notes = append(notes, j.Notes...)
 	if j.Status == rundir.StatusValid {
-		j.Headline = fmt.Sprintf("No violation found in %d tests.", len(f.tests))
+		j.Headline = fmt.Sprintf("No violation found in %d tests.", len(f.tests)) + failureRemark(j.Results)
 	} else {
 		j.Headline = "In " + shown + ": " + j.Headline
 	}

@@ -39,7 +39,7 @@ func (h *History) ending() ending {
 	change := -1
 	running := make(map[int]bool)
 	for i := range h.events {
-		if e := &h.events[i]; e.Process >= 0 {
+		if e := &h.events[i]; e.Process >= 0 && !isAssumed(e.Process) {
 			running[e.Process] = e.Type != histories.Info
 			if e.F != "read" {
 				change = i
@@ -52,6 +52,7 @@ func (h *History) ending() ending {
 		e := &h.events[i]
 		before, hasRead := latest[e.Process]
 		switch {
+		case isAssumed(e.Process):
 		case e.Process >= 0 && e.Type == histories.Invoke:
 			if hasRead {
 				end.reads[before].last = false

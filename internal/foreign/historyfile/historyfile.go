@@ -23,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/eventual"
-	"github.com/capsize-raft/capsize/workloads/locks"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
@@ -34,6 +33,7 @@ type Options struct {
 	Initial          string // the value of each register at the beginning; empty: none
 	NegativeBalances bool
 	Total            *int64 // of a bank; nil: that of its first read
+	Lease            string // of a lock: a duration, or [UnknownLease]; empty: none
 	Mapping          reading.Mapping
 	Limits           checkers.Limits
 	// MaxEvents is the length above which a history is checked from a temporary file, if its checkers can do that.
@@ -69,6 +69,8 @@ type History struct {
 	foreign     bool // it is of another tool
 	content     *content
 	completions completions
+	statements  []statement
+	cut         *cut // nil: the history is taken for whole
 	checkers    []checkers.Checker
 }
 
@@ -88,10 +90,10 @@ func newHistory(path string, o Options) (*History, func(*histories.Event) error)
 	}
 	return h, func(e *histories.Event) error {
 		if e.Process >= 0 {
+			h.completions.add(e)
 			if err := h.content.add(e); err != nil {
 				return err
 			}
-			h.completions.add(e)
 		}
 		return keep(e)
 	}
@@ -102,6 +104,9 @@ func (h *History) finish(report reading.Report) error {
 	h.report = report
 	h.content.written = nil
 	h.foreign = report.Format != files.OwnFormat
+	if report.Cut.Likelihood == reading.CutProven {
+		h.cut = &cut{evidence: report.Cut.Evidence}
+	}
 	return h.end()
 }
 
@@ -111,7 +116,11 @@ func (h *History) Events() []histories.Event { return h.events }
 // Checkers returns the checkers of the workload.
 func (h *History) Checkers() []checkers.Checker { return h.checkers }
 
-func (h *History) note(text string) { h.report.Notes = append(h.report.Notes, text) }
+func (h *History) note(text string) {
+	if !slices.Contains(h.report.Notes, text) { // a history may be judged twice
+		h.report.Notes = append(slices.Clip(h.report.Notes), text)
+	}
+}
 
 // valueOf returns the value that a user means: an integer, or a text.
 func valueOf(text string) int64 {
@@ -138,6 +147,9 @@ func (h *History) chooseWorkload() (err error) {
 	if h.options.Total != nil && h.report.Workload != accounts {
 		return invalid("--total", fmt.Sprint(*h.options.Total), "the history of another tool's bank, not the workload "+
 			h.report.Workload)
+	}
+	if h.options.Lease != "" && !isLock(h.report.Workload) {
+		return invalid("--lease", h.options.Lease, "the history of another tool's lock, not the workload "+h.report.Workload)
 	}
 	if h.content.otherWatch && h.report.Workload == "watch" {
 		return &Refusal{Reason: h.source + ": its watches return no list of changes with a key and a revision each, so " +
@@ -171,7 +183,7 @@ func (h *History) prepare(limit *memoryLimit) (err error) {
 			return err
 		}
 	}
-	if !slices.Contains(madeFromEvents, workload) {
+	if !slices.Contains(madeFromEvents, workload) && h.cut == nil && !h.content.states {
 		if h.checkers, err = h.checkersOf(workload); err != nil {
 			return err
 		}
@@ -180,6 +192,12 @@ func (h *History) prepare(limit *memoryLimit) (err error) {
 			return limit.allows(uint64(h.count) * bytesPerEvent)
 		}
 	}
+	return h.prepareInMemory(limit)
+}
+
+// prepareInMemory loads all events for the checkers of the workload.
+func (h *History) prepareInMemory(limit *memoryLimit) (err error) {
+	workload := h.report.Workload
 	if err := h.load(limit); err != nil {
 		return err
 	}
@@ -192,6 +210,10 @@ func (h *History) prepare(limit *memoryLimit) (err error) {
 	}
 	h.events = histories.Emptied(jepsen.WithoutDrains(h.events))
 	h.rename()
+	h.takeStatements()
+	if h.cut != nil {
+		h.assumeCut()
+	}
 	if h.checkers, err = h.checkersOf(workload); err != nil {
 		return err
 	}
@@ -220,10 +242,11 @@ func (h *History) checkersOf(workload string) ([]checkers.Checker, error) {
 	switch workload {
 	case "":
 		return nil, nil
-	case mutex:
-		return append(locks.MutexCheckers(o.Limits), stores.LocksOf(h.events).OwnerCheckers()...), o.Promise(nil, workload)
-	case reentrantMutex:
-		return h.reentrantCheckers(), o.Promise(nil, workload)
+	case mutex, reentrantMutex:
+		if err := o.Promise(nil, workload); err != nil {
+			return nil, err
+		}
+		return h.lockCheckers()
 	case texts:
 		return register.TextCheckers(o.Limits), o.Promise(nil, workload)
 	case keyValue:

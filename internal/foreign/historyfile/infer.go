@@ -43,6 +43,7 @@ type content struct {
 	repeats    bool // a value was added twice, or transactions wrote a value of a register twice
 	empties    bool // an operation removes the value of a register, or expects that it has none
 	revised    bool // an event has a revision
+	states     bool // a change returns the old or the new value
 	final      bool // an event is marked as final
 	keyed      bool // an operation has a key
 	otherBank  bool // a transfer is not of Capsize's own banks, whose keys begin with bank-
@@ -114,6 +115,10 @@ func (c *content) add(e *histories.Event) error {
 
 func (c *content) succeeded(op *operation, e *histories.Event) {
 	now := kindOf(e.Value)
+	if parts := statedParts(e); parts != nil {
+		c.states = true
+		now = kindOf(parts[0].Value)
+	}
 	op.listed = op.listed || now == list
 	if op.returned == nothing || now == nothing {
 		op.returned = max(op.returned, now)
@@ -277,6 +282,9 @@ func (h *History) infer() (string, error) {
 	slices.Sort(names)
 	want := fmt.Sprintf("one of %s, since the operations (%s) do not imply it", h.options.workloads(),
 		strings.Join(names, ", "))
+	if h.cut != nil {
+		want += ", and the beginning of the history is missing"
+	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "read" })
 	if h.foreign && len(names) > 0 {
 		want += "; " + h.uncertain(names).Error()
@@ -287,6 +295,8 @@ func (h *History) infer() (string, error) {
 // withoutClients returns the refusal of a history that has no operations of clients.
 func (h *History) withoutClients() error {
 	switch {
+	case h.report.Cut.Evidence != "":
+		return &Refusal{Reason: h.source + " has no whole operation, and its beginning is missing: " + h.report.Cut.Evidence}
 	case h.count == 0 && len(h.report.Operations) == 0:
 		return &Refusal{Reason: fmt.Sprintf("%s has no events if it is read as %s: want a history with operations of clients",
 			h.source, h.report.Format)}

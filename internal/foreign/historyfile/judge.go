@@ -33,6 +33,11 @@ func (h *History) decide(ctx context.Context) (*rundir.Judgement, error) {
 			return nil, err
 		}
 	}
+	if j.Status == rundir.StatusInvalid {
+		if j, err = h.judgeIfCut(ctx, j); err != nil {
+			return nil, err
+		}
+	}
 	if j.Status != rundir.StatusInvalid {
 		return j, nil
 	}
@@ -71,7 +76,6 @@ func (h *History) refuseIfOrderMatters(ctx context.Context, byLines rundir.Statu
 }
 
 func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
-	j := &rundir.Judgement{Notes: h.describe(), Reading: &h.report}
 	run := &checkers.Run{History: h.events, Faults: schedule.FaultEffects()}
 	if h.path != "" {
 		run.History = h.others
@@ -83,16 +87,26 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 			all[i] = &fromFile{Checker: c, reader: reader, path: h.path, failed: &failed}
 		}
 	}
-	j.Results = checkers.JudgeAll(ctx, run, all)
+	results := checkers.JudgeAll(ctx, run, all)
 	if failed != nil {
 		return nil, failed
 	}
+	h.weighLease(results)
+	if h.cut != nil {
+		results = h.weighCut(results)
+	}
+	return h.conclude(results, run), nil
+}
+
+// conclude makes the judgement from the results of the checkers.
+func (h *History) conclude(results []checkers.Result, run *checkers.Run) *rundir.Judgement {
+	j := &rundir.Judgement{Notes: h.describe(), Reading: &h.report, Results: results}
 	if !slices.ContainsFunc(h.events, func(e histories.Event) bool { return e.Final }) {
 		// Tests of other tools may have no final reads. The other checkers then decide.
 		name := new(elements.Checker).Name()
-		undecided := func(r checkers.Result) bool { return r.Checker == name && r.Verdict == checkers.Unknown }
-		if slices.ContainsFunc(j.Results, undecided) {
-			j.Results = slices.DeleteFunc(j.Results, undecided)
+		isUndecided := func(r checkers.Result) bool { return r.Checker == name && r.Verdict == checkers.Unknown }
+		if slices.ContainsFunc(j.Results, isUndecided) {
+			j.Results = slices.DeleteFunc(j.Results, isUndecided)
 			j.Notes = append(j.Notes, "the history has no final reads, so the checker "+name+" was skipped")
 		}
 	}
@@ -104,7 +118,25 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 	}
 	verdict.Conclude(j)
 	verdict.SetTitle(j, run)
-	return j, nil
+	if remark := failureRemark(j.Results); remark != "" {
+		j.Headline = strings.TrimSuffix(j.Headline, ".") + "." + remark
+	}
+	return j
+}
+
+// failureRemark returns a further sentence for a headline if at most a tenth of the operations had a result.
+func failureRemark(results []checkers.Result) string {
+	statistics := checkers.Find[*checkers.Statistics](results...)
+	if statistics == nil {
+		return ""
+	}
+	counts := statistics.Operations[""]
+	all := counts.OK + counts.Fail + counts.Info
+	failed := all - counts.OK - counts.Refused
+	if counts.OK == 0 || 10*failed < 9*all { // without any success, the headline is about that
+		return ""
+	}
+	return fmt.Sprintf(" Almost all operations failed or timed out: %d of %d.", failed, all)
 }
 
 // withoutOrder are the workloads whose reads return sets.
@@ -136,14 +168,22 @@ func (h *History) applicable() []checkers.Checker {
 	if h.completions.misleads {
 		all = nil
 	}
+	all = h.withStatements(all)
 	if h.completions.count > 0 {
 		all = slices.Insert(all, 0, checkers.Checker(&h.completions))
+	}
+	if h.report.Unread != "" {
+		all = slices.Insert(all, 0, checkers.Checker(undecidable{name: "mapping", why: h.askForMeanings()}))
 	}
 	if slices.ContainsFunc(h.others, reportsTerm) {
 		all = append(all, &checkers.Leaders{}, &checkers.Invariants{})
 	}
 	if h.report.Workload != "" {
-		all = append(all, &checkers.Stats{MinimumOK: 1})
+		var stats checkers.Checker = &checkers.Stats{MinimumOK: 1}
+		if h.cut != nil {
+			stats = withoutPrelude{stats}
+		}
+		all = append(all, stats)
 	}
 	// Sessions do not apply to another tool's history, since the versions of other systems count the changes of one key,
 	// not of the store.
@@ -170,7 +210,7 @@ func needsRevisions(c checkers.Checker) bool {
 	case *checkers.Sessions, *checkers.Revisions:
 		return true
 	}
-	return c.Name() == "fencing"
+	return c.Name() == fencingName
 }
 
 // reportsTerm reports whether an event has the current term of a node, which must not decrease.
@@ -222,6 +262,7 @@ func (h *History) describe() []string {
 			h.report.Operations[op.name] = op.name
 		}
 	}
+	hasIgnoredFields := false
 	for _, s := range h.report.Sections() {
 		var known, ignored []string
 		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
@@ -236,11 +277,16 @@ func (h *History) describe() []string {
 		}
 		text := strings.Join(known, ", ")
 		if len(ignored) > 0 {
+			hasIgnoredFields = hasIgnoredFields || s.Name != "operations"
 			text = strings.TrimPrefix(text+"; ignored: "+strings.Join(ignored, ", "), "; ")
 		}
 		if text != "" {
 			notes = append(notes, s.Name+": "+text)
 		}
+	}
+	if hasIgnoredFields && h.foreign {
+		notes = append(notes, "ignored fields were not judged; under output, a --mapping can name one as the token, the "+
+			"outcome, or the old or the new value")
 	}
 	return append(notes, h.report.Notes...)
 }

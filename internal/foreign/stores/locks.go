@@ -1,21 +1,27 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checks/fencing"
 )
 
 // Locks is a history of locks whose answers may name their clients, as those of Hazelcast do. Such an answer is a list
 // with the name as its only element. A client keeps its locks when it continues as another process.
 type Locks struct {
 	operations []histories.Operation
-	clients    map[int]string // by process
+	// clients has the name of the client of each operation, by its invocation: that in its answer, or else in the last
+	// answer of its process, or in the first one.
+	clients map[int]string
+	crashed map[int]int // by process: the invocation of its indeterminate operation
 }
 
 // anyClient stands for the client of a process that has had no answer with a name.
@@ -23,10 +29,21 @@ const anyClient = ""
 
 // LocksOf returns the locks of a history.
 func LocksOf(events []histories.Event) *Locks {
-	l := &Locks{operations: histories.Operations(events), clients: make(map[int]string)}
-	for i := range l.operations {
+	l := &Locks{operations: histories.Operations(events), clients: make(map[int]string), crashed: make(map[int]int)}
+	names := make(map[int]string) // by process
+	for i := range slices.Backward(l.operations) {
 		if name := clientNamedBy(&l.operations[i]); name != anyClient {
-			l.clients[l.operations[i].Process] = name
+			names[l.operations[i].Process] = name
+		}
+	}
+	for i := range l.operations {
+		op := &l.operations[i]
+		if name := cmp.Or(clientNamedBy(op), names[op.Process]); name != anyClient {
+			names[op.Process] = name
+			l.clients[op.Invoked] = name
+		}
+		if op.Type == histories.Info {
+			l.crashed[op.Process] = op.Invoked
 		}
 	}
 	return l
@@ -45,10 +62,27 @@ func (l *Locks) ownerOf(op *histories.Operation) string {
 	if len(l.clients) == 0 {
 		return fmt.Sprintf("process %d", op.Process)
 	}
-	if name := clientNamedBy(op); name != anyClient {
-		return name
+	return l.clients[op.Invoked]
+}
+
+// nameOf is like ownerOf, but for people.
+func (l *Locks) nameOf(op *histories.Operation) string {
+	return cmp.Or(l.ownerOf(op), fmt.Sprintf("process %d", op.Process))
+}
+
+// mayShareOwner reports whether an operation and a later one may be of one client. Without names that is also so if the
+// first process has been replaced.
+func (l *Locks) mayShareOwner(a, b *histories.Operation) bool {
+	if len(l.clients) > 0 {
+		return l.ownerOf(a) == l.ownerOf(b) || l.ownerOf(a) == anyClient || l.ownerOf(b) == anyClient
 	}
-	return l.clients[op.Process]
+	crash, hasCrashed := l.crashed[a.Process]
+	return a.Process == b.Process || hasCrashed && crash < b.Invoked && b.Process > a.Process
+}
+
+// FencingChecker returns the checker of the tokens, which a grant need not have.
+func (l *Locks) FencingChecker() checkers.Checker {
+	return &fencing.Checker{Optional: true, MayShareOwner: l.mayShareOwner}
 }
 
 // holding is a lock with one of its owners.

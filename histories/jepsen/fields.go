@@ -1,0 +1,237 @@
+package jepsen
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
+	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/histories/reading"
+)
+
+// field is a part of an :ok completion that has a name.
+type field struct {
+	name    string // with the names of the maps around it, as in header.revision
+	value   *edn.Value
+	role    role
+	inValue bool // it is in the :value, and not beside it, where tests also put their own notes
+}
+
+// readFields reads the names and values of a map.
+func (c *converter) readFields(items []edn.Value, prefix string, inValue bool) {
+	for i := 0; i+1 < len(items); i += 2 {
+		name := forms.Name(&items[i])
+		f := field{name: prefix + name, value: &items[i+1], role: c.roleOf(name), inValue: inValue}
+		meaning := c.reader.Mapping.Output[f.name]
+		if meaning == "" || meaning == "value" && isChange(c.current.F) {
+			meaning = c.meaningOf(&f)
+		}
+		c.useField(&f, meaning)
+	}
+}
+
+// nested is the meaning of a map whose fields have meanings of their own.
+const nested = "nested"
+
+func (c *converter) useField(f *field, meaning string) {
+	switch meaning {
+	case nested:
+		c.readFields(f.value.Items, f.name+".", f.inValue)
+		return
+	case reading.Open:
+		c.current.mayBeData = append(c.current.mayBeData, f.name)
+		meaning = reading.Ignore
+	case "outcome":
+		c.applyOutcome(f.name, f.value, c.usualOutcome(f))
+	case "refused":
+		usual := "refused"
+		if isFalse(f.value) || f.value.Kind == edn.Nil {
+			usual = "ok"
+		}
+		c.applyOutcome(f.name, f.value, usual)
+	default:
+		c.take(meaning, f.value)
+	}
+	if f.inValue || meaning != reading.Ignore || c.reader.Mapping.Output[f.name] != "" || c.fields[f.name] == "" {
+		record(c.output, f.name, meaning)
+	}
+}
+
+// usualOutcome returns what the value of a field that tells the outcome means, unless the mapping says something else.
+func (c *converter) usualOutcome(f *field) string {
+	isMapped := c.reader.Mapping.Output[f.name] != ""
+	switch {
+	case !isMapped && !c.isCertainOutcome(f) && !c.fieldMayRefuse(f):
+		return "ok"
+	case f.role == objectionRole:
+		if isFalse(f.value) || f.value.Kind == edn.Nil {
+			return "ok"
+		}
+	case acknowledges(f.value) && f.value.Kind != edn.Nil:
+		return "ok"
+	case !isFalse(f.value) || !isMapped && !c.isCertainOutcome(f):
+	case c.current.F == "cas" && strings.HasPrefix(f.name, "swapped"):
+		return "refused"
+	default:
+		return "fail"
+	}
+	return reading.Open
+}
+
+func (c *converter) isCertainOutcome(f *field) bool {
+	operation, known := certainOutcomes[strings.TrimSuffix(f.name, "?")]
+	return known && f.value.Kind == edn.Bool && (operation == "" || operation == c.current.F)
+}
+
+// meaningOf returns the meaning of a field that the mapping lacks. It is open if the field may be the point of a test.
+func (c *converter) meaningOf(f *field) string {
+	r := &c.current
+	ofLock := r.F == "acquire" || r.F == "release"
+	switch {
+	case c.hasOutcomes(f.name), c.isCertainOutcome(f):
+		return "outcome"
+	case f.role == tokenRole && isNumeral(f.value) && (r.F == "acquire" || ofLock && f.name == "fence"):
+		return reading.Token
+	case f.role == ownerRole && ofLock && f.inValue && !forms.IsCollection(f.value), f.name == "client" && ofLock && f.inValue:
+		return reading.Owner
+	case r.F == "echo" && f.name == "echo":
+		return "value"
+	case f.role == harmlessRole, c.requested[[2]string{r.F, f.name}]:
+		return reading.Ignore
+	case c.fieldMayRefuse(f):
+		return "outcome"
+	case !isChange(r.F):
+		return reading.Ignore
+	}
+	if meaning := c.stateIn(f); meaning != "" {
+		return meaning
+	}
+	switch {
+	case f.value.Kind == edn.Map && areNames(f.value) && (f.inValue || f.role != unknownRole):
+		return nested
+	case r.F != "release" && c.mayBeData(f):
+		return reading.Open
+	}
+	return reading.Ignore
+}
+
+// hasOutcomes reports whether the mapping has an outcome of the current operation for a field.
+func (c *converter) hasOutcomes(name string) bool {
+	for entry := range c.reader.Mapping.Outcomes {
+		f, condition, _ := strings.Cut(entry, " ")
+		field, _, _ := strings.Cut(condition, "=")
+		if field == name && name != "value" && (f == c.current.F || f == c.current.name) {
+			return true
+		}
+	}
+	return false
+}
+
+func isNumeral(v *edn.Value) bool {
+	if v.Kind != edn.String {
+		return v.Kind == edn.Int
+	}
+	_, err := strconv.ParseInt(v.Text, 10, 64)
+	return err == nil
+}
+
+// fieldMayRefuse reports whether a field may say that its operation had no effect.
+func (c *converter) fieldMayRefuse(f *field) bool {
+	r, v := &c.current, f.value
+	switch f.role {
+	case objectionRole:
+		isEmpty := v.Int == 0 && v.Text == "" && len(v.Items) == 0
+		return !isEmpty && (v.Kind == edn.Bool || !acknowledges(v))
+	case confirmationRole:
+		return objects(v) || v.Kind == edn.Int && v.Int == 0
+	case statusRole:
+		isCode := v.Kind == edn.Int && !strings.Contains(f.name, "result")
+		return objects(v) || f.inValue && isText(v) && !acknowledges(v) || isCode && v.Int != 0 && v.Int/100 != 2
+	case oldRole, likeOldRole: // a compare-and-swap may return what it has found instead
+		values, _ := r.begun.value.Ints()
+		return r.F == "cas" && len(values) == 2 && forms.Integer(v) != values[0]
+	case likeNewRole:
+		values, _ := r.begun.value.Ints()
+		return r.F == "cas" && len(values) == 2 && v.Kind == edn.Int && v.Int != values[1]
+	case unknownRole:
+		isConditional := r.F == "cas" || r.F == "acquire"
+		return isChange(r.F) && objects(v) && (f.inValue || isConditional && isFalse(v)) && !c.repeatsField(v)
+	}
+	return false
+}
+
+func (c *converter) repeatsField(v *edn.Value) bool {
+	if v.Sequence() {
+		return c.repeatsRequest(v, forms.List(v))
+	}
+	return c.repeatsRequest(v, histories.Int(forms.Integer(v)))
+}
+
+// stateIn returns whether a field has the old or the new value, or nothing. It notes a name that only suggests that.
+func (c *converter) stateIn(f *field) (meaning string) {
+	r, v := &c.current, f.value
+	argument, _ := r.begun.value.Int()
+	isValue := v.Kind == edn.Int || v.Sequence() || v.Kind == edn.Set || isText(v) && histories.IsWord(argument)
+	switch {
+	case hasFields(r.F) || r.F == "broadcast":
+		return ""
+	case f.role == oldRole && (isValue || v.Kind == edn.Nil || isText(v)):
+		return reading.Old
+	case f.role == newRole && isValue:
+		return reading.New
+	case f.role == likeOldRole && isValue:
+		meaning = reading.Old
+	case (f.role == likeNewRole || f.name == "result") && isValue && !acknowledges(v) && !c.repeatsField(v):
+		meaning = reading.New
+	default:
+		return ""
+	}
+	if c.guessed == "" {
+		c.guessed = fmt.Sprintf("output: {%q: %s}", f.name, meaning)
+	}
+	return meaning
+}
+
+// mayBeData reports whether a field may be a token, a position, or a state that the test wants to have checked.
+func (c *converter) mayBeData(f *field) bool {
+	v := f.value
+	isNumber := isNumeral(v) || v.Kind == edn.Number
+	argument, _ := c.current.begun.value.Int()
+	switch {
+	case f.role == confirmationRole || f.role == objectionRole || f.role == statusRole && f.name != "result":
+		return false
+	case f.role == tokenRole || f.role == likeTokenRole:
+		return isNumber && (f.inValue || c.current.F == "acquire")
+	}
+	isValue := isNumber || len(v.Items) > 0 || isText(v) && histories.IsWord(argument) && !hasFields(c.current.F)
+	return f.inValue && isValue && !acknowledges(v) && !c.repeatsField(v)
+}
+
+// resultOf returns the value in a map that a read or a dequeue returned although no map was written. Only the user
+// knows which field that is.
+func (m *meanings) resultOf(result *edn.Value) (edn.Value, error) {
+	var value edn.Value // if the field is missing, the register is empty
+	open := make(map[string]string)
+	for i := 0; i+1 < len(result.Items); i += 2 {
+		field := forms.Name(&result.Items[i])
+		if m.reader.Mapping.Output[field] == "value" {
+			m.output[field] = "value"
+			value = result.Items[i+1]
+		}
+		if len(open) < reading.MaxNames {
+			open[field] = cmp.Or(m.reader.Mapping.Output[field], reading.Open)
+		}
+	}
+	for _, meaning := range m.reader.Mapping.Output {
+		if meaning == "value" {
+			return value, nil
+		}
+	}
+	if len(open) == 0 {
+		return value, nil
+	}
+	return edn.Value{}, &reading.Uncertain{Mapping: reading.Mapping{Operations: m.operations, Output: open}}
+}

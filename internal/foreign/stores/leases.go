@@ -1,0 +1,126 @@
+package stores
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// LeaseChecker returns the checker of a lock that its owner loses when a lease has passed since the grant. The events
+// must have their real times.
+func (l *Locks) LeaseChecker(lease time.Duration) checkers.Checker { return leases{l, lease} }
+
+// leases finds two owners of which neither can have lost the lock before the other one was granted it.
+type leases struct {
+	*Locks
+	lease time.Duration
+}
+
+// Name is "leases".
+func (leases) Name() string { return "leases" }
+
+// hold is the time for which an owner certainly kept a lock, if it had been granted.
+type hold struct {
+	grant   *histories.Operation
+	expires time.Duration // the lease began when the grant was requested, at the earliest
+	release int           // the invocation of the first release that may have ended it; -1: none
+}
+
+// lastsBeyond reports whether the hold cannot have ended when another grant completed.
+func (h *hold) lastsBeyond(grant *histories.Operation) bool {
+	return grant.Return < h.expires && (h.release < 0 || grant.Returned < h.release)
+}
+
+// Check compares each grant with the holds that have not ended when it completes.
+func (l leases) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	const checked = "grants with a lease"
+	found := checkers.NewFindings(run, checked)
+	holds, lateReleases := l.holds()
+	found.Count(checked, len(holds))
+	current := make(map[string][]*hold) // by lock: at most one of each owner
+	for _, h := range holds {
+		op := h.grant
+		others := slices.DeleteFunc(current[op.Key], func(other *hold) bool {
+			return !other.lastsBeyond(op) || l.mayShareOwner(other.grant, op)
+		})
+		others = slices.DeleteFunc(others, func(other *hold) bool {
+			if !h.lastsBeyond(other.grant) {
+				return false
+			}
+			if !l.takeRelease(lateReleases, other.grant, op) && !l.takeRelease(lateReleases, op, other.grant) {
+				found.Add("lock overlap", []histories.Operation{*other.grant, *op},
+					"%s was granted %s %s after %s had asked for it, although that grant had a lease of %s and was not released",
+					l.nameOf(op), cmp.Or(op.Key, "the lock"), op.Return-other.grant.Call, l.nameOf(other.grant), l.lease)
+			}
+			return true
+		})
+		current[op.Key] = append(others, h)
+	}
+	return found.Result()
+}
+
+// holds returns the holds in the order of the completions of their grants, and the indeterminate releases by lock.
+func (l leases) holds() (all []*hold, lateReleases map[string][]*histories.Operation) {
+	lateReleases = make(map[string][]*histories.Operation)
+	unreleased := make(map[holding][]*hold)
+	lastRelease := make(map[holding]*histories.Operation)
+	owners := make(map[string]bool)
+	for i := range l.operations {
+		op := &l.operations[i]
+		own := holding{op.Key, l.ownerOf(op)}
+		switch {
+		case op.F == "acquire" && op.Type == histories.OK:
+			h := &hold{grant: op, expires: op.Call + l.lease, release: -1}
+			if r := lastRelease[own]; r != nil && r.Returned > op.Invoked {
+				h.release = r.Invoked
+			} else {
+				unreleased[own] = append(unreleased[own], h)
+			}
+			owners[own.owner] = true
+			all = append(all, h)
+		case op.F == "release" && op.Type != histories.Fail:
+			if op.Type == histories.Info {
+				lateReleases[op.Key] = append(lateReleases[op.Key], op)
+			} else {
+				lastRelease[own] = op
+			}
+			release(unreleased, own, !owners[own.owner], op.Invoked)
+		}
+	}
+	slices.SortFunc(all, func(a, b *hold) int { return cmp.Compare(a.grant.Returned, b.grant.Returned) })
+	return all, lateReleases
+}
+
+// release ends the holds of an owner. A stranger may be any client that continues as another process.
+func release(unreleased map[holding][]*hold, by holding, isStranger bool, invoked int) {
+	end := func(of holding) {
+		for _, h := range unreleased[of] {
+			h.release = invoked
+		}
+		delete(unreleased, of)
+	}
+	if !isStranger {
+		end(by)
+		return
+	}
+	for of := range unreleased {
+		if of.lock == by.lock {
+			end(of)
+		}
+	}
+}
+
+// takeRelease uses up an indeterminate release that may have ended a grant late, before the next one completed.
+func (l leases) takeRelease(releases map[string][]*histories.Operation, grant, next *histories.Operation) bool {
+	at := slices.IndexFunc(releases[grant.Key], func(r *histories.Operation) bool {
+		return r.Invoked < next.Returned && l.mayShareOwner(r, grant)
+	})
+	if at >= 0 {
+		releases[grant.Key] = slices.Delete(releases[grant.Key], at, at+1)
+	}
+	return at >= 0
+}
