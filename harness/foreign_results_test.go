@@ -102,6 +102,18 @@ func TestARefusalInAResultIsNoSuccess(t *testing.T) {
 	checkStatuses(t, FileOptions{}, ednOf("txn [[:w 1 1]] => [[:w 1 1]], :committed %", "txn [[:r 1 nil]]"), statuses{"false": StatusUnknown, "true": StatusInvalid})
 }
 
+func TestHarmlessFieldsKeepTheVerdict(t *testing.T) {
+	for _, extra := range []string{
+		`:node "n1", :term 4`, `:last-error "timeout", :retries 2`, ":status 200, :response-size 512", ":debug {:ok false}", ":leader? false",
+	} {
+		with := func(text string) string { return strings.ReplaceAll(text, "{:type :ok,", "{:type :ok, "+extra+",") }
+		checkStatuses(t, FileOptions{}, with(ednOf("write 1", "cas [1 2]", "read nil => %")), statuses{"2": StatusValid, "1": StatusInvalid})
+		checkStatuses(t, FileOptions{}, with(ednOf("acquire nil", "% nil")), statuses{"release": StatusValid, "acquire": StatusInvalid})
+	}
+	missing := ednOf("read nil => nil, :status 404", "write 1 => {:index 7, :term 2}", "read nil => %")
+	checkStatuses(t, FileOptions{}, missing, statuses{"1": StatusValid, "nil": StatusInvalid})
+}
+
 func TestALockMayHaveALease(t *testing.T) {
 	// The second grant completes 3 s after the first request.
 	text := eventsOf("0 invoke acquire nil, :time 0", "0 ok acquire {:owner :a, :token 5}, :time 1000000000",

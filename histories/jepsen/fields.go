@@ -3,6 +3,7 @@ package jepsen
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -95,7 +96,7 @@ func (c *converter) meaningOf(f *field) string {
 		return "outcome"
 	case f.role == tokenRole && isNumeral(f.value) && (r.F == "acquire" || ofLock && f.name == "fence"):
 		return reading.Token
-	case f.role == ownerRole && ofLock && f.inValue && !forms.IsCollection(f.value), f.name == "client" && ofLock && f.inValue:
+	case f.role == ownerRole && ofLock && f.inValue && (f.name == "client" || !forms.IsCollection(f.value)):
 		return reading.Owner
 	case r.F == "echo" && f.name == "echo":
 		return "value"
@@ -138,17 +139,27 @@ func isNumeral(v *edn.Value) bool {
 	return err == nil
 }
 
+// notFound is the status of HTTP with which a read finds nothing.
+const notFound = 404
+
 // fieldMayRefuse reports whether a field may say that its operation had no effect.
 func (c *converter) fieldMayRefuse(f *field) bool {
 	r, v := &c.current, f.value
+	saysMissing := v.Int == notFound || isText(v) && slices.Contains(wordsOf(v.Text), "found")
+	if !isChange(r.F) && r.begun.f != checkTxn && (!r.event.Value.IsNil() || saysMissing) {
+		return false // a read that has a result was not refused
+	}
 	switch f.role {
 	case objectionRole:
-		isEmpty := v.Int == 0 && v.Text == "" && len(v.Items) == 0
-		return !isEmpty && (v.Kind == edn.Bool || !acknowledges(v))
+		if v.Kind == edn.Bool || !f.inValue { // like :error, a text beside the value may be of an earlier attempt
+			return v.Kind == edn.Bool && !isFalse(v)
+		}
+		return (v.Int != 0 || v.Text != "" || len(v.Items) > 0) && !acknowledges(v)
 	case confirmationRole:
 		return objects(v) || v.Kind == edn.Int && v.Int == 0
 	case statusRole:
-		isCode := v.Kind == edn.Int && !strings.Contains(f.name, "result")
+		name := strings.ToLower(f.name)
+		isCode := v.Kind == edn.Int && (strings.HasSuffix(name, "code") || strings.HasSuffix(name, "status"))
 		return objects(v) || f.inValue && isText(v) && !acknowledges(v) || isCode && v.Int != 0 && v.Int/100 != 2
 	case oldRole, likeOldRole: // a compare-and-swap may return what it has found instead
 		values, _ := r.begun.value.Ints()
@@ -203,6 +214,8 @@ func (c *converter) mayBeData(f *field) bool {
 	switch {
 	case f.role == confirmationRole || f.role == objectionRole || f.role == statusRole && f.name != "result":
 		return false
+	case f.name == "index" || f.name == "term": // those of Raft's log, unless they are a position or a token
+		return isNumber && f.inValue && (c.current.F == "acquire" || c.current.F == "enqueue" || c.current.F == "append")
 	case f.role == tokenRole || f.role == likeTokenRole:
 		return isNumber && (f.inValue || c.current.F == "acquire")
 	}

@@ -305,7 +305,7 @@ func (c *converter) readWhole(v *edn.Value) {
 	case acknowledges(v):
 	case meaning != "" || c.mayRefuse(v):
 		c.applyOutcome("value", v, reading.Open)
-	case f == "release":
+	case f == "release", f == "acquire" && v.Kind == edn.String && !isNumeral(v): // such as the name of a lease
 		record(c.outcomes, f+" value=*", "ok")
 	default:
 		c.leaveOpen(c.outcomes, f+" value=*")

@@ -84,12 +84,12 @@ func (h *History) weighCut(results []checkers.Result) []checkers.Result {
 	if h.cut.late == "" {
 		return results
 	}
-	return append(results, checkers.Result{Checker: "beginning", Verdict: checkers.Unknown, Summary: missingBeginning +
-		h.cut.late + ", which only a change from that part can explain"})
+	summary := histories.Spell(missingBeginning + h.cut.late + ", which only a change from that part can explain")
+	return append(results, checkers.Result{Checker: "beginning", Verdict: checkers.Unknown, Summary: summary})
 }
 
-// Below this number of events, a file may have been written by hand, and then lacks the marks of a beginning although it
-// is whole. Above the other one, it is too long for the end of a log.
+// Below this number of events, a file may have been written by hand, and then lacks the marks of a beginning although
+// it is whole. Above the other one, it is too long for the end of a log.
 const (
 	minTailEvents = 100
 	maxTailEvents = 100_000

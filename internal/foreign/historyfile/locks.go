@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
@@ -83,7 +84,10 @@ func (h *History) lockCheckers() ([]checkers.Checker, error) {
 // weighLease turns a second holder into an undecided result if the lock may have a lease that the user has not stated.
 func (h *History) weighLease(results []checkers.Result) {
 	isOverlap := func(r checkers.Result) bool {
-		return r.Verdict == checkers.Invalid && checkers.Find[*checkers.LinearizabilityEvidence](r) != nil
+		e := checkers.Find[*checkers.LinearizabilityEvidence](r)
+		return e != nil && slices.ContainsFunc(e.Violations, func(v checkers.Violation) bool {
+			return v.Method != string(linearizability.ByRevisions)
+		})
 	}
 	at := slices.IndexFunc(results, isOverlap)
 	if at < 0 || !isLock(h.report.Workload) {

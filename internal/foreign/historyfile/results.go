@@ -94,9 +94,9 @@ func (h *History) askForMeanings() string {
 			choices = append(choices, fmt.Sprintf("in %s by %s", s.name, s.choices))
 		}
 	}
-	return fmt.Sprintf("the result of %s has a part that was not judged, although it may be a refusal or the point of the "+
-		"test. Pass --mapping with a file that has {%s}, and replace each %q: %s", h.report.Unread,
-		strings.Join(sections, ", "), reading.Open, strings.Join(choices, "; "))
+	return fmt.Sprintf("a part of the result of %s was not judged, although it may be a refusal or the point of "+
+		"the test. Pass --mapping with a file that has {%s}, and replace each %q %s", h.report.Unread,
+		strings.Join(sections, ", "), reading.Open, strings.Join(choices, ", and "))
 }
 
 // maxAsked bounds the entries of a section in a headline. The notes have all.

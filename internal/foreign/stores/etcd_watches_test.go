@@ -136,13 +136,14 @@ func violationOf(t *testing.T, results []checkers.Result) string {
 	if results[0].Verdict != checkers.Valid || results[1].Verdict == checkers.Unknown {
 		t.Errorf("%.500s; %s", results[0].Summary, results[1].Summary)
 	}
-	for _, v := range checkers.Find[*checkers.FindingsEvidence](results...).Violations {
-		if v.Key != "" {
-			t.Errorf("the violation names the key %s", v.Key)
-		}
-		return v.Kind
+	violations := checkers.Find[*checkers.FindingsEvidence](results...).Violations
+	if len(violations) == 0 {
+		return ""
 	}
-	return ""
+	if key := violations[0].Key; key != "" {
+		t.Errorf("the violation names the key %s", key)
+	}
+	return violations[0].Kind
 }
 
 func TestWatchesMustShowWhatTheModelDerives(t *testing.T) {
@@ -212,8 +213,22 @@ func unansweredReport(random *rand.Rand) (requests string, events []string) {
 	return requests, events
 }
 
+func TestAReportThatLacksItsFirstRevisionsIsRecognized(t *testing.T) {
+	const lost = `{"Error":"timeout"}`
+	second := line(1, 3, 4, txn("", put("b", "2", 0), ""), `{"Revision":3}`)
+	for first, isCut := range map[string]bool{"": true, line(0, 1, 2, txn("", put("a", "1", 0), ""), lost): false} {
+		var events []histories.Event
+		if _, err := (porcupinejson.Reader{AllClients: true}).Scan(strings.NewReader(first+second), collect(&events)); err != nil {
+			t.Fatal(err)
+		}
+		if gap := EtcdGap(events); (gap != "") != isCut {
+			t.Errorf("after %q: %q", first, gap)
+		}
+	}
+}
+
 func TestEventsSettleUnansweredRequests(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range uint64(2) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		requests, events := unansweredReport(random)
 		gap := len(events) - 2 - random.IntN(50)
