@@ -17,6 +17,8 @@ type Description struct {
 	Checksums bool // it promises to detect changed bits
 	// LatestReads reports whether it promises that every read shows all earlier writes.
 	LatestReads bool
+	// LeftOut names the faults with which its nodes do not start, each with the reason.
+	LeftOut []string
 }
 
 // Works reports whether the system has a fault with these parameters on its cluster.

@@ -116,6 +116,9 @@ func (realTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (de
 			Traits: traitsOf(d.Can), Name: p.systemName(), Survey: survey, Checksums: d.Can.Checksums,
 			Durable: p.claimsDurability() && d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).Data != "",
 		}
+		for ability, why := range d.Intolerances() {
+			described.LeftOut = append(described.LeftOut, ability+" faults, because "+why)
+		}
 		return nil
 	})
 	return described, err

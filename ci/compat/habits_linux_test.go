@@ -58,7 +58,7 @@ var habits = map[string]habit{
 	},
 	"a search leaves such faults out": {
 		script: refusesFUSE, args: "explore --budget 30s --nemesis all", needsRoot: true, isNightly: true,
-		says: "do not start with the file system",
+		says: "left out: disk faults, because the nodes do not start",
 	},
 	"a user searches with a script that creates it": {
 		script: makesData, args: "explore --budget 30s --nemesis all", needsRoot: true, isUser: true, isNightly: true,
@@ -70,7 +70,7 @@ var habits = map[string]habit{
 	},
 	"a password is behind an alias": {
 		keys: "x-login: &login " + password + "\nenv: {DB_PASSWORD: *login}",
-		args: "run --nemesis none --time-limit 1s --log-pattern logging.in", status: 1, says: "logging in with REDACTED",
+		args: "explore --nemesis none --shrink 0 --log-pattern logging.in", status: 1, says: "logging in with REDACTED",
 	},
 }
 

@@ -53,3 +53,14 @@ func (d *Deployment) failpoints() func(node string) string {
 	}
 	return func(node string) string { return d.Can.Failpoints(d.Cluster, node) }
 }
+
+// Intolerances returns why the nodes cannot be prepared for some faults, by the ability that these need.
+func (d *Deployment) Intolerances() map[string]string {
+	reasons := make(map[string]string)
+	maps.Copy(reasons, d.plan.Limits.Lacks)
+	if d.plan.Limits.CreatesData || d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).MakesData {
+		reasons[agent.Disks] = "the node creates its data directory, which must exist to be covered (let it accept an " +
+			"empty one, and tell a first start by {{.Restart}})"
+	}
+	return reasons
+}

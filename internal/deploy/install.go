@@ -76,15 +76,10 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 	}
 	survey := schedule.Survey(abilities)
 	d.addMembership(survey)
-	process := system.Process(cluster, cluster.Nodes()[0])
-	if process.MakesData || d.plan.Limits.CreatesData {
-		survey = survey.Without(agent.Disks, "the node creates its data directory, which disk faults must cover before "+
-			"that: let it accept an empty directory, and tell its first start by {{.Restart}}")
-	}
-	for ability, why := range d.plan.Limits.Lacks {
+	for ability, why := range d.Intolerances() {
 		survey = survey.Without(ability, why)
 	}
-	if process.Data == "" {
+	if system.Process(cluster, cluster.Nodes()[0]).Data == "" {
 		why := system.Name() + " names no data directory (data in a system file)"
 		survey = survey.Without(agent.Disks, why).Without(agent.DataFiles, why)
 		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)

@@ -215,6 +215,7 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 		return nil, err
 	}
 	s.describeSystem()
+	s.tally.LeaveOut(s.described.LeftOut...)
 	s.Plan.Name = cmp.Or(s.Plan.Name, "explore-"+s.described.Name)
 	s.started = time.Now()
 	s.result = reports.Exploration{
