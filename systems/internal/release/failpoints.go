@@ -30,11 +30,11 @@ func (s Source) enableFailpoints(ctx context.Context, work *scratch.Dir, module 
 	if err != nil {
 		return nil, err
 	}
-	enable := append([]string{"run", "-trimpath", gofail + "@" + gofailVersion, "enable"}, dirs...)
+	// With a version in its argument, go run would need the network, which a run in a user namespace lacks.
 	return [][]string{
-		enable,
+		{"mod", "edit", "-require=" + gofail + "@" + gofailVersion},
+		append([]string{"run", "-trimpath", gofail, "enable"}, dirs...),
 		{"mod", "edit", "-replace=" + s.Module + "=" + source},
-		{"get", gofail + "@" + gofailVersion},
 	}, nil
 }
 
