@@ -3,6 +3,7 @@ package harness
 import (
 	"context"
 
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -19,6 +20,8 @@ type Description struct {
 	LatestReads bool
 	// LeftOut names the faults with which its nodes do not start, each with the reason.
 	LeftOut []string
+	// WorkingCopy is set if the system was built from a directory.
+	WorkingCopy *workcopy.State
 }
 
 // Works reports whether the system has a fault with these parameters on its cluster.
@@ -41,11 +44,13 @@ func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error
 	if err := p.resolveSecrets(); err != nil {
 		return Description{}, err
 	}
-	if _, err := o.readWorkingCopy(ctx, p); err != nil {
+	source, err := o.readWorkingCopy(ctx, p)
+	if err != nil {
 		return Description{}, err
 	}
 	described, err := p.runner().describe(ctx, p, o)
 	described.LatestReads = p.system.promises.ReadsAreLatest()
+	described.WorkingCopy = source
 	return described, err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -29,6 +30,8 @@ type Exploration struct {
 	Parallel int           `json:"parallel"`        // concurrent tests
 	Dir      string        `json:"dir" mask:"-"`    // of its files
 	Latest   string        `json:"latest" mask:"-"` // directory of the first failure's run, or of another run
+
+	WorkingCopy *workcopy.State `json:"workingCopy,omitempty"` // set if the system was built from a directory
 
 	Tests      int     `json:"tests"`            // with those of the calibration
 	Decided    int     `json:"decided"`          // of them: valid or invalid

@@ -220,7 +220,10 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	s.started = time.Now()
 	s.result = reports.Exploration{
 		Name: s.Plan.Name, System: s.described.Name, Started: s.started, Seed: s.Plan.Seed, Budget: s.Budget,
-		Parallel: s.Parallel, OnlyRules: s.only != nil,
+		Parallel: s.Parallel, OnlyRules: s.only != nil, WorkingCopy: s.described.WorkingCopy,
+	}
+	if source := s.described.WorkingCopy; source != nil {
+		s.result.Notes = []string{"the system was built from " + source.String()}
 	}
 	if s.Shards > 1 {
 		s.result.Shard = fmt.Sprintf("%d/%d", s.Shard, s.Shards)

@@ -156,7 +156,7 @@ func TestNodesThatAnswerButElectNobodyAreReportedWithTheirRolesAndTerms(t *testi
 		want   string // empty: a node is blamed
 	}{
 		"nobody wins": {campaigning, refusal,
-			"n1 is a follower in term 1, n2 is a candidate in term 23 (20 about 3s earlier), n3 is a follower in term 1"},
+			"n1 is a follower in term 1, n2 is a candidate in term 23 (up from 20 within 3s), n3 is a follower in term 1"},
 		"a majority answers":     {except(histories.Status{}, 0, "n3"), refusal, "n3 reports no role"},
 		"a minority answers":     {except(histories.Status{}, 0, "n1", "n3"), refusal, ""},
 		"a node leads at last":   {except(histories.Status{Role: "leader"}, 22*time.Second, "n3"), refusal, ""},

@@ -37,7 +37,7 @@ func (r *Run) explainNoLeader(ctx context.Context, launcher Launcher, nodes []st
 	if evidence == "" {
 		return nil
 	}
-	err := fmt.Errorf("%s after their start (%s), %s. %s does not serve requests%s",
+	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
 		r.ReadyLimit, stall.ReadyLimitKey, evidence, witness, r.lastStartError(witness)+logTail(ctx, launcher, witness))
 	return &NodeError{Leaderless: true, Err: err}
 }
@@ -107,8 +107,8 @@ func (w watchedNode) String() string {
 	switch {
 	case w.last.Role == "":
 		return "reports no role"
-	case w.first.Term != w.last.Term:
-		return fmt.Sprintf("is a %s in term %d (%d about %s earlier)", w.last.Role, w.last.Term, w.first.Term, electionWatch)
+	case w.first.Term < w.last.Term:
+		return fmt.Sprintf("is a %s in term %d (up from %d within %s)", w.last.Role, w.last.Term, w.first.Term, electionWatch)
 	}
 	return "is a " + w.last.Role + histories.InTerm(" in term %d", w.last.Term)
 }
