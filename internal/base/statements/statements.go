@@ -14,6 +14,8 @@ type Function struct {
 	Name    string // such as "Server.installSnapshot"
 	File    string // without its directory
 	Line    int
+	// ForTests is true if its name, its file or its comment says that it is a mock, or a helper of tests.
+	ForTests bool `json:",omitempty"`
 	// Blocks has the number of statements in each part of the function that has no branch before its end.
 	Blocks []int
 }

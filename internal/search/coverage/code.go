@@ -9,9 +9,20 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// packagesOf returns the coverage of each package of a program, sorted by path.
+// packagesOf returns the coverage of each package of a program, sorted by path. It leaves out the code for tests,
+// unless such code of the same file has run, which shows that it is a part of the program after all.
 func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage) {
+	type file struct{ pkg, name string }
+	isUsed := make(map[file]bool)
+	profile.Each(func(f statements.Function, _, ran int) {
+		if f.ForTests && ran > 0 {
+			isUsed[file{f.Package, f.File}] = true
+		}
+	})
 	profile.Each(func(f statements.Function, statements, ran int) {
+		if f.ForTests && !isUsed[file{f.Package, f.File}] {
+			return
+		}
 		if len(packages) == 0 || packages[len(packages)-1].Path != f.Package {
 			packages = append(packages, reports.PackageCoverage{Path: f.Package})
 		}
@@ -23,21 +34,27 @@ func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage
 			p.NeverRan = append(p.NeverRan, unused)
 		}
 	})
-	slices.SortFunc(packages, func(a, b reports.PackageCoverage) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(packages, byPath)
 	return packages
 }
+
+func byPath(a, b reports.PackageCoverage) int { return strings.Compare(a.Path, b.Path) }
 
 // mergeCode returns the coverage of one program in two parts of a search. A function has never run if it has not in
 // either, and a package has the statements of the part that ran more of them.
 func mergeCode(a, b []reports.PackageCoverage) []reports.PackageCoverage {
-	if len(a) == 0 {
-		return b
-	}
 	merged := slices.Clone(a)
-	for i := range min(len(a), len(b)) {
-		unused := lists.Set(b[i].NeverRan)
-		merged[i].Ran = max(a[i].Ran, b[i].Ran)
-		merged[i].NeverRan = lists.Filter(a[i].NeverRan, func(f reports.UnusedFunction) bool { return unused[f] })
+	for _, other := range b {
+		at, found := slices.BinarySearchFunc(merged, other, byPath)
+		if !found {
+			merged = slices.Insert(merged, at, other)
+			continue
+		}
+		p := &merged[at]
+		unused := lists.Set(other.NeverRan)
+		p.Statements = max(p.Statements, other.Statements)
+		p.Ran = max(p.Ran, other.Ran)
+		p.NeverRan = lists.Filter(p.NeverRan, func(f reports.UnusedFunction) bool { return unused[f] })
 	}
 	return merged
 }

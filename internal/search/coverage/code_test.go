@@ -47,3 +47,19 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 		t.Errorf("the page lacks the functions: %v", err)
 	}
 }
+
+func TestCodeForTestsIsLeftOutUnlessItsFileIsUsed(t *testing.T) {
+	functions := []statements.Function{
+		{Package: "m", Name: "step", File: "node.go", Blocks: []int{1}},
+		{Package: "m/mock", Name: "Store.Get", File: "store.go", ForTests: true, Blocks: []int{1}},
+		{Package: "m/mock", Name: "Store.Put", File: "store.go", ForTests: true, Blocks: []int{1}},
+	}
+	unused := packagesOf(&statements.Profile{Functions: functions, Ran: []byte{1, 0, 0}})
+	if len(unused) != 1 || unused[0].Percent() != 100 {
+		t.Errorf("with an unused mock: %+v", unused)
+	}
+	used := mergeCode(unused, packagesOf(&statements.Profile{Functions: functions, Ran: []byte{1, 1, 0}}))
+	if len(used) != 2 || len(used[1].NeverRan) != 1 {
+		t.Errorf("with a mock that the program uses: %+v", used)
+	}
+}

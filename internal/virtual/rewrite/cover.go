@@ -48,9 +48,11 @@ func (c *covering) cover(pkg *checked) {
 			continue
 		}
 		before := c.blocks
+		forTests := testCodeOf(s.path, s.file)
 		for _, declaration := range s.file.Decls {
 			if f, ok := declaration.(*ast.FuncDecl); ok && f.Body != nil && len(f.Body.List) > 0 {
 				c.coverFunction(s, pkg.ImportPath, f)
+				c.functions[len(c.functions)-1].ForTests = forTests.has(f)
 			}
 		}
 		if end := s.file.Name.End(); c.blocks > before {
