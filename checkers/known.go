@@ -34,7 +34,10 @@ func (r *Run) isKnownExit(exit *histories.Exit) bool {
 }
 
 func (x *excuser) known(f *Finding) string {
-	if x.run.Known != nil && f.Kind != "" && x.run.Known(f.Kind, f.KnownText()) {
+	if x.run.Known == nil || f.Kind == "" {
+		return ""
+	}
+	if x.run.Known(f.Kind, f.KnownText()) || f.Class == ClassLiveness && x.run.Known(known.Outage, f.KnownText()) {
 		return "it is a known finding"
 	}
 	return ""

@@ -61,6 +61,8 @@ func addPlanFlags(cmd *cobra.Command) {
 			flags.Bool(name, value, usage)
 		case []string:
 			flags.StringSlice(name, value, usage)
+		case harness.KnownFindings:
+			flags.StringSlice(name, value, usage)
 		default:
 			flags.String(name, fmt.Sprint(value), usage)
 		}
@@ -187,6 +189,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 		if dir := from.dir(key); dir != "" && *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(dir, *path)
 		}
+	}
+	if err := plan.ReadKnownFiles(from.dir(plankey.Known)); err != nil {
+		return harness.Plan{}, nil, from.withOrigin(err)
 	}
 	// Both keys name the system, so the one with the stronger origin wins. Validate rejects a tie.
 	switch system, systemFile := from.origin(plankey.System), from.origin(plankey.SystemFile); {
@@ -436,6 +441,9 @@ func parse(raw, target any) (err error) {
 		*target, err = strconv.ParseBool(text)
 	case *[]string:
 		*target, err = parseList(raw)
+	case *harness.KnownFindings:
+		var node yaml.Node
+		err = cmp.Or(node.Encode(raw), node.Decode(target))
 	case encoding.TextUnmarshaler:
 		err = target.UnmarshalText([]byte(text))
 	default:
@@ -483,6 +491,8 @@ func wanted(target any) string {
 		return "a size with a unit, such as 512MiB or 2GiB"
 	case []string:
 		return "a list, separated by commas"
+	case harness.KnownFindings:
+		return "a list of the word shipped, files, and entries such as {kind: crash, match: PATTERN}"
 	default:
 		return "a string"
 	}

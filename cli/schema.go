@@ -94,7 +94,7 @@ func listOf(item *schema.Schema) *schema.Schema {
 	return &schema.Schema{Type: []string{"array", "string", "null"}, Items: item, Examples: item.Examples}
 }
 
-func refinePlan(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
+func refinePlan(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
 	for key, value := range s.Properties {
 		if value.Items != nil && value.Items.Ref == "" {
 			*value = *listOf(valueOf(key))
@@ -103,6 +103,8 @@ func refinePlan(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 		}
 		value.Description = plankey.Named(key).Help
 	}
+	item := &schema.Schema{AnyOf: []*schema.Schema{{Type: []string{"string"}}, of(reflect.TypeFor[command.Known]())}}
+	s.Properties[plankey.Known.Name].Items = item
 }
 
 // withEnv allows a map in the key env, which becomes a list before it is decoded.

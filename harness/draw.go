@@ -58,7 +58,15 @@ func (p *Plan) Space() (explore.System, error) {
 func (p *resolvedPlan) space() (explore.System, error) {
 	s := explore.System{
 		MaxValueSize: p.system.maxValueSize, MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete(), ExtraClients: true,
-		Settings: p.drawnSettings(), Groups: p.groupsToAimAt, Workloads: []string{p.Workload},
+		Groups: p.groupsToAimAt, Workloads: []string{p.Workload},
+	}
+	for _, setting := range p.drawnSettings() {
+		switch {
+		case p.system.habits[setting.Name] == nil:
+			s.Settings = append(s.Settings, setting)
+		case hasOwnProgram(&p.Plan): // another one may lack their flags
+			s.Habits = append(s.Habits, setting)
+		}
 	}
 	if p.UpgradeTo == "" && p.Schedule == "" { // its steps may name groups
 		s.MaxGroups = p.system.groups.Max
@@ -173,7 +181,7 @@ func (p resolvedPlan) draw(seed uint64, s explore.System, set plankey.Set) (Plan
 	if drawsClients && t.ExtraClients && p.suitsExtraClients() {
 		p.ExtraClients = true
 	}
-	p.Settings = slices.Concat(p.Settings, t.Settings)
+	p.Settings = slices.Concat(p.Settings, t.Settings, s.DrawHabits(seed))
 	if !set[plankey.ProbeEachNode] {
 		p.ProbeEachNode = t.ProbeEachNode
 	}

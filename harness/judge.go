@@ -116,7 +116,13 @@ func limitsOf(plan *Plan, dir Directory) checkers.Limits {
 	}
 }
 
-func (r *recorded) judge(ctx context.Context) *Judgement { return verdict.Judge(ctx, r.Run, r.options) }
+func (r *recorded) judge(ctx context.Context) *Judgement {
+	j := verdict.Judge(ctx, r.Run, r.options)
+	if j.Status == StatusInvalid && j.Hint == "" {
+		j.Hint = r.plan.shippedHint()
+	}
+	return j
+}
 
 // saveJudgement judges the run, and writes verdict.json.
 func (r *recorded) saveJudgement(ctx context.Context) (*Judgement, error) {

@@ -1,13 +1,24 @@
 package harness
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"path/filepath"
+	"reflect"
 	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/known/shipped"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/mistakes"
@@ -15,40 +26,208 @@ import (
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
-// knownFindings returns those of the system file.
-func (p *resolvedPlan) knownFindings() known.List {
-	return lists.Map(p.system.file.Known, func(entry command.Known) known.Entry { return known.Entry(entry) })
+// KnownFindings are findings that are counted, but are no violations. An item is the word "shipped" for the open bugs
+// of a built-in system, the path of a YAML file with a list of entries, or one entry in braces. An entry has the keys
+// of a [command.Known].
+type KnownFindings []string
+
+// shippedFindings is the item for the entries that come with Capsize.
+const shippedFindings = "shipped"
+
+func isEntry(item string) bool { return strings.HasPrefix(item, "{") }
+
+// itemOf returns the item for a mapping.
+func itemOf(entry map[string]string) string {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(entry) // it has only strings
+	return strings.TrimSpace(text.String())
 }
 
-// checkKnownKinds rejects a known finding of a kind that no checker reports, or of a rule or a fault that does not
-// exist.
-func (p *resolvedPlan) checkKnownKinds() error {
-	for i, entry := range p.knownFindings() {
-		for _, field := range []struct {
-			key, value, problem, advice string
-			valid                       []string
-		}{
-			{
-				"kind", entry.Kind, "no finding has the kind",
-				"copy it from the output of the finding, or from kind in its verdict.json",
-				verdict.Kinds(lists.Map(p.addedCheckers(""), checkers.Checker.Name)...),
-			},
-			{
-				"rule", entry.Rule, "there is no rule", "checker rules --list has them",
-				lists.Map(slices.Concat(rules.All, rules.Cells()), func(rule rules.Rule) string { return rule.Name }),
-			},
-			{"fault", entry.Fault, "there is no fault", "checker faults lists them", faultsOfKnown()},
-		} {
-			if field.value == "" || slices.Contains(field.valid, field.value) {
-				continue
+// UnmarshalYAML accepts a list of words and mappings, or words that are separated by commas.
+func (k *KnownFindings) UnmarshalYAML(node *yaml.Node) error {
+	*k = nil
+	items := []*yaml.Node{node}
+	if node.Kind == yaml.SequenceNode {
+		items = node.Content
+	}
+	for _, item := range items {
+		var word string
+		var entry map[string]string
+		switch {
+		case item.Decode(&word) != nil:
+			if err := item.Decode(&entry); err != nil {
+				return err
 			}
-			if nearest, isNear := mistakes.Nearest(field.value, field.valid); isNear {
-				field.advice = "did you mean " + nearest + "?"
-			}
-			return fmt.Errorf("known[%d].%s: %s %q; %s", i, field.key, field.problem, field.value, field.advice)
+			*k = append(*k, itemOf(entry))
+		case item == node && !isEntry(word):
+			*k = lists.Map(strings.FieldsFunc(word, func(r rune) bool { return r == ',' }), strings.TrimSpace)
+		default:
+			*k = append(*k, word)
 		}
 	}
 	return nil
+}
+
+// MarshalYAML writes the entries as mappings.
+func (k KnownFindings) MarshalYAML() (any, error) {
+	return lists.Map(k, func(item string) any {
+		var entry map[string]string
+		if isEntry(item) && yaml.Unmarshal([]byte(item), &entry) == nil {
+			return entry
+		}
+		return item
+	}), nil
+}
+
+// String returns the items, separated by commas.
+func (k KnownFindings) String() string { return strings.Join(k, ",") }
+
+// ReadKnownFiles replaces each file in Known by its entries, so that the plan can be used elsewhere. The paths are
+// relative to dir.
+func (p *Plan) ReadKnownFiles(dir string) error {
+	var items KnownFindings
+	for _, item := range p.Known {
+		if item == shippedFindings || isEntry(item) {
+			items = append(items, item)
+			continue
+		}
+		path := item
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(dir, path)
+		}
+		text, err := yamlfile.Read(path)
+		if err != nil {
+			return InvalidValue("known", item, shippedFindings+", or a YAML file with a list of entries: "+err.Error())
+		}
+		entries, err := parseKnown(text)
+		if err != nil {
+			return &UsageError{"known", item, err.Error()}
+		}
+		items = append(items, itemsOf(entries)...)
+	}
+	p.Known = items
+	return nil
+}
+
+// parseKnown reads a list of entries, which may be under the key known, as a verdict suggests them.
+func parseKnown(text []byte) (known.List, error) {
+	var file struct {
+		Known []command.Known `yaml:"known"`
+	}
+	var into any = &file.Known
+	if yaml.Unmarshal(text, new(map[string]any)) == nil {
+		into = &file
+	}
+	if err := yamlfile.Decode(yaml.NewDecoder(bytes.NewReader(text)), into); err != nil && !errors.Is(err, io.EOF) {
+		return nil, mistakes.InYAML(err, reflect.TypeOf(into).Elem())
+	}
+	entries := entriesOf(file.Known)
+	for _, entry := range entries {
+		if err := entry.Validate(); err != nil {
+			return nil, fmt.Errorf("%s: %w", entry, err)
+		}
+	}
+	return entries, nil
+}
+
+func entriesOf(written []command.Known) known.List {
+	return lists.Map(written, func(entry command.Known) known.Entry { return known.Entry(entry) })
+}
+
+func itemsOf(entries known.List) KnownFindings {
+	return lists.Map(entries, func(entry known.Entry) string {
+		text, _ := json.Marshal(entry) // it has only strings
+		return string(text)
+	})
+}
+
+// ownKnown returns the entries of the key known.
+func (p Plan) ownKnown() (all known.List, err error) {
+	if err := p.ReadKnownFiles(""); err != nil {
+		return nil, err
+	}
+	for _, item := range p.Known {
+		text := []byte("[" + item + "]")
+		if item == shippedFindings {
+			text = shipped.Of(p.System)
+		}
+		entries, err := parseKnown(text)
+		if err != nil {
+			return nil, &UsageError{"known", item, err.Error()}
+		}
+		all = append(all, lists.Filter(entries, func(entry known.Entry) bool { return !slices.Contains(all, entry) })...)
+	}
+	return all, nil
+}
+
+// knownFindings returns those of the system file and of the plan.
+func (p *resolvedPlan) knownFindings() known.List {
+	return slices.Concat(entriesOf(p.system.file.Known), p.system.known)
+}
+
+// shippedHint tells a user who has no known findings that some come with the system; "" if none do.
+func (p *resolvedPlan) shippedHint() string {
+	if len(p.Known) > 0 || shipped.Of(p.System) == nil {
+		return ""
+	}
+	return "The latest release of " + p.System + " has open bugs. To count those and look for others, add --known " +
+		shippedFindings + "."
+}
+
+// validateKnown checks the entries of the key known.
+func (p *resolvedPlan) validateKnown() error {
+	for _, entry := range p.system.known {
+		if err := p.checkNamesIn(entry); err != nil {
+			return &UsageError{"known", entry.String(), err.Error()}
+		}
+	}
+	return nil
+}
+
+// checkKnownKinds checks the entries of the system file.
+func (p *resolvedPlan) checkKnownKinds() error {
+	for i, entry := range entriesOf(p.system.file.Known) {
+		if err := p.checkNamesIn(entry); err != nil {
+			return fmt.Errorf("known[%d].%w", i, err)
+		}
+	}
+	return nil
+}
+
+// checkNamesIn rejects a known finding of a kind that no checker reports, or of a rule or a fault that does not exist.
+func (p *resolvedPlan) checkNamesIn(entry known.Entry) error {
+	for _, field := range []struct {
+		key, value, problem, advice string
+		valid                       func() []string
+	}{
+		{
+			"kind", entry.Kind, "no finding has the kind",
+			"copy it from the output of the finding, or from kind in its verdict.json", p.kindsOfKnown,
+		},
+		{"rule", entry.Rule, "there is no rule", "checker rules --list has them", rulesOfKnown},
+		{"fault", entry.Fault, "there is no fault", "checker faults lists them", faultsOfKnown},
+	} {
+		if field.value == "" || slices.Contains(field.valid(), field.value) {
+			continue
+		}
+		if nearest, isNear := mistakes.Nearest(field.value, field.valid()); isNear {
+			field.advice = "did you mean " + nearest + "?"
+		}
+		return fmt.Errorf("%s: %s %q; %s", field.key, field.problem, field.value, field.advice)
+	}
+	return nil
+}
+
+// kindsOfKnown returns what a known finding may have as its kind.
+func (p *resolvedPlan) kindsOfKnown() []string {
+	return append(verdict.Kinds(lists.Map(p.addedCheckers(""), checkers.Checker.Name)...), known.Outage, known.Any)
+}
+
+// rulesOfKnown returns what a known finding may have as its rule.
+func rulesOfKnown() []string {
+	return lists.Map(slices.Concat(rules.All, rules.Cells()), func(rule rules.Rule) string { return rule.Name })
 }
 
 // faultsOfKnown returns what a known finding may have as its fault.

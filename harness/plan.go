@@ -107,6 +107,7 @@ type Plan struct {
 	LogIgnore    string        `yaml:"log-ignore"`
 	CheckTimeout time.Duration `yaml:"check-timeout"`
 	CheckMemory  Bytes         `yaml:"check-memory"`
+	Known        KnownFindings `yaml:"known,omitempty"`
 	// RequireComplete makes a run unknown whose check is incomplete: see [Judgement.Incomplete].
 	RequireComplete bool `yaml:"require-complete"`
 }
@@ -174,6 +175,7 @@ func (p *resolvedPlan) applyDefaults() {
 	if p.Cluster == virtual.Cluster && p.SystemVersion == "" { // so that real processes run the same release
 		p.SystemVersion = p.system.simulatedVersion
 	}
+	p.Known = itemsOf(p.system.known) // the verdict of a saved run must not depend on other files
 	if p.Name == "" {
 		p.Name = p.systemName() + "-" + p.Workload
 	}

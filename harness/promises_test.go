@@ -12,6 +12,7 @@ func TestAdaptersAndFilesCanPromiseAStableLeader(t *testing.T) {
 		{System: "raftnode"}: true, {System: "etcd-raft"}: true, {System: "nats"}: false,
 		{System: "etcd", SystemVersion: "v3.5.17"}:                                         true,
 		{System: "etcd", SystemVersion: "v3.4.30"}:                                         false,
+		{System: "etcd-raft", Settings: []string{"pre-vote=mixed"}}:                        false,
 		{System: "etcd", SystemVersion: "v3.5.17", NodeArgs: []string{"--pre-vote=false"}}: false,
 		describedPlan(t, systemFile):                                                       false,
 		describedPlan(t, systemFile+"stable-leader: true\n"):                               true,

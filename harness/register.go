@@ -52,6 +52,8 @@ type System struct {
 	sizes []int
 	// maxValueSize is the size of the largest value that the system stores. 0: its clients write only integers.
 	maxValueSize int64
+	// habits are those settings of Vary that say how a node uses its library.
+	habits map[string][]string
 	// fixedSettings returns the settings that a search must not draw. It may be nil.
 	fixedSettings func(p *Plan) []string
 	// isReference is true for Capsize's own node. It can be simulated without its program, its releases are Git

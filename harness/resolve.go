@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -32,6 +33,7 @@ type resolvedSystem struct {
 	file *command.Spec
 	// settings has the values to test for each setting, the default first.
 	settings map[string][]string
+	known    known.List // of the plan
 	groups   systems.Groups
 	promises rundir.Promises
 }
@@ -65,6 +67,10 @@ func (p Plan) resolve() (resolved *resolvedPlan, err error) {
 		if err != nil {
 			return nil, err
 		}
+	}
+	s.known, err = p.ownKnown()
+	if err != nil {
+		return nil, err
 	}
 	resolved = &resolvedPlan{p, s}
 	s.promises = resolved.override(s.adapterPromises(&p))

@@ -4,10 +4,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/systems/library"
 )
 
 // referenceSettings are flags of the reference node. The first value of each is the default, and a value that is listed
@@ -51,6 +53,17 @@ func varyOfSpec(read func() (*command.Spec, error)) func(*Plan) (map[string][]st
 		}
 		return spec.Vary, nil
 	}
+}
+
+// varyLibrary returns the settings of the node on a library, with its habits.
+func varyLibrary(l library.Library) func(*Plan) (map[string][]string, error) {
+	return varyOfSpec(sync.OnceValues(func() (*command.Spec, error) {
+		spec, err := l.Spec()
+		if err == nil {
+			maps.Copy(spec.Vary, l.AllHabits())
+		}
+		return spec, err
+	}))
 }
 
 func (p *resolvedPlan) validateSettings() error {

@@ -170,9 +170,9 @@ func etcdOptions(p *Plan) etcd.Options {
 // hasOwnProgram reports whether the nodes run the program that the adapter knows.
 func hasOwnProgram(p *Plan) bool { return p.NodeBinary == "" }
 
-// withPreVote returns a copy of a system whose own program turns PreVote on.
+// withPreVote returns a copy of a system whose own program turns PreVote on, unless a setting says otherwise.
 func (s System) withPreVote() System {
-	s.StableLeader = hasOwnProgram
+	s.StableLeader = func(p *Plan) bool { return hasOwnProgram(p) && cmp.Or(p.lastSetting("pre-vote"), "true") == "true" }
 	return s
 }
 
@@ -216,7 +216,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
 		Version: versionOf(l.Module), hasWorkingCopies: true,
-		Module: l.Module, ServeWithin: slowElection, Vary: varyOfSpec(sync.OnceValues(l.Spec)),
+		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
 		Simulated: simulated,

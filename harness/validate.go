@@ -59,7 +59,8 @@ func (o RunOptions) validateResolved(p *resolvedPlan) error {
 		}
 	}
 	for _, validate := range []func() error{
-		p.validateName, p.validateSystem, p.validateRunner, p.validateSettings, p.validateGroups, p.validateClients,
+		p.validateName, p.validateSystem, p.validateRunner, p.validateSettings, p.validateKnown,
+		p.validateGroups, p.validateClients,
 		validateFaults, p.validateLimits, p.validateChecks, p.validateLoad, p.validateImage, p.validateSystemFile,
 		p.validateCopy,
 	} {

@@ -8,8 +8,8 @@ import (
 // knownFields describes how often the tests of a search have met each known finding.
 func (e *Exploration) knownFields() (fields []Field) {
 	for _, c := range e.Known {
-		text := fmt.Sprintf("%s in %s", c.Entry, plural(c.Count, "test"))
-		if c.Count == 0 {
+		text := fmt.Sprintf("%s in %s", oneLine(c.Title()), plural(c.Count, "test"))
+		if c.Count == 0 && c.Name == "" {
 			text = c.Entry.String() + " never matched: correct it, or remove it if the bug is fixed"
 		}
 		if c.Note != "" {

@@ -273,7 +273,7 @@ func (m *Matrix) override(plan *harness.Plan, node *yaml.Node) error {
 			*file = m.relative(*file)
 		}
 	}
-	return nil
+	return plan.ReadKnownFiles(m.relative("."))
 }
 
 func hasKey(node *yaml.Node, key string) bool {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -103,5 +104,38 @@ func TestASystemWithoutGoSourceIsRefused(t *testing.T) {
 	plan.NodeBinary = os.Args[0]
 	if err := plan.Validate(); err == nil {
 		t.Error("a program that was built before is accepted")
+	}
+}
+
+// Each habit must reach the library, which its log shows, and must leave a correct library valid.
+func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
+	testenv.Nightly(t)
+	shared := []string{"backlog=200ms", "graceful-stop=true", "uneven-timeouts=true", "snapshot-every=20"}
+	for _, c := range []struct{ system, habits, logged string }{
+		{"hashicorp-raft", "from-backup=true reads=verify log-cache=8 grouped-apply=true", "restored user snapshot"},
+		{"hashicorp-raft", "pre-vote=false reads=barrier monotonic-log=true", "removing all old logs"},
+		{"hashicorp-raft", "untargeted-transfer=true unindexed-changes=true", "starting leadership transfer: id=<nil>"},
+		{"etcd-raft", "joint=implicit pre-vote=mixed tight-limits=true", "initiating automatic transition"},
+		{"etcd-raft", "joint=explicit demote-by-removal=true state-bytes=1500000", ")&&("},
+		{"dragonboat", "concurrent-machine=true snappy=true pre-vote=false", "became candidate"},
+	} {
+		t.Run(c.system+" "+c.habits, func(t *testing.T) {
+			plan := builtInPlan(t, c.system)
+			plan.Nodes = 5
+			plan.TimeLimit = time.Minute
+			plan.Nemesis = []string{"term", "remove", "transfer"}
+			plan.Settings = append(strings.Fields(c.habits), shared...)
+			result, err := harness.RunOptions{Out: io.Discard, OmitReports: true}.Run(t.Context(), plan)
+			if err != nil || result.Judgement.Status != harness.StatusValid {
+				t.Fatalf("%+v, %v", result.Judgement, err)
+			}
+			logs, _ := filepath.Glob(filepath.Join(result.Report.Dir, "nodes", "*", "db.log"))
+			if !slices.ContainsFunc(logs, func(path string) bool {
+				text, _ := os.ReadFile(path)
+				return strings.Contains(string(text), c.logged)
+			}) {
+				t.Errorf("no node has logged %q", c.logged)
+			}
+		})
 	}
 }

@@ -90,7 +90,7 @@ func TestALibraryIsObservedWithoutAKey(t *testing.T) {
 			"\treturn l.file.Sync()", "\tif len(m.Entries) > 0 && indexOf(m.Entries[0]) > 9 {\n\t\treturn nil\n\t}\n\treturn l.file.Sync()",
 		}, "I12, durability"},
 		"votes in memory": {"hashicorp", "main.go", []string{
-			"s.state, logs, logs,", "s.state, logs, raft.NewInmemStore(),",
+			"StableStore: logs", "StableStore: raft.NewInmemStore()",
 		}, "I5, term never falls"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 
 // Known describes findings that are known already. They are counted, but are no violations.
 type Known struct {
-	// Kind is the kind of the finding, as in verdict.json: crash or stale-read, for example.
+	// Kind is the kind of the finding, as in verdict.json: crash or stale-read, for example. The kind outage
+	// includes every finding that something did not happen in time, and the kind any, which needs Log, all findings.
 	Kind string `yaml:"kind"`
 	// Match is a regular expression for a part of the finding: the output of a node from the cause of its crash on, or
 	// the title and the explanation of another violation. Only the latter may do without it.
@@ -20,6 +21,10 @@ type Known struct {
 	Rule string `yaml:"rule,omitempty"`
 	// Fault restricts the entry to runs in which this fault takes effect, or with "none" to runs without faults.
 	Fault string `yaml:"fault,omitempty"`
+	// Log restricts the entry to runs in which this regular expression matches in the log of a node.
+	Log string `yaml:"log,omitempty"`
+	// Name is shown instead of the other keys, such as the name of a bug with a long pattern.
+	Name string `yaml:"name,omitempty"`
 }
 
 func (s *Spec) checkKnown() error {

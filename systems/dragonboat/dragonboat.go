@@ -18,6 +18,12 @@ var groupsFile []byte
 var Library = library.Library{
 	Name: "dragonboat", Module: "github.com/lni/dragonboat/v4", Node: "systems/dragonboat/node", File: file,
 	GroupsFile: groupsFile, SingleChanges: true,
+	Habits: library.Habits{
+		"backlog":            {"0s", "0s", "0s", "200ms", "1500ms"}, // the stalls of its leaders are not shortened
+		"pre-vote":           {"true", "true", "false"},             // the library does not allow a mixture
+		"concurrent-machine": {"false", "true"},
+		"snappy":             {"false", "false", "true"},
+	},
 }
 
 // Simulated is the [systems.Simulated] of [Library].

@@ -15,6 +15,11 @@ var file []byte
 // Library is go.etcd.io/raft with the key-value store of node/.
 var Library = library.Library{
 	Name: "etcd-raft", Module: "go.etcd.io/raft/v3", Node: "systems/etcdraft/node", File: file,
+	Habits: library.Habits{
+		"joint":             {"auto", "implicit", "explicit"},
+		"demote-by-removal": {"false", "true"},
+		"tight-limits":      {"false", "false", "true"},
+	},
 	ReleaseOf: releaseOf,
 }
 

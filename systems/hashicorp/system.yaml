@@ -24,4 +24,4 @@ start:
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
   - -forwards={{range .Others}}{{add .Index 1}}={{.Dial "forward"}},{{end}}
 leader-line: 'election won: term=(\d+)'
-expected-errors: 'not the leader|no leader is known|the leader does not answer|leadership lost|leadership transfer|timed out enqueuing|raft is already shutdown|answer broke off'
+expected-errors: 'not the leader|no leader is known|the leader does not answer|leadership lost|leadership transfer|timed out enqueuing|raft is already shutdown|answer broke off|backup is not restored'

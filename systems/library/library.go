@@ -31,6 +31,8 @@ type Library struct {
 	File   []byte // system.yaml; store.yaml is appended to it
 	// GroupsFile has the keys that replace those of the other files if a node has several Raft groups.
 	GroupsFile []byte
+	// Habits are those that only this node has, or that have other values in it.
+	Habits Habits
 	// SingleChanges and Demotes: see [systems.Capabilities].
 	SingleChanges, Demotes bool
 	// WithoutLeaderLine matches the versions that do not log the leader-line of File. It may be nil.
@@ -47,7 +49,7 @@ type Options struct {
 	Source  string // directory of Capsize's source tree
 	Binary  string // path of a built node; empty: build it
 	Version string // of the library, such as v1.7.3, or the absolute path of its source; empty: as in go.mod
-	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
+	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file and for its [Habits].
 	Settings string
 	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
 	// Reuse takes the node that this process has built before, because even a build without changes takes a second.
@@ -93,7 +95,8 @@ func (l Library) specWithGroups(count int) (*command.Spec, error) {
 
 // New builds the node, unless options name one, and returns the system.
 func (l Library) New(ctx context.Context, options Options) (systems.System, error) {
-	spec, err := l.specOf(options.Groups, strings.Fields(options.Settings))
+	habits, settings := l.separateHabits(strings.Fields(options.Settings))
+	spec, err := l.specOf(options.Groups, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +108,7 @@ func (l Library) New(ctx context.Context, options Options) (systems.System, erro
 		}
 	}
 	spec.Files = []command.File{{From: path, To: "node"}}
-	return l.newSystem(ctx, spec, options.Version)
+	return l.newSystem(ctx, spec, options.Version, habits)
 }
 
 // Source returns the source of the node with a version of the library. root is the directory of Capsize's source tree.
@@ -115,11 +118,12 @@ func (l Library) Source(ctx context.Context, root, version string) (systems.Sour
 
 // Simulated returns the system in virtual time: see [systems.Simulated].
 func (l Library) Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
-	spec, err := l.specOf(setup.Groups, setup.Settings)
+	habits, settings := l.separateHabits(setup.Settings)
+	spec, err := l.specOf(setup.Groups, settings)
 	if err != nil {
 		return nil, systems.Groups{}, err
 	}
-	system, err := l.newSystem(context.Background(), spec, setup.Version)
+	system, err := l.newSystem(context.Background(), spec, setup.Version, habits)
 	return system, l.Groups(setup.Groups), err
 }
 
@@ -144,12 +148,15 @@ func (l Library) specOf(groups int, settings []string) (*command.Spec, error) {
 	return spec, spec.Set(settings)
 }
 
-func (l Library) newSystem(ctx context.Context, spec *command.Spec, version string) (systems.System, error) {
+func (l Library) newSystem(
+	ctx context.Context, spec *command.Spec, version string, habits []string,
+) (systems.System, error) {
 	described, err := command.New(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
 	return &system{
-		System: described, library: l, version: version, web: web.New(), joined: make(map[string]addition),
+		System: described, library: l, version: version, habits: habits, web: web.New(),
+		joined: make(map[string]addition),
 	}, nil
 }

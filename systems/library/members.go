@@ -24,7 +24,8 @@ import (
 type system struct {
 	systems.System // as the file describes it
 	library        Library
-	version        string // of the library; empty: the default
+	version        string   // of the library; empty: the default
+	habits         []string // flags of the node
 	web            *web.Client
 
 	mu     sync.Mutex

@@ -151,6 +151,7 @@ func (s *search) cellTest(rule rules.Rule, seed uint64) test {
 	rule.Timed = rule.Cell.CatchesUp
 	t, _ := s.scriptTest(rule, seed)
 	s.varyThresholds(&t.plan, rule, random)
+	t.plan.Settings = append(t.plan.Settings, s.system.DrawHabits(seed)...)
 	t.faults.Script.May = lists.Filter(rule.Options(), func(option string) bool {
 		return s.supportOfRule(rule.With([]string{option})).Works
 	})

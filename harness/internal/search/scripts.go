@@ -125,6 +125,7 @@ func (s *search) randomMoves(seed uint64) (t test, due bool) {
 	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) { // crashes can hide what partitions cause
 		rule.Snapshots = turn%2 == 1 // for its settings
 		if t, support := s.scriptTest(rule, seed); support.Works {
+			t.plan.Settings = append(t.plan.Settings, s.system.DrawHabits(seed)...)
 			return t, true
 		}
 	}

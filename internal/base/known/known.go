@@ -3,7 +3,9 @@
 package known
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,7 +19,17 @@ type Entry struct {
 	// Rule and Fault restrict the entry to some runs: see [List.In].
 	Rule  string `json:"rule,omitempty" mask:"-"`
 	Fault string `json:"fault,omitempty" mask:"-"`
+	// Log is a regular expression that must match in the log of a node. It tells bugs with the same finding apart.
+	Log  string `json:"log,omitempty"`
+	Name string `json:"name,omitempty"` // for people, instead of the other fields
 }
+
+// Outage is the kind of an entry for all findings that something did not happen in time. One stuck cluster is reported
+// as several of them, and which ones depends on when it got stuck.
+const Outage = "outage"
+
+// Any is the kind of an entry for all findings of a run, whose Log shows a bug that can have any consequence.
+const Any = "any"
 
 // NoFault is the Fault of an entry for runs in which no fault takes effect.
 const NoFault = "none"
@@ -49,22 +61,33 @@ func (e Entry) Validate() error {
 	if e.Match == "" && isOfProcess(e.Kind) {
 		return fmt.Errorf("match: want a pattern for the node's output, because every %s would be known otherwise", e.Kind)
 	}
-	if isOfProcess(e.Kind) && e.Rule+e.Fault != "" { // a run restarts such a process before it knows its later faults
-		return fmt.Errorf("kind: a %s is known by its match alone, without rule or fault", e.Kind)
+	// A run restarts such a process before it knows its later faults.
+	if isOfProcess(e.Kind) && e.Rule+e.Fault+e.Log != "" {
+		return fmt.Errorf("kind: a %s is known by its match alone, without rule or fault, and without log", e.Kind)
 	}
-	pattern, err := regexp.Compile(e.Match)
+	if e.Kind == Any && e.Log == "" {
+		return fmt.Errorf("log: want a pattern, because the kind %s would make every finding known otherwise", Any)
+	}
+	if e.Kind == Outage && e.Match+e.Rule+e.Fault+e.Log == "" {
+		return fmt.Errorf("kind: want log, match, rule or fault too, because every %s would be known otherwise", Outage)
+	}
+	return cmp.Or(checkPattern("match", e.Match), checkPattern("log", e.Log))
+}
+
+func checkPattern(key, text string) error {
+	pattern, err := regexp.Compile(text)
 	if err != nil {
-		return fmt.Errorf("match: %w", err)
+		return fmt.Errorf("%s: %w", key, err)
 	}
-	if e.Match != "" && pattern.MatchString("") {
-		return fmt.Errorf("match: %q matches every finding, because it matches an empty text", e.Match)
+	if text != "" && pattern.MatchString("") {
+		return fmt.Errorf("%s: %q matches every finding, because it matches an empty text", key, text)
 	}
 	return nil
 }
 
 // Matches reports whether a finding is one of a valid entry. In its pattern, ^ and $ match at every line.
 func (e Entry) Matches(kind, text string) bool {
-	if e.Kind != kind && (!IsCrash(e.Kind) || !IsCrash(kind)) {
+	if e.Kind != kind && e.Kind != Any && (!IsCrash(e.Kind) || !IsCrash(kind)) {
 		return false
 	}
 	matches, _ := regexp.MatchString("(?m)"+e.Match, text) // the entry is valid
@@ -81,10 +104,18 @@ func (e Entry) String() string {
 		text += ", fault: " + e.Fault
 	}
 	if e.Match != "" {
-		text += ", match: '" + strings.ReplaceAll(e.Match, "'", "''") + "'"
+		text += ", match: " + quoted(e.Match)
+	}
+	if e.Log != "" {
+		text += ", log: " + quoted(e.Log)
 	}
 	return text + "}"
 }
+
+func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+// Title returns the name of the entry, or else the entry itself.
+func (e Entry) Title() string { return cmp.Or(e.Name, e.String()) }
 
 // List is all entries of a system.
 type List []Entry
@@ -100,13 +131,27 @@ func (l List) In(rule string, faults []string) List {
 	})
 }
 
+// Logged returns the valid entries whose Log matches in one of the logs, and those without one.
+func (l List) Logged(logs iter.Seq[[]byte]) List {
+	lacking := slices.DeleteFunc(slices.Clone(l), func(e Entry) bool { return e.Log == "" })
+	for text := range logs {
+		if len(lacking) == 0 {
+			break
+		}
+		lacking = slices.DeleteFunc(lacking, func(e Entry) bool { return regexp.MustCompile("(?m)" + e.Log).Match(text) })
+	}
+	return slices.DeleteFunc(slices.Clone(l), func(e Entry) bool { return slices.Contains(lacking, e) })
+}
+
 // Find returns the position of the first entry that matches a finding, or -1.
 func (l List) Find(kind, text string) int {
 	return slices.IndexFunc(l, func(e Entry) bool { return e.Matches(kind, text) })
 }
 
-// Has reports whether a finding is known.
-func (l List) Has(kind, text string) bool { return l.Find(kind, text) >= 0 }
+// Has reports whether a finding is known, whatever the logs of its run have.
+func (l List) Has(kind, text string) bool {
+	return slices.ContainsFunc(l, func(e Entry) bool { return e.Log == "" && e.Matches(kind, text) })
+}
 
 // HasCrashes reports whether a process may end with a known finding.
 func (l List) HasCrashes() bool {

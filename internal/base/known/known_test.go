@@ -1,6 +1,7 @@
 package known
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,10 @@ func TestAnEntryMatchesOnlyItsKind(t *testing.T) {
 }
 
 func TestAnEntryThatWouldHideOtherFindingsIsRefused(t *testing.T) {
-	for _, entry := range []Entry{{}, {Kind: Crash}, {Kind: Crash, Match: "bug|"}, {Kind: "stale-read", Match: "("}} {
+	for _, entry := range []Entry{
+		{}, {Kind: Crash}, {Kind: Crash, Match: "bug|"}, {Kind: "stale-read", Match: "("}, {Kind: Outage},
+		{Kind: Any, Fault: "kill"}, {Kind: Outage, Log: ".*"}, {Kind: Crash, Match: "bug", Log: "bug"},
+	} {
 		if entry.Validate() == nil {
 			t.Errorf("%s is accepted", entry)
 		}
@@ -86,5 +90,18 @@ func TestAnEntryAppliesOnlyToRunsWithItsRuleAndItsFault(t *testing.T) {
 		if got != want {
 			t.Errorf("%s apply, want %s", got, want)
 		}
+	}
+}
+
+func TestAnEntryWithALogAppliesOnlyToRunsWithThatLine(t *testing.T) {
+	list := List{{Kind: "stale-read"}, {Kind: Any, Log: `^went back to \d+$`}}
+	for log, want := range map[string]int{"start\nwent back to 7\n": 1, "it never went back to 7\n": -1} {
+		logged := list.Logged(slices.Values([][]byte{nil, []byte(log)}))
+		if logged.Find("lost-write", "") != want || !logged.Has("stale-read", "") {
+			t.Errorf("%q leaves %v", log, logged)
+		}
+	}
+	if list.Has("lost-write", "") {
+		t.Error("an entry with a log applies before the logs are read")
 	}
 }

@@ -126,8 +126,11 @@ var (
 		"after healing, demand a write while each node in turn leads or is stopped")
 	ProbeFaults = add("probe-faults", CheckGroup, everywhere,
 		"after healing, look for latent damage with these faults: pause, kill, partition, transfer, demote and limits")
-	CheckTimeout    = add("check-timeout", CheckGroup, everywhere, "time limit of the checkers")
-	CheckMemory     = add("check-memory", CheckGroup, everywhere, "memory limit of the checkers")
+	CheckTimeout = add("check-timeout", CheckGroup, everywhere, "time limit of the checkers")
+	CheckMemory  = add("check-memory", CheckGroup, everywhere, "memory limit of the checkers")
+	Known        = add("known", CheckGroup, InProgram,
+		"findings to count and go past, separated by commas: shipped (the open bugs of a built-in system), or a YAML file "+
+			"with a list of entries")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,
 		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven")
 )

@@ -3,12 +3,15 @@ package verdict
 import (
 	"context"
 	"fmt"
+	"iter"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -21,8 +24,9 @@ type knownFindings struct {
 	list   known.List
 	run    *judged
 	counts []known.Count // of each entry
-	// keepsDown is true if known exits have kept the cluster from recovering.
-	keepsDown bool
+	// keepsDown is true if known exits or outages may have kept the cluster from recovering.
+	keepsDown     bool
+	hasSystemFile bool
 }
 
 // knownIn returns the entries that apply to a run.
@@ -47,9 +51,13 @@ func ruleOf(run *rundir.Run) string {
 // separateKnown changes results, which begin with those of the workload's checkers, so that only new findings are
 // violations.
 func separateKnown(ctx context.Context, results []checkers.Result, run *judged, o Options) *knownFindings {
-	k := &knownFindings{list: o.Known, run: run}
+	k := &knownFindings{list: o.Known, run: run, hasSystemFile: o.HasSystemFile}
 	if len(k.list) == 0 {
 		return k
+	}
+	if checkers.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
+		k.list = k.list.Logged(logsOf(run))
+		run.Known = func(kind, text string) bool { return k.list.Find(kind, text) >= 0 }
 	}
 	k.counts = lists.Map(k.list, func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	k.countProcesses(results)
@@ -59,7 +67,28 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	for _, result := range results {
 		k.keepsDown = k.keepsDown || slices.ContainsFunc(result.Findings(), isOutage)
 	}
+	isStuck := func(c known.Count) bool { return c.Count > 0 && (c.Kind == known.Outage || c.Kind == known.Any) }
+	k.keepsDown = k.keepsDown || slices.ContainsFunc(k.counts, isStuck)
 	return k
+}
+
+// logsOf returns the log of each node. One that cannot be read makes no finding known.
+func logsOf(run *judged) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, path := range run.Logs {
+			if text, err := os.ReadFile(path); err == nil && !yield(text) {
+				return
+			}
+		}
+	}
+}
+
+// entryOf returns the position of the entry of a known finding.
+func (k *knownFindings) entryOf(f finding) int {
+	if at := k.list.Find(f.Kind, f.KnownText()); at >= 0 {
+		return at
+	}
+	return k.list.Find(known.Outage, f.KnownText())
 }
 
 func (k *knownFindings) count(entry int, title string) {
@@ -78,7 +107,7 @@ func (k *knownFindings) excuse(results []checkers.Result) [][]finding {
 	for i := range results {
 		results[i], found[i] = withoutKnown(results[i], k.run)
 		for _, f := range found[i] {
-			k.count(k.list.Find(f.Kind, f.KnownText()), f.Title)
+			k.count(k.entryOf(f), f.Title)
 		}
 	}
 	return found
@@ -113,7 +142,8 @@ func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, 
 	earlier := make([][]checkers.Finding, len(results)) // the known findings that the last check no longer sees
 	found := k.excuse(results)
 	for range maxRechecks {
-		changed := relax(relaxed.History, slices.Concat(found...), k.list)
+		isSafety := func(f finding) bool { return k.list[k.entryOf(f)].Kind != known.Outage }
+		changed := relax(relaxed.History, lists.Filter(slices.Concat(found...), isSafety), k.list)
 		if !changed {
 			break
 		}
@@ -131,17 +161,20 @@ func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, 
 // describe adds the known findings to a concluded judgement.
 func (k *knownFindings) describe(j *rundir.Judgement) {
 	j.Known = k.counts
+	if len(k.counts) > 0 && !k.hasSystemFile {
+		j.Hint = k.hintForPlan(j)
+	}
 	occurred := known.Occurred(k.counts)
 	var notes []string
 	total := 0
 	for _, c := range occurred {
 		total += c.Count
 		notes = append(notes, strings.TrimSuffix(fmt.Sprintf("%s of %s, such as: %s; %s", plural(c.Count, "known finding"),
-			c.Entry, c.Example, c.Note), "; "))
+			c.Title(), c.Example, c.Note), "; "))
 	}
 	for _, c := range k.counts {
 		if c.Count == 0 {
-			notes = append(notes, "the known finding "+c.Entry.String()+" did not occur")
+			notes = append(notes, "the known finding "+c.Title()+" did not occur")
 		}
 	}
 	j.Notes = append(notes, j.Notes...)
@@ -151,6 +184,24 @@ func (k *knownFindings) describe(j *rundir.Judgement) {
 		j.Headline = fmt.Sprintf("No new violation, but %s (%s).", plural(total, "known finding"),
 			strings.Join(slices.Compact(kinds), ", "))
 	}
+}
+
+// hintForPlan says what to add to the key known of a plan, so that the finding of an invalid run is known too.
+func (k *knownFindings) hintForPlan(j *rundir.Judgement) string {
+	result := evidence.Deciding(j.Verdict, j.Results)
+	if j.Status != rundir.StatusInvalid || result == nil {
+		return ""
+	}
+	entry := entryFor(*result, entryKind(j.Kind), false)
+	if entry.Validate() != nil {
+		return ""
+	}
+	if entry.Match == "" {
+		clock := evidence.NewWallClock(k.run.Started, k.run.History, j.Results)
+		entry.Fault = faultBefore(k.run, failureOf(result, clock))
+	}
+	return "To accept this finding and look for others, add to the list known in capsize.yaml, or to a file for " +
+		"--known:\n  - " + entry.String()
 }
 
 func plural(n int, noun string) string {

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -248,6 +249,40 @@ func TestEveryKindThatACheckerNamesCanBeKnown(t *testing.T) {
 		})
 		if err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+// stuck is a checker with one finding of a class.
+type stuck checkers.Class
+
+func (stuck) Name() string { return "progress" }
+
+func (s stuck) Check(context.Context, *checkers.Run) checkers.Result {
+	found := checkers.Finding{Class: checkers.Class(s), Text: "no write succeeded"}
+	return checkers.Result{Verdict: checkers.Invalid, Summary: found.Text}.WithFindings(found)
+}
+
+func TestAnEntryWithALogNeedsItsLineAndItsClass(t *testing.T) {
+	for _, c := range []struct {
+		kind, log string
+		class     checkers.Class
+		want      checkers.Verdict
+	}{
+		{known.Outage, "the pipeline is stuck", checkers.ClassLiveness, checkers.Valid},
+		{known.Outage, "all is well", checkers.ClassLiveness, checkers.Invalid},
+		{known.Outage, "the pipeline is stuck", checkers.ClassSafety, checkers.Invalid},
+		{known.Any, "the pipeline is stuck", checkers.ClassSafety, checkers.Valid},
+		{known.Any, "all is well", checkers.ClassSafety, checkers.Invalid},
+	} {
+		s := new(script)
+		s.Logs = map[string]string{"n2": filepath.Join(t.TempDir(), "db.log")}
+		if err := os.WriteFile(s.Logs["n2"], []byte(c.log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		verdict, _, count := s.judge(t, known.List{{Kind: c.kind, Log: "is stuck"}}, stuck(c.class))
+		if verdict != c.want || (count == 1) != (c.want == checkers.Valid) {
+			t.Errorf("%+v: %s, %d known", c, verdict, count)
 		}
 	}
 }

@@ -56,6 +56,7 @@ type System struct {
 	ServeWithin time.Duration
 	AnyQuorum   bool
 	Settings    []Setting
+	Habits      []Setting // settings that generated scripts draw too; see [System.DrawHabits]
 	Events      []Event
 
 	// Covered says how often each fault has taken effect in the search, which prefers the rare ones. Nil: it does not.

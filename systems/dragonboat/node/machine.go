@@ -11,10 +11,14 @@ import (
 )
 
 // machine adapts the store to the library's interface of a state machine.
-type machine struct{ store *store.Store }
+type machine struct {
+	store  *store.Store
+	stalls *store.Stalls
+}
 
 // Update applies an entry.
 func (m machine) Update(e statemachine.Entry) (statemachine.Result, error) {
+	m.stalls.Wait()
 	data, err := json.Marshal(m.store.Apply(e.Index, e.Cmd))
 	return statemachine.Result{Data: data}, err
 }
@@ -49,3 +53,29 @@ func (m machine) RecoverFromSnapshot(r io.Reader, _ []statemachine.SnapshotFile,
 
 // Close does nothing: the store ends with the process.
 func (machine) Close() error { return nil }
+
+// concurrentMachine applies entries while a snapshot is being saved.
+type concurrentMachine struct{ machine }
+
+// Update applies entries.
+func (m concurrentMachine) Update(entries []statemachine.Entry) (_ []statemachine.Entry, err error) {
+	for i, e := range entries {
+		entries[i].Result, err = m.machine.Update(e)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return entries, nil
+}
+
+// PrepareSnapshot copies the store.
+func (m concurrentMachine) PrepareSnapshot() (any, error) { return m.store.Snapshot() }
+
+// SaveSnapshot writes a copy that PrepareSnapshot has made.
+func (m concurrentMachine) SaveSnapshot(
+	copied any, w io.Writer, _ statemachine.ISnapshotFileCollection, _ <-chan struct{},
+) error {
+	m.stalls.Wait()
+	_, err := w.Write(copied.([]byte))
+	return err
+}

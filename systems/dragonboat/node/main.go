@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"log"
@@ -24,6 +25,9 @@ const answerLimit = 3 * time.Second // for a command to be executed
 
 func main() {
 	n := node{links: make(store.Links)}
+	n.habits.Flags()
+	flag.BoolVar(&n.concurrent, "concurrent-machine", false, "save snapshots while entries are applied")
+	flag.BoolVar(&n.snappy, "snappy", false, "compress entries and snapshots")
 	store.LinksFlag(n.links)
 	store.MemberFlags(&n.id, &n.join)
 	flag.StringVar(&n.data, "data", "", "directory for the log and the snapshots")
@@ -38,6 +42,13 @@ func main() {
 	if *groups == 0 || n.workers == 0 {
 		log.Fatal("-groups and -workers must be at least 1")
 	}
+	if n.habits.PreVote == "mixed" {
+		log.Fatal("-pre-vote: want true or false, because a replica without pre-votes panics when it is asked for one")
+	}
+	stop := make(chan os.Signal, 1)
+	if n.habits.GracefulStop { // even during the start
+		signal.Notify(stop, syscall.SIGTERM, os.Interrupt)
+	}
 	if err := n.start(int(*groups)); err != nil {
 		log.Fatal(err)
 	}
@@ -47,12 +58,14 @@ func main() {
 	web := &http.Server{Addr: *client, Handler: n.handler(), ReadHeaderTimeout: time.Second}
 	errs := make(chan error, 1)
 	go func() { errs <- web.ListenAndServe() }()
-	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, os.Interrupt)
 	select {
 	case err := <-errs:
 		log.Fatal(err)
 	case <-stop:
+		if n.habits.GracefulStop {
+			n.prepareStop(web)
+		}
 		n.host.Close()
 	}
 }
@@ -67,6 +80,8 @@ type node struct {
 	data, listen                 string
 	links                        store.Links
 	snapshotEvery, tick, workers uint64
+	habits                       store.Habits
+	concurrent, snappy           bool
 }
 
 func (n *node) start(groups int) error {
@@ -115,18 +130,55 @@ func (n *node) startAs(learners []bool) (err error) {
 	n.shards = nil
 	for i, learner := range learners {
 		s := &shard{node: n, number: uint64(i) + 1, store: store.New()}
-		state := func(_, _ uint64) statemachine.IStateMachine { return machine{s.store} }
-		err = n.host.StartReplica(members, n.join != "", state, config.Config{
-			ReplicaID: n.id, ShardID: s.number, IsNonVoting: learner, CheckQuorum: true, PreVote: true,
-			ElectionRTT: 10, HeartbeatRTT: 1, OrderedConfigChange: true,
-			SnapshotEntries: n.snapshotEvery, CompactionOverhead: n.snapshotEvery / 5,
-		})
-		if err != nil {
+		s.store.SnapshotBytes = n.habits.StateBytes / len(learners)
+		if err := s.startReplica(members, learner); err != nil {
 			return fmt.Errorf("start the replica of shard %d: %w", s.number, err)
 		}
 		n.shards = append(n.shards, s)
 	}
 	return nil
+}
+
+// startReplica starts the replica of a shard. members is empty for one that joins.
+func (s *shard) startReplica(members map[uint64]dragonboat.Target, learner bool) error {
+	// The library has no least time between two snapshots, so a large state gets a least number of entries.
+	const entriesPerSecond = 25
+	every := max(s.snapshotEvery, uint64(s.habits.SnapshotPause().Seconds()*entriesPerSecond))
+	settings := config.Config{
+		ReplicaID: s.id, ShardID: s.number, IsNonVoting: learner, CheckQuorum: true, PreVote: s.habits.HasPreVote(s.id),
+		ElectionRTT: uint64(s.habits.ElectionTicks(s.id)), HeartbeatRTT: 1, OrderedConfigChange: true,
+		SnapshotEntries: every, CompactionOverhead: s.snapshotEvery / 5,
+	}
+	if s.snappy {
+		settings.EntryCompressionType = config.Snappy
+		settings.SnapshotCompressionType = config.Snappy
+	}
+	state := machine{s.store, &s.habits.Stalls}
+	if s.concurrent {
+		create := func(_, _ uint64) statemachine.IConcurrentStateMachine { return concurrentMachine{state} }
+		return s.host.StartConcurrentReplica(members, s.join != "", create, settings)
+	}
+	create := func(_, _ uint64) statemachine.IStateMachine { return state }
+	return s.host.StartReplica(members, s.join != "", create, settings)
+}
+
+// prepareStop transfers the leadership of each shard, and finishes the requests of clients. The node stops in any case,
+// so it ignores errors.
+func (n *node) prepareStop(clients *http.Server) {
+	members, _ := n.Members()
+	other := slices.IndexFunc(members.Members, func(m store.Member) bool { return m.Voter && m.ID != n.id })
+	leads := func(s *shard) bool { return s.Status().Leads }
+	for _, s := range n.shards {
+		if other >= 0 && leads(s) {
+			_ = n.host.RequestLeaderTransfer(s.number, members.Members[other].ID)
+		}
+	}
+	for end := time.Now().Add(store.StopLimit); slices.ContainsFunc(n.shards, leads) && time.Now().Before(end); {
+		time.Sleep(store.StopLimit / 50)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), store.StopLimit)
+	defer cancel()
+	_ = clients.Shutdown(ctx)
 }
 
 // handler serves the clients. Each shard also serves the operator, whose requests concern the whole node.

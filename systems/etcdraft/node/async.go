@@ -11,8 +11,8 @@ import (
 // continues meanwhile. Its documentation demands that the messages for one target are processed in order, that a write
 // is durable before its responses are delivered, and nothing else: all other messages leave at once.
 //
-// Only the disk is used by another goroutine here. Entries are applied at once, which is one of the permitted orders,
-// so no change of the members can be applied after a later snapshot has replaced them.
+// Only the disk is used by another goroutine here. Entries are applied at once, or after a stall of the state machine
+// (habits.go), but always before the library gets a later snapshot.
 
 // maxResponses is the number of responses that may wait for the next write. With more, the node waits for its disk.
 const maxResponses = 4096
@@ -43,6 +43,9 @@ func (n *node) dispatch(ctx context.Context, ready raft.Ready) (lost []message, 
 			next.responses = append(next.responses, m.Responses...)
 			next.mustSync = next.mustSync || ready.MustSync || len(m.Responses) > 0
 		case raft.LocalApplyThread:
+			if n.holdBack(m) {
+				continue
+			}
 			if err := n.applyAll(m.Entries); err != nil {
 				return nil, err
 			}

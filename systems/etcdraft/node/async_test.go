@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
 
@@ -24,6 +26,7 @@ type follower struct {
 func newFollower(t *testing.T) *follower {
 	dir := t.TempDir()
 	c := config{id: 1, data: dir, trace: filepath.Join(dir, "trace"), snapshotEvery: 100, messageBytes: 1 << 20, async: true}
+	c.habits = new(habits)
 	n, err := newNode(c, 3)
 	if err != nil {
 		t.Fatal(err)
@@ -158,5 +161,23 @@ func TestTheLeadersSnapshotIsRestoredWhenItIsDurable(t *testing.T) {
 	f.wantSent("MsgAppResp 9", "MsgAppResp 10")
 	if _, found := reopen(t, f.log.path); snapshotIndex(found.snapshot) != 10 || found.state.GetCommit() != 10 {
 		t.Errorf("snapshot at %d, state %v", snapshotIndex(found.snapshot), found.state)
+	}
+}
+
+// The library adopts the members of a snapshot when it gets it, so an earlier change must not be applied after that.
+func TestABacklogWaitsUntilASnapshotArrives(t *testing.T) {
+	f := newFollower(t)
+	f.backlog.resume = make(chan time.Time) // a stall that does not end
+	f.receiveEntries(2, position{1, 3}, 1, 4)
+	f.finish()
+	for _, restores := range []bool{false, true} {
+		var applied uint64
+		f.check(f.execute(t.Context(), call{
+			do: func(*raft.RawNode) error { applied = f.applied; return nil }, alone: never, restores: restores,
+			done: make(chan error, 1),
+		}))
+		if (applied == 4) != restores {
+			t.Errorf("before a call that restores a snapshot (%t), entry %d is applied", restores, applied)
+		}
 	}
 }

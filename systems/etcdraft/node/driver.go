@@ -21,8 +21,9 @@ type call struct {
 	do func(*raft.RawNode) error
 	// alone reports whether the call may change the role, or replace entries, in a node of that term. Its effects are
 	// then in a Ready of their own: so the trace says in which role and term a node committed an entry.
-	alone func(term uint64) bool
-	done  chan error // receives the result of do
+	alone    func(term uint64) bool
+	restores bool       // it steps a snapshot
+	done     chan error // receives the result of do
 }
 
 func newDriver(settings *raft.Config) (*driver, error) {
@@ -31,7 +32,12 @@ func newDriver(settings *raft.Config) (*driver, error) {
 }
 
 func (d *driver) call(ctx context.Context, do func(*raft.RawNode) error, alone func(term uint64) bool) error {
-	c := call{do: do, alone: alone, done: make(chan error, 1)}
+	return d.submit(ctx, call{do: do, alone: alone})
+}
+
+// submit waits until a call is executed.
+func (d *driver) submit(ctx context.Context, c call) error {
+	c.done = make(chan error, 1)
 	select {
 	case d.calls <- c:
 	case <-ctx.Done():
@@ -49,11 +55,13 @@ func never(uint64) bool { return false }
 
 // step executes a message of another member, after before. The library may drop the message.
 func (d *driver) step(ctx context.Context, m message, before func()) error {
-	return d.call(ctx,
-		func(raw *raft.RawNode) error { before(); _ = raw.Step(m); return nil },
-		func(term uint64) bool {
+	return d.submit(ctx, call{
+		do: func(raw *raft.RawNode) error { before(); _ = raw.Step(m); return nil },
+		alone: func(term uint64) bool {
 			return messageTerm(m) > term || isSnapshot(m) || messageType(m) == raftpb.MsgTimeoutNow
-		})
+		},
+		restores: isSnapshot(m),
+	})
 }
 
 func (d *driver) propose(ctx context.Context, data []byte) error {

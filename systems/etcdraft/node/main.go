@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -27,10 +28,12 @@ type config struct {
 	snapshotEvery  uint64
 	messageBytes   uint64
 	async          bool
+	habits         *habits
 }
 
 func main() {
-	c := config{others: make(store.Links)}
+	c := config{others: make(store.Links), habits: new(habits)}
+	c.habits.flags()
 	store.LinksFlag(c.others)
 	store.MemberFlags(&c.id, &c.join)
 	flag.StringVar(&c.data, "data", "", "directory for the log")
@@ -62,10 +65,31 @@ func run(ctx context.Context, c config) error {
 	members := http.NewServeMux()
 	members.Handle("POST /raft", n.peers)
 	errs := make(chan error, 3)
+	var forClients *http.Server
 	for address, handler := range map[string]http.Handler{c.listen: members, c.client: store.Handler(n.store, n)} {
 		web := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: time.Second}
-		go func() { errs <- web.ListenAndServe() }()
+		if address == c.client {
+			forClients = web
+		}
+		go func() {
+			if err := web.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+				errs <- err
+			}
+		}()
+	}
+	if c.habits.GracefulStop {
+		ctx = endAfter(ctx, func() { n.prepareStop(forClients) })
 	}
 	go func() { errs <- n.run(ctx) }()
 	return <-errs
+}
+
+// endAfter returns a context that ends when ctx has ended and prepare has returned after that.
+func endAfter(ctx context.Context, prepare func()) context.Context {
+	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, func() {
+		prepare()
+		cancel()
+	})
+	return later
 }

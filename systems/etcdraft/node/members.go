@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -29,19 +30,29 @@ var kinds = map[string]raftpb.ConfChangeType{
 	store.Remove: raftpb.ConfChangeRemoveNode,
 }
 
+var transitions = map[string]raftpb.ConfChangeTransition{
+	"auto":     raftpb.ConfChangeTransitionAuto,
+	"implicit": raftpb.ConfChangeTransitionJointImplicit,
+	"explicit": raftpb.ConfChangeTransitionJointExplicit,
+}
+
 // applyChange applies a change of the members, unless there are others since it was requested. Its context is
-// the number of the pending request and the index of the members to change. The library leaves a joint
-// configuration by a change without context.
+// the number of the pending request and the index of the members to change. A third number is a member that is to
+// return as a learner. A joint configuration is left by a change without context.
 func (n *node) applyChange(e entry) error {
 	change, wanted, err := changeOf(e)
 	if err != nil {
 		return err
 	}
-	applies := len(wanted) != 16 || binary.LittleEndian.Uint64(wanted[8:]) == n.membersAt
+	isRequested := len(wanted) >= 16
+	applies := !isRequested || binary.LittleEndian.Uint64(wanted[8:]) == n.membersAt
 	if applies {
+		if len(wanted) == 24 {
+			n.returning = binary.LittleEndian.Uint64(wanted[16:])
+		}
 		n.setMembers(indexOf(e), n.raft.raw.ApplyConfChange(change))
 	}
-	if len(wanted) == 16 {
+	if isRequested {
 		n.pending.complete(binary.LittleEndian.Uint64(wanted), store.Result{Done: applies})
 	}
 	return nil
@@ -68,7 +79,34 @@ func (n *node) setMembers(at uint64, state *raftpb.ConfState) {
 			listed.Members = append(listed.Members, store.Member{ID: id, Voter: true, Joint: true}) // being removed
 		}
 	}
+	if slices.Contains(state.Learners, n.returning) {
+		n.returning = 0
+	}
+	if n.returning != 0 && !joint {
+		listed.Members = append(listed.Members, store.Member{ID: n.returning, Voter: true, Joint: true})
+	}
 	n.listed.Store(listed)
+}
+
+// continueChange lets a leader propose the next part of a change: it leaves a joint configuration that the library does
+// not leave, or adds the returning member. It does so only at some ticks, so that faults can meet the state in between.
+// The library drops a proposal while an earlier one is pending.
+func (n *node) continueChange() {
+	const meanTicks = 3
+	if n.members == nil {
+		return
+	}
+	joint := len(n.members.VotersOutgoing) > 0
+	waits := joint && !leavesAutomatically(n.members) || !joint && n.returning != 0
+	if !waits || n.raft.raw.BasicStatus().RaftState != raft.StateLeader || rand.IntN(meanTicks) > 0 {
+		return
+	}
+	change := changeTo(nil, transitions["auto"], nil)
+	if !joint {
+		wanted := binary.LittleEndian.AppendUint64(make([]byte, 8), n.membersAt) // no request waits for it
+		change = changeTo([]step{{raftpb.ConfChangeAddLearnerNode, n.returning}}, transitions["auto"], wanted)
+	}
+	_ = n.raft.raw.ProposeConfChange(change) // a later tick repeats it
 }
 
 var _ store.Operated = (*node)(nil)
@@ -81,7 +119,7 @@ func (n *node) Members() (store.Members, error) {
 	return store.Members{}, nil
 }
 
-// Change proposes all changes as one, which is joint if there are several.
+// Change proposes all changes as one, which is joint if there are several, or if that is the node's habit.
 func (n *node) Change(ctx context.Context, c store.Changes) error {
 	var steps []step
 	for _, change := range c.Changes {
@@ -91,10 +129,45 @@ func (n *node) Change(ctx context.Context, c store.Changes) error {
 		}
 		steps = append(steps, step{kind, change.ID})
 	}
+	wanted := binary.LittleEndian.AppendUint64(nil, c.At)
+	if n.habits.demoteByRemoval && len(steps) == 1 && c.Changes[0].Op == store.Demote {
+		steps[0].kind = raftpb.ConfChangeRemoveNode
+		wanted = binary.LittleEndian.AppendUint64(wanted, steps[0].id)
+	}
+	// The operator starts a new voter only after the answer, and the new quorum may need it to leave the configuration.
+	addsVoter := slices.ContainsFunc(c.Changes, func(c store.Change) bool { return c.Op == store.AddVoter })
+	transition := transitions[n.habits.transition]
+	if addsVoter && len(steps) == 1 {
+		transition = transitions["auto"]
+	}
+	err := n.proposeChange(ctx, steps, transition, wanted)
+	if err != nil || addsVoter {
+		return err
+	}
+	return n.awaitLastPart(ctx) // the operator may stop a member that the old quorum needs until then
+}
+
+// awaitLastPart waits until the vote of no member is being changed.
+func (n *node) awaitLastPart(ctx context.Context) error {
+	isComplete := func() bool {
+		return !slices.ContainsFunc(n.listed.Load().Members, func(m store.Member) bool { return m.Joint })
+	}
+	if isComplete() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeLimit)
+	defer cancel()
+	return poll(ctx, isComplete)
+}
+
+// proposeChange returns when a change is applied. wanted is its context after the number of the request.
+func (n *node) proposeChange(
+	ctx context.Context, steps []step, transition raftpb.ConfChangeTransition, wanted []byte,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, changeLimit)
 	defer cancel()
 	result, err := n.await(ctx, func(number []byte) error {
-		return n.raft.proposeChange(ctx, changeTo(steps, binary.LittleEndian.AppendUint64(number, c.At)))
+		return n.raft.proposeChange(ctx, changeTo(steps, transition, append(number, wanted...)))
 	})
 	if err == nil && !result.Done {
 		return store.NotDone("the members have changed since the request")

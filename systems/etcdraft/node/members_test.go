@@ -36,7 +36,7 @@ func TestAChangeAppliesOnlyToTheMembersThatItNames(t *testing.T) {
 		n := &node{raft: newLibrary(t), membersAt: 9}
 		number, answer := n.pending.add()
 		context := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), at)
-		change := changeTo([]step{{raftpb.ConfChangeRemoveNode, 2}}, context)
+		change := changeTo([]step{{raftpb.ConfChangeRemoveNode, 2}}, transitions["auto"], context)
 		data, err := proto.Marshal(change.(*raftpb.ConfChangeV2))
 		if err != nil {
 			t.Fatal(err)

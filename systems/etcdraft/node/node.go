@@ -21,8 +21,7 @@ import (
 )
 
 const (
-	tick          = 100 * time.Millisecond
-	electionTicks = 10
+	tick = 100 * time.Millisecond
 	// answerLimit is the time for a command to be executed.
 	answerLimit = 3 * time.Second
 	// readRetry is the interval at which a read requests the commit index again: the library drops such a
@@ -41,20 +40,25 @@ type node struct {
 	storage       *raft.MemoryStorage // the part of the log that the library reads
 	store         *store.Store
 	peers         *peers
-	snapshotEvery uint64 // entries between two snapshots
-	async         bool   // the library has AsyncStorageWrites
-	writes        writes // only with async
+	snapshotEvery uint64  // entries between two snapshots
+	async         bool    // the library has AsyncStorageWrites
+	waitsForDisk  bool    // although it has async
+	writes        writes  // only with async
+	backlog       backlog // likewise
+	habits        *habits
 
 	leader      atomic.Uint64 // 0: unknown
 	pending     pendingRequests
 	listed      atomic.Pointer[store.Members] // as applied
 	maintenance chan chan error
 
-	members   *raftpb.ConfState
-	membersAt uint64           // index of the entry that made them the members
-	applied   uint64           // index of the last applied entry
-	snapshot  uint64           // index of the last snapshot
-	reads     []raft.ReadState // waiting for an entry to be applied
+	members      *raftpb.ConfState
+	membersAt    uint64           // index of the entry that made them the members
+	returning    uint64           // the member that was removed in order to return as a learner, or 0
+	applied      uint64           // index of the last applied entry
+	snapshot     uint64           // index of the last snapshot
+	nextSnapshot time.Time        // before which none is due
+	reads        []raft.ReadState // waiting for an entry to be applied
 }
 
 // newNode continues from the log, or bootstraps a cluster whose members have the IDs 1 to size.
@@ -74,8 +78,10 @@ func newNode(c config, size int) (*node, error) {
 	n := &node{
 		id: c.id, log: disk, state: found.state, trace: &tracer{file: file, id: c.id}, storage: raft.NewMemoryStorage(),
 		store: store.New(), snapshotEvery: c.snapshotEvery, maintenance: make(chan chan error),
-		async: c.async, writes: writes{done: make(chan error, 1)},
+		async: c.async || c.habits.Stalls.Longest > 0, waitsForDisk: !c.async, writes: writes{done: make(chan error, 1)},
+		habits: c.habits,
 	}
+	n.store.SnapshotBytes = c.habits.StateBytes
 	if !raft.IsEmptySnap(found.snapshot) {
 		if err := n.restore(found.snapshot); err != nil {
 			return nil, err
@@ -88,13 +94,15 @@ func newNode(c config, size int) (*node, error) {
 			return nil, err
 		}
 	}
-	n.raft, err = newDriver(&raft.Config{
-		ID: c.id, ElectionTick: electionTicks, HeartbeatTick: 1, Storage: n.storage, Applied: n.applied,
+	settings := &raft.Config{
+		ID: c.id, HeartbeatTick: 1, Storage: n.storage, Applied: n.applied,
 		MaxSizePerMsg: c.messageBytes, MaxInflightMsgs: 256, MaxUncommittedEntriesSize: 1 << 30,
-		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true, AsyncStorageWrites: c.async,
+		CheckQuorum: true, StepDownOnRemoval: true, AsyncStorageWrites: n.async,
 		TraceLogger: libraryTrace(file),
 		Logger:      &raft.DefaultLogger{Logger: log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)},
-	})
+	}
+	c.habits.configure(settings)
+	n.raft, err = newDriver(settings)
 	if err != nil || !isNew {
 		return n, err
 	}
@@ -117,6 +125,8 @@ func (n *node) run(ctx context.Context) error {
 		}
 		select {
 		case <-ticker.C:
+			n.continueChange()
+			n.shortenStall()
 			n.raft.raw.Tick()
 		case c := <-n.raft.calls:
 			if err := n.execute(ctx, c); err != nil {
@@ -134,6 +144,10 @@ func (n *node) run(ctx context.Context) error {
 			}
 		case <-ctx.Done():
 			return nil
+		case <-n.backlog.resume:
+			if err := n.applyBacklog(ctx); err != nil {
+				return err
+			}
 		}
 	}
 }
@@ -146,6 +160,11 @@ func (n *node) execute(ctx context.Context, c call) error {
 		alone := c.alone(term)
 		if alone {
 			if err := n.handleAll(ctx); err != nil {
+				return err
+			}
+		}
+		if c.restores { // the library adopts the members of a snapshot at once, so no earlier change may follow
+			if err := n.applyBacklog(ctx); err != nil {
 				return err
 			}
 		}
@@ -169,10 +188,11 @@ func (n *node) handleAll(ctx context.Context) error {
 		return err
 	}
 	// A new member ignores a snapshot that is older than itself, so the last one must have the present members.
-	if n.applied >= n.snapshot+n.snapshotEvery || n.membersAt > n.snapshot {
+	isDue := n.applied >= n.snapshot+n.snapshotEvery && (n.nextSnapshot.IsZero() || time.Now().After(n.nextSnapshot))
+	if isDue || n.membersAt > n.snapshot {
 		return n.compact(ctx)
 	}
-	if len(n.writes.next.responses) > maxResponses {
+	if n.waitsForDisk || len(n.writes.next.responses) > maxResponses {
 		return n.awaitWrites(ctx)
 	}
 	return nil
@@ -269,7 +289,7 @@ func (n *node) serveReads(confirmed []raft.ReadState) {
 }
 
 // snapshotHeader is the size of what precedes the store's content in a snapshot: the index of the members, and the
-// hash of the log.
+// hash of the log. With demoteByRemoval the returning member follows.
 const snapshotHeader = 16
 
 // hashIn returns the hash of the log up to a snapshot.
@@ -290,8 +310,13 @@ func (n *node) restore(s snapshot) error {
 	if len(data) < snapshotHeader {
 		return errors.New("the snapshot has no data")
 	}
+	content := data[snapshotHeader:]
+	if n.habits.demoteByRemoval && len(content) >= 8 {
+		n.returning = binary.LittleEndian.Uint64(content)
+		content = content[8:]
+	}
 	n.setMembers(binary.LittleEndian.Uint64(data), membersOf(s))
-	return n.store.Restore(data[snapshotHeader:])
+	return n.store.Restore(content)
 }
 
 func (n *node) applyAll(committed []entry) error {
@@ -338,7 +363,15 @@ func (n *node) compact(ctx context.Context) error {
 		return err
 	}
 	header := binary.LittleEndian.AppendUint64(nil, n.membersAt)
-	data = append(binary.LittleEndian.AppendUint64(header, n.trace.hash(n.applied)), data...)
+	header = binary.LittleEndian.AppendUint64(header, n.trace.hash(n.applied))
+	keep := n.snapshotEvery / 5
+	if n.habits.demoteByRemoval {
+		header = binary.LittleEndian.AppendUint64(header, n.returning)
+		if n.membersAt > n.snapshot { // so that the member learns from a snapshot that it has returned
+			keep = 0
+		}
+	}
+	data = append(header, data...)
 	taken, err := n.storage.CreateSnapshot(n.applied, n.members, data)
 	if err != nil {
 		return err
@@ -357,10 +390,13 @@ func (n *node) compact(ctx context.Context) error {
 		return fmt.Errorf("compact the log: %w", err)
 	}
 	n.snapshot = n.applied
+	if pause := n.habits.SnapshotPause(); pause > 0 {
+		n.nextSnapshot = time.Now().Add(pause)
+	}
 	n.trace.compacted(taken)
 	n.trace.file.flush()
 	log.Printf("compacted the log up to index %d", n.snapshot)
-	if keep := n.snapshotEvery / 5; n.applied > keep {
+	if n.applied > keep {
 		if err := n.storage.Compact(n.applied - keep); err != nil && !errors.Is(err, raft.ErrCompacted) {
 			return err
 		}
@@ -410,6 +446,7 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 		number, answer := n.pending.add()
 		err := n.raft.call(ctx, func(raw *raft.RawNode) error {
 			n.trace.file.add(event{Ev: "readStart", ID: number})
+			n.logEarlyRead(raw)
 			raw.ReadIndex(binary.LittleEndian.AppendUint64(nil, number))
 			return nil
 		}, never)
@@ -431,6 +468,20 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 		if ctx.Err() != nil {
 			return store.Result{}, store.NotDone("read: no quorum answered: " + ctx.Err().Error())
 		}
+	}
+}
+
+// logEarlyRead logs a read that the library answers with an old commit index, which can happen with asynchronous
+// writes. The entry of that known finding needs the line.
+func (n *node) logEarlyRead(raw *raft.RawNode) {
+	if n.waitsForDisk || n.members == nil || len(n.members.Voters) != 1 {
+		return
+	}
+	status := raw.BasicStatus()
+	hard := valuesOf(status.HardState)
+	term, err := n.storage.Term(hard.commit)
+	if status.RaftState == raft.StateLeader && err == nil && term != hard.term {
+		log.Print("a single voter is asked for a read before it has committed an entry of its term")
 	}
 }
 

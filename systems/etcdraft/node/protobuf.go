@@ -76,8 +76,11 @@ func changeOf(e entry) (change raftpb.ConfChangeI, context []byte, err error) {
 }
 
 // changeTo returns the change to propose.
-func changeTo(steps []step, context []byte) raftpb.ConfChangeI {
+func changeTo(steps []step, transition raftpb.ConfChangeTransition, context []byte) raftpb.ConfChangeI {
 	change := &raftpb.ConfChangeV2{Context: context}
+	if transition != transitions["auto"] {
+		change.Transition = transition.Enum()
+	}
 	for _, s := range steps {
 		change.Changes = append(change.Changes, &raftpb.ConfChangeSingle{Type: s.kind.Enum(), NodeId: new(s.id)})
 	}

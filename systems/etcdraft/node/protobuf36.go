@@ -71,8 +71,8 @@ func changeOf(e entry) (change raftpb.ConfChangeI, context []byte, err error) {
 	return v2, v2.Context, err
 }
 
-func changeTo(steps []step, context []byte) raftpb.ConfChangeI {
-	change := raftpb.ConfChangeV2{Context: context}
+func changeTo(steps []step, transition raftpb.ConfChangeTransition, context []byte) raftpb.ConfChangeI {
+	change := raftpb.ConfChangeV2{Transition: transition, Context: context}
 	for _, s := range steps {
 		change.Changes = append(change.Changes, raftpb.ConfChangeSingle{Type: s.kind, NodeID: s.id})
 	}

@@ -1,5 +1,5 @@
-// Command node is a small key-value store on hashicorp/raft, built for tests. Every operation, including
-// reads, goes through the log. A follower forwards requests to the leader.
+// Command node is a small key-value store on hashicorp/raft, built for tests. By default every operation,
+// including reads, goes through the log. A follower forwards requests to the leader.
 package main
 
 import (
@@ -30,10 +30,13 @@ type config struct {
 	data, join                  string
 	listen, client, forward     string
 	members, others, forwarding store.Links
+	habits                      *habits
 }
 
 func main() {
 	c := config{members: make(store.Links), others: make(store.Links), forwarding: make(store.Links)}
+	c.habits = new(habits)
+	c.habits.flags()
 	store.MemberFlags(&c.id, &c.join)
 	flag.StringVar(&c.data, "data", "", "directory for the log and the snapshots")
 	flag.StringVar(&c.listen, "listen", "", "host:port for Raft messages of the other nodes")
@@ -52,22 +55,41 @@ func main() {
 }
 
 func run(c config) error {
-	state := &machine{Store: store.New()}
-	s := &server{listen: c.members, forwards: c.forwarding, state: state, http: &http.Client{Timeout: forwardLimit}}
+	stop := make(chan os.Signal, 1)
+	if c.habits.GracefulStop { // even during the start
+		signal.Notify(stop, syscall.SIGTERM, os.Interrupt)
+	}
+	state := &machine{Store: store.New(), stalls: &c.habits.Stalls}
+	state.SnapshotBytes = c.habits.StateBytes
+	s := &server{
+		listen: c.members, forwards: c.forwarding, state: state, habits: c.habits, http: &http.Client{Timeout: forwardLimit},
+	}
 	if err := s.start(c); err != nil {
 		return err
 	}
+	if c.habits.reads == "verify" {
+		log.Print("reads are confirmed by VerifyLeader") // for the known finding of its bug
+	}
+	if c.habits.reads == "verify" || c.habits.fromBackup || c.habits.Stalls.Longest > 0 {
+		go s.lead()
+	}
 	errs := make(chan error, 2)
+	var forClients *http.Server
 	for address, clients := range map[string]store.Node{c.client: s, c.forward: leader{s}} {
 		web := &http.Server{Addr: address, Handler: store.Handler(state.Store, clients), ReadHeaderTimeout: time.Second}
+		if address == c.client {
+			forClients = web
+		}
 		go func() { errs <- web.ListenAndServe() }()
 	}
-	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, os.Interrupt)
 	select {
 	case err := <-errs:
 		return err
 	case <-stop:
+		if c.habits.GracefulStop {
+			s.prepareStop(forClients)
+		}
 		return s.raft.Shutdown().Error()
 	}
 }
@@ -109,10 +131,11 @@ func (s *server) start(c config) error {
 	settings.LocalID = idOf(c.id)
 	settings.MaxAppendEntries = c.appendEntries
 	settings.ShutdownOnRemove = false // it also ends a leader that was only demoted
-	settings.HeartbeatTimeout, settings.ElectionTimeout, settings.LeaderLeaseTimeout = c.election, c.election, c.election/2
+	settings.ElectionTimeout = c.election
 	if n := c.snapshotEvery; n > 0 {
 		settings.SnapshotThreshold, settings.TrailingLogs, settings.SnapshotInterval = n, n, c.election/4
 	}
+	c.habits.configure(settings, c.id)
 	if text := os.Getenv("RAFT_TRAILING_LOGS"); text != "" {
 		if settings.TrailingLogs, err = strconv.ParseUint(text, 10, 64); err != nil {
 			return fmt.Errorf("RAFT_TRAILING_LOGS=%q: want the number of entries that a snapshot leaves in the log", text)
@@ -139,6 +162,16 @@ func (s *server) start(c config) error {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
-	s.raft, err = raft.NewRaft(settings, s.state, logs, logs, s.snapshots, transport)
+	s.logs, err = c.habits.wrap(logs)
+	if err != nil {
+		return fmt.Errorf("-log-cache: %w", err)
+	}
+	var state raft.FSM = s.state
+	if c.habits.groupedApply && canDecode {
+		state = batchingMachine{s.state}
+	}
+	s.transport = &watchedTransport{NetworkTransport: transport}
+	terms := &watchedTerms{StableStore: logs, isNew: s.isNew}
+	s.raft, err = raft.NewRaft(settings, state, s.logs, terms, s.snapshots, s.transport)
 	return err
 }

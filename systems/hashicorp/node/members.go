@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 
 	"github.com/capsize-raft/capsize/systems/library/store"
@@ -38,20 +39,37 @@ func (s *server) Change(_ context.Context, c store.Changes) error {
 	if err != nil {
 		return store.NotDone(err.Error())
 	}
+	previous, err := s.previousIndex(c.At)
+	if err != nil {
+		return err
+	}
 	var future raft.Future
 	switch change.Op {
 	case store.AddVoter, store.Promote:
-		future = s.raft.AddVoter(id, raft.ServerAddress(address), c.At, applyLimit)
+		future = s.raft.AddVoter(id, raft.ServerAddress(address), previous, applyLimit)
 	case store.AddLearner:
-		future = s.raft.AddNonvoter(id, raft.ServerAddress(address), c.At, applyLimit)
+		future = s.raft.AddNonvoter(id, raft.ServerAddress(address), previous, applyLimit)
 	case store.Demote:
-		future = s.raft.DemoteVoter(id, c.At, applyLimit)
+		future = s.raft.DemoteVoter(id, previous, applyLimit)
 	case store.Remove:
-		future = s.raft.RemoveServer(id, c.At, applyLimit)
+		future = s.raft.RemoveServer(id, previous, applyLimit)
 	default:
 		return store.NotDone(fmt.Sprintf("unknown change %q", change.Op))
 	}
 	return refusalOf(future.Error())
+}
+
+// previousIndex returns the index of the members to which the library is to restrict a change. Without one the library
+// lets a change wait for an earlier one. The node itself then refuses a request that has arrived late.
+func (s *server) previousIndex(at uint64) (uint64, error) {
+	if !s.habits.unindexedChanges {
+		return at, nil
+	}
+	members, err := s.Members()
+	if err != nil || members.At != at {
+		return 0, store.NotDone("the members have changed since the request")
+	}
+	return 0, nil
 }
 
 // refusalOf marks the errors that, as the library documents, leave no entry behind. After any other, such as
@@ -68,8 +86,12 @@ func refusalOf(err error) error {
 	return err
 }
 
-// Transfer returns when the other member leads, or when the library gives up.
+// Transfer returns when another member leads, or when the library gives up. If the library has chosen that member, the
+// operator may have to ask again.
 func (s *server) Transfer(_ context.Context, to uint64) error {
+	if s.habits.untargetedTransfer && rand.IntN(2) == 0 {
+		return refusalOf(s.raft.LeadershipTransfer().Error())
+	}
 	address, err := s.listen.To(to)
 	if err != nil {
 		return store.NotDone(err.Error())

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/systems/library/store"
@@ -25,10 +26,15 @@ const (
 type server struct {
 	raft      *raft.Raft
 	state     *machine
+	logs      raft.LogStore
 	snapshots raft.SnapshotStore
 	listen    store.Links // addresses in the configuration of the members
 	forwards  store.Links // addresses for forwarded requests
 	http      *http.Client
+	habits    *habits
+	transport *watchedTransport
+	// barrier is the last one that has succeeded, or nil.
+	barrier atomic.Pointer[position]
 }
 
 // leader answers forwarded requests, which are not forwarded again.
@@ -36,8 +42,8 @@ type leader struct{ *server }
 
 // Do executes a command on the leader, or forwards it there. Whether this node leads is for the library to decide: to
 // ask for its state first would hide what the library does with a command that arrives as the state changes.
-func (s *server) Do(ctx context.Context, _ store.Command, encoded []byte) (store.Result, error) {
-	result, err := s.apply(encoded)
+func (s *server) Do(ctx context.Context, c store.Command, encoded []byte) (store.Result, error) {
+	result, err := s.execute(c, encoded)
 	if errors.Is(err, raft.ErrNotLeader) {
 		return s.forward(ctx, encoded)
 	}
@@ -45,15 +51,35 @@ func (s *server) Do(ctx context.Context, _ store.Command, encoded []byte) (store
 }
 
 // Do executes a command, and does not forward it.
-func (l leader) Do(_ context.Context, _ store.Command, encoded []byte) (store.Result, error) {
-	result, err := l.apply(encoded)
+func (l leader) Do(_ context.Context, c store.Command, encoded []byte) (store.Result, error) {
+	result, err := l.execute(c, encoded)
 	return result, refusalOf(err)
+}
+
+// execute executes a command if this node leads.
+func (s *server) execute(c store.Command, encoded []byte) (store.Result, error) {
+	switch {
+	case s.awaitsBackup():
+		return store.Result{}, s.refusalWithoutBackup()
+	case c.Op == "get" && s.habits.reads != "log":
+		return s.read(c.Key)
+	}
+	return s.apply(encoded)
+}
+
+// refusalWithoutBackup returns the error of a node whose state machine lacks the backup.
+func (s *server) refusalWithoutBackup() error {
+	if s.raft.State() != raft.Leader {
+		return raft.ErrNotLeader
+	}
+	return store.NotDone("the backup is not restored yet")
 }
 
 // apply appends a command to the log, and returns its result once the command is committed.
 func (s *server) apply(encoded []byte) (store.Result, error) {
 	future := s.raft.Apply(encoded, applyLimit)
 	if err := future.Error(); err != nil {
+		s.logForeignTerm(future, raft.LogCommand, encoded)
 		return store.Result{}, err
 	}
 	result, ok := future.Response().(store.Result)
@@ -94,6 +120,7 @@ func (s *server) forward(ctx context.Context, encoded []byte) (result store.Resu
 
 // Status returns what the library reports.
 func (s *server) Status() store.Status {
+	s.transport.logStuck()  // the checker asks all the time
 	stats := s.raft.Stats() // releases before v1.7 report the term only here
 	number := func(name string) uint64 {
 		n, _ := strconv.ParseUint(stats[name], 10, 64) // it is one

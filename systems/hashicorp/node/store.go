@@ -12,11 +12,33 @@ import (
 // machine adapts the store to the library's interface of a state machine.
 type machine struct {
 	*store.Store
+	stalls  *store.Stalls
 	members atomic.Pointer[store.Members] // nil before the first entry with members is applied
 }
 
 // Apply applies an entry.
-func (m *machine) Apply(l *raft.Log) any { return m.Store.Apply(l.Index, l.Data) }
+func (m *machine) Apply(l *raft.Log) any {
+	m.stalls.Wait()
+	return m.Store.Apply(l.Index, l.Data)
+}
+
+// batchingMachine gets several entries at once, among them those with members.
+type batchingMachine struct{ *machine }
+
+// ApplyBatch applies entries.
+func (m batchingMachine) ApplyBatch(logs []*raft.Log) []any {
+	results := make([]any, len(logs))
+	for i, l := range logs {
+		switch l.Type {
+		case raft.LogCommand:
+			results[i] = m.Apply(l)
+		case raft.LogConfiguration:
+			m.StoreConfiguration(l.Index, decodeConfiguration(l.Data))
+		default: // the library's documentation reserves the right to pass other types
+		}
+	}
+	return results
+}
 
 // StoreConfiguration applies an entry with the members of the cluster.
 func (m *machine) StoreConfiguration(index uint64, c raft.Configuration) {
@@ -34,7 +56,7 @@ func membersOf(index uint64, c raft.Configuration) *store.Members {
 // Snapshot copies the store.
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	data, err := m.Store.Snapshot()
-	return snapshot(data), err
+	return snapshot{data, m.stalls}, err
 }
 
 // Restore replaces the store by a snapshot.
@@ -44,14 +66,19 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+	defer m.logRollback(m.Applied())
 	return m.Store.Restore(data)
 }
 
-type snapshot []byte
+type snapshot struct {
+	data   []byte
+	stalls *store.Stalls
+}
 
 // Persist writes a snapshot.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
-	if _, err := sink.Write(s); err != nil {
+	s.stalls.Wait()
+	if _, err := sink.Write(s.data); err != nil {
 		_ = sink.Cancel() // the first error is returned
 		return err
 	}

@@ -5,6 +5,7 @@
 package store
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -36,6 +37,9 @@ type entry struct {
 
 // Store is the state machine. It can be used concurrently.
 type Store struct {
+	// SnapshotBytes is the least size of a snapshot, which is padded with zeros. It must not change.
+	SnapshotBytes int
+
 	mu      sync.Mutex
 	keys    map[string]entry
 	applied uint64 // index of the last command
@@ -88,6 +92,13 @@ func (s *Store) Get(key string) Result {
 	return Result{Found: found, Value: old.Value, Index: old.Index}
 }
 
+// Applied returns the index of the last command.
+func (s *Store) Applied() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.applied
+}
+
 // State returns digests of the content and of the applied commands.
 func (s *Store) State() State {
 	s.mu.Lock()
@@ -109,11 +120,16 @@ type snapshot struct {
 func (s *Store) Snapshot() ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return json.Marshal(snapshot{s.applied, s.keys, s.log[:]})
+	data, err := json.Marshal(snapshot{s.applied, s.keys, s.log[:]})
+	return append(data, make([]byte, max(0, s.SnapshotBytes-len(data)))...), err
 }
 
 // Restore replaces the whole content by a snapshot.
 func (s *Store) Restore(data []byte) error {
+	if len(data) < s.SnapshotBytes {
+		return fmt.Errorf("restore a snapshot: it has only %d of %d bytes", len(data), s.SnapshotBytes)
+	}
+	data, _, _ = bytes.Cut(data, []byte{0}) // JSON has no zero
 	from := snapshot{Keys: make(map[string]entry)}
 	if err := json.Unmarshal(data, &from); err != nil {
 		return fmt.Errorf("restore a snapshot: %w", err)

@@ -1,0 +1,57 @@
+package harness
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/known/shipped"
+)
+
+func TestARunSavesTheShippedFindingsOfItsSystem(t *testing.T) {
+	for _, system := range []string{"hashicorp-raft", "etcd-raft", "dragonboat", "etcd", "nats", "raftnode"} {
+		plan := DefaultPlan()
+		plan.System = system
+		hasHint := mustResolve(t, plan).shippedHint() != ""
+		plan.Known = KnownFindings{shippedFindings}
+		resolved := mustResolve(t, plan)
+		if err := resolved.validateKnown(); err != nil {
+			t.Errorf("%s: %v", system, err)
+		}
+		entries := resolved.knownFindings()
+		if want := shipped.Of(system) != nil; len(entries) > 0 != want || hasHint != want || want == (system == "raftnode") {
+			t.Errorf("%s has %d entries, and a hint: %t", system, len(entries), hasHint)
+		}
+		resolved.applyDefaults()
+		saved := mustResolve(t, resolved.Plan)
+		if slices.Contains(saved.Known, shippedFindings) || !slices.Equal(saved.knownFindings(), entries) {
+			t.Errorf("%s saves %q", system, saved.Known)
+		}
+	}
+}
+
+func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
+	drawn := func(plan Plan) string {
+		space, err := plan.Space()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var all []string
+		for seed := range uint64(200) {
+			all = append(all, space.DrawHabits(seed)...)
+		}
+		slices.Sort(all)
+		return strings.Join(slices.Compact(all), " ")
+	}
+	plan := DefaultPlan()
+	plan.System = "etcd-raft"
+	plan.Settings = []string{"pre-vote=false"}
+	got := drawn(plan)
+	if !strings.Contains(got, "joint=explicit joint=implicit state-bytes") || strings.Contains(got, "joint=auto") {
+		t.Errorf("drawn: %s", got)
+	}
+	plan.NodeBinary = "node"
+	if got := drawn(plan); got != "" {
+		t.Errorf("drawn for a program that may lack the flags: %s", got)
+	}
+}

@@ -1,0 +1,35 @@
+# The library logs nothing for some of these bugs, so their lines come from systems/hashicorp/node/symptoms.go.
+known:
+  - name: hashicorp/raft 612, a stuck pipeline
+    kind: outage
+    log: 'the pipeline to \d+ has accepted no request'
+  - name: hashicorp/raft 695, an entry in the term of the next leader
+    kind: invariant-I7
+    match: 'appended an entry of term \d+ as leader of term'
+  - name: hashicorp/raft 695, what follows from that entry
+    kind: any
+    log: 'entry \d+ was appended in term \d+, which \d+ leads'
+  - name: hashicorp/raft 696, a transfer that outlasts its term
+    kind: outage
+    log: 'entering leader state.*\n(.*\n){0,40}(.*leadership transfer in progress\n(.*\n){0,5}){100}'
+  - name: hashicorp/raft 697, the same snapshot for ever
+    kind: outage
+    log: '(Installed remote snapshot\n(.*\n){0,3}.*failed to get previous log(.*\n){1,20}.*){10}'
+  - name: a candidate that keeps its leader
+    kind: outage
+    log: '(since we have a leader(.*\n){1,40}.*Election timeout reached(.*\n){1,40}.*){5}'
+  - name: a new voter that cannot be elected
+    kind: outage
+    log: '(since node is not (in configuration|a voter)(.*\n){1,40}.*Election timeout reached(.*\n){1,40}.*){5}'
+  - name: a falling term
+    kind: invariant-I5
+    log: 'the terms \d+ and \d+ are stored in a race'
+  - name: two leaders after a new member has got an old address
+    kind: two-leaders
+    log: 'voted in term \d+ without a configuration'
+  - name: a stale read after VerifyLeader
+    kind: stale-read
+    log: 'reads are confirmed by VerifyLeader'
+  - name: a late snapshot that replaces a newer state
+    kind: any
+    log: 'a snapshot took the state machine back'

@@ -1,0 +1,59 @@
+package library
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/clusters"
+)
+
+// Habits are the ways in which production programs differ in their use of a library. Each is a setting, and a flag of
+// the node with the same name. The first value is the default, and a value that is listed twice is drawn twice as
+// often.
+type Habits map[string][]string
+
+// sharedHabits are those of all nodes (store/habits.go). A large state is rare, because it makes a test much slower.
+// Its sizes exceed the window of a simulated connection, and the largest send buffer that Linux has by default.
+var sharedHabits = Habits{
+	"pre-vote":        {"true", "true", "true", "false", "mixed"},
+	"uneven-timeouts": {"false", "false", "true"},
+	"graceful-stop":   {"false", "true"},
+	"backlog":         {"0s", "0s", "0s", "0s", "1s", "4s", "4s"},
+	"state-bytes":     append(slices.Repeat([]string{"0"}, 45), "1500000", "1500000", "4500000"),
+}
+
+// AllHabits returns the habits of the library's node, with those that all nodes have.
+func (l Library) AllHabits() Habits {
+	all := maps.Clone(sharedHabits)
+	maps.Copy(all, l.Habits)
+	return all
+}
+
+// separateHabits returns the flags for the habits among settings, and the other settings. A default has no flag,
+// because a node that an earlier release of Capsize has built would reject it.
+func (l Library) separateHabits(settings []string) (flags, others []string) {
+	all := l.AllHabits()
+	chosen := make(map[string]string)
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		if all[name] == nil {
+			others = append(others, setting)
+		} else {
+			chosen[name] = value
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(chosen)) {
+		if chosen[name] != all[name][0] {
+			flags = append(flags, "-"+name+"="+chosen[name])
+		}
+	}
+	return flags, others
+}
+
+// Process returns the command line of a node, with its habits.
+func (s *system) Process(c clusters.Cluster, node string) clusters.Process {
+	process := s.System.Process(c, node)
+	process.Argv = slices.Concat(process.Argv, s.habits)
+	return process
+}
