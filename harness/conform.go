@@ -1,14 +1,22 @@
 package harness
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
@@ -25,7 +33,7 @@ func Conform(
 	}
 	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(r *run, d *deploy.Deployment) (err error) {
 		if err := r.deploy(ctx, d, nemesis.Schedule{Seed: r.plan.Seed}); err != nil {
-			return err
+			return withLogs(ctx, err, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
 		}
 		findings, err = r.conform(ctx, d, report)
 		return err
@@ -35,6 +43,33 @@ func Conform(
 	}
 	ofChecks, err := resolved.conformChecks(ctx, report)
 	return append(findings, ofChecks...), err
+}
+
+// withLogs saves the logs of a cluster that did not start, and lets its error name their directory. The error itself
+// has only the last lines, which it may have shortened.
+func withLogs(ctx context.Context, err error, d *deploy.Deployment, runs string) error {
+	if d.Controller == nil {
+		return err
+	}
+	dir := filepath.Join(runs, "conform")
+	isSaved := false
+	for _, node := range d.Cluster.Nodes() {
+		var log strings.Builder
+		d.LogReader(node)(ctx, func(line string) { log.WriteString(secrets.Hide(line) + "\n") })
+		if log.Len() == 0 {
+			continue
+		}
+		path := filepath.Join(dir, node+".log")
+		saveErr := errors.Join(rundir.MakeRuns(runs), os.MkdirAll(dir, 0o755), rundir.WriteFile(path, []byte(log.String())))
+		if saveErr != nil {
+			return errors.Join(err, fmt.Errorf("save the log of %s: %w", node, saveErr))
+		}
+		isSaved = true
+	}
+	if !isSaved {
+		return err
+	}
+	return fmt.Errorf("%w\nthe complete logs are in %s", err, dir)
 }
 
 // conform tests the adapter of a system that serves.

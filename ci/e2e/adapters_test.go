@@ -26,8 +26,8 @@ func TestConformChecksAdapters(t *testing.T) {
 		"ours":  {[]string{"--system=raftnode"}, 0, []string{" guarantees kept, 0 broken, 0 untested"}},
 		"in Go": {[]string{"--system=example", "--node-binary=" + lines(t)}, 0, []string{"0 broken", "untested  leader-and-term"}},
 		"a store without persistence": {
-			[]string{"--system=command", "--system-file=" + absolute(t, "../../docs/examples/bully/bully.yaml")}, 1,
-			[]string{"BROKEN    data-stays", "required: acknowledged writes survive"},
+			[]string{"--system=command", "--system-file=" + absolute(t, "../../docs/examples/bully/bully.yaml")}, 0,
+			[]string{"untested  data-stays", "claims no durability"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

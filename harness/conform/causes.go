@@ -13,6 +13,7 @@ import (
 
 const (
 	readsGuarantee = "reads-see-writes"
+	dataGuarantee  = "data-stays"
 	nilGuarantee   = "nothing-is-nil"
 	// mainGuarantee stands for the guarantee of the workload that takes the place of registers.
 	mainGuarantee = "the main workload"
@@ -21,17 +22,17 @@ const (
 // breaksToo has, for a guarantee, the later ones whose tests cannot pass without it.
 var breaksToo = map[string][]string{
 	readsGuarantee: {
-		"compare-and-swap", "revisions", "data-stays", "fail-is-final", "paused-leader", "isolated-leader",
+		"compare-and-swap", "revisions", dataGuarantee, "fail-is-final", "paused-leader", "isolated-leader",
 		"large-values", "delete", "watch", "swap-is-atomic", mainGuarantee,
 	},
 	// These read a key whose write has failed, or that was deleted.
 	nilGuarantee:          {"one-request", "fail-is-final", "paused-leader", "isolated-leader", "delete", mainGuarantee},
-	mainGuarantee:         {"data-stays"},
+	mainGuarantee:         {dataGuarantee},
 	"links-are-used":      {"isolated-leader"},
 	"leader-and-term":     {"new-leader"},
 	"time-out-is-unknown": {"paused-leader"},
 	listGuarantee:         {"demote", "remove", "replace"},
-	"data-stays":          {"fail-is-final", "data-is-reached"},
+	dataGuarantee:         {"fail-is-final", "data-is-reached"},
 }
 
 // test tests a guarantee after those of the earlier findings. It is untested if one of them explains why it fails.
@@ -48,10 +49,17 @@ func (b *bench) test(ctx context.Context, g guarantee, earlier []Finding) (Outco
 	}
 	if b.isSilent {
 		b.outage = g.name
+	}
+	if g.name == dataGuarantee && b.Described && b.Storage == nil {
+		b.losesData = true
+		return result(Untested, "a system file without `data` claims no durability; %s", seen)
+	}
+	if b.isSilent {
 		return outcome, seen
 	}
 	for _, cause := range earlier {
-		lacks := cause.Outcome == Broken || cause.Guarantee == readsGuarantee && b.Model != ""
+		lacks := cause.Outcome == Broken || cause.Guarantee == readsGuarantee && b.Model != "" ||
+			cause.Guarantee == dataGuarantee && b.losesData
 		if lacks && slices.Contains(breaksToo[b.roleOf(cause.Guarantee)], b.roleOf(g.name)) {
 			return result(Untested, "its test needs %s, and fails without it: %s", cause.Guarantee, seen)
 		}

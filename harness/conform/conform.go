@@ -105,7 +105,7 @@ var ofRegisters = []string{"compare-and-swap", "revisions"}
 var withFaults = []guarantee{
 	{"time-out-is-unknown", "an operation returns at its deadline, and a write is then indeterminate", timeoutIsUnknown},
 	{"restart", "a killed node serves requests after a restart", restart},
-	{"data-stays", "acknowledged writes survive a kill and restart of all nodes", dataStays},
+	{dataGuarantee, "acknowledged writes survive a kill and restart of all nodes", dataStays},
 	{
 		"refused-is-fail", "a request that could not be sent, because the node is down, is a definite failure", refusedIsFail,
 	},
@@ -173,8 +173,9 @@ type bench struct {
 	keys         int
 	values       int64
 
-	isSilent bool   // a node did not serve when all were last waited for
-	outage   string // the guarantee whose test has left the cluster so; empty: none
+	losesData bool   // at a restart of all nodes, as its system file allows
+	isSilent  bool   // a node did not serve when all were last waited for
+	outage    string // the guarantee whose test has left the cluster so; empty: none
 }
 
 // key returns an unused key, unless the system has fixed ones.

@@ -205,7 +205,12 @@ const openTime = 50 * time.Millisecond
 func (a *adapter) Open(c clusters.Cluster, node string) (systems.KV, error) {
 	time.Sleep(openTime)
 	kv, err := a.System.Open(c, node)
-	return &faulty{KV: kv, bug: a.bug, store: a.store, connected: a.store.killed()}, err
+	f := &faulty{KV: kv, bug: a.bug, store: a.store, connected: a.store.killed()}
+	if a.bug == "(writes at another port)" && err == nil {
+		f.asked = kv
+		f.KV, err = a.System.Open(a.store, node)
+	}
+	return f, err
 }
 
 func (s *store) killed() int {
@@ -220,6 +225,7 @@ type faulty struct {
 	store     *store
 	connected int // number of kills before the client connected
 	swaps     int
+	asked     systems.KV // before each put, whatever it answers; may be nil
 }
 
 // Get fails once after a kill if the client keeps its connection.
@@ -244,6 +250,9 @@ func (f *faulty) CompareAndSwap(ctx context.Context, key string, expected, repla
 func (f *faulty) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
 	if f.bug == "ignores its deadline" {
 		ctx = context.WithoutCancel(ctx)
+	}
+	if f.asked != nil {
+		_, _ = f.asked.Get(ctx, "status")
 	}
 	if f.bug == "(asks first)" {
 		if _, err := f.KV.Get(ctx, key); ctx.Err() != nil {
@@ -324,7 +333,8 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 	var running sync.WaitGroup // the cases mostly wait, and t.Parallel would run only one on each processor
 	for bug, want := range map[string]struct{ promises, says string }{
 		"":                                  {"", ""},
-		"(asks first)":                      {"", ""}, // these three are right
+		"(asks first)":                      {"", ""}, // these four are right
+		"(writes at another port)":          {"", ""},
 		"(loses an answer)":                 {"", ""},
 		"(keeps its connection)":            {"", ""},
 		"own memory":                        {"reads-see-writes", "n1 acknowledged 7000001, but then n2 returned null"},

@@ -1,6 +1,7 @@
 package conform
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -317,6 +318,7 @@ func oneRequest(ctx context.Context, b *bench) (Outcome, string) {
 	first := 0 // answers to what the client asks before it writes, such as which node leads
 	return retry(ctx, func() (Outcome, string, error) {
 		key, before, after := b.key(), b.value(), b.value()
+		showsKeys := b.relays.seek(key)
 		if _, err := c.put(ctx, key, before); err != nil { // opens the connection
 			return "", "", fmt.Errorf("put: %w", err)
 		}
@@ -334,6 +336,12 @@ func oneRequest(ctx context.Context, b *bench) (Outcome, string) {
 				"clients and nodes have no effect", node), nil
 		case attempts > 1:
 			return Kept, fmt.Sprintf("the client reports %d attempts", attempts), nil
+		case showsKeys() && !bytes.Contains(lost.request, []byte(key)):
+			first++
+			return "", "", errors.New("only a request before the put lost its answer")
+		case !showsKeys() && (err == nil || lost.again):
+			return Warning, "the client went on after an answer was dropped. It has retried the put, unless that was the " +
+				"answer to another request: no key was seen at the address of Dial, so puts are encoded or go elsewhere", nil
 		case err == nil:
 			return Broken, "the answer to a put was dropped, but the client reports success: it retried without reporting " +
 				"the attempts (systems.ClientCapabilities.Attempts). Disable retries", nil

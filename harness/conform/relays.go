@@ -16,6 +16,8 @@ type relays struct {
 	listeners map[string]net.Listener // by the address of the node
 	open      map[net.Conn]bool
 	drop      drop
+	sought    []byte // see [relays.seek]
+	isFound   bool
 	closed    bool
 	running   sync.WaitGroup
 }
@@ -31,8 +33,9 @@ type drop struct {
 
 // loss is the result of dropping an answer.
 type loss struct {
-	answer bool // an answer was dropped
-	again  bool // the client sent the same request again
+	answer  bool   // an answer was dropped
+	again   bool   // the client sent the same request again
+	request []byte // whose answer that was
 }
 
 func newRelays(c clusters.Cluster) *relays {
@@ -129,10 +132,23 @@ func (r *relays) dropAnswer(pass int) {
 	r.drop = drop{armed: true, pass: pass}
 }
 
+// seek returns a function that reports whether a client has sent a text through a proxy since.
+func (r *relays) seek(text string) (isFound func() bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sought, r.isFound = []byte(text), false
+	return func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return r.isFound
+	}
+}
+
 // record records what a client sends. It returns true.
 func (r *relays) record(data []byte, from net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.isFound = r.isFound || len(r.sought) > 0 && bytes.Contains(data, r.sought)
 	switch {
 	case r.drop.armed:
 		r.drop.request = append(r.drop.request, data...)
@@ -162,7 +178,8 @@ func (r *relays) dropsAnswer(near net.Conn) bool {
 func (r *relays) result() loss {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := loss{r.drop.conn != nil, len(r.drop.request) > 0 && bytes.Contains(r.drop.later, r.drop.request)}
+	again := len(r.drop.request) > 0 && bytes.Contains(r.drop.later, r.drop.request)
+	l := loss{answer: r.drop.conn != nil, again: again, request: r.drop.request}
 	r.drop = drop{}
 	return l
 }

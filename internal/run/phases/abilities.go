@@ -35,14 +35,20 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 		lack := whyNoEmergency(name, can)
 		return SystemAbility(name, lack == "", system+" "+lack)
 	}
+	removal := func(name string) faultspec.Ability {
+		return ability(name, removes, "has no interface to remove a member", "`members` with `list` and `remove`")
+	}
+	running := removal(schedule.RunningRemoved)
+	if removes {
+		running = SystemAbility(schedule.RunningRemoved, can.RemovedMayRun, system+" needs a removed node to be stopped")
+	}
 	return []faultspec.Ability{
 		emergency(schedule.Restores), emergency(schedule.Rebuilds),
 		ability(schedule.AppliedStates, can.State != nil, "does not report its state", "`state`"),
 		ability(schedule.Membership, members, "has no interface for membership changes", "`members`"),
 		SystemAbility(schedule.JointMembership, members && !can.SingleChanges, system+" changes one member at a time"),
 		ability(schedule.Demotion, demotes, "cannot demote a voter", "`members` with `demote` and `promote`"),
-		ability(schedule.Removal, removes, "has no interface to remove a member", "`members` with `list` and `remove`"),
-		SystemAbility(schedule.RunningRemoved, removes && can.RemovedMayRun, system+" needs a removed node to be stopped"),
+		removal(schedule.Removal), running,
 		ability(schedule.Learners, addsLearners, "cannot add a learner", "`members.add-learner`"),
 		ability(schedule.Promotion, demotes || addsLearners, "has no learners", "`members` with `promote`"),
 		ability(schedule.Transfers, members && !limits.NoTransfer, "has no interface to transfer its leadership",
