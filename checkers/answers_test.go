@@ -16,7 +16,7 @@ func TestANodeThatAnswersIsNotCalledSilent(t *testing.T) {
 		says             string
 	}{
 		"no answer":   {"context deadline exceeded", false, Invalid, Valid, "n1 did not answer within 10s"},
-		"an error":    {"500 Internal Server Error: 7", false, Invalid, Valid, "only with errors for 10s after the last heal (the last of n1 begins with \"500"},
+		"an error":    {"500 Internal Server Error: 7", false, Invalid, Valid, "only with errors for 10s after the last heal (the last error of n1: \"500"},
 		"its timeout": {"504 Gateway Timeout", false, Invalid, Valid, "n1 answered only with errors"},
 		"too long":    {"the answer was cut off", true, Unknown, Unknown, "the answers of n1 to the final reads were too long"},
 	} {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
@@ -15,7 +16,7 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	plan := DefaultPlan()
 	plan.Nodes = rule.Size()
 	plan.Seed = seed
-	plan.TimeLimit = scriptTimeLimit
+	plan.TimeLimit = 2 * time.Minute
 	plan.RecoveryLimit = drawnRecoveryLimit
 	plan.MinOK = 1
 	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection, Resets: true}
@@ -57,7 +58,7 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 				}
 				reach := rule.ReachIn(run.history)
 				why = reach.Why
-				if why == "" && rule.Situation != "" && rule.ReachAt(run.history, scriptTimeLimit, true).Why != "" && !snapshots {
+				if why == "" && rule.Situation != "" && rule.ReachAt(run.history, 2*time.Minute, true).Why != "" && !snapshots {
 					t.Fatalf("seed %d: the script has not confirmed its situation", seed)
 				}
 				if why == "" {

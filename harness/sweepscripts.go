@@ -6,15 +6,13 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// The times of a script on reference nodes. Most scripts end after a tenth of the limit.
-const (
-	simulatedElection = 750 * time.Millisecond
-	scriptTimeLimit   = 2 * time.Minute
-)
+// simulatedElection is about how long reference nodes take to replace a leader.
+const simulatedElection = 750 * time.Millisecond
 
 // choosesTests reports whether the user has left it to the sweep what its tests do.
 func (s *Sweep) choosesTests() bool {
@@ -68,12 +66,12 @@ func (s *Sweep) scripted(rule rules.Rule, seed uint64) (*Simulation, error) {
 	if s.IsSet == nil || !s.set()[plankey.Nodes] || !slices.Contains(rule.Sizes(), plan.Nodes) {
 		plan.Nodes = rule.Size()
 	}
-	plan.TimeLimit = scriptTimeLimit
+	script, limit := checklist.Script(rule, simulatedElection, true)
+	plan.TimeLimit = limit
 	plan.MinOK = 1
 	if s.IsSet == nil || !s.set()[plankey.RecoveryLimit] {
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
-	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection, Resets: true}
 	return RunOptions{Faults: &schedule.Schedule{Script: script}}.NewSimulation(plan)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports/causes"
+	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
 // Cause returns the likely cause of an invalid run; none for another verdict.
@@ -26,10 +27,34 @@ func (r *Run) Cause() causes.Cause {
 	if at < 0 {
 		return c
 	}
-	if crash := r.crashOf(&r.Results[at]); crash != nil && crash.Place() != "" {
-		c.LookAt = strings.TrimSuffix(crash.Place()+", and at "+c.LookAt, ", and at ")
+	place := ""
+	if crash := r.crashOf(&r.Results[at]); crash != nil {
+		place = crash.Place()
+	}
+	if place == "" && c.LookAt != "" {
+		place = r.printerOfExit(&r.Results[at])
+	}
+	if place != "" {
+		c.LookAt = strings.TrimSuffix(place+", and at "+c.LookAt, ", and at ")
 	}
 	return c
+}
+
+// printerOfExit describes the place of a crash without a stack by its message; "" if the result has no such crash.
+func (r *Run) printerOfExit(result *checkers.Result) string {
+	e, isOfExits := result.Evidence.(*checkers.ExitsEvidence)
+	if !isOfExits {
+		return ""
+	}
+	at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
+	if at < 0 {
+		return ""
+	}
+	line, _ := checkers.CauseOf(tailOf(e.Ends[at]))
+	if line == "" {
+		return ""
+	}
+	return `the code that prints "` + safeLine(excerpt.Untimed(line), 80) + `"`
 }
 
 const findingAbove = "the finding above"

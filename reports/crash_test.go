@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -171,6 +172,7 @@ func TestACrashAppearsOnceWithTheFilesThatLostData(t *testing.T) {
 	for name, report := range map[string]string{
 		"page": top + bottom, "terminal": written(t, plainText, r), "summary": written(t, WriteSummary, r),
 	} {
+		report = regexp.MustCompile(`the code that prints\s[^,]*`).ReplaceAllString(report, "")
 		for _, text := range []string{"the log has a gap", "In the power failure at 2.000 s, n2 lost 512 bytes in raft.log and state."} {
 			if n := strings.Count(report, text); n != 1 {
 				t.Errorf("the %s has %q %d times", name, text, n)

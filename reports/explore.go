@@ -50,6 +50,7 @@ type Exploration struct {
 	Failures    []Failure    `json:"failures,omitempty"`
 	Undecided   []Undecided  `json:"undecided,omitempty"`
 	Coverage    Coverage     `json:"coverage"`
+	Warnings    []string     `json:"warnings,omitempty"` // what is alarming, although it proves no violation
 	Notes       []string     `json:"notes,omitempty"`
 	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
 	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
@@ -318,6 +319,10 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	t.line("")
 	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
+	if len(e.Warnings) > 0 {
+		t.line("")
+		t.warnings(e.Warnings)
+	}
 	for i, f := range e.Failures {
 		t.failure(i+1, f)
 	}
@@ -334,6 +339,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	e = mask.Record(e)
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
+	writeWarnings(&b, e.Warnings)
 	b.WriteString("\n")
 	for i, f := range e.Failures {
 		fmt.Fprintf(&b, "%d. **%s**\n", i+1, markdown(f.Title, 200))

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // A failure of a system with several Raft groups is explained as if the system had only the group that failed.
@@ -35,36 +35,9 @@ func (r *Run) inGroup(group string) *Run {
 		return r
 	}
 	own := *r
-	if split := histories.SplitGroups(r.History); len(split.Names()) > 0 {
-		own.History = split.Events(group)
-		own.happened = nil
-		if members, _ := split.Voters(group); len(members) > 0 {
-			own.Nodes = members
-		}
-	}
-	isOwn := func(other string) bool {
-		return other == "" || histories.GroupName(other) == histories.GroupName(group)
-	}
-	own.Results = nil
-	for _, result := range r.Results {
-		switch e := result.Evidence.(type) {
-		case *checkers.InvariantsEvidence:
-			part := *e
-			part.Report.Violations = lists.Filter(e.Report.Violations, func(v invariants.Violation) bool {
-				return isOwn(v.Group)
-			})
-			result.Evidence = &part
-		case *checkers.LeadersEvidence:
-			part := *e
-			part.Conflicts = lists.Filter(e.Conflicts, func(c checkers.LeaderConflict) bool { return isOwn(c.Group) })
-			result.Evidence = &part
-		default:
-			if result.Verdict != checkers.Valid && !isOwn(result.Group) {
-				continue
-			}
-		}
-		own.Results = append(own.Results, result)
-	}
+	own.History, own.Nodes = evidence.HistoryOfGroup(group, r.History, r.Nodes)
+	own.Results = evidence.ResultsOfGroup(group, r.Results)
+	own.happened = nil
 	return &own
 }
 

@@ -155,7 +155,7 @@ func TestHostileTextDoesNotDriveTheTerminal(t *testing.T) {
 		}
 	}
 	lines := strings.Split(written(t, plainText, hostileRun("a\nVALID  b")), "\n")
-	if !slices.Contains(lines, "INVALID  Non-linearizable read on n1 or n3 during the a VALID b fault on a VALID b") || slices.Contains(lines, "VALID  b") {
+	if !slices.Contains(lines, "INVALID  Non-linearizable read on n1 or n3") || slices.Contains(lines, "VALID  b") {
 		t.Errorf("the text has a line of the run: %q", lines)
 	}
 }

@@ -37,6 +37,7 @@ func (r *Run) masked() *Run {
 	}
 	shown.Title = hide(shown.Title)
 	shown.Harness = secrets.Rewrite(r.Harness, hide)
+	shown.Warnings = secrets.Rewrite(r.Warnings, hide)
 	shown.Notes = secrets.Rewrite(r.Notes, hide)
 	shown.Advice = secrets.Rewrite(r.Advice, hide)
 	shown.Conditions = secrets.Rewrite(r.Conditions, hide)

@@ -43,7 +43,8 @@ type Run struct {
 	Title, Kind string      // of a failure; empty: those of [TitleOf]
 	Headline    string      // one sentence
 	Harness     []string    // what failed in the harness itself
-	Notes       []string    // warnings for the reader
+	Warnings    []string    // what is alarming about the system, although it proves no violation
+	Notes       []string    // what a reader must know to interpret the results
 	Advice      []string    // those of Notes that say what to correct in the system file
 	Conditions  []Condition // of the plan, without which shrinking has tried the test
 	Hint        string      // how to go past the violation; it has several lines

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
 )
 
 // Checklist has the rules of Raft that an exploration has tested with scripts.
@@ -84,12 +85,15 @@ func (c Checklist) Count(result RuleResult) int {
 
 // String counts the rules by their results.
 func (c Checklist) String() string {
-	results := []RuleResult{RuleHeld, RuleViolated, RuleNotReached, RuleNotApplicable}
-	counts := lists.Map(results, func(r RuleResult) string { return fmt.Sprint(c.Count(r), " ", r.words()) })
-	if unconfirmed := lists.Filter(c, Rule.isUnconfirmed); len(unconfirmed) > 0 {
-		counts[0] += fmt.Sprintf(" (%d unconfirmed)", len(unconfirmed))
+	var count checklist.Count
+	for _, r := range c {
+		line := checklist.Line{Result: checklist.Result(r.Result)}
+		if r.isUnconfirmed() {
+			line.Why = string(r.Observed)
+		}
+		count.Add(line)
 	}
-	return plural(len(c), "rule") + ": " + strings.Join(counts, ", ")
+	return count.String()
 }
 
 // byTopic returns the rules of each topic, in the order in which the topics first occur.

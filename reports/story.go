@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/reports/causes"
 )
 
 // failureStory returns the steps that have led to the violation of an invalid run. It may have none.
@@ -18,9 +19,15 @@ func (r *Run) failureStory() story.Story {
 		return story.Story{}
 	}
 	cause := r.Cause()
-	failure := story.Failure{Result: *result, Title: r.Title, Mechanism: cause.Mechanism, At: evidence.Untimed}
+	failure := story.Failure{
+		Result: *result, Title: r.Title, Mechanism: cause.Mechanism, At: evidence.Untimed,
+		Node: cause.Node, Origin: cause.Origin,
+	}
 	if cause.Checker == result.Checker {
 		failure.At = cause.At
+	}
+	if all := evidence.Violations([]checkers.Result{*result}); len(all) > 0 && cause.Mechanism == evidence.DeniedWrite {
+		failure.Denied, _ = causes.HiddenWrite(all[0], r.History)
 	}
 	return story.Tell(r.inGroup(r.shownGroup(result)).timeline(), failure)
 }

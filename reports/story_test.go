@@ -46,7 +46,7 @@ func execute(t *testing.T, statements string) *Run {
 	for i := range x.History {
 		x.History[i].Index = i
 	}
-	all := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(checkers.Leaders)}
+	all := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(checkers.Leaders), &checkers.Exits{NoSetup: true}}
 	x.Results = checkers.JudgeAll(t.Context(), &checkers.Run{Nodes: x.Nodes, History: x.History}, all)
 	x.Title, x.Kind = TitleOf(&x.Run)
 	return &x.Run
@@ -81,6 +81,24 @@ func (x *execution) do(id int, words []string) {
 		f := histories.Fault{ID: id, Name: verb, Nodes: []string{node}}
 		fault(f, histories.TookEffect, at)
 		fault(f, histories.Healed, time.Duration(number(3))*time.Millisecond)
+	case "torn", "remove": // likewise
+		f := histories.Fault{ID: id, Name: verb, Nodes: []string{node}}
+		if verb == "torn" {
+			f.Name, f.Params = "disk", map[string]string{"kind": "torn-last"}
+		}
+		fault(f, histories.TookEffect, at)
+		fault(f, histories.Heal, time.Duration(number(3))*time.Millisecond)
+	case "installed", "taken", "sent":
+		x.History = append(x.History, histories.Event{
+			Time: at, Since: at, Process: histories.Observer, Type: histories.Info, F: evidence.SnapshotEvent, Key: verb,
+			Node: node, Error: "snapshot " + verb,
+		})
+	case "exits": // with the rest as its last words
+		exit := &histories.Exit{Code: 1, Tail: []string{strings.Join(words[3:], " ")}}
+		x.History = append(x.History, histories.Event{
+			Time: at, Process: histories.Observer, Type: histories.Info, F: histories.Exited, Node: node, Exit: exit,
+			Error: node + " exited", Status: new(histories.Status),
+		})
 	case "stored", "synced", "gone":
 		for one := range strings.SplitSeq(node, ",") {
 			x.observe(one, keyscan.Kind(verb), number(3), at)
@@ -98,16 +116,19 @@ func (x *execution) observe(node string, kind keyscan.Kind, key int64, at time.D
 func (x *execution) request(process int, verb, node string, key follow.Key, call, until time.Duration) {
 	value := histories.Int(int64(key))
 	invoke := histories.Event{Time: call, Process: process, Type: histories.Invoke, F: "read", Key: key.String(), Node: node}
-	invoke.Final = verb == "finally-misses"
+	invoke.Final = strings.HasPrefix(verb, "finally-")
 	if verb == "acknowledges" || verb == "accepts" {
 		invoke.F, invoke.Value = "write", value
+	}
+	if verb == "deletes" {
+		invoke.F = "delete"
 	}
 	answer := invoke
 	answer.Time, answer.Type = until, histories.OK
 	switch verb {
 	case "accepts":
 		answer.Type = histories.Info
-	case "returns":
+	case "returns", "finally-returns":
 		answer.Value = value
 	}
 	x.History = append(x.History, invoke, answer)
@@ -161,11 +182,11 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a voter follows the old leader": {
 			"50 isolate n1; 90 leads n2 2; " + committed + "300 isolate n1; 900 leads n2 3" + missedByN2, evidence.OldLeaderAccepted,
-			"n2 had already won term 2", "n1 acknowledges",
+			"n2 had already won term 2", "n3 accepts a write of the leader of an old term",
 		},
 		"a second leader that no poll shows": {
 			"30 follows n1 2; 50 leads n2 2; 120 kill n3 150; " + committed + "900 leads n2 3" + missedByN2, evidence.ForgottenVote,
-			"n3 restarted after its crash", "n1 serves in term 2, which has a second leader",
+			"n3 restarted after its crash", "n3 restarts",
 		},
 		"no fsync": {
 			committed + "230 power-failure n3 400; 240 gone n3 1; 300 isolate n1; 900 leads n2 2" + missedByN2, evidence.Unsynced,
@@ -177,7 +198,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a buffer": {
 			"100 isolate n2; 200 acknowledges n1 1 220; 210 stored n1 1; 230 kill n3 400; 900 leads n2 2" + missedByN2,
-			evidence.LostAtRestart, "n3 could have received it", "n2 answers",
+			evidence.LostAtRestart, "n3 could have received it", "n3 restarts",
 		},
 		"a follower truncates": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 300 gone n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
@@ -285,7 +306,7 @@ func TestTheCauseOfAStallIgnoresANodeThatIsCutOff(t *testing.T) {
 			t.Errorf("%s: %+v", statements, c)
 		}
 	}
-	wants(t, written(t, plainText, r), "✗ n3 is cut off. No operation succeeds at n1 and n2")
+	wants(t, written(t, plainText, r), "✗ Since 0.100 s, n3 is cut off. No operation succeeds at n1 and n2")
 }
 
 func TestThePanelsShowRolesLinksAndCopies(t *testing.T) {

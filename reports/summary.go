@@ -24,6 +24,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 	if explanation := r.explanationBelowProof(); explanation != "" {
 		fmt.Fprintf(&b, "\nReason: %s\n", markdown(explanation, 1000))
 	}
+	writeWarnings(&b, r.Warnings)
 	if cause := r.furtherCause(); cause != "" {
 		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
 	}
@@ -199,4 +200,10 @@ func fenceFor(s, fence string) string {
 		fence += "`"
 	}
 	return fence
+}
+
+func writeWarnings(b *strings.Builder, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintf(b, "\n**Warning:** %s\n", markdown(warning, 500))
+	}
 }

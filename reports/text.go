@@ -99,6 +99,7 @@ func (t *terminal) everything(r *Run) {
 	}
 	t.verdict(r.Verdict, r.heading())
 	t.line("")
+	t.warnings(r.Warnings)
 	t.setup(r)
 	if proof := r.proof(); proof != "" {
 		t.line("%s\n", proof)
@@ -158,6 +159,16 @@ func (t *terminal) failure(number int, f Failure) {
 		t.item(field.Key, field.Value)
 	}
 	t.hint(f.Hint)
+}
+
+// warnings writes what is alarming, and an empty line after it.
+func (t *terminal) warnings(warnings []string) {
+	for _, warning := range warnings {
+		t.line("  %s  %s", t.paint(yellow, "warning"), short(printable(oneLine(warning)), 500))
+	}
+	if len(warnings) > 0 {
+		t.line("")
+	}
 }
 
 // setup writes the mistakes of the system file that a run has shown.

@@ -14,24 +14,19 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-const (
-	// scriptElections is the time limit of a script, in elections. Most end after a tenth of it.
-	scriptElections = 120
-	// heldPerUnreached is how many rules must hold for each one that is not reached, as in checker rules.
-	heldPerUnreached = 3
+const statusAdvice = "a method Status of the server with its role and term (see simulation.Reporter)"
 
-	statusAdvice = "a method Status of the server with its role and term (see simulation.Reporter)"
-)
-
-// checklist counts the results of the rules.
-type checklist struct {
-	held, unreached int
-	foundExpected   bool
+// ruleResults has the results of the rules so far.
+type ruleResults struct {
+	checklist.Count
+	warnings      []string
+	foundExpected bool
 }
 
 // testRules runs the script of each rule in a subtest.
@@ -40,7 +35,7 @@ func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	if !checkSetup(t, *plan, start) {
 		return
 	}
-	plan.checklist = new(checklist)
+	plan.checklist = new(ruleResults)
 	for _, rule := range rules.All {
 		if plan.checklist.foundExpected {
 			return
@@ -48,6 +43,7 @@ func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 		t.Run(rule.Name, func(t *testing.T) {
 			scripted := plan.withScript(rule)
 			if lack := scripted.lackFor(rule); lack != "" {
+				plan.checklist.Add(checklist.Line{Result: checklist.NotApplicable})
 				t.Skip("not applicable: " + lack)
 			}
 			t.Logf("%s (%s)", rule.Statement, rule.Section)
@@ -55,15 +51,19 @@ func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 		})
 	}
 	isSearch := os.Getenv(simulatorVariable) == "" && os.Getenv(seedVariable) == ""
-	switch c := plan.checklist; {
-	case !isSearch || t.Failed() || c.foundExpected:
+	results := plan.checklist
+	switch {
+	case !isSearch || t.Failed() || results.foundExpected:
 	case plan.Expect != "":
 		t.Errorf("%s found no violation of a rule, but was expected to", plan.Expect)
-	case c.held < heldPerUnreached*c.unreached:
-		t.Errorf("too few rules were reached: %d held, and %d were not reached; -v says why, and Plan.Election may help",
-			c.held, c.unreached)
+	case results.Count == (checklist.Count{}): // -run has selected none
+	case !results.IsEnough():
+		t.Errorf("too few rules were reached: %s; -v says why, and Plan.Election may help", results.Count)
 	default:
-		t.Logf("%d rules held, and %d were not reached", c.held, c.unreached)
+		t.Log(results.Count)
+	}
+	for _, warning := range results.warnings {
+		t.Log("warning: " + warning)
 	}
 }
 
@@ -72,8 +72,9 @@ func (p Plan) withScript(rule rules.Rule) *Plan {
 	election := cmp.Or(p.Election, assumed.Election)
 	p.Nodes = cmp.Or(p.given.Nodes, rule.Size())
 	p.Seeds = cmp.Or(p.given.Seeds, 1)
-	p.TimeLimit = cmp.Or(p.given.TimeLimit, max(2*time.Minute, scriptElections*election))
-	p.Schedule = &schedule.Schedule{Script: &schedule.Script{Rule: rule.Name, Election: election, Resets: true}}
+	script, limit := checklist.Script(rule, election, true)
+	p.TimeLimit = cmp.Or(p.given.TimeLimit, limit)
+	p.Schedule = &schedule.Schedule{Script: script}
 	return &p
 }
 
@@ -105,26 +106,44 @@ func (p *Plan) reachIn(history []histories.Event) *rules.Reach {
 func (s *searching) finishRule(failure message) {
 	s.t.Helper()
 	list := s.plan.checklist
-	switch reach := s.undecided.Reach; {
+	list.warnings = append(list.warnings, s.tally.Warnings()...)
+	switch {
 	case failure.Checker != "" && s.plan.Expect != "":
 		list.foundExpected = failure.Checker == s.plan.Expect
 		s.t.Logf("violated:\n%s", failure.Failure)
+		return
 	case failure.Failure != "":
+		rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
+		if failure.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Kind}) {
+			s.t.Log("the run has failed, but not by what this rule forbids")
+		}
 		s.t.Fatal(s.explain(failure))
-	case s.tally.Count(tally.Passed) > 0 && s.passed.Reach.Unobserved != "":
-		list.held++
-		s.t.Log("held, but its situation is unconfirmed: " + s.passed.Reach.Unobserved)
-	case s.tally.Count(tally.Passed) > 0:
-		list.held++
-		s.t.Log("held: " + strings.Join(s.passed.Reach.Evidence, "; "))
-	case reach != nil && reach.NoSnapshot:
-		s.t.Skip("not applicable: no snapshot was observed for a node that had missed many writes")
-	case reach != nil && reach.Unfit:
-		s.t.Skip("not applicable: " + reach.Why)
-	default:
-		list.unreached++
-		s.t.Skip("not reached: " + cmp.Or(s.undecided.Why, "the time has ended: raise -timeout or Budget"))
 	}
+	line, reach := s.ruleLine()
+	list.Add(line)
+	switch {
+	case line.Result == checklist.Held && line.Why != "":
+		s.t.Log("held, but its situation is unconfirmed: " + line.Why)
+	case line.Result == checklist.Held:
+		s.t.Log("held: " + strings.Join(reach.Evidence, "; "))
+	case reach.NoSnapshot:
+		s.t.Skip("not applicable: no snapshot was observed for a node that had missed many writes")
+	default:
+		s.t.Skip(strings.ReplaceAll(string(line.Result), "-", " ") + ": " + line.Why)
+	}
+}
+
+// ruleLine returns the result of a rule without a violation. One seed is enough for it to hold, unless another has
+// seen what it forbids.
+func (s *searching) ruleLine() (checklist.Line, rules.Reach) {
+	if s.forbidden != nil {
+		return checklist.LineOf(*s.forbidden, "", false), *s.forbidden
+	}
+	if s.tally.Count(tally.Passed) > 0 {
+		return checklist.LineOf(*s.passed.Reach, "", false), *s.passed.Reach
+	}
+	reach := *cmp.Or(s.undecided.Reach, new(rules.Reach))
+	return checklist.LineOf(reach, cmp.Or(s.undecided.Why, "the time has ended: raise -timeout or Budget"), false), reach
 }
 
 // awaitTerm waits until the first node reports a term, because a script would conclude that the server has none.

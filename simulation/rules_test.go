@@ -1,9 +1,12 @@
 package simulation
 
 import (
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
@@ -29,5 +32,20 @@ func TestARuleAppliesOnlyIfTheClusterHasItsSizeAndFaults(t *testing.T) {
 	}
 	if _, err := (Plan{Rules: true, Explore: true}).forTest(); err == nil {
 		t.Error("Rules is accepted together with Explore")
+	}
+}
+
+func TestAChecklistInWhichNoRuleHeldFails(t *testing.T) {
+	testenv.Slow(t)
+	const inner = "CAPSIZE_SIMULATION_NO_RULE"
+	if os.Getenv(inner) != "" {
+		Test(t, Plan{Rules: true, Nodes: 2}, open(""))
+		return
+	}
+	command := exec.Command(os.Args[0], "-test.run="+pattern(t))
+	command.Env = append(os.Environ(), inner+"=1")
+	out, err := command.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), " rules: 0 held, ") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
@@ -78,8 +79,9 @@ type searching struct {
 	mu         sync.Mutex
 	tally      tally.Tally
 	virtual    time.Duration
-	undecided  message // the first such seed, or one with an obstacle
-	passed     message // the first such seed
+	undecided  message      // the first such seed, or one with an obstacle
+	passed     message      // the first such seed
+	forbidden  *rules.Reach // of a seed whose script has seen what its rule forbids
 	unfinished []uint64
 	unchecked  string // the shortest note on the checkers that had no input
 }
@@ -151,6 +153,9 @@ func (s *searching) count(m message) {
 		return
 	}
 	s.virtual += m.Virtual
+	if m.Reach != nil && m.Reach.Forbidden {
+		s.forbidden = m.Reach
+	}
 	test := cmp.Or(m.Test, &tally.Test{Outcome: tally.Failed})
 	isFirst := s.tally.Count(test.Outcome) == 0
 	switch test.Outcome {
@@ -189,6 +194,9 @@ func (s *searching) finish(failure message) {
 		s.t.Fatalf("%s (%s)", verdict.Reason, tried)
 	}
 	s.t.Log(tried)
+	for _, warning := range s.tally.Warnings() {
+		s.t.Log("warning: " + warning)
+	}
 	for _, caveat := range s.tally.Caveats() {
 		s.t.Log(caveat)
 	}

@@ -85,7 +85,7 @@ type Plan struct {
 	idle      time.Duration         // the longest pause of the clients
 	reduced   bool                  // it is a smaller test of a plan
 	version   string                // of the Capsize that has printed the smaller test; empty: it is not known
-	checklist *checklist            // of Rules
+	checklist *ruleResults          // of Rules
 	planned   func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
 
 	registers   *register.Options // of Workload; nil if the user has chosen that

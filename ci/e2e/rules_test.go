@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -112,11 +113,12 @@ func TestTheRulesFindTheirMutants(t *testing.T) {
 				system := m.systemFile(t)
 				for attempt := 1; attempt <= mutantAttempts; attempt++ {
 					switch line := checkRules(t, system, rule).Rules[0]; {
-					case line.Result == reports.RuleViolated, line.BlockedBy != "": // some bugs fail the calibration too
+					// Some bugs fail the calibration too, but the script of the rule must still fail in its situation.
+					case line.Result == reports.RuleViolated, line.BlockedBy != "" && line.Observed != reports.SituationAbsent:
 						t.Attr("attempts", strconv.Itoa(attempt))
 						t.Logf("%s was found in attempt %d", m.Name, attempt)
 						return
-					case line.Result == reports.RuleNotApplicable:
+					case line.Result == reports.RuleNotApplicable && line.Lack == faultspec.MachineLacks:
 						t.Skip(line.Why)
 					case line.Result == reports.RuleHeld && line.Observed == reports.SituationConfirmed:
 						t.Errorf("attempt %d confirmed the rule in spite of %s: %q", attempt, m.Name, line.Evidence)

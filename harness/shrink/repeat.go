@@ -165,7 +165,7 @@ func kindOf(judgement *harness.Judgement, checker string) string {
 	if evidence.Deciding(judgement.Verdict, judgement.Results).Checker == checker && judgement.Kind != "" {
 		return judgement.Kind
 	}
-	_, kind := verdict.TitleOf(judgement.Verdict, results, new(checkers.Run))
+	_, kind := verdict.TitleOf(judgement.Verdict, results, new(checkers.Run), nil)
 	return kind
 }
 

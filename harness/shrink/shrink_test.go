@@ -125,7 +125,7 @@ func TestARealRunIsRepeatedWithTheRolesThatDependOnItsLeader(t *testing.T) {
 func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
 	judged := func(results ...checkers.Result) *harness.Judgement {
 		j := &harness.Judgement{Verdict: "invalid", Results: results}
-		j.Title, j.Kind = verdict.TitleOf(j.Verdict, results, new(checkers.Run))
+		j.Title, j.Kind = verdict.TitleOf(j.Verdict, results, new(checkers.Run), nil)
 		return j
 	}
 	anomaly := func(a checkers.Anomaly) checkers.Result {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -29,6 +30,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
 		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind, Conditions: f.Conditions,
 		Hint: j.Hint, HasKnown: len(known.Occurred(j.Known)) > 0, Advice: j.Advice, Keys: r.Keys,
+		Warnings: lists.Map(j.Warnings, func(w rundir.Warning) string { return w.Text }),
 	}
 	if j.Title == "" { // the verdict of an earlier release
 		report.Title, report.Kind = reports.TitleOf(report)

@@ -105,6 +105,7 @@ func addExploration(all, one *reports.Exploration) {
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
 	all.Stages = all.Stages.Merge(one.Stages)
 	all.Notes = lists.Union(all.Notes, one.Notes)
+	all.Warnings = lists.Union(all.Warnings, one.Warnings)
 	all.Advice = lists.Union(all.Advice, one.Advice)
 }
 

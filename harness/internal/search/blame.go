@@ -15,7 +15,8 @@ import (
 // scriptFailure is what a failure says about the rules.
 type scriptFailure struct {
 	rules.Failure
-	reach rules.Reach // of its script at that time
+	reach     rules.Reach // of its script at that time
+	isForeign bool        // it does not contradict the statement of the rule
 }
 
 // inspectFailure returns what the run of a failure says about the rules.
@@ -34,7 +35,8 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 		f.Circumstances = append(f.Circumstances, "another size")
 	}
 	f.reach = rule.ReachAt(history, at, o.lowersSnapshots())
-	f.InSituation = f.reach.Why == ""
+	f.isForeign = !rule.IsViolatedBy(f.Failure)
+	f.InSituation = f.reach.Why == "" && !f.isForeign
 	if attempts := evidence.Attempts(history); len(attempts) > 0 {
 		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
 	}
@@ -64,39 +66,44 @@ func (s *search) blameRules() {
 	s.result.Failures = nil
 	for _, bug := range bugs {
 		shown := found[bug.Shown]
-		s.blame(shown, s.scripted[bug.Shown].reach)
+		s.blame(shown, s.scripted[bug.Shown])
 		for _, i := range bug.Repeats {
 			shown.Tests += found[i].Tests
-			s.block(found[i], s.scripted[i].reach, shown)
+			s.block(found[i], s.scripted[i], shown)
 		}
 		s.result.Failures = append(s.result.Failures, shown)
 	}
 }
 
 // blame enters a failure in the line of its rule, and returns that line.
-func (s *search) blame(f reports.Failure, reach rules.Reach) *reports.Rule {
+func (s *search) blame(f reports.Failure, script scriptFailure) *reports.Rule {
 	i := slices.IndexFunc(s.result.Rules, func(line reports.Rule) bool { return line.Name == f.Rule })
 	if i < 0 {
 		return new(reports.Rule)
 	}
 	line := &s.result.Rules[i]
+	reach := script.reach
 	observeSituation(line, reach)
 	line.Report = f.Report
 	line.Result = reports.RuleViolated
 	line.Why = f.Title
-	if reach.Why != "" {
+	switch {
+	case reach.Why != "":
 		line.Result = reports.RuleNotReached
 		line.Why = reports.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
+	case script.isForeign:
+		line.Result = reports.RuleNotReached
+		line.Why = reports.Lines("its run failed, but not by what the rule forbids: " + f.Title)
 	}
 	return line
 }
 
 // block says in the line of a rule that its run has failed because of a bug that another failure shows.
-func (s *search) block(f reports.Failure, reach rules.Reach, shown reports.Failure) {
+func (s *search) block(f reports.Failure, script scriptFailure, shown reports.Failure) {
 	if f.Rule == shown.Rule {
 		return
 	}
-	line := s.blame(f, reach)
+	line := s.blame(f, script)
 	line.Result = reports.RuleNotReached
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
 	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"

@@ -3,12 +3,16 @@ package search
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -88,6 +92,9 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 	if measured.Election, err = s.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
 		return err
 	}
+	if text := slowElection(measured, s.system.Settings); text != "" {
+		s.warnOfElection(text)
+	}
 	s.apply(measured)
 	return nil
 }
@@ -151,6 +158,7 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		targets = explore.NodeNames(plan.Nodes)
 	}
 	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
+	var waited time.Duration
 	for pause := first; pause <= maxPause; pause *= 3 {
 		var faults schedule.Schedule
 		plan.Seed++
@@ -172,8 +180,36 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		if election, recovered := longestOutage(coverage.AimedAt(paused.run.History)); recovered || ctx.Err() != nil {
 			return election, nil
 		}
+		waited = pause
 	}
+	s.warnOfElection("no other node served within " + words.Duration(waited) + " of a pause of the leader")
 	return 0, nil
+}
+
+// slowElection says why a measured election is suspicious; "" if it is not. The timeouts of a system are known from its
+// settings, or else from its start, which includes an election.
+func slowElection(measured reports.Calibration, settings []explore.Setting) string {
+	const factor, least = 5, 3 * time.Second
+	usual, what := measured.Start, "a whole start of the cluster, with its election, took"
+	for _, setting := range settings {
+		timeout, err := time.ParseDuration(setting.Values[0])
+		if err == nil && timeout > 0 && strings.HasPrefix(setting.Name, "election-timeout") {
+			usual, what = 2*timeout, "twice its "+setting.Name+" is"
+		}
+	}
+	if measured.Election < max(factor*usual, least) {
+		return ""
+	}
+	return fmt.Sprintf("the system took %s to replace a paused leader, although %s %s. A candidate may wait for the "+
+		"answer of the paused node. The times of all tests follow from this one", words.Duration(measured.Election), what,
+		words.Duration(usual))
+}
+
+func (s *search) warnOfElection(text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.say("warning: %s", text)
+	s.tally.Warn(rundir.Warning{Kind: "election", Text: text})
 }
 
 // longestOutage returns the longest time from the beginning of a fault until another node led or a later write

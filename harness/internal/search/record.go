@@ -28,6 +28,9 @@ func (s *search) record(o *outcome) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
+	if o.stalled { // an overloaded machine explains them
+		test.Warnings = nil
+	}
 	s.tally.Heed(test)
 	s.tally.AddKnown(o.judgement.Known)
 	if s.tally.Tests() == 0 { // the first test has no faults, which could explain a missing leader

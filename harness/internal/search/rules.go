@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/mistakes"
@@ -112,7 +113,7 @@ func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
 // calibrateBesideRules calibrates, and starts the scripts that need no measured time as soon as the system has served.
 // It returns the rules that have not begun. A search has none if the system does not replace its leader.
 func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err error) {
-	checklist, waiting := newChecklist(s.ownRules(), s.only != nil)
+	lines, waiting := newChecklist(s.ownRules(), s.only != nil)
 	scripts, cancelScripts := context.WithCancel(ctx)
 	calibrating, endCalibration := context.WithCancel(context.Background())
 	calibrated := make(chan struct{})
@@ -143,10 +144,10 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	context.AfterFunc(ctx, cancelScripts)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.result.Rules = checklist
+	s.result.Rules = lines
 	if !hasServed {
-		for i := range checklist {
-			checklist[i].Why = "it was not run, because the search ended with its first test"
+		for i := range lines {
+			lines[i].Why = "it was not run, because the search ended with its first test"
 		}
 		return nil, nil
 	}
@@ -294,7 +295,6 @@ func (s *search) recordRule(it item, o *outcome) {
 	}
 	if line.Result == reports.RuleHeld {
 		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
-		line.Why = reports.Lines(reach.Unobserved)
 	}
 	s.learnFrom(o, reach)
 	switch {
@@ -337,6 +337,8 @@ func (s *search) learnFrom(o *outcome, reach rules.Reach) {
 func observeSituation(line *reports.Rule, reach rules.Reach) {
 	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
 	switch {
+	case reach.Forbidden:
+		line.Observed = reports.SituationUnobserved
 	case reach.Why != "":
 		line.Observed = reports.SituationAbsent
 	case reach.Unobserved != "":
@@ -352,7 +354,8 @@ const firstRuleSeed = 100
 // hasFindings reports whether a run matters to its search even if its script has not reached its situation.
 func (o *outcome) hasFindings() bool {
 	test := tally.Classify(o.judgement)
-	return test.Outcome != tally.Undecided || test.Obstacle.Status != harness.StatusValid || o.hasKnown()
+	isAlarming := len(test.Warnings) > 0 && !o.interrupted
+	return isAlarming || test.Outcome != tally.Undecided || test.Obstacle.Status != harness.StatusValid || o.hasKnown()
 }
 
 func (o *outcome) hasKnown() bool { return len(known.Occurred(o.judgement.Known)) > 0 }
@@ -374,18 +377,19 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 			s.ofFile("; `cluster-sizes` lists those that do")
 	case len(o.judgement.Failures) > 0:
 		return reports.RuleNotReached, o.title()
-	case reach.Unfit:
-		return reports.RuleNotApplicable, reach.Why
-	case reach.NoSnapshot && !o.lowersSnapshots():
-		return reports.RuleNotApplicable, reach.Why + s.ofFile("; `vary` has no threshold for snapshots")
-	case reach.NoSnapshot:
-		return reports.RuleNotReached, reach.Why + s.ofFile("; `vary` may lack a low threshold")
-	case reach.Why != "":
-		return reports.RuleNotReached, reports.Lines(reach.Why)
-	case !o.decided():
-		return reports.RuleNotReached, reports.Lines(o.judgement.Headline)
 	}
-	return reports.RuleHeld, ""
+	undecided := ""
+	if !o.decided() {
+		undecided = cmp.Or(o.judgement.Headline, "its run is undecided")
+	}
+	line := checklist.LineOf(reach, undecided, o.lowersSnapshots())
+	switch {
+	case reach.NoSnapshot && o.lowersSnapshots():
+		line.Why += s.ofFile("; `vary` may lack a low threshold")
+	case reach.NoSnapshot:
+		line.Why += s.ofFile("; `vary` has no threshold for snapshots")
+	}
+	return reports.RuleResult(line.Result), reports.Lines(line.Why)
 }
 
 // ofFile returns advice about a key of the system file; "" if the user has no such file.
@@ -414,16 +418,16 @@ func (t *test) rule() string {
 func (s *search) concludeRules() {
 	r := &s.result
 	s.blameRules()
-	held := r.Rules.Count(reports.RuleHeld)
-	reachable := reports.Checklist(lists.Filter(r.Rules, func(line reports.Rule) bool { return line.Lack == "" }))
-	tooFew := held == 0 || held < heldPerUnreached*reachable.Count(reports.RuleNotReached)
-	if s.only != nil && tooFew && len(r.Failures) == 0 {
+	var count checklist.Count
+	for _, line := range r.Rules {
+		if line.Lack == "" {
+			count.Add(checklist.Line{Result: checklist.Result(line.Result)})
+		}
+	}
+	if s.only != nil && !count.IsEnough() && len(r.Failures) == 0 {
 		s.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
 	}
 }
-
-// heldPerUnreached is how many rules must have held for each one that was not reached.
-const heldPerUnreached = 3
 
 // summarizeRules lets the headline count the results of the rules. The advice of a search is about its drawn tests.
 func (s *search) summarizeRules() {

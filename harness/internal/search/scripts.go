@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -20,8 +21,6 @@ const (
 	// the shortest one in which a real fault fits between two messages.
 	minScriptElection = 250 * time.Millisecond
 	minTimedElection  = 500 * time.Millisecond
-	// scriptElections is the time limit of a script, in elections. Most end after a tenth of it.
-	scriptElections = 120
 	// minThreshold keeps a node from taking a snapshot for nearly every entry, which would hide its log.
 	minThreshold = 5
 )
@@ -45,14 +44,14 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	plan.Nodes = s.sizeFor(rule)
 	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
 	plan.Settings = slices.Concat(plan.Settings, settings)
-	plan.TimeLimit = max(2*time.Minute, scriptElections*election).Round(time.Second)
 	plan.MinOK = 1
 	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault }) // for its readers
-	t = test{plan: plan, role: drawn}
 	reset := moves.Reset.Step()
 	partition, _ := schedule.Named(reset.Fault)
 	resets := s.works(partition, partition.About().WithDefaults(reset.Params))
-	t.faults.Script = &schedule.Script{Rule: rule.Name, Election: election, Resets: resets}
+	t = test{role: drawn}
+	t.faults.Script, plan.TimeLimit = checklist.Script(rule, election, resets)
+	t.plan = plan
 	if err := t.options().Validate(plan); err != nil {
 		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
 	}

@@ -16,6 +16,8 @@ var (
 		`\b(no|not|never|without|skip\w*)\b[^/]{0,30}snapshot`)
 	failsSnapshot = lazy.Compile(`(?i)\b(fail\w*|abort\w*|cannot|unable)\b`)
 
+	path          = lazy.Compile(`\S*/(\S*)`)
+	namesError    = lazy.Compile(`(?i)\b(error|panic|fatal|corrupt\w*|no such file)\b`)
 	namesSender   = lazy.Compile(`(?i)\bsen(d|ds|ding|t)\b`)
 	namesAnswer   = lazy.Compile(`(?i)repl(y|ies|ied)|respon(se|d)|resp\b|\back(s|ed|nowledg\w*)?\b`)
 	dropsSnapshot = lazy.Compile(`(?i)\b(ignor|reject|refus|delet|remov|reap|purg)\w*[^/]{0,30}snapshot`)
@@ -61,11 +63,14 @@ const (
 
 // Action returns what the node that has logged the line does with a snapshot; "" if the line does not say.
 func (l SnapshotLine) Action() Action {
-	line := string(l)
-	switch {
+	if !l.namesSnapshot() {
+		return ""
+	}
+	line := path.ReplaceAllString(string(l), "$1") // the words in the names of directories say nothing
+	switch l = SnapshotLine(line); {
 	case !l.namesSnapshot():
 		return ""
-	case l.Fails():
+	case l.Fails(), namesError.MatchString(line):
 		return Fails
 	case namesAnswer.MatchString(line), dropsSnapshot.MatchString(line):
 		return ""

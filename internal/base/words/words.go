@@ -114,3 +114,11 @@ var plainWord = lazy.Compile(`^[A-Za-z0-9_./:@%+,=-]+$`)
 func IsPlainLink(text string) bool { return plainLink.MatchString(text) }
 
 var plainLink = lazy.Compile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)
+
+// Plural returns a number with a regular noun, as in "1 rule" and "2 rules".
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

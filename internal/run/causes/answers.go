@@ -77,13 +77,14 @@ func (r *Run) failedWrite() Cause {
 			checkers.NodeOf(write), value),
 		Certainty: "proven by the history: no other operation wrote that value",
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
-		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite,
+		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite, Node: write.Node,
 	}
 	switch redirects := r.redirectsOf(write); {
 	case len(redirects) > 0:
 		describe := func(a histories.Attempt) string { return fmt.Sprintf("%s (%.80s)", a.Node, a.Error) }
 		c.Text = fmt.Sprintf("the write of %d took effect, although it was redirected by %s, and then failed on %s.",
 			value, lists.And(lists.Map(redirects, describe)), checkers.NodeOf(write))
+		c.Node = redirects[0].Node
 		c.Certainty = "likely: no other operation wrote that value, but any node that received it may have executed it"
 		c.LookAt = "whether a node redirects a request that it has already proposed or forwarded; in a system file, the " +
 			"statuses 307 and 308 mean not-leader unless a rule says otherwise"
@@ -149,7 +150,7 @@ func (r *Run) minorityWrite() Cause {
 				Text: fmt.Sprintf("%s acknowledged a write without a majority: it was cut off from most nodes when it "+
 					"answered the %s at %s%s.", op.Node, op.F, checkers.Clock(op.Return), outside),
 				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
-				Mechanism: evidence.CommitWithoutMajority,
+				Mechanism: evidence.CommitWithoutMajority, Node: op.Node,
 			}.in(part(majorityFirst, server, replication))
 		}
 	}
@@ -189,7 +190,7 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	if op.F != "read" && !op.Refused {
 		return Cause{}
 	}
-	c := Cause{At: op.Return, Mechanism: evidence.UnconfirmedRead}
+	c := Cause{At: op.Return, Mechanism: evidence.UnconfirmedRead, Node: op.Node}
 	c = c.in(part("whether a node confirms a read with a majority before it answers", reads))
 	if r.Timeline.HasClockFault(op.Node, op.Call) {
 		c.Mechanism = evidence.ClockLease
@@ -199,7 +200,8 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.Restarted && other.Role == "leader" &&
 			other.Term > own.Term {
-			c.Text = fmt.Sprintf("two leaders at once: %s answered as the leader of term %d, while %s led term %d.",
+			c.Text = fmt.Sprintf("two leaders at once: %s answered a read that it had got as the leader of term %d, while "+
+				"%s led term %d.",
 				op.Node, own.Term, name, other.Term)
 			c.Certainty = "likely: the roles are from polls of the nodes' status"
 			return c
@@ -234,6 +236,12 @@ func (r *Run) oldValue() Cause {
 			return c.in(part("whether a new leader commits an entry of its own term before it answers a read", reads, server))
 		}
 	}
+	next := r.Timeline.OriginOf(who, op.Return, op.Return+time.Second)
+	if next != nil && next.Kind == timeline.Installation {
+		c.Text += " It was behind, and installed a snapshot by " + checkers.Clock(next.At) + "."
+		return c.in(part("whether a read waits until its node has caught up, also while it installs a snapshot", reads,
+			snapshot))
+	}
 	return c.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
 		"acknowledged before its commit", reads, server))
 }
@@ -246,7 +254,7 @@ func (r *Run) diverged() Cause {
 	return Cause{
 		Text: "the nodes have applied different entries.", At: r.Violations[0].At,
 		Certainty: "likely: they still answered differently after all faults had ended",
-	}.in(part("how entries are compared, replaced and committed, and what a snapshot replaces", replication, snapshot))
+	}.in(part("how entries are compared, replaced and committed", replication))
 }
 
 // catchesUp reports whether the node of a stale read has later observed a value that had overwritten the stale one.

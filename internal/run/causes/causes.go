@@ -32,6 +32,10 @@ type Cause struct {
 	Finding string // the part of Text that is a checker's own explanation; empty: Text has none
 	// Mechanism is the same for all failures of one bug; empty: the evidence fits several.
 	Mechanism evidence.Mechanism
+	// Node is the node that went wrong in the failure of the title; empty: the evidence singles out none.
+	Node string
+	// Origin is the last change of a node's state that bears on that failure; nil: there is none.
+	Origin *timeline.Origin
 }
 
 // The layers of an implementation, as mutants declare them.
@@ -58,6 +62,9 @@ func (c Cause) Advice() string {
 	return "Look at " + c.LookAt + " (layer: " + strings.TrimSuffix(strings.Join(c.Layers[:], " or "), " or ") + ")."
 }
 
+// scriptChecker is the name of the checker that judges what a script has seen.
+const scriptChecker = "script"
+
 // Untimed is the time of a finding without one.
 const Untimed = evidence.Untimed
 
@@ -81,7 +88,7 @@ func (r *Run) Likely() Cause {
 	if own.Timeline == nil {
 		own.Timeline = timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
 	}
-	return own.likely()
+	return own.withOrigin(own.likely())
 }
 
 func (r *Run) likely() Cause {
@@ -197,6 +204,12 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 			}
 		}
 	case *checkers.Table:
+		if move, isViolated := r.Timeline.ScriptViolation(); isViolated && result.Checker == scriptChecker {
+			found = append(found, Cause{
+				Text: result.Summary, Certainty: "proven by the script's observations", At: move.At,
+				Mechanism: evidence.CommitWithoutMajority,
+			}.in(part("how many acknowledgements a leader needs for a commit", replication)))
+		}
 		if p, hasPlace := checkerPlaces[result.Checker]; hasPlace {
 			found = append(found, Cause{Text: result.Summary, Certainty: "proven by the nodes' own records", At: Untimed}.in(p))
 		}
@@ -257,8 +270,12 @@ func (r *Run) secondLeader() Cause {
 // withVotes completes the cause of two leaders, who were elected at two times, by whether a voter can have forgotten
 // its vote. That takes a restart after the first election began.
 func (r *Run) withVotes(c Cause, first, second time.Duration) Cause {
-	for _, crash := range slices.Backward(r.Timeline.Crashes(first-timeline.PollDelay, second)) {
+	crashes := r.Timeline.Crashes(first-timeline.PollDelay, second)
+	for _, crash := range slices.Backward(crashes) {
 		c.Mechanism = evidence.ForgottenVote
+		if !slices.ContainsFunc(crashes, func(other timeline.Crash) bool { return other.Node != crash.Node }) {
+			c.Node = crash.Node
+		}
 		c.Text += fmt.Sprintf(" Between their elections, %s restarted after its %s at %s.", crash.Node, crashName(crash),
 			checkers.Clock(crash.At))
 		return c.in(part("whether the vote and the term are synced before a node answers, and restored at a start",
@@ -299,7 +316,7 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil && stop.Damages() {
 		c.Mechanism = evidence.FailedStart
 	}
-	return c.in(r.placeOfExit(end, text))
+	return c.in(r.placeOfExit(text))
 }
 
 // violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.

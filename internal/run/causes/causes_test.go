@@ -59,7 +59,7 @@ func TestTheLikelyCause(t *testing.T) {
 		"an old leader that was killed": {Run{
 			Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), killed, status(2, "n2", "leader", 3)},
 			Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}},
-		}, "", ""},
+		}, "n1 restarted at 1.000 s", "possible"},
 		"a stale read under one leader": {Run{Violations: stale("n2"), History: events{status(0, "n1", "leader", 2)}}, "n2 answered before it had applied", "likely"},
 		"one node behind":               {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 answers differently", "likely"},
 		"the new leader differs":        {Run{Violations: stale("n1", "n1", "n1"), History: append(events{status(0, "n2", "leader", 1), status(9, "n1", "leader", 2)}, others...)}, "", ""},
@@ -149,14 +149,14 @@ func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 	}{
 		"entries are lost":                 {exit(lost), [2]string{storage, replication}},
 		"a committed entry is replaced":    {exit("entry 7 conflict with committed entry"), [2]string{replication, consensus}},
-		"a snapshot cannot be restored":    {exit("failed to restore snapshot"), [2]string{snapshot, stateMachine}},
+		"a word without an event":          {exit("failed to restore snapshot"), [2]string{}},
 		"another panic":                    {exit("index out of range [3]"), [2]string{}},
 		"the silent node is behind":        {stall(9, 4), [2]string{replication, snapshot}},
 		"the silent node has caught up":    {stall(9, 9), [2]string{reads, server}},
 		"the leader is behind":             {stall(4, 9), [2]string{}},
 		"the silent node reported nothing": {stall(9, 0), [2]string{}},
 		"replicas diverge": {
-			Run{Violations: []checkers.Violation{{Anomaly: checkers.DivergedReplica}}}, [2]string{replication, snapshot},
+			Run{Violations: []checkers.Violation{{Anomaly: checkers.DivergedReplica}}}, [2]string{replication},
 		},
 	} {
 		if got := c.run.Likely(); got.Text == "" || got.Layers != c.want {
@@ -246,8 +246,8 @@ func TestTheAdviceForAFallingTermSpeaksOfStartsOnlyAfterARestart(t *testing.T) {
 	}
 }
 
-func TestAnExitAtTheStartAfterAPowerFailurePointsToStorage(t *testing.T) {
-	for name, want := range map[string]string{"power-failure": storage, "kill": ""} {
+func TestAnExitAtTheStartPointsToStorage(t *testing.T) {
+	for name, want := range map[string]string{"power-failure": storage, "kill": storage, "partition": ""} {
 		r := missed(fault(3, name, "", "n1"))
 		r.Results = invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 4 * time.Second, Text: "EOF"}}})
 		if got := r.Likely(); got.Text == "" || got.Layers[0] != want {
@@ -258,7 +258,7 @@ func TestAnExitAtTheStartAfterAPowerFailurePointsToStorage(t *testing.T) {
 
 // The read on n2 completes the violation, but the earlier one on n1 may be the stale one.
 func TestADeposedLeaderIsBlamedAlthoughAnotherReadCompletesTheViolation(t *testing.T) {
-	for dependsOnIt, text := range map[bool]string{true: "n1 answered as the leader of term 2", false: ""} {
+	for dependsOnIt, text := range map[bool]string{true: "n1 answered a read that it had got as the leader of term 2", false: ""} {
 		r := missed(status(1, "n1", "leader", 2), status(2, "n2", "leader", 3))
 		v := &r.Violations[0]
 		v.Core[0] = histories.Operation{F: "read", Node: "n1", Type: histories.OK, Call: 4 * time.Second, Return: 5 * time.Second}

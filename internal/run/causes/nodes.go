@@ -27,8 +27,7 @@ func (r *Run) differentStatesOfOneLog() Cause {
 	if c.Text == "" || !r.logsAgree() {
 		return Cause{}
 	}
-	return c.in(part("what snapshots and starts restore, and whether applying an entry is deterministic", stateMachine,
-		snapshot))
+	return c.in(part("whether applying an entry is deterministic", stateMachine))
 }
 
 // logsAgree reports whether the nodes must have the same entries, because their traces say so, or because all entries

@@ -25,8 +25,8 @@ var mechanismPlaces = map[evidence.Mechanism]place{
 		replication),
 	evidence.OldLeaderAccepted: part("whether a follower keeps its term, and rejects the appends of an earlier one",
 		consensus, storage),
-	evidence.OutdatedLeader: part("how voters compare logs (last term, then length), and which votes a candidate counts",
-		consensus),
+	evidence.OutdatedLeader: part("how voters compare logs (last term, then length), which votes a candidate counts, "+
+		"and whether a voter has truncated the entry", consensus, replication),
 	evidence.EntryRemoved: part("whether a follower truncates its log only at a conflict, even for a late message",
 		replication, snapshot),
 	evidence.Unsynced: part(syncFirst, storage),
@@ -56,7 +56,10 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	}
 	v := r.Violations[0]
 	w, found := r.Timeline.DecisiveWrite(v)
-	if !found || w.IsFollowed != isFollowed || slices.Contains(w.ReturnedLater(), w.Missed.Node) {
+	if !found || w.Effect.Kind == timeline.Removes || w.IsFollowed != isFollowed {
+		return Cause{}
+	}
+	if slices.Contains(w.ReturnedLater(), w.Missed.Node) {
 		return Cause{}
 	}
 	mayOnlyLag := v.Anomaly == checkers.StaleRead && !w.IsSkipped() && !w.IsLost()
@@ -148,12 +151,12 @@ func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 		isInState := !w.IsAcknowledged() || slices.Contains(w.ReturnedLater(), w.Leader) // a read has returned it
 		if isInState || w.PrecedesRepair() {
 			return Cause{
-				Mechanism: evidence.NotApplied, At: w.Shown.Return,
+				Mechanism: evidence.NotApplied, At: w.Shown.Return, Node: w.Shown.Node,
 				Text: took + ". " + answer + ", so it seems to have applied its own uncommitted entry.",
 			}
 		}
 		return Cause{
-			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return,
+			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return, Node: w.Shown.Node,
 			Text: took + ". " + answer + ", when the new leader could already have replaced the entry.",
 		}
 	case len(own) == 0 || r.Timeline.HasCommitted(own[len(own)-1]):
@@ -163,12 +166,12 @@ func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 	if successor, found := w.Successor(); found {
 		text += " " + describeElection(successor) + " without it."
 	}
-	return Cause{Mechanism: evidence.OldEntryCounted, At: w.Shown.Return, Text: text}
+	return Cause{Mechanism: evidence.OldEntryCounted, At: w.Shown.Return, Node: w.Shown.Node, Text: text}
 }
 
 // withoutMajority is the cause for a leader that has counted too few nodes, or the wrong ones.
 func (r *Run) withoutMajority(w *timeline.Write, text string) Cause {
-	c := Cause{Mechanism: evidence.CommitWithoutMajority, At: w.Shown.Return, Text: text}
+	c := Cause{Mechanism: evidence.CommitWithoutMajority, At: w.Shown.Return, Node: w.Leader, Text: text}
 	tail, hasTail := r.Timeline.TailOf(w.Leader, w.Op.Call)
 	restarted := slices.ContainsFunc(r.Timeline.Crashes(tail.At, w.Op.Call), func(crash timeline.Crash) bool {
 		return crash.Node == w.Leader
@@ -203,14 +206,21 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 		}
 	}
 	if hasSuccessor {
+		if c := r.forgetfulVoter(w, successor, holders); c.Text != "" {
+			return c
+		}
 		text := answer + ". " + describeElection(successor) + " without it, although a majority had it."
+		if voters := r.votersOf(successor, holders); len(voters) == 1 {
+			text += fmt.Sprintf(" %s could vote in that election, and had stored the write.", voters[0])
+		}
 		if tail, hasTail := r.Timeline.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
 			text += fmt.Sprintf(" The log of %s ended with uncommitted writes of term %d.", tail.Node, tail.Term)
 		}
-		return r.unlessOvertaken(w, Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, Text: text})
+		c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, Node: successor.Node, Text: text}
+		return r.unlessOvertaken(w, c)
 	}
 	if w.IsOn(w.Missed.Node, w.Missed.Call) != follow.Yes {
-		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return}
+		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}
 		if len(r.Timeline.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
 			c.Mechanism = evidence.OutdatedLeader
 		}
@@ -220,13 +230,38 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 	return r.notApplied(w)
 }
 
+// forgetfulVoter explains the election of a node without a write by a voter that had stored the write, and whose state
+// was replaced since. Its files may still have the key, behind a torn record or before a snapshot.
+func (r *Run) forgetfulVoter(w *timeline.Write, successor timeline.Election, holders []string) Cause {
+	isUnchanged := func(node string) bool { return r.Timeline.OriginOf(node, w.Shown.Return, successor.At) == nil }
+	changed := slices.DeleteFunc(r.votersOf(successor, holders), isUnchanged)
+	if len(changed) != 1 {
+		return Cause{}
+	}
+	return Cause{
+		Mechanism: evidence.LostAtRestart, At: successor.At, Node: changed[0],
+		Text: fmt.Sprintf("%s. %s without it, although %s, which had stored it, could vote.", r.describeAnswer(w),
+			describeElection(successor), changed[0]),
+	}
+}
+
+// votersOf returns those of some nodes that could reach a node when it was elected.
+func (r *Run) votersOf(e timeline.Election, nodes []string) []string {
+	return lists.Filter(nodes, func(node string) bool { return r.Timeline.Reaches(node, e.Node, e.At, e.At) })
+}
+
 // unlessOvertaken returns a cause, unless another node had won a later term before a majority stored the write. Some
 // voter of that node has then accepted an append of the earlier term.
 func (r *Run) unlessOvertaken(w *timeline.Write, c Cause) Cause {
 	for _, e := range r.Timeline.ElectionsIn(0, w.Op.Call) {
 		if w.Term > 0 && e.Term > w.Term && e.Node != w.Leader {
 			text := fmt.Sprintf("%s, although %s had already won term %d.", r.describeAnswer(w), e.Node, e.Term)
-			return Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return, Text: text}
+			c = Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return, Text: text}
+			holders := timeline.NodesOf(w.Stores(w.Shown.Return))
+			if followers := lists.Filter(holders, func(node string) bool { return node != w.Leader }); len(followers) == 1 {
+				c.Node = followers[0]
+			}
+			return c
 		}
 	}
 	return c
@@ -240,13 +275,16 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 		if slices.Contains(holders, crash.Node) || !r.Timeline.Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
 			continue
 		}
-		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At}
+		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At, Node: crash.Node}
 		if crash.LosesPower {
 			c.Mechanism = evidence.Unsynced
 		}
 		c.Text = fmt.Sprintf("%s. %s could have received it, but was not seen to store it before its %s at %s.", answer,
 			crash.Node, crashName(crash), checkers.Clock(crash.At))
 		return c
+	}
+	if r.Timeline.OriginOf(w.Missed.Node, w.Op.Call, w.Missed.Return) != nil && len(w.ReturnedLater()) > 0 {
+		return Cause{} // a snapshot may have hidden the key before a look at the files found it
 	}
 	return r.withoutMajority(w, answer+", although no majority had stored it.")
 }
@@ -262,9 +300,9 @@ func crashName(crash timeline.Crash) string {
 func describeLoss(loss timeline.Copy) Cause {
 	if loss.Crash == nil {
 		text := fmt.Sprintf("%s removed it from its files at %s, while it was running.", loss.Node, checkers.Clock(loss.At))
-		return Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Text: text}
+		return Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Node: loss.Node, Text: text}
 	}
-	c := Cause{Mechanism: evidence.LostAtRestart, At: loss.Crash.At}
+	c := Cause{Mechanism: evidence.LostAtRestart, At: loss.Crash.At, Node: loss.Node}
 	c.Text = fmt.Sprintf("%s lost it in the %s at %s", loss.Node, crashName(*loss.Crash), checkers.Clock(c.At))
 	switch {
 	case !loss.Crash.LosesPower:
@@ -283,7 +321,7 @@ func describeLoss(loss timeline.Copy) Cause {
 // log that is only appended to.
 func (r *Run) notApplied(w *timeline.Write) Cause {
 	node := w.Missed.Node
-	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return}
+	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}
 	c.Text = fmt.Sprintf("%s. %s has it in its files, but answered without it.", r.describeAnswer(w), node)
 	var stored time.Duration
 	for _, store := range w.Stores(w.Missed.Call) {

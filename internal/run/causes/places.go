@@ -119,18 +119,14 @@ func (r *Run) fellWhileRunning(v invariants.Violation) bool {
 
 // The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
 var (
-	fileError      = lazy.Compile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
-	restoreError   = lazy.Compile(`(?i)restore\b.*\bsnapshot`)
-	snapshotError  = lazy.Compile(`(?i)snapshot`)
 	missingEntries = lazy.Compile(
 		`tocommit\(\d+\) is out of range|committed, but the log ends|log not found|entry not in storage`)
 	replacedEntry = lazy.Compile(`conflict with committed entry|is committed with term`)
 )
 
-// placeOfExit concludes a place from the error with which a node exited, and from the fault that had stopped it. Other
-// failed assertions have none, because they only reveal damage that any layer can have done.
-func (r *Run) placeOfExit(end checkers.ProcessEnd, message string) place {
-	stop := r.Timeline.StoppedBy(end.Node, end.Time)
+// placeOfExit concludes a place from an error that says which invariant is broken. Other errors have none, because they
+// only reveal damage that any layer can have done.
+func (r *Run) placeOfExit(message string) place {
 	switch {
 	case missingEntries.MatchString(message):
 		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
@@ -138,14 +134,6 @@ func (r *Run) placeOfExit(end checkers.ProcessEnd, message string) place {
 		return part("which majorities commit and elect while the members change", replication, membership)
 	case replacedEntry.MatchString(message):
 		return part("when an entry counts as committed, and how voters compare logs", replication, consensus)
-	case fileError.MatchString(message):
-		return part("what is synced or removed before a crash, and what a start reads", storage)
-	case restoreError.MatchString(message):
-		return part("what a snapshot contains, and how it is restored", snapshot, stateMachine)
-	case snapshotError.MatchString(message):
-		return part("what a snapshot contains, and how it is restored")
-	case stop != nil && stop.Damages():
-		return part("what is synced before a crash, and whether a start accepts a file that is empty or torn", storage)
 	}
 	return place{}
 }

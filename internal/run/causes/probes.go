@@ -12,14 +12,10 @@ import (
 // neededFollower explains a healed cluster that accepts no write without one of its nodes. The title names the node
 // that Capsize has stopped, but the defect is in those that remain.
 func (r *Run) neededFollower() Cause {
-	at := slices.IndexFunc(r.History, func(e histories.Event) bool {
-		lacksNode := e.Key == histories.WriteStopped || e.Key == histories.WriteAbsent
-		return e.F == histories.Probed && lacksNode && e.Error != ""
-	})
-	if at < 0 || len(r.Violations) > 0 {
+	demand, isUnmet := r.unmetWithoutNode()
+	if !isUnmet || len(r.Violations) > 0 {
 		return Cause{}
 	}
-	demand := r.History[at]
 	others := lists.Filter(r.Nodes, func(node string) bool { return node != demand.Node })
 	c := Cause{
 		Text: fmt.Sprintf("Capsize had taken %s away from the healed cluster, and %s did not form a working quorum.",
@@ -39,4 +35,16 @@ func (r *Run) neededFollower() Cause {
 		}
 	}
 	return c
+}
+
+// unmetWithoutNode returns the first probe in which the cluster accepted no write without one of its nodes.
+func (r *Run) unmetWithoutNode() (demand histories.Event, found bool) {
+	at := slices.IndexFunc(r.History, func(e histories.Event) bool {
+		lacksNode := e.Key == histories.WriteStopped || e.Key == histories.WriteAbsent
+		return e.F == histories.Probed && lacksNode && e.Error != ""
+	})
+	if at < 0 {
+		return demand, false
+	}
+	return r.History[at], true
 }

@@ -44,7 +44,7 @@ func (r *Run) deposedWriter() Cause {
 				return Cause{
 					Text: fmt.Sprintf("%s acknowledged a write as the leader of term %d, while %s led term %d.", write.Node,
 						own.Term, name, other.Term),
-					Certainty: "likely: the roles are from polls of the nodes' status", At: write.Return,
+					Certainty: "likely: the roles are from polls of the nodes' status", At: write.Return, Node: write.Node,
 				}.in(part(majorityFirst, server, replication))
 			}
 		}
@@ -121,6 +121,9 @@ func (r *Run) unsynced() Cause {
 		Text: fmt.Sprintf("an fsync is missing: a write that was acknowledged before the power failure of %s at %s is gone "+
 			"after it.", strings.Join(nodes, " "), checkers.Clock(failures[0].TookEffect)),
 		Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect,
+	}
+	if len(nodes) == 1 {
+		c.Node = nodes[0]
 	}
 	if 2*len(nodes) > len(r.Nodes) {
 		c.Certainty = "likely: a power failure discards only what was not synced"

@@ -55,6 +55,11 @@ func Subject(v checkers.Violation) (op histories.Operation, known bool) {
 	return v.Core[i], true
 }
 
+// IsLoss reports whether a violation is that a write is gone for good. Its subject is the write, and not an answer.
+func IsLoss(v checkers.Violation) bool {
+	return v.Anomaly == checkers.LostWrite || v.Kind == "lost element"
+}
+
 // commonNames has the common names of Adya's phenomena.
 var commonNames = map[string]string{
 	"G0": "a dirty write", "G1a": "an aborted read", "G1b": "an intermediate read", "G1c": "circular information flow",
@@ -77,3 +82,7 @@ func CommonName(phenomenon string) string { return commonNames[phenomenon] }
 // is a loglines.Action. Either Error has the line of the node's log, or Value has the indexes of the snapshot in the
 // previous status and in this one.
 const SnapshotEvent = "snapshot"
+
+// MembersDiffer is F in the events of the observer that say that two nodes, each of which counts the other as a member,
+// have listed different members from Since on. Error has their lists.
+const MembersDiffer = "members-differ"

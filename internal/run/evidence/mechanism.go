@@ -28,6 +28,8 @@ const (
 	UnsyncedSnapshot Mechanism = "unsynced-snapshot"
 	// LostAtRestart: a node lacked an acknowledged write after a restart without a power failure.
 	LostAtRestart Mechanism = "lost-at-restart"
+	// InstalledSnapshot: the state of a node was wrong after it had installed a snapshot.
+	InstalledSnapshot Mechanism = "installed-snapshot"
 	// NotApplied: a node has applied other entries than the committed ones, such as its own uncommitted writes.
 	NotApplied Mechanism = "not-applied"
 )

@@ -26,6 +26,10 @@ const (
 	ScriptSnapshot   = "snapshot"    // it has observed that a node caught up by a snapshot
 	ScriptNoSnapshot = "no-snapshot" // a node caught up without any sign of one
 
+	ScriptStalled   = "stalled"   // a quorum that was running and connected has not served
+	ScriptForbidden = "forbidden" // it has seen what its rule forbids, but the setup may explain that
+	ScriptViolated  = "violated"  // it has seen Node acknowledge a write that no majority can have had
+
 	ScriptReached = "reached" // the attempt has made all of its moves, and nothing refutes its situation
 	ScriptMissed  = "missed"  // it has not
 	ScriptUnfit   = "unfit"   // no attempt can, because the system lacks something
@@ -44,6 +48,7 @@ type Attempt struct {
 type Move struct {
 	At   time.Duration
 	Key  string // of its event
+	Node string // that it accuses, if any
 	Text string
 }
 
@@ -52,6 +57,8 @@ func (m Move) String() string {
 	switch m.Key {
 	case ScriptConfirmed, ScriptSnapshot:
 		return "observed: " + m.Text
+	case ScriptForbidden, ScriptViolated:
+		return "forbidden: " + m.Text
 	case ScriptUnobserved:
 		return "not observed: " + m.Text
 	}
@@ -65,6 +72,16 @@ func (a Attempt) With(keys ...string) []Move {
 
 // Has reports whether a move has one of some keys.
 func (a Attempt) Has(keys ...string) bool { return len(a.With(keys...)) > 0 }
+
+// FirstMove returns the first move of some attempts that has one of some keys.
+func FirstMove(attempts []Attempt, keys ...string) (move Move, found bool) {
+	for _, attempt := range attempts {
+		for _, move := range attempt.With(keys...) {
+			return move, true
+		}
+	}
+	return Move{}, false
+}
 
 // Attempts returns the attempts that a history has.
 func Attempts(events []histories.Event) (attempts []Attempt) {
@@ -84,7 +101,7 @@ func Attempts(events []histories.Event) (attempts []Attempt) {
 			last.Outcome = e.Key
 			last.Why = e.Error
 		default:
-			last.Moves = append(last.Moves, Move{At: e.Time, Key: e.Key, Text: e.Error})
+			last.Moves = append(last.Moves, Move{At: e.Time, Key: e.Key, Node: e.Node, Text: e.Error})
 		}
 	}
 	return attempts

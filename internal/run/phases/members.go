@@ -28,7 +28,11 @@ func (r *Run) Members() Members { return Members{r} }
 
 // List returns the members according to one node.
 func (m Members) List(ctx context.Context, node string) ([]clusters.Member, error) {
-	return m.run.Can.Membership.Members(ctx, m.run.Hosts, node)
+	list, err := m.run.Can.Membership.Members(ctx, m.run.Hosts, node)
+	if err == nil && m.run.History != nil {
+		m.run.memberLists.note(m.run.History, node, list)
+	}
+	return list, err
 }
 
 // Change makes changes at once.
@@ -196,11 +200,7 @@ func (r *Run) describeList(ctx context.Context, node string) string {
 	if err != nil {
 		return ""
 	}
-	list = lists.Map(list, func(m clusters.Member) clusters.Member {
-		return clusters.Member{Node: m.Node, Voter: m.Voter, Unnumbered: true}
-	})
-	slices.SortFunc(list, func(a, b clusters.Member) int { return cmp.Compare(a.Node, b.Node) })
-	return membership.Describe(list)
+	return describeMembers(list)
 }
 
 // demandMembersUnder demands that a leader lists the requested members, and that some of its followers list the same.

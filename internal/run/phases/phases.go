@@ -57,6 +57,7 @@ type Run struct {
 
 	initialLearners []string // the nodes that did not become voters during the start
 
+	memberLists  memberLists
 	interception atomic.Pointer[interception] // nil unless a script waits for a request
 
 	keys     *follow.Collector // nil unless the keys of a script are followed

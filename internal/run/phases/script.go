@@ -106,8 +106,10 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 	if transparent, is := r.Cluster.(transparentCluster); is {
 		c.Status = func(_ context.Context, node string) histories.Status { return transparent.Status(node) }
 		c.IsReference = true
+		c.AsksNodes = true
 	} else if r.status.ask != nil || r.ReadsLogs() {
 		c.Status = r.latestStatus
+		c.AsksNodes = r.Can.Status != nil || r.Can.ClientStatus && r.Groups.Count <= 1
 	}
 	if r.Can.Membership != nil {
 		c.Transfer = r.Members().Transfer
@@ -117,7 +119,9 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		c.Intercept = r.Members().intercept
 		c.Demands.Members = r.demandMembersUnder
 	}
-	if r.ServeWithin > 0 && r.neverLeading() == 0 && (r.Copies == 0 || r.Copies >= len(r.Nodes)) {
+	hasAllCopies := r.Copies == 0 || r.Copies >= len(r.Nodes)
+	c.AllVote = hasAllCopies && r.ServeWithin > 0 && r.neverLeading() == 0 // any majority must then serve
+	if c.AllVote {
 		c.Demands.Write = r.demandNeeding
 	}
 	if registers, has := r.Workload.(interface{ Updates() []string }); has {

@@ -71,6 +71,8 @@ type Judgement struct {
 	// Caveats repeats those of Notes that weaken the verdict, without the details of this run, so that a search can show
 	// each of them once.
 	Caveats []string `json:"caveats,omitempty"`
+	// Warnings are what is alarming about the system, although it proves no violation. An invalid run has none.
+	Warnings []Warning `json:"warnings,omitempty"`
 	// Mistake says what the run has shown to be wrong with the setup, such as the system file or a client program. The
 	// run then has no violation, because the clients and the faults may have misunderstood the system.
 	Mistake string `json:"mistake,omitempty"`
@@ -80,6 +82,12 @@ type Judgement struct {
 	Features Features `json:"features,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.
 	Reading *reading.Report `json:"reading,omitempty"`
+}
+
+// Warning is something alarming that proves no violation. A search shows only a few of each kind.
+type Warning struct {
+	Kind string `json:"kind" mask:"-"`
+	Text string `json:"text"`
 }
 
 // The names of what a valid run needs. Package verdict has their meanings.

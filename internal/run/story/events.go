@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -20,8 +21,8 @@ var wrongAnswers = []evidence.Mechanism{
 }
 
 // events returns what happened to a write, without the elections and the faults. The last event is the wrong answer.
-func (w *write) events(m evidence.Mechanism) (events []event) {
-	c := w.c
+func (w *write) events(f Failure) (events []event) {
+	c, m := w.c, f.Mechanism
 	add := func(at time.Duration, node, text string, i importance, isWrong bool) {
 		e := event{at: at, text: node + " " + text, nodes: []string{node}, importance: i, isWrong: isWrong}
 		events = append(events, e)
@@ -42,17 +43,21 @@ func (w *write) events(m evidence.Mechanism) (events []event) {
 	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt) ||
 		m == evidence.NotApplied && !w.c.IsMajority(timeline.NodesOf(w.Stores(w.Shown.Return)))
 	showing := w.showing(name)
-	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
-		showing += ", before an fsync on " + lists.And(unsynced)
-		isPremature = true
-	}
 	add(w.Shown.Return, w.Shown.Node, showing, essential, isPremature)
+	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
+		e := &events[len(events)-1]
+		e.text += ", before an fsync on " + lists.And(unsynced)
+		e.nodes, e.isWrong = unsynced, true
+	}
 	if m == evidence.OverwrittenRequest { // the answer follows the message that deposes the node
 		events[len(events)-1].seenAt = w.Shown.Return + timeline.PollDelay/2
 	}
 	for _, store := range w.Stores(w.Missed.Call) {
 		if store.Node == w.Missed.Node && store.At > w.Shown.Return {
 			add(store.At, store.Node, "stores the write", relevant, false)
+		}
+		if store.Node == f.Node && m == evidence.OldLeaderAccepted {
+			add(store.At-1, store.Node, "accepts a write of the leader of an old term", essential, true)
 		}
 	}
 	for _, loss := range w.Losses() {
@@ -61,6 +66,9 @@ func (w *write) events(m evidence.Mechanism) (events []event) {
 		}
 	}
 	missing := "answers a " + w.Missed.F + " without the write"
+	if w.Effect.Kind == timeline.Removes {
+		missing = "answers a " + w.Missed.F + " with the deleted value"
+	}
 	if hasIt {
 		missing += ", although it has stored it"
 	}
@@ -89,7 +97,10 @@ func (w *write) tailOwner(m evidence.Mechanism) string {
 
 // showing describes the answer that showed the write, and who had stored it by then.
 func (w *write) showing(name string) string {
-	text := "returns " + name + " to a read"
+	text := "shows " + name + " to a read"
+	if w.Effect.Kind != timeline.Removes {
+		text = "returns " + name + " to a read"
+	}
 	if w.IsAcknowledged() {
 		text = "acknowledges " + name
 	}
@@ -107,18 +118,25 @@ func (w *write) showing(name string) string {
 	return text + ", which is stored only on " + lists.And(holders)
 }
 
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // ending returns the last events of a failure that is not about one write. A run without a script has them only for a
-// stall or two leaders, because nothing selects the faults that matter to another failure.
+// stall, two leaders, or a failure of a known node, because nothing selects the faults that matter to another
+// one.
 func (c *teller) ending(f Failure) []event {
 	last := event{at: min(f.At, c.End()), text: f.Title, importance: essential, isWrong: true}
+	if f.Node != "" {
+		last.nodes = []string{f.Node}
+	}
+	if all := evidence.Violations([]checkers.Result{f.Result}); len(all) > 0 {
+		if denial := c.denial(f, all[0]); denial != nil {
+			return denial
+		}
+	}
 	switch e := f.Result.Evidence.(type) {
+	case *checkers.ExitsEvidence:
+		if at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); at >= 0 {
+			last.at, last.text = e.Ends[at].Time, e.Ends[at].Node+" exits"
+			return []event{last}
+		}
 	case *checkers.ServingEvidence:
 		if len(e.Silent) == 0 {
 			return nil
@@ -142,10 +160,26 @@ func (c *teller) ending(f Failure) []event {
 			}
 		}
 	}
-	if _, isScript := c.Beginning(last.at); !isScript {
+	if _, isScript := c.Beginning(last.at); !isScript && f.Origin == nil && (f.Node == "" || f.At == evidence.Untimed) {
 		return nil
 	}
 	return []event{last}
+}
+
+// denial returns the events of a write that has failed and yet took effect; nil if the failure is another one.
+func (c *teller) denial(f Failure, v checkers.Violation) []event {
+	if f.Denied.Node == "" {
+		return nil
+	}
+	reader, _ := evidence.Subject(v)
+	name := "the write of " + histories.Int(timeline.EffectOf(f.Denied).Value).String()
+	return []event{
+		{
+			at: f.Denied.Return, text: f.Denied.Node + " says that " + name + " has had no effect",
+			nodes: []string{f.Denied.Node}, importance: essential, isWrong: true,
+		},
+		{at: v.At, text: checkers.NodeOf(reader) + " returns that value", importance: essential},
+	}
 }
 
 // tails returns the events at which some nodes got uncommitted entries, which a leader must replace before it serves.
@@ -159,7 +193,7 @@ func (c *teller) tails(nodes []string, before time.Duration) (events []event) {
 }
 
 func tailEvent(t timeline.Tail) event {
-	text := fmt.Sprintf("%s accepts %s%s that it cannot commit", t.Node, count(t.Writes, "write"),
+	text := fmt.Sprintf("%s accepts %s%s that it cannot commit", t.Node, words.Plural(t.Writes, "write"),
 		histories.InTerm(" in term %d", t.Term))
 	return event{at: t.At, text: text, nodes: []string{t.Node}, importance: relevant}
 }
@@ -183,7 +217,8 @@ func secondElection(e timeline.Election) event {
 
 // background returns the elections and the faults around some events, of which the last one is the failure. w may be
 // nil.
-func (c *teller) background(events []event, w *write, m evidence.Mechanism) (more []event) {
+func (c *teller) background(events []event, w *write, failure Failure) (more []event) {
+	m := failure.Mechanism
 	first := slices.MinFunc(events, func(a, b event) int { return int(a.at - b.at) }).at
 	last := events[len(events)-1]
 	since, _ := c.Beginning(first)
@@ -208,8 +243,22 @@ func (c *teller) background(events []event, w *write, m evidence.Mechanism) (mor
 			more = append(more, e)
 		}
 	}
+	changes := c.MemberChangesIn(since, last.at)
+	if failure.Origin != nil { // a node that was down has restarted before it installs a snapshot
+		changes = append(changes, lists.Filter(c.ChangesOf(failure.Origin.Node, last.at), func(change timeline.Change) bool {
+			return change.Kind == timeline.Restart && change.At >= since
+		})...)
+	}
+	for _, change := range changes {
+		if e := changeEvent(change, importanceAt(change.At)); !slices.ContainsFunc(events, e.isSame) {
+			more = append(more, e)
+		}
+	}
 	for i := range c.Faults {
 		f := &c.Faults[i]
+		if slices.ContainsFunc(events, func(told event) bool { return told.fault == f && told.at == f.TookEffect }) {
+			continue
+		}
 		e := event{at: f.TookEffect, text: c.describeFault(f), nodes: f.Nodes, isChange: true}
 		e.importance = importanceAt(e.at)
 		if slices.ContainsFunc(f.Nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
@@ -218,10 +267,15 @@ func (c *teller) background(events []event, w *write, m evidence.Mechanism) (mor
 		if m == evidence.ForgottenVote && c.followsElection(f) {
 			e.importance = relevant
 		}
+		if o := failure.Origin; o != nil && o.Fault == f && f.LosesPower {
+			e.importance = essential
+			since = min(since, e.at)
+		}
 		if w != nil {
 			e = w.aboutFault(e, m)
 		}
 		if f.HasEffect && e.text != "" && since <= e.at && e.at <= last.at {
+			more = slices.DeleteFunc(more, func(told event) bool { return told.text == e.text && told.importance < relevant })
 			more = append(more, e)
 		}
 	}
@@ -273,18 +327,41 @@ func (w *write) aboutFault(e event, m evidence.Mechanism) event {
 	return e
 }
 
-// describeFault returns the sentence of a fault; "" for one of the links, which every step shows anyway.
+// describeFault returns the sentence of a fault. It is "" for one of the links, which every step shows anyway, and for
+// a change of the members, which has events of its own.
 func (c *teller) describeFault(f *timeline.Fault) string {
 	nodes := lists.And(f.Nodes)
 	switch effect := c.Effects.Of(f.Kind); {
-	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0:
+	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():
 		return ""
 	case f.LosesPower:
 		return "The power of " + nodes + " fails"
 	case effect.Process == histories.ProcessPaused:
 		return "A pause stops " + nodes
-	case f.Kind == "kill":
-		return "A crash ends " + nodes
+	case f.Tears():
+		return "A write of " + nodes + " is torn"
+	case f.Kind == "disk" && !f.BreaksWrites():
+		return "The disk of " + nodes + " becomes slow"
+	}
+	if format, has := faultSentences[f.Kind]; has {
+		return fmt.Sprintf(format, nodes)
 	}
 	return "The " + f.Name + " fault begins on " + nodes
+}
+
+// faultSentences has the faults that Raft or its operators have words for.
+var faultSentences = map[string]string{
+	"kill":            "A crash ends %s",
+	"kill-at":         "A crash ends %s in the middle of its writes",
+	"term":            "An orderly shutdown ends %s",
+	"crash-loop":      "A crash loop begins on %s",
+	"rolling-restart": "A rolling restart of %s begins",
+	"upgrade":         "A rolling upgrade of %s begins",
+	"amnesia":         "A crash ends %s, and its disk is erased",
+	"clock":           "The clock of %s is changed",
+	"host-clock":      "The clock of %s is changed",
+	"disk":            "The disk of %s returns errors",
+	"file":            "The files of %s are changed",
+	"transfer":        "The leadership is transferred to %s",
+	"maintain":        "The maintenance of %s begins",
 }

@@ -56,7 +56,10 @@ type Failure struct {
 	Result    checkers.Result // that has the violation
 	Title     string
 	Mechanism evidence.Mechanism
-	At        time.Duration // of its cause, or [evidence.Untimed]
+	At        time.Duration       // of its cause, or [evidence.Untimed]
+	Node      string              // that went wrong; empty: unknown
+	Origin    *timeline.Origin    // the change that bears on it; nil: none
+	Denied    histories.Operation // a write that has failed and yet took effect; zero: none
 }
 
 // teller words the events of a timeline.
@@ -83,14 +86,16 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 		f.At = all[0].At
 	}
 	if w != nil {
-		events = w.events(f.Mechanism)
+		events = w.events(f)
 	} else {
 		events = c.ending(f)
 	}
 	if len(events) == 0 {
 		return Story{}
 	}
-	events = mostImportant(append(events, c.background(events, w, f.Mechanism)...))
+	last := events[len(events)-1]
+	events = slices.Insert(events, 0, c.changes(f, last)...)
+	events = mostImportant(blaming(f.Node, append(events, c.background(events, w, f)...)))
 	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at)) > 0 })
 	if !isEventful {
 		return Story{}
@@ -120,8 +125,9 @@ type event struct {
 	nodes      []string
 	importance importance
 	isWrong    bool
-	isChange   bool          // it is an election or a fault
-	seenAt     time.Duration // when its effect on the nodes was seen, if that was later
+	isChange   bool            // it is an election, a fault or a change of a node's state
+	fault      *timeline.Fault // that it tells of; may be nil
+	seenAt     time.Duration   // when its effect on the nodes was seen, if that was later
 }
 
 // mostImportant sorts events by their times, and drops the least important ones, of those the earliest first.
@@ -144,7 +150,7 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 		step := Step{At: e.at, Text: e.text + ".", IsWrong: e.isWrong, Cut: c.CutAt(e.at)}
 		if now := c.describeLinks(step.Cut); now != links {
 			links = now
-			step.Text = now + ". " + step.Text
+			step.Text = c.describeLinksAt(e.at) + ". " + step.Text
 		}
 		seen := max(e.at, e.seenAt)
 		if i+1 < len(events) {
@@ -202,6 +208,24 @@ func (w *write) copyOn(node string, at time.Duration) Copy {
 		return Unsynced
 	}
 	return Stored
+}
+
+// describeLinksAt describes the links at a time, and says since when they are so, unless that was a moment before.
+func (c *teller) describeLinksAt(at time.Duration) string {
+	links := c.describeLinks(c.CutAt(at))
+	var changed time.Duration
+	for i := range c.Faults {
+		f := &c.Faults[i]
+		for _, edge := range []time.Duration{f.TookEffect, f.Heal} {
+			if len(f.Cut) > 0 && changed < edge && edge <= at && c.describeLinks(c.CutAt(edge-1)) != links {
+				changed = edge
+			}
+		}
+	}
+	if at-changed < timeline.PollDelay/2 {
+		return links
+	}
+	return "Since " + checkers.Clock(changed) + ", " + words.Links(c.Nodes, c.CutAt(at))
 }
 
 // describeLinks says who cannot reach whom, as a sentence without its full stop.

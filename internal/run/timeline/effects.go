@@ -21,6 +21,7 @@ const (
 	NoEffect EffectKind = iota // it reads, or changes several keys
 	Sets
 	Adds
+	Removes
 )
 
 // EffectOf returns what an operation does if it takes effect, whatever its answer was.
@@ -34,6 +35,8 @@ func EffectOf(op histories.Operation) Effect {
 	switch {
 	case len(pair) == 2 && (f == "cas" || f == "put"):
 		return Effect{keyOf(op), Sets, pair[1]}
+	case f == "delete" && argument.IsNil():
+		return Effect{Key: keyOf(op), Kind: Removes}
 	case !isNumber || f == "read" || f == "r":
 		return Effect{}
 	case f == "write" || f == "w":
@@ -42,8 +45,15 @@ func EffectOf(op histories.Operation) Effect {
 	return Effect{keyOf(op), Adds, value}
 }
 
-// isWrite reports whether an operation changes a key, unless it has failed for another reason than its condition.
+// isWrite reports whether an operation is one that changes a key, and its condition has not refused it.
 func isWrite(op histories.Operation) bool { return EffectOf(op).Kind != NoEffect && !op.Refused }
+
+// mayChange reports whether an operation may have changed a key, also as one of several steps.
+func mayChange(op histories.Operation, key string) bool {
+	steps, _ := op.Input.Micros()
+	isUpdate := func(step histories.Micro) bool { return step.Key == key && step.F != "r" }
+	return op.Type != histories.Fail && (isWrite(op) && keyOf(op) == key || slices.ContainsFunc(steps, isUpdate))
+}
 
 func isAcknowledged(op histories.Operation) bool { return isWrite(op) && op.Type == histories.OK }
 
@@ -61,11 +71,14 @@ func (e Effect) IsSeenBy(op histories.Operation) bool {
 	}
 	if isWrite(op) {
 		pair, _ := op.Input.Ints()
-		return op.F == "cas" && pair[0] == e.Value
+		return op.F == "cas" && e.Kind != Removes && pair[0] == e.Value
 	}
 	answer := op.Output
 	if steps, _ := answer.Micros(); len(steps) > 0 {
 		answer = steps[0].Value
+	}
+	if e.Kind == Removes {
+		return answer.IsNil()
 	}
 	elements, _ := answer.Elements()
 	return answer.Equal(histories.Int(e.Value)) || !op.Refused && slices.Contains(elements, e.Value)

@@ -66,7 +66,10 @@ func (f *Fault) note(e histories.FaultEvent) {
 		f.HasEffect = true
 		f.InjectTook = fault.Took
 	case histories.Heal:
-		f.Heal, f.HasHeal = e.Time, true
+		if !f.HasHeal { // the nemesis repeats it for a node that does not start
+			f.Heal = e.Time
+		}
+		f.HasHeal = true
 	case histories.Healed:
 		f.Healed = e.Time
 		f.HasEnded = true
@@ -109,7 +112,7 @@ func (f *Fault) Damages() bool { return f.LosesPower || f.Kind == "disk" || f.Ki
 // ChangesMembers reports whether a fault has changed the members, so that the size of a majority is unknown.
 func (t *Timeline) ChangesMembers() bool {
 	return slices.ContainsFunc(t.Faults, func(f Fault) bool {
-		return t.Effects[f.Kind].Rejoins || f.Kind == "demote" || f.Kind == "promote"
+		return t.Effects[f.Kind].Rejoins || f.ChangesMembers()
 	})
 }
 

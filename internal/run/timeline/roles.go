@@ -74,6 +74,12 @@ func (t *Timeline) addSecondLeaders() {
 			continue
 		}
 		first := leaders[0]
+		winsSoon := slices.ContainsFunc(t.ElectionsIn(op.Call, op.Return+maxPollDelay), func(e Election) bool {
+			return e.Node == op.Node
+		})
+		if winsSoon && t.Reaches(first.Node, op.Node, first.At, first.At) { // it followed the first one, and a poll is late
+			continue
+		}
 		if first.At < op.Call && t.IsIsolated(first.Node, op.Call, op.Return) &&
 			!t.Reaches(op.Node, first.Node, op.Call, op.Return) {
 			t.Elections = append(t.Elections, Election{Node: op.Node, Term: first.Term, At: op.Call, IsUnpolled: true})

@@ -1,5 +1,6 @@
-// Package timeline says what happened to the nodes of a run: its faults, the links, the roles, and the path of a write.
-// The verdict, the title, the cause and the story all read one [Timeline], so they cannot disagree.
+// Package timeline says what happened to the nodes of a run: the faults, links, roles, restarts, snapshots, changes of
+// the members and damaged writes, and the path of a write. The verdict, the title, the cause and the story all read one
+// [Timeline], so they cannot disagree.
 //
 // Roles are from polls and files are searched for keys, so a timeline proves no violation. It only says which kind of
 // violation a checker has found, and how it came about.
@@ -22,10 +23,11 @@ type Timeline struct {
 	Effects   histories.FaultEffects
 	HasGroups bool // the nodes report several Raft groups, so none of them has a single role
 
-	history []histories.Event
-	keys    *follow.Record    // may be nil
-	faults  []Fault           // that took effect
-	polls   map[string][]poll // by node
+	history   []histories.Event
+	keys      *follow.Record    // may be nil
+	faults    []Fault           // that took effect
+	polls     map[string][]poll // by node
+	snapshots []*histories.Event
 }
 
 // New reads a history. keys may be nil.
@@ -33,6 +35,7 @@ func New(history []histories.Event, nodes []string, effects histories.FaultEffec
 	t := &Timeline{Nodes: nodes, Faults: faultsIn(history), Effects: effects, history: history, keys: keys}
 	t.faults = lists.Filter(t.Faults, func(f Fault) bool { return f.HasEffect })
 	t.readPolls()
+	t.readSnapshots()
 	return t
 }
 
@@ -79,4 +82,20 @@ func (t *Timeline) Beginning(at time.Duration) (since time.Duration, isScript bo
 		}
 	}
 	return since, isScript
+}
+
+// LastProbe returns when the healed cluster last passed a probe before a time; 0 if it has passed none. Probes stop and
+// isolate nodes too, so an earlier fault does not explain a later failure.
+func (t *Timeline) LastProbe(before time.Duration) (at time.Duration) {
+	for i := 0; i < len(t.history) && t.history[i].Time < before; i++ {
+		if e := &t.history[i]; e.Process == histories.Observer && e.F == histories.Probed && e.Error == "" {
+			at = e.Time
+		}
+	}
+	return at
+}
+
+// ScriptViolation returns the first move with which the script of the run has proven a violation.
+func (t *Timeline) ScriptViolation() (move evidence.Move, found bool) {
+	return evidence.FirstMove(evidence.Attempts(t.history), evidence.ScriptViolated)
 }

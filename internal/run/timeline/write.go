@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
-// Write is a write that had taken effect, and that a later read has missed.
+// Write is a write or a deletion that had taken effect, and that a later read has missed.
 type Write struct {
 	Op     histories.Operation
 	Effect Effect
@@ -56,6 +56,7 @@ func (t *Timeline) DecisiveWrite(v checkers.Violation) (*Write, bool) {
 	}
 	w.Leader = t.leaderOf(w.Op.Node, w.Op.Call, min(w.Op.Return, w.Op.Call+PollDelay))
 	w.key, w.IsFollowed = t.followed(w.Op)
+	w.IsFollowed = w.IsFollowed && w.Effect.Kind != Removes // the files show only that the key was written
 	w.Term = t.termOfLeader(w.Leader, w.Op)
 	return w, true
 }
@@ -64,8 +65,8 @@ func (t *Timeline) DecisiveWrite(v checkers.Violation) (*Write, bool) {
 // its wrong answers that lacks the value is of that kind.
 func missesWrite(v checkers.Violation, write histories.Operation) bool {
 	_, isOfScript := follow.KeyOf(write)
-	return isOfScript || slices.Contains([]checkers.Anomaly{
-		checkers.StaleRead, checkers.LostWrite, checkers.DivergedReplica, checkers.MissingElement,
+	return isOfScript || evidence.IsLoss(v) || slices.Contains([]checkers.Anomaly{
+		checkers.StaleRead, checkers.DivergedReplica, checkers.MissingElement,
 	}, v.Anomaly)
 }
 
@@ -104,6 +105,9 @@ func (t *Timeline) termOfLeader(leader string, write histories.Operation) uint64
 
 // Name returns the write as a sentence names it.
 func (w *Write) Name() string {
+	if w.Effect.Kind == Removes {
+		return "the deletion of the key"
+	}
 	if key, isOfScript := follow.KeyOf(w.Op); isOfScript {
 		return "the write of " + key.String()
 	}
@@ -133,7 +137,7 @@ func (w *Write) IsSkipped() bool {
 // it too, and the node had skipped it.
 func (w *Write) IsLost() bool {
 	later := w.ReturnedLater()
-	if slices.Contains(later, w.Missed.Node) || w.isOverwritten() {
+	if slices.Contains(later, w.Missed.Node) || w.Effect.Kind == Removes || w.isOverwritten() {
 		return false
 	}
 	isMissedAtEnd := len(w.t.Completed(func(op histories.Operation) bool {
@@ -168,8 +172,7 @@ func (w *Write) IsKept() bool {
 // isOverwritten reports whether another write of the key may have taken effect afterwards.
 func (w *Write) isOverwritten() bool {
 	return len(w.t.Completed(func(op histories.Operation) bool {
-		return isWrite(op) && keyOf(op) == keyOf(w.Op) && op.Type != histories.Fail && op.Invoked != w.Op.Invoked &&
-			op.Return > w.Op.Call
+		return mayChange(op, w.Effect.Key) && op.Invoked != w.Op.Invoked && op.Return > w.Op.Call
 	})) > 0
 }
 

@@ -36,7 +36,7 @@ func TestACrashNamesTheRunOnlyIfItCameFirst(t *testing.T) {
 			{Checker: "exits", Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: c.ends}},
 		}
 		putEarlierCrashFirst(results, new(checkers.Run))
-		if _, kind := TitleOf("invalid", results, new(checkers.Run)); kind != c.kind || results[1].Checker == results[2].Checker {
+		if _, kind := TitleOf("invalid", results, new(checkers.Run), nil); kind != c.kind || results[1].Checker == results[2].Checker {
 			t.Errorf("%s: %s, want %s", name, kind, c.kind)
 		}
 	}

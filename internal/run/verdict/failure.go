@@ -3,7 +3,6 @@ package verdict
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // failure is the first violation of a result. Its texts never quote the system, because a title is truncated before its
@@ -83,10 +81,7 @@ func nodesFailure(result *checkers.Result, wall *evidence.WallClock) failure {
 		}
 	case *checkers.AgreementEvidence:
 		for _, difference := range e.Differences {
-			fewest := slices.MinFunc(slices.Collect(maps.Values(difference.Held)), func(a, b []string) int {
-				return cmp.Or(cmp.Compare(len(a), len(b)), slices.Compare(a, b))
-			})
-			return failure{kind: "diverged-state", name: "Diverged state"}.on(cmp.Or(difference.Node, lists.And(fewest)), 0, 0)
+			return failure{kind: divergedState, name: "Diverged state"}.on(difference.Node, 0, 0)
 		}
 	case *checkers.ExitsEvidence:
 		for _, end := range e.Ends {
@@ -105,7 +100,7 @@ func nodesFailure(result *checkers.Result, wall *evidence.WallClock) failure {
 	case *checkers.ServingEvidence:
 		for _, s := range e.Silent {
 			return failure{
-				kind: "no-service", name: "No service from a quorum", place: " (" + strings.Join(s.Quorum, " ") + ")",
+				kind: noService, name: "No service from a quorum", place: " (" + strings.Join(s.Quorum, " ") + ")",
 				from: s.From, to: s.To,
 			}
 		}
@@ -113,7 +108,12 @@ func nodesFailure(result *checkers.Result, wall *evidence.WallClock) failure {
 	return failure{}
 }
 
-const twoLeaders = "two-leaders"
+// Kinds of failures.
+const (
+	twoLeaders    = "two-leaders"
+	divergedState = "diverged-state"
+	noService     = "no-service"
+)
 
 // invariantTitles say what a violation of each invariant is.
 var invariantTitles = map[invariants.Invariant]string{
@@ -178,7 +178,7 @@ func operationsFailure(v checkers.Violation) failure {
 		f.name = "Non-linearizable " + commonOperation(suspects)
 	case (f.kind == "lost-element" || f.kind == "lost-elements") && len(v.Core) > 0:
 		f.kind = "lost-element"
-		suspects = v.Core[:1] // where it was added, not where it was missed
+		suspects = v.Core[:1] // it was lost at some time after it was added
 	}
 	switch {
 	case len(suspects) == 0:
@@ -201,137 +201,6 @@ func commonOperation(operations []histories.Operation) string {
 		return "history"
 	}
 	return strings.Replace(operations[0].F, "cas", "compare-and-swap", 1)
-}
-
-const afterPowerFailure = " after a power failure"
-
-// circumstance names the fault that matters most to a failure: the one from which a crashed node had not recovered, one
-// on its node, which was active or had just ended, or else one that was active elsewhere.
-func circumstance(r *judged, f failure) string {
-	const recently = 5 * time.Second
-	if f.to <= 0 {
-		return ""
-	}
-	if stop := failedStart(r, f); stop != "" {
-		return stop
-	}
-	if isAfterProbe(r.History, f.from) {
-		return ""
-	}
-	var recent, elsewhere string
-	for _, fault := range slices.Backward(r.timeline.Faults) {
-		end := fault.End(histories.Forever)
-		if !fault.HasEffect || fault.TookEffect > f.to || end < f.from-recently {
-			continue
-		}
-		state := stateUnder(r, &fault)
-		active := end >= f.from
-		it, its := f.targetOf(r, &fault)
-		own := it != ""
-		switch {
-		case own && fault.Kind == "power-failure":
-			recent = cmp.Or(recent, afterPowerFailure)
-		case own && state == "down": // the node has answered, so it was running again
-			recent = cmp.Or(recent, " after "+its+" restart")
-		case own && state != "" && (!active || state == "paused"):
-			recent = cmp.Or(recent, " after "+it+" was "+state)
-		case own && state != "":
-			return " while " + it + " was " + state
-		case !active:
-		case own:
-			recent = cmp.Or(recent, " under "+its+" "+fault.Name+" fault")
-		case state == "partitioned":
-			elsewhere = cmp.Or(elsewhere, " during a partition")
-		case state != "" && len(fault.Nodes) == 1:
-			elsewhere = cmp.Or(elsewhere, " while "+fault.Nodes[0]+" was "+state)
-		default:
-			elsewhere = cmp.Or(elsewhere, " during the "+fault.Name+" fault"+onNodes(fault.Nodes))
-		}
-	}
-	return cmp.Or(recent, elsewhere)
-}
-
-// onNodes names the nodes of a fault, unless they are too many for a title.
-func onNodes(nodes []string) string {
-	if len(nodes) == 0 || len(nodes) > 2 {
-		return ""
-	}
-	return " on " + lists.And(nodes)
-}
-
-// isAfterProbe reports whether the healed cluster had passed a probe before a time. Probes stop and isolate nodes too,
-// so the last fault of the schedule does not explain a later failure.
-func isAfterProbe(history []histories.Event, at time.Duration) bool {
-	return slices.ContainsFunc(history, func(e histories.Event) bool {
-		return e.Process == histories.Observer && e.F == histories.Probed && e.Error == "" && e.Time < at
-	})
-}
-
-// failedStart names the fault after which the node of a crash did not serve again; "" if there is none.
-func failedStart(r *judged, f failure) string {
-	if f.kind != known.Crash || len(f.nodes) != 1 {
-		return ""
-	}
-	if when := outsideCluster(r, f.nodes[0], f.to); when != "" {
-		return when
-	}
-	switch stop := r.timeline.StoppedBy(f.nodes[0], f.to); {
-	case stop == nil:
-		return ""
-	case stop.LosesPower:
-		return afterPowerFailure
-	case stop.Damages() || r.Faults.Of(stop.Kind).Process != histories.ProcessEnded:
-		return " after its " + stop.Name + " fault"
-	case !stop.IsHealing(f.to):
-		return " while it was being stopped"
-	}
-	return " after its restart"
-}
-
-// outsideCluster says that a node was leaving or joining the cluster at a time; "" if it was an ordinary member.
-func outsideCluster(r *judged, node string, at time.Duration) string {
-	for _, fault := range slices.Backward(r.timeline.Faults) {
-		effect := r.Faults[fault.Kind] // nothing is assumed of an unknown fault
-		isActive := fault.Inject <= at && at <= fault.End(histories.Forever) && (fault.HasEffect || fault.Trouble == "")
-		switch {
-		case !effect.Rejoins || !isActive || !slices.Contains(fault.Nodes, node):
-		case fault.IsHealing(at) || effect.Process != histories.ProcessEnded:
-			return " while it joined the cluster"
-		default:
-			return " after its removal"
-		}
-	}
-	return ""
-}
-
-// targetOf returns the words by which a title refers to the node of a failure that a fault acts on; "" for none.
-func (f failure) targetOf(r *judged, fault *timeline.Fault) (it, its string) {
-	targets := lists.Filter(f.nodes, func(node string) bool {
-		if len(fault.Cut) > 0 {
-			return timeline.Isolates(fault.Cut, r.Nodes, node)
-		}
-		return slices.Contains(fault.Nodes, node)
-	})
-	switch {
-	case len(targets) != 1:
-		return "", ""
-	case len(f.nodes) == 1:
-		return "it", "its"
-	}
-	return targets[0], targets[0] + "'s"
-}
-
-// stateUnder returns what a fault makes of its nodes; "" if no word says it.
-func stateUnder(r *judged, fault *timeline.Fault) string {
-	switch process := r.Faults.Of(fault.Kind).Process; {
-	case len(fault.Cut) > 0 || fault.Kind == "partition":
-		return "partitioned"
-	case process == histories.ProcessPaused:
-		return "paused"
-	case process == histories.ProcessEnded:
-		return "down"
-	}
-	return ""
 }
 
 func slug(s string) string { return strings.ToLower(strings.Join(strings.Fields(s), "-")) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -15,15 +16,18 @@ type finding struct {
 	violation *checkers.Violation // nil if it is not about operations
 }
 
-// named gives a finding the title and the kind that the run would have if it were the only one.
+// named gives a finding a title, and the kind that the run would have if it were the only one.
 func named(f checkers.Finding, result checkers.Result, run *judged) finding {
 	if f.Kind != "" {
 		return finding{Finding: f}
 	}
 	alone := []checkers.Result{result.About(f)}
-	title, kind := titleOf(string(checkers.Invalid), alone, run)
-	f.Title = cmp.Or(f.Title, title)
-	f.Kind = entryKind(kind)
+	symptom := failureOf(withLoss(&alone[0], run), evidence.NewWallClock(run.Started, run.History, alone))
+	if slices.Contains(lossKinds, symptom.kind) { // only the cause says where, and a run may have thousands of findings
+		symptom.place = ""
+	}
+	f.Title = cmp.Or(f.Title, words.SafeLine(symptom.name+symptom.place, maxTitle))
+	f.Kind = entryKind(symptom.kind)
 	violations := evidence.Violations(alone)
 	if len(violations) == 0 {
 		return finding{Finding: f}

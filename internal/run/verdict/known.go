@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -169,8 +170,9 @@ func (k *knownFindings) describe(j *rundir.Judgement) {
 	total := 0
 	for _, c := range occurred {
 		total += c.Count
-		notes = append(notes, strings.TrimSuffix(fmt.Sprintf("%s of %s, such as: %s; %s", plural(c.Count, "known finding"),
-			c.Title(), c.Example, c.Note), "; "))
+		note := fmt.Sprintf("%s of %s, such as: %s; %s", words.Plural(c.Count, "known finding"), c.Title(), c.Example,
+			c.Note)
+		notes = append(notes, strings.TrimSuffix(note, "; "))
 	}
 	for _, c := range k.counts {
 		if c.Count == 0 {
@@ -181,7 +183,7 @@ func (k *knownFindings) describe(j *rundir.Judgement) {
 	if total > 0 && j.Status == rundir.StatusValid {
 		kinds := lists.Map(occurred, func(c known.Count) string { return c.Kind })
 		slices.Sort(kinds)
-		j.Headline = fmt.Sprintf("No new violation, but %s (%s).", plural(total, "known finding"),
+		j.Headline = fmt.Sprintf("No new violation, but %s (%s).", words.Plural(total, "known finding"),
 			strings.Join(slices.Compact(kinds), ", "))
 	}
 }
@@ -202,11 +204,4 @@ func (k *knownFindings) hintForPlan(j *rundir.Judgement) string {
 	}
 	return "To accept this finding and look for others, add to the list known in capsize.yaml, or to a file for " +
 		"--known:\n  - " + entry.String()
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

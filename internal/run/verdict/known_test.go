@@ -62,7 +62,7 @@ func (s *script) judge(t *testing.T, list known.List, others ...checkers.Checker
 		total += c.Count
 	}
 	overall := checkers.Overall(results)
-	_, kind := TitleOf(string(overall), results, &s.Run)
+	_, kind := TitleOf(string(overall), results, &s.Run, nil)
 	return overall, kind, total
 }
 

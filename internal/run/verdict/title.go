@@ -8,7 +8,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -44,8 +46,9 @@ const maxTitle = 80
 // TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1 while it was partitioned". The
 // kind, such as "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
 // Both are empty unless a checker has made the run invalid or unknown.
-func TitleOf(verdict string, results []checkers.Result, run *checkers.Run) (title, kind string) {
-	return titleOf(verdict, results, withTimeline(run, nil))
+// keys may be nil.
+func TitleOf(verdict string, results []checkers.Result, run *checkers.Run, keys *follow.Record) (title, kind string) {
+	return titleOf(verdict, results, withTimeline(run, keys))
 }
 
 func titleOf(verdict string, results []checkers.Result, run *judged) (title, kind string) {
@@ -58,10 +61,13 @@ func titleOf(verdict string, results []checkers.Result, run *judged) (title, kin
 	}
 	wall := evidence.NewWallClock(run.Started, run.History, results)
 	f := failureOf(withLoss(result, run), wall)
-	if group := wall.GroupOf(result); group != "" {
+	group := wall.GroupOf(result)
+	cause := causeOf(results, run, group, wall)
+	f = f.blaming(cause, result, run.timeline)
+	if group != "" {
 		f.place = " in group " + histories.GroupName(group) + f.place
 	}
-	when := circumstance(run, f)
+	when := circumstance(run, f, cause)
 	if result.Beyond != "" {
 		when = " after a fault beyond Raft's assumptions"
 	}
@@ -71,6 +77,21 @@ func titleOf(verdict string, results []checkers.Result, run *judged) (title, kin
 		}
 	}
 	return words.SafeLine(title, maxTitle), f.kind
+}
+
+// causeOf returns the likely cause as a report shows it, so that the title names the same node.
+func causeOf(results []checkers.Result, run *judged, group string, wall *evidence.WallClock) causes.Cause {
+	r := causes.Run{
+		Results: results, History: run.History, Nodes: run.Nodes, Faults: run.Faults, TimeOf: wall.OfViolation,
+		Keys: run.keys, Timeline: run.timeline,
+	}
+	if group != "" {
+		r.History, r.Nodes = evidence.HistoryOfGroup(group, r.History, r.Nodes)
+		r.Results = evidence.ResultsOfGroup(group, results)
+		r.Timeline = nil
+	}
+	r.Violations = evidence.Violations(r.Results)
+	return r.Likely()
 }
 
 // withLoss returns a result whose first stale read is a lost write, if the rest of the run shows that. The checker says

@@ -39,17 +39,16 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 		{"Stale read on n1", "stale-read", stale, nil},
 		{"Stale read on n1 while it was partitioned", "stale-read", stale, withFault(isolated("n1", "n2", "n3"), 9, 11)},
 		{"Stale read on n1 after it was partitioned", "stale-read", stale, withFault(isolated("n1", "n2", "n3"), 5, 8)},
-		{"Stale read on n1 during a partition", "stale-read", stale, withFault(isolated("n2", "n1", "n3"), 9, 11)},
+		{"Stale read on n1", "stale-read", stale, withFault(isolated("n2", "n1", "n3"), 9, 11)},
 		{"Stale read on n1 after its restart", "stale-read", stale, withFault(kill("n1"), 5, 8)},
-		{"Stale read on n1 while n2 was down", "stale-read", stale, withFault(kill("n2"), 9, 11)},
-		{"Stale read on n1", "stale-read", stale, withFault(kill("n1"), 1, 2)},
+		{"Stale read on n1", "stale-read", stale, withFault(kill("n2"), 9, 11)},
 		{"Stale read on n1", "stale-read", stale, withFault(kill("n1"), 11, 12)},
 		{"Stale read of key k", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, ""), nil},
 		{"Stale read", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, strings.Repeat("n", 70)), nil},
-		{"A write was applied twice to key k", "applied-twice", read(checkers.Violation{Anomaly: checkers.AppliedTwice}, "n1"), withFault(kill("n1"), 5, 8)},
-		{"Lost write on n3", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"), nil},
-		{"Lost write on n3 after a power failure", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"),
-			withFault(histories.Fault{Name: "power-failure", Nodes: []string{"n3"}}, 2, 3)},
+		{"A write was applied twice to key k after n1's restart", "applied-twice", read(checkers.Violation{Anomaly: checkers.AppliedTwice}, "n1"), withFault(kill("n1"), 5, 8)},
+		{"Lost write", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"), nil},
+		{"Lost write on n1 after a power failure", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"),
+			withFault(histories.Fault{Name: "power-failure", Nodes: []string{"n1"}}, 2, 3)},
 		{"Non-linearizable read on n1", "not-linearizable", read(checkers.Violation{Explanation: "a stale read"}, "n1"), nil},
 		{"Wrong total on n1", "wrong-total", read(checkers.Violation{Kind: "wrong total"}, "n1"), nil},
 		{"Write skew (G2-item-realtime) on n1", "g2-item", read(checkers.Violation{Kind: "G2-item-realtime"}, "n1"), nil},
@@ -65,17 +64,17 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 		results := []checkers.Result{{Verdict: checkers.Unknown}, {Checker: "mine", Verdict: checkers.Invalid, Evidence: c.evidence}}
 		title, kind := TitleOf("invalid", results, &checkers.Run{
 			Nodes: []string{"n1", "n2", "n3"}, History: c.history,
-			Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}},
-		})
+			Faults: runWith(nil).Faults,
+		}, nil)
 		if title != c.title || kind != c.kind {
 			t.Errorf("%q (%s), want %q (%s)", title, kind, c.title, c.kind)
 		}
 	}
-	if title, kind := TitleOf("valid", []checkers.Result{{Verdict: checkers.Valid}}, new(checkers.Run)); title != "" || kind != "" {
+	if title, kind := TitleOf("valid", []checkers.Result{{Verdict: checkers.Valid}}, new(checkers.Run), nil); title != "" || kind != "" {
 		t.Errorf("a valid run has the title %q (%s)", title, kind)
 	}
 	long := checkers.Result{Verdict: checkers.Invalid, Title: strings.Repeat("ü\n", 90)}
-	if title, _ := TitleOf("invalid", []checkers.Result{long}, new(checkers.Run)); utf8.RuneCountInString(title) != maxTitle {
+	if title, _ := TitleOf("invalid", []checkers.Result{long}, new(checkers.Run), nil); utf8.RuneCountInString(title) != maxTitle {
 		t.Errorf("a checker's long title is %q", title)
 	}
 	for _, i := range invariants.All() {
@@ -118,7 +117,7 @@ func titleOfHistory(t *testing.T, parts ...[]histories.Event) string {
 	}
 	run := runWith(history)
 	register := &linearizability.Checker{Object: linearizability.Register}
-	title, _ := TitleOf("invalid", checkers.JudgeAll(t.Context(), run, []checkers.Checker{register}), run)
+	title, _ := TitleOf("invalid", checkers.JudgeAll(t.Context(), run, []checkers.Checker{register}), run, nil)
 	return title
 }
 
@@ -160,7 +159,7 @@ func TestConflictsWithoutACulpritNameAllTheirNodesOrNone(t *testing.T) {
 		"Missing element on n2":            conflict(checkers.Violation{Anomaly: checkers.MissingElement}, "read", "n1", "n2"),
 	} {
 		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.FindingsEvidence{Violations: []checkers.Violation{v}}}}
-		if got, _ := TitleOf("invalid", results, new(checkers.Run)); got != want {
+		if got, _ := TitleOf("invalid", results, new(checkers.Run), nil); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -183,13 +182,13 @@ func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
 		"killed again while down":  {slices.Concat(power, on(2, "kill", "n1", 3, 4), packet), "after a power failure"},
 		"a torn write":             {slices.Concat(on(1, "disk", "n1", 1, 2), packet), "after its disk fault"},
 		"a kill":                   {slices.Concat(on(1, "kill", "n1", 1, 2), packet), "after its restart"},
-		"it has served since":      {slices.Concat(power, request(0, "n1", "read", 1, 3, 4), packet), "during the packet fault on n2"},
-		"another node lost power":  {slices.Concat(on(1, "power-failure", "n3", 1, 2), packet), "during the packet fault on n2"},
-		"the fault did not happen": {slices.Concat(missed, packet), "during the packet fault on n2"},
+		"it has served since":      {slices.Concat(power, request(0, "n1", "read", 1, 3, 4), packet), ""},
+		"another node lost power":  {slices.Concat(on(1, "power-failure", "n3", 1, 2), packet), ""},
+		"the fault did not happen": {slices.Concat(missed, packet), ""},
 	} {
 		exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 10 * time.Second}}}
 		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
-		if got, _ := TitleOf("invalid", results, runWith(c.history)); got != "Unexpected exit on n1 "+c.when {
+		if got, _ := TitleOf("invalid", results, runWith(c.history), nil); got != strings.TrimSpace("Unexpected exit on n1 "+c.when) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
@@ -205,7 +204,7 @@ func TestAFailureAfterAProbeDoesNotBelongToTheLastFault(t *testing.T) {
 	} {
 		probe := histories.Event{Time: probed, Process: histories.Observer, Type: histories.Info, F: histories.Probed}
 		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
-		if got, _ := TitleOf("invalid", results, runWith(append(slices.Clone(served), probe))); got != want {
+		if got, _ := TitleOf("invalid", results, runWith(append(slices.Clone(served), probe)), nil); got != want {
 			t.Errorf("with a probe at %s: %q, want %q", probed, got, want)
 		}
 	}

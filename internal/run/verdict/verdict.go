@@ -20,12 +20,13 @@ import (
 // judged is a run as the checkers read it, with its timeline.
 type judged struct {
 	*checkers.Run
+	keys     *follow.Record // may be nil
 	timeline *timeline.Timeline
 }
 
 // withTimeline builds the timeline of a run. keys may be nil.
 func withTimeline(run *checkers.Run, keys *follow.Record) *judged {
-	return &judged{run, timeline.New(run.History, run.Nodes, run.Faults, keys)}
+	return &judged{run, keys, timeline.New(run.History, run.Nodes, run.Faults, keys)}
 }
 
 // Judge runs all checkers on a run.
@@ -74,6 +75,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	tried.addCaveats(j)
 	setTitle(j, timed)
 	familiar.describe(j)
+	j.Warnings = warningsOf(j, timed, ruleOf(run))
 	j.Advice = unmatched(run, o)
 	j.Notes = append(j.Notes, j.Advice...)
 	if o.HasSystemFile {

@@ -95,7 +95,10 @@ func (s *Player) ChangeUntil(leader, node string, count int, observe func() Obse
 		}
 		made += len(requests)
 		sent.requests = append(sent.requests, lists.Filter(requests, (*request).isFollowed)...)
-		last := follow.Key(sent.keys()[sent.Count()-1])
+		var last follow.Key // none is followed once the keys of a script are used up
+		if sent.Count() > 0 {
+			last = follow.Key(sent.requests[sent.Count()-1].key)
+		}
 		s.watchFor(s.requestTimeout(), func() bool {
 			hasEnded := s.await(s.linkDelay()/4, func() bool { return haveEnded(requests) })
 			o = observe()

@@ -1,14 +1,21 @@
 package moves
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/keyscan"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/marks"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
@@ -102,4 +109,31 @@ func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
 			})
 		}
 	}
+}
+
+// answering is a client whose operations succeed at once.
+type answering struct{}
+
+func (answering) Ready(context.Context, string) error { return nil }
+func (answering) Close() error                        { return nil }
+
+func (answering) Perform(_ context.Context, op workloads.Op) clientloop.Answer {
+	return clientloop.Answer{Node: op.Node}
+}
+
+func TestChangesGoOnWhenTheKeysThatAreFollowedAreUsedUp(t *testing.T) {
+	withPlayer(t, Cluster{Marks: marks.In(register.Usual, systems.Queues{})}, func(s *Player) {
+		loop := &clientloop.Loop{
+			Clock: s.cluster.Clock, Open: func(string, bool) clientloop.Client { return answering{} },
+			Record: func(e histories.Event) histories.Event { return e },
+		}
+		s.cluster.Callers = loop.NewCallers()
+		s.work = clock.NewGroup(s.ctx, s.cluster.Clock)
+		defer s.work.Stop()
+		s.written = 10_000
+		s.ChangeUntil("n1", "n2", 2, func() Observation { return Observation{} })
+		if s.written <= 10_001 {
+			t.Errorf("the changes ended after key %d", s.written)
+		}
+	})
 }

@@ -28,7 +28,7 @@ func (s *Player) Need(node string, quorum ...string) (leader string) {
 	}
 	began := s.now()
 	leader = s.Serve(quorum...)
-	if s.stuck {
+	if s.obstacle == stuck {
 		s.cluster.Demands.Write(s.ctx, node, quorum, s.now()-began)
 	}
 	return leader
@@ -64,7 +64,7 @@ func (s *Player) CompareMembers(leader string, followers ...string) {
 		s.tell("the members are listed at %s", leader)
 		if !s.cluster.Demands.Members(s.ctx, leader, followers) {
 			s.Expect(false, "the members were wrong under %s", leader)
-			s.stuck = true
+			s.giveUp(stuck)
 		}
 	}
 }

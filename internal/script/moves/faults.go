@@ -160,7 +160,7 @@ func (s *Player) Settle(f *Fault) (tookEffect bool) {
 	case !s.isActive():
 	case !settled || state.isStuck:
 		s.Expect(false, "the fault %s neither took effect nor was undone", f.kind.fault)
-		s.stuck = true
+		s.giveUp(stuck)
 	case state.effective:
 		s.tell(f.kind.begins, lists.And(f.nodes))
 	default:
@@ -414,6 +414,7 @@ func (s *Player) replacePartition(kind Kind, pairs []faultspec.Pair) {
 	if !s.isActive() {
 		return
 	}
+	s.checkTail()
 	former := s.attempt.partition
 	s.attempt.partition = nil
 	s.attempt.cuts = pairs
@@ -470,7 +471,7 @@ func (s *Player) awaitEffect(f *Fault) {
 		return f.isDecided()
 	})
 	if s.isActive() && !state.effective && s.now()-began > s.cluster.Patience {
-		s.misses = maxMisses - 1 // the system refuses it, so further attempts would only wait as long
+		s.giveUp(refused) // the system refuses it, so further attempts would only wait as long
 	}
 	s.Expect(state.effective, "the fault %s did not take effect: %s", f.kind.fault, state.problem)
 	if f.kind.begins != "" {
@@ -489,6 +490,6 @@ func (s *Player) AwaitHealed(f *Fault) {
 	over := s.await(s.faultLimit(), func() bool { return f.over })
 	if !over || (f.effective && f.problem != "") {
 		s.Expect(false, "the fault %s was not healed", f.kind.fault)
-		s.stuck = true
+		s.giveUp(stuck)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -120,6 +121,17 @@ func (s *Player) Status(node string) (status histories.Status) {
 	}
 	status.Up = isUp
 	return status
+}
+
+// IsUp reports whether a node answers. That is unknown unless the script can ask it for its status.
+func (s *Player) IsUp(node string) follow.Answer {
+	switch {
+	case !s.cluster.AsksNodes:
+		return follow.Unknown
+	case s.Status(node).Up:
+		return follow.Yes
+	}
+	return follow.No
 }
 
 // statusOf returns the status of a single node.

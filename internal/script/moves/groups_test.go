@@ -145,7 +145,7 @@ func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 }
 
 func TestAFaultThatIsRefusedForLongIsNotTriedAgain(t *testing.T) {
-	for isRefusedAtOnce, want := range map[bool]int{true: 0, false: maxMisses - 1} {
+	for isRefusedAtOnce, want := range map[bool]obstacle{true: noObstacle, false: refused} {
 		perform := func(_ schedule.Step, listen func(histories.Event)) func() {
 			if isRefusedAtOnce {
 				listen(histories.Event{Fault: &histories.Fault{Phase: histories.Missed}})
@@ -154,8 +154,8 @@ func TestAFaultThatIsRefusedForLongIsNotTriedAgain(t *testing.T) {
 		}
 		withPlayer(t, Cluster{Perform: perform}, func(s *Player) {
 			s.Inject(Demote, "n1")
-			if s.isActive() || s.misses != want {
-				t.Errorf("at once: %v: %d misses: %q", isRefusedAtOnce, s.misses, s.attempt.why)
+			if s.isActive() || s.obstacle != want {
+				t.Errorf("at once: %v: obstacle %d: %q", isRefusedAtOnce, s.obstacle, s.attempt.why)
 			}
 		})
 	}

@@ -202,7 +202,7 @@ func (s *Player) NeedTerms() {
 	reports := slices.ContainsFunc(statuses, hasCurrentTerm)
 	if !reports && slices.ContainsFunc(statuses, isDown) {
 		s.Expect(false, "the nodes did not report their statuses")
-		s.misses = maxMisses - 1 // further attempts would only wait as long
+		s.giveUp(refused) // further attempts would only wait as long
 	}
 	s.require(reports, cmp.Or(s.cluster.StatusAdvice,
 		"`status` with the current `term` in the system file, as a request or with `program: true`"))
@@ -218,6 +218,14 @@ func (s *Player) AwaitRecordedTerm(node string) (term uint64) {
 		return term == 0 || s.cluster.Recorded(node).Term == term
 	})
 	return term
+}
+
+// KeepTerm waits for so long that the checkers take the current term of a node to be stored.
+func (s *Player) KeepTerm(node string) {
+	const stored = 1200 * time.Millisecond
+	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {
+		clock.Sleep(s.ctx, s.cluster.Clock, stored)
+	}
 }
 
 // Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.

@@ -35,7 +35,7 @@ func (s *Player) MakeVoters(nodes ...string) {
 			s.End(f)
 			if !s.await(s.cluster.Patience/2, func() bool { return f.over }) && s.isActive() {
 				s.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
-				s.misses = maxMisses - 1 // further attempts would only wait as long
+				s.giveUp(refused) // further attempts would only wait as long
 			}
 			s.AwaitHealed(f)
 		}

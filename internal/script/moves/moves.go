@@ -4,7 +4,7 @@
 //
 // Each move waits until it has observed its effect, and records a sentence about it. If it does not observe that, the
 // attempt has missed its situation: the remaining moves do nothing, and [Player.Play] heals the cluster and tries
-// again. So a script handles no errors. No move judges an answer.
+// again. So a script handles no errors. No move judges whether an answer is consistent.
 //
 // A move that was made is not a situation that occurred. So a script also looks into the nodes, and passes what it has
 // found to [Player.Confirm], as an [Observation].
@@ -67,6 +67,8 @@ type Cluster struct {
 	Updates          []string      // the operations that change a register
 	SingleTries      bool          // an attempt is not repeated because it has missed its situation
 	OnlyLeaderWrites bool          // followers refuse writes
+	AllVote          bool          // each node has a vote, and a copy of every key
+	AsksNodes        bool          // a status is an answer of its node, and no line of a log or earlier poll
 	NoDemotion       bool          // a node becomes a learner only by joining as one
 	IsReference      bool          // it is the simulation of reference nodes
 	Resets           bool          // connections can be reset; see [Player.ConnectAndReset]
@@ -81,14 +83,13 @@ type Player struct {
 	Random *rand.Rand // for the choices of a script
 	Round  int        // which of its situations the script is to produce, from 0
 
-	cluster Cluster
-	ctx     context.Context // of [Player.Play]
-	work    *clock.Group    // has the open requests
-	attempt attempt
-	misses  int   // the attempts that have missed their situation
-	stuck   bool  // a connected quorum did not serve, so further attempts would only wait as long
-	unfit   bool  // the system lacks something that the script needs
-	written int64 // the number of keys so far
+	cluster  Cluster
+	ctx      context.Context // of [Player.Play]
+	work     *clock.Group    // has the open requests
+	attempt  attempt
+	misses   int      // the attempts that have missed their situation
+	obstacle obstacle // to further attempts
+	written  int64    // the number of keys so far
 	// numbered counts the keys and the values of [registers].
 	numbered int64
 	window   int // how many requests of [Player.Write] and [Player.Read] are open at a time
@@ -102,6 +103,18 @@ type Player struct {
 	err  error      // the first failure of the harness
 }
 
+// obstacle is why a script makes no further attempt.
+type obstacle int
+
+const (
+	noObstacle obstacle = iota
+	refused             // the system lacks something or refuses a move, so another attempt would end in the same way
+	stuck               // the cluster does not serve or heal, so even the reads after the attempt would only wait
+)
+
+// giveUp lets the current attempt be the last one.
+func (s *Player) giveUp(why obstacle) { s.obstacle = max(s.obstacle, why) }
+
 // attempt is the state of one attempt.
 type attempt struct {
 	outcome, why string // empty as long as every move has had its effect
@@ -111,6 +124,7 @@ type attempt struct {
 	latest       request     // the last acknowledged write
 	absent       []string    // the nodes that were cut off or down then
 	situation    Observation // all that was passed to [Player.Confirm]
+	tail         Writes      // that no quorum can commit with the current links
 	groups       []*group    // nil if each node of the script is a single one
 	spare        spare
 	aside        []*Fault // keep the further nodes out of the script; [Player.Heal] does not end them
@@ -153,12 +167,12 @@ func (s *Player) playRound(script func(*Player), repeats int, lastBegin time.Dur
 	ended := 0
 	isSettled := s.cluster.SingleTries
 	for ended < repeats || !isSettled && ended < maxTries {
-		if !s.isActive() || s.stuck || s.unfit || s.misses == maxMisses || s.now() >= lastBegin {
+		if !s.isActive() || s.obstacle != noObstacle || s.misses == maxMisses || s.now() >= lastBegin {
 			return
 		}
 		switch a := s.try(script); a.outcome {
 		case evidence.ScriptUnfit:
-			s.unfit = true
+			s.giveUp(refused)
 		case evidence.ScriptMissed:
 			s.misses++
 			if s.cluster.SingleTries {
@@ -177,6 +191,7 @@ func (s *Player) try(script func(*Player)) attempt {
 	round := histories.Int(int64(s.Round))
 	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: evidence.ScriptBegan, Value: round})
 	script(s)
+	s.checkTail()
 	ended := s.attempt
 	switch {
 	case s.ctx.Err() != nil:
@@ -193,7 +208,7 @@ func (s *Player) try(script func(*Player)) attempt {
 	s.attempt.spare = spare{}
 	s.attempt.faults = append(s.attempt.faults, s.attempt.aside...)
 	s.Heal()
-	if !s.stuck {
+	if s.obstacle != stuck {
 		leader := s.Serve(s.cluster.Nodes...)
 		s.readEverywhere()
 		s.Read(leader)

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
 // Observation is what a script has found out about a part of its situation, at the time at which it has looked.
@@ -169,6 +170,16 @@ func (s *Player) AwaitCampaign(ago float64, term uint64, nodes ...string) Observ
 	s.Watch(max(limit-ago, 0.1), func() bool { return s.hasTerms && slices.ContainsFunc(nodes, campaigns) })
 	s.hidesCampaigns = o.sight == hidden
 	return s.WithTerms(o)
+}
+
+// SawUp observes that [Player.IsUp] has an answer for a node. The format has a verb for the node.
+func (s *Player) SawUp(node string, want follow.Answer, format string) Observation {
+	answer := s.IsUp(node)
+	if answer == follow.Unknown {
+		advice := cmp.Or(s.cluster.StatusAdvice, "`status` as a request or with `program: true`")
+		return Hidden("%s would show whether %s was up", advice, node)
+	}
+	return Saw(answer == want, format, node)
 }
 
 // StillLeads observes that a node which has lost its quorum says that it leads.

@@ -139,7 +139,7 @@ func (s *Player) Appends(node string) func() Observation {
 		if o := listed(); o.IsSeen() {
 			return o
 		}
-		return Hidden("`last` in `status` would show who has the entry of the change")
+		return s.withoutLastIndex(node, "who has the entry of the change")
 	}
 }
 
@@ -172,8 +172,11 @@ func (s *Player) listAt(node string) string {
 func (s *Player) Commits(node string) func() Observation {
 	before := s.statusOf(node)
 	return func() Observation {
-		if before.Last == 0 || before.Commit == 0 {
-			return Hidden("`last` and `commit` in `status` would show that the change was committed")
+		if before.Last == 0 {
+			return s.withoutLastIndex(node, "that the change was committed")
+		}
+		if before.Commit == 0 {
+			return Hidden("a commit index in the status of %s would show that the change was committed", node)
 		}
 		return Saw(s.statusOf(node).Commit >= before.Last, "%s has committed the entry %d", node, before.Last)
 	}
@@ -184,7 +187,7 @@ func (s *Player) Grows(node string) func() Observation {
 	last := s.statusOf(node).Last
 	return func() Observation {
 		if last == 0 {
-			return Hidden("`last` in `status` would show that %s has got an entry", node)
+			return s.withoutLastIndex(node, "that "+node+" has got an entry")
 		}
 		return Saw(s.statusOf(node).Last > last, "%s has appended the entry %d", node, last+1)
 	}
@@ -195,8 +198,16 @@ func (s *Player) KeepsLog(node string) func() Observation {
 	last := s.statusOf(node).Last
 	return func() Observation {
 		if last == 0 {
-			return Hidden("`last` in `status` would show that %s has got no further entry", node)
+			return s.withoutLastIndex(node, "that "+node+" has got no further entry")
 		}
 		return Saw(s.statusOf(node).Last == last, "the log of %s still ends with the entry %d", node, last)
 	}
+}
+
+// withoutLastIndex returns the observation of something that needs the last index of a node, which it has not reported.
+func (s *Player) withoutLastIndex(node, what string) Observation {
+	if s.hasLastIndex {
+		return Hidden("%s reported no last index at that moment, which would show %s", node, what)
+	}
+	return Hidden("`last` in `status` would show %s", what)
 }

@@ -152,6 +152,9 @@ func (s *Player) Tail(leader string, count int) Writes {
 	w.cameLate = s.hasRoles && s.Status(leader).Role == "follower"
 	s.Wait(0.1)
 	taken := s.await(0, func() bool { return 2*len(lists.Filter(w.requests, (*request).wasRefused)) <= count })
+	if s.attempt.partition != nil {
+		s.attempt.tail.requests = append(s.attempt.tail.requests, w.requests...)
+	}
 	s.Expect(taken, "%s refused the writes that were to stay uncommitted", leader)
 	return w
 }
@@ -202,7 +205,9 @@ func (s *Player) readEverywhere() {
 	defer cancel()
 	op := s.opOf(read, s.attempt.latest.key)
 	err := s.cluster.Callers.ReadEverywhere(ctx, op, op) // twice, so that the checker of sessions has a pair to compare
-	s.stuck = ctx.Err() != nil
+	if ctx.Err() != nil {
+		s.giveUp(stuck)
+	}
 	s.locked(func() { s.err = cmp.Or(s.err, err) })
 }
 
@@ -287,8 +292,11 @@ func (s *Player) insist(f string, nodes []string, nextKey func() int64) *request
 	began := s.now()
 	first := s.repeat(f, nodes, nextKey, s.cluster.Patience+3*max(s.cluster.OpTimeout, s.cluster.Election))
 	if first == nil && s.isActive() {
-		s.Expect(false, "no %s succeeded at %s for %s", f, lists.And(s.membersOf(nodes...)), words.Duration(s.now()-began))
-		s.stuck = true
+		text := fmt.Sprintf("no %s succeeded at %s for %s", f, lists.And(s.membersOf(nodes...)),
+			words.Duration(s.now()-began))
+		s.record(evidence.ScriptStalled, text)
+		s.Expect(false, "%s", text)
+		s.giveUp(stuck)
 	}
 	return first
 }

@@ -123,6 +123,10 @@ func (s *Player) Lacks(w Writes, nodes ...string) Observation {
 
 // invisible returns the observation of writes that can be found neither in the files nor in the status of a node.
 func (s *Player) invisible() Observation {
+	if s.hasLastIndex {
+		return Hidden("no key is visible in the files of the nodes, and after an election the last index does not show " +
+			"who has a write")
+	}
 	if s.cluster.StatusAdvice != "" {
 		return Hidden("no key is visible in the files of the nodes, so nothing shows who has a write")
 	}

@@ -50,6 +50,6 @@ func (s *Player) expectCandidate(nodes ...string) {
 	s.tellAs(evidence.ScriptWitness, "only %s could win an election", lists.And(witnesses))
 	s.Expect(false, "only %s could win an election, but `never-lead` rules that out", lists.And(witnesses))
 	if s.misses > 0 { // the witnesses have had both parts
-		s.misses = maxMisses - 1
+		s.giveUp(refused)
 	}
 }

@@ -41,6 +41,7 @@ var rulesOf = map[evidence.Mechanism][]string{
 	},
 	evidence.UnsyncedSnapshot:   {"snapshot-is-durable"},
 	evidence.LostAtRestart:      {"log-survives-restart", "repair-survives-restart"},
+	evidence.InstalledSnapshot:  {"snapshot-is-complete", "snapshot-replaces-log"},
 	evidence.NotApplied:         {"log-is-repaired", "commit-only-matching"},
 	evidence.UnconfirmedRead:    {"deposed-leader-read", "paused-leader-read", "follower-read"},
 	evidence.ClockLease:         {"lease-ignores-wall-clock"},

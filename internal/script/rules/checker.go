@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Checker reports whether the script of a run has reached its situation. The run is unknown otherwise. It never finds
-// a violation.
+// Checker reports whether the script of a run has reached its situation. The run is unknown otherwise. The only
+// violation that it finds is a commit without a majority, which need not show in any answer.
 type Checker struct{ Script *schedule.Script }
 
 // Name is "script".
@@ -28,7 +28,8 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	table := &checkers.Table{
 		Title: "The script " + c.Script.Rule, Text: rule.Statement, Columns: []string{"attempt", "time", "what happened"},
 	}
-	for i, attempt := range evidence.Attempts(run.History) {
+	attempts := evidence.Attempts(run.History)
+	for i, attempt := range attempts {
 		number := strconv.Itoa(i + 1)
 		for _, move := range attempt.Moves {
 			table.Rows = append(table.Rows, []string{number, checkers.Clock(move.At), move.String()})
@@ -37,12 +38,22 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
 		}
 	}
+	violation, isViolated := evidence.FirstMove(attempts, evidence.ScriptViolated)
+	if isViolated && len(histories.InitialLearners(run.History)) == 0 {
+		return checkers.Result{
+			Verdict: checkers.Invalid, Title: "Commit without a majority on " + violation.Node, Summary: violation.Text,
+			Evidence: table,
+		}
+	}
 	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
 		rule.Snapshots = false // an older release has recorded no evidence, so the run is valid but unconfirmed
 	}
 	reach := rule.ReachIn(run.History)
 	if reach.Why != "" {
 		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
+		if reach.Forbidden {
+			summary = fmt.Sprintf("the script %s saw what its rule forbids: %s", c.Script.Rule, reach.Why)
+		}
 		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: table}
 	}
 	summary := fmt.Sprintf("the script %s reached its situation", c.Script.Rule)

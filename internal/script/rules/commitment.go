@@ -55,10 +55,14 @@ func halfCommitsNothing(s *moves.Player) {
 	n := s.Begin()
 	s.Split(n[:2], n[2:])
 	tail := s.Tail(n[0], shortTail)
+	term := s.HighestTerm(n...)
 	s.Confirm(s.Has(n[1], tail, 1), s.Lacks(tail, n[2:]...))
 	s.Wait(3)
-	s.Offer(n[2:]...)
+	offered := s.Offer(n[2:]...)
 	s.Wait(0.5)
+	s.ForbidCommits(tail, n[2:]...)
+	s.ForbidCommits(offered, n[:2]...)
+	s.ForbidLeaders(term, n...)
 }
 
 // A hears of a commit index that covers its own tail before that is replaced. In the first round B's entries were lost,

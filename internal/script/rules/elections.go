@@ -73,11 +73,15 @@ func minorityElectsNobody(s *moves.Player) {
 	n := s.Begin()
 	first := s.Term(n[0])
 	s.Split(n[1:3], n[3:5])
+	term := s.HighestTerm(n...)
 	s.Confirm(s.Acknowledged())
 	s.Wait(3)
 	s.Confirm(s.AwaitCampaign(3, first, n[1:3]...), s.AwaitCampaign(3, first, n[3:5]...))
-	s.Offer(n[1:]...)
+	one, other := s.Offer(n[1:3]...), s.Offer(n[3:5]...)
 	s.Wait(0.5)
+	s.ForbidCommits(one, n[0], n[3], n[4])
+	s.ForbidCommits(other, n[:3]...)
+	s.ForbidLeaders(term, n[1:]...)
 }
 
 // Two candidates of one term reach the same voter at once, and do not hear of each other.
@@ -151,6 +155,7 @@ func votesDoNotAddUp(s *moves.Player) {
 	isAhead := later > s.Term(e)
 	s.Split([]string{b, e}, []string{a, c, d})
 	s.Watch(2, func() bool { return s.Leads(b) })
+	s.ForbidLeaders(earlier, b)
 	reachedE := isAhead && s.Term(e) >= later && s.Term(e) > earlier
 	s.Confirm(moves.Saw(reachedE, "a second voter took a later term of the candidate"))
 	s.Connect(b, c, e)

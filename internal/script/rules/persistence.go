@@ -189,13 +189,15 @@ func restartLatecomer(s *moves.Player) {
 	leader := s.Serve(a, b)
 	s.End(down)
 	s.Connect(leader, c)
-	s.Serve(leader, c)
+	used := s.Term(s.Serve(leader, c))
 	s.Connect()
-	restartAlone(s, c)
+	restartAlone(s, c, used)
 }
 
 // restartAlone restarts a node that hears from no other one, and lets the history have its term before and after that.
-func restartAlone(s *moves.Player, node string) {
+// The node has answered another one in the term used.
+func restartAlone(s *moves.Player, node string, used uint64) {
+	s.KeepTerm(node)
 	before := s.AwaitRecordedTerm(node)
 	down := s.Inject(moves.Kill, node)
 	s.Confirm(s.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
@@ -203,6 +205,7 @@ func restartAlone(s *moves.Player, node string) {
 	s.Watch(4, func() bool { return s.Status(node).Up }) // a JVM may need several elections to start
 	if after := s.AwaitRecordedTerm(node); after > 0 {
 		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
+		s.ForbidLowerTerm(node, used, after)
 	} else {
 		s.Confirm(moves.Hidden("a status that a node gives without a quorum would show its term after the restart"))
 	}
@@ -215,9 +218,10 @@ func restartVoter(s *moves.Player) {
 	pause := s.Inject(moves.Pause, a)
 	s.Connect(b, c)
 	winner, voter := s.StopAtVictory(b, c)
+	used := s.Term(winner)
 	s.Tail(winner, 1)
 	s.End(delay)
-	restartAlone(s, voter)
+	restartAlone(s, voter, used)
 	s.Connect(a, voter)
 	s.End(pause)
 	s.Serve(a, voter)

@@ -16,6 +16,7 @@ type Reach struct {
 	Why        string          // the situation did not occur; empty if it did, or may have
 	Unfit      bool            // the system lacks something that the script needs
 	NoSnapshot bool            // only the evidence of a snapshot is missing
+	Forbidden  bool            // the script has seen what the rule forbids, which Why describes
 	Witness    bool            // the script would have to elect a node that never leads
 
 	Evidence   []string // that confirms the situation of each round; nil if one is not confirmed
@@ -32,11 +33,13 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 			reach.Serial = move.Text
 		}
 	}
-	if reach.Why != "" {
-		return reach
+	if seen := r.forbiddenIn(attempts, history); seen != "" {
+		return Reach{Why: seen, Forbidden: true, Serial: reach.Serial}
 	}
-	reach.Unobserved = r.unjudgedRivals(history)
-	if reach.Unobserved != "" {
+	if stall, found := evidence.FirstMove(attempts, evidence.ScriptStalled); found && r.promisesProgress() {
+		return Reach{Why: stall.Text, Serial: reach.Serial}
+	}
+	if reach.Why != "" {
 		return reach
 	}
 	for round := range max(r.Rounds, 1) {
@@ -49,6 +52,14 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 		reach.Evidence = append(reach.Evidence, found...)
 	}
 	return reach
+}
+
+// forbiddenIn describes what a run has shown of the behaviour that the rule forbids; "" if nothing.
+func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event) string {
+	if move, found := evidence.FirstMove(attempts, evidence.ScriptViolated, evidence.ScriptForbidden); found {
+		return move.Text
+	}
+	return r.unjudgedRivals(history)
 }
 
 // reachOf returns the story of the first attempt that has reached the situation, or else why none has.

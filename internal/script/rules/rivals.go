@@ -10,7 +10,7 @@ import (
 
 // unjudgedRivals describes two nodes that have claimed to lead the same term, if the rule exists to prevent that and
 // no checker has judged it. A status that reads role and term at different moments proves no second leader, so the run
-// is valid. But it must not confirm the rule, because a node that has voted twice often leaves no other sign.
+// is valid. But the rule must not hold, because a node that has voted twice often leaves no other sign.
 func (r Rule) unjudgedRivals(history []histories.Event) string {
 	if !slices.Contains(slices.Concat(rulesOf[evidence.TwoLeaders], rulesOf[evidence.ForgottenVote]), r.Name) {
 		return ""

@@ -28,8 +28,8 @@ func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 		)
 		rule, _ := Named(c.rule)
 		reach := rule.ReachIn(history)
-		advises := strings.Contains(reach.Unobserved, "n1 and n2 both claimed to lead term 2")
-		if (len(reach.Evidence) > 0) != c.confirmed || advises == c.confirmed {
+		advises := strings.Contains(reach.Why, "n1 and n2 both claimed to lead term 2")
+		if (len(reach.Evidence) > 0) != c.confirmed || advises == c.confirmed || reach.Forbidden == c.confirmed {
 			t.Errorf("%+v: %+v", c, reach)
 		}
 	}

@@ -1,6 +1,6 @@
 // Package rules has a script for each rule of Raft. A script leads a cluster into the situation for which its rule
-// exists, with the moves of package moves. It decides nothing: the ordinary checkers judge the history, and [Checker]
-// only reports whether the situation occurred.
+// exists, with the moves of package moves. The ordinary checkers judge the history, and [Checker] reports
+// whether the situation occurred, and whether the script saw what the rule forbids.
 //
 // In the scripts A is the first leader, and B, C and so on are its followers. The sections are those of "In Search of
 // an Understandable Consensus Algorithm (Extended Version)" and of Ongaro's dissertation.

@@ -3,6 +3,7 @@ package stages
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -243,7 +244,7 @@ func newMemberCatchingUp(sc *scene) {
 	sc.release()
 	sc.Expect(sc.Settle(sc.change.request), "%s could not be added", sc.node)
 	runs := func(moves.CatchUp) moves.Observation {
-		return moves.Saw(sc.Status(sc.node).Up, "the new member %s runs", sc.node)
+		return sc.SawUp(sc.node, follow.Yes, "the new member %s runs")
 	}
 	beginning := sc.awaitBeginning(catchUp, catchUpLimit, runs)
 	if sc.by.movesLeader() {

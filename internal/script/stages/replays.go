@@ -3,6 +3,7 @@ package stages
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
@@ -41,7 +42,7 @@ func nodeStarting(sc *scene) {
 	down, _ := sc.crashWithLog()
 	sc.End(down)
 	sc.Wait(0.02 + sc.Random.Float64()/5)
-	sc.interrupt(moves.Saw(!sc.Status(sc.node).Up, "%s was still starting", sc.node))
+	sc.interrupt(sc.SawUp(sc.node, follow.No, "%s was still starting"))
 }
 
 func nodeAlone(sc *scene) {
@@ -51,7 +52,7 @@ func nodeAlone(sc *scene) {
 	sc.OfferUpdates(sc.node)
 	sc.Offer(slices.Repeat(only(sc.node), 4)...) // so many that some have the numbers of those before the crash
 	sc.Ask(sc.node)
-	sc.interrupt(lags, moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node))
+	sc.interrupt(lags, sc.SawUp(sc.node, follow.Yes, "%s answers again"))
 }
 
 func nodeCatchingUp(sc *scene) {
@@ -63,5 +64,5 @@ func nodeCatchingUp(sc *scene) {
 	sc.brake(delay)
 	sc.Ask(sc.node)
 	sc.Watch(sc.Delays(pick(sc, 0.1, 0.1, 2)), func() bool { return sc.HasCaughtUp(catchUp).IsSeen() })
-	sc.interrupt(moves.Saw(sc.Status(sc.node).Up, "%s answers again", sc.node), sc.Lags(catchUp))
+	sc.interrupt(sc.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Lags(catchUp))
 }

@@ -16,6 +16,8 @@ type Test struct {
 	Obstacle Verdict
 	// Caveats say how the test was weaker than it seems.
 	Caveats []string
+	// Warnings say what was alarming in it.
+	Warnings []rundir.Warning
 	// Features are judged for the whole search.
 	Features rundir.Features
 }
@@ -23,7 +25,7 @@ type Test struct {
 // Classify is how every search classifies a test. waived names the needs of a valid run that the search does not have
 // for each test, because it checks them for all tests together.
 func Classify(j *rundir.Judgement, waived ...string) Test {
-	test := Test{Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, Features: j.Features}
+	test := Test{Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, Warnings: j.Warnings, Features: j.Features}
 	switch {
 	case checkers.Overall(j.Results) == checkers.Invalid:
 		test.Outcome = Violation
@@ -114,12 +116,31 @@ func mayBeViolation(result checkers.Result) bool {
 	return slices.ContainsFunc(undecided, isUnusual)
 }
 
-// Heed records the obstacle, the caveats and the features of a test. Its outcome is added separately, because a search
-// may first repeat the test.
+// Heed records the obstacle, the caveats, the warnings and the features of a test. Its outcome is added separately,
+// because a search may first repeat the test.
 func (t *Tally) Heed(test Test) {
 	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
 	t.caveats = lists.Union(t.caveats, test.Caveats)
+	t.Warn(test.Warnings...)
 	t.addFeatures(test.Features)
+}
+
+// warningsPerKind bounds the warnings of a search, in which one bug may stall many tests.
+const warningsPerKind = 3
+
+// Warn records warnings.
+func (t *Tally) Warn(warnings ...rundir.Warning) {
+	for _, w := range warnings {
+		similar := lists.Filter(t.warnings, func(other rundir.Warning) bool { return other.Kind == w.Kind })
+		if len(similar) < warningsPerKind && !slices.Contains(similar, w) {
+			t.warnings = append(t.warnings, w)
+		}
+	}
+}
+
+// Warnings returns the texts of the warnings.
+func (t *Tally) Warnings() []string {
+	return lists.Map(t.warnings, func(w rundir.Warning) string { return w.Text })
 }
 
 // Caveats returns those of all tests, each once.

@@ -19,6 +19,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Known = t.known
 	e.KnownTests = t.knownTests
 	e.Notes = append(e.Notes, lists.Map(t.caveats, reports.Lines)...)
+	e.Warnings = lists.Union(e.Warnings, lists.Map(t.Warnings(), reports.Lines))
 
 	verdict := t.decide()
 	switch verdict.Status {

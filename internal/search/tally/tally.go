@@ -53,8 +53,9 @@ type Verdict struct {
 // Tally is what the verdict of a search depends on. The zero value has no tests. It is not safe for concurrent use.
 type Tally struct {
 	counts   [outcomes]int
-	obstacle Verdict         // the first one with the worst status; valid if there is none
-	leftOut  []string        // sorted
+	obstacle Verdict  // the first one with the worst status; valid if there is none
+	leftOut  []string // sorted
+	warnings []rundir.Warning
 	caveats  []string        // sorted
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
 	features rundir.Features
@@ -96,7 +97,7 @@ func (t *Tally) Merge(other Tally) {
 	for outcome, tests := range other.counts {
 		t.Add(Outcome(outcome), tests)
 	}
-	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats, Features: other.features})
+	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats, Warnings: other.warnings, Features: other.features})
 	t.LeaveOut(other.leftOut...)
 	t.addKnown(other.knownTests, other.known)
 	for name, tookEffect := range other.named {

@@ -1,0 +1,27 @@
+package loglines
+
+import "testing"
+
+func TestALineSaysWhatItsNodeDoesWithASnapshot(t *testing.T) {
+	for line, want := range map[SnapshotLine]Action{
+		"term 3: installing snapshot 92":                      Installs,
+		"Installed remote snapshot":                           Installs,
+		"received the snapshot at 374 from n2":                Installs,
+		"sending InstallSnapshot to n2":                       Sends,
+		"took snapshot 167":                                   Takes,
+		"snapshot complete up to: index=8":                    Takes,
+		"restored snapshot at index 5":                        Loads,
+		"failed to send snapshot":                             Fails,
+		"open snapshot /tmp/install-snapshot/1: no such file": Fails,
+		"received InstallSnapshot reply from n3":              "",
+		"ignoring the stale snapshot that was received":       "",
+		"state: receiving snapshot: false":                    "",
+		"starting with snapshot 5":                            "",
+		"data is in /srv/install/snapshots/n1":                "",
+		"became leader":                                       "",
+	} {
+		if got := line.Action(); got != want {
+			t.Errorf("%q: %q, want %q", line, got, want)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package timeline
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+)
+
+var snapshotDeeds = map[ChangeKind]deed{
+	Installation:   {"installs a snapshot", "installed a snapshot"},
+	OwnSnapshot:    {"takes a snapshot", "took a snapshot"},
+	SentSnapshot:   {"sends a snapshot", "sent a snapshot"},
+	FailedSnapshot: {"reports an error with a snapshot", "reported an error with a snapshot"},
+}
+
+// readSnapshots collects the events about snapshots.
+func (t *Timeline) readSnapshots() {
+	for i := range t.history {
+		if e := &t.history[i]; e.Process == histories.Observer && e.F == evidence.SnapshotEvent {
+			t.snapshots = append(t.snapshots, e)
+		}
+	}
+}
+
+// snapshotsOf returns what a node has done with snapshots. faults are its other changes. A log says best what kind a
+// snapshot is, then a status, and last the files, in which a log that is written anew looks the same.
+func (t *Timeline) snapshotsOf(node string, faults []Change) (changes []Change) {
+	isInstallation := func(e *histories.Event) bool { return e.Key == string(loglines.Installs) }
+	logsInstallations := slices.ContainsFunc(t.snapshots, func(e *histories.Event) bool {
+		return isInstallation(e) && e.Error != ""
+	})
+	for _, e := range t.snapshots {
+		if e.Node != node {
+			continue
+		}
+		isAtStart := slices.ContainsFunc(faults, func(c Change) bool {
+			return c.Kind == Restart && c.At <= e.Time && e.Since <= c.At+startup
+		})
+		kind := t.kindOf(e, isAtStart)
+		if kind == Installation && e.Error == "" && isInstallation(e) && logsInstallations {
+			continue
+		}
+		if kind != 0 {
+			changes = append(changes, snapshotChange(node, kind, e.Since, e.Time, describeSource(e)))
+		}
+	}
+	if slices.ContainsFunc(t.snapshots, isInstallation) {
+		return changes
+	}
+	return append(changes, t.copiesOf(node)...)
+}
+
+// kindOf returns the kind of change that an event shows; 0 if it shows none.
+func (t *Timeline) kindOf(e *histories.Event, isAtStart bool) ChangeKind {
+	// A leader installs nothing, but it may log the name of the request, or load a snapshot in order to send it.
+	hasLed := leads(t.StatusAt(e.Node, e.Since)) && leads(t.StatusAt(e.Node, e.Time+PollDelay))
+	switch action := loglines.Action(e.Key); {
+	case action == loglines.Takes:
+		return OwnSnapshot
+	case action == loglines.Fails:
+		return FailedSnapshot
+	case action == loglines.Sends, hasLed && e.Error != "":
+		return SentSnapshot
+	case hasLed, action == loglines.Loads && isAtStart:
+		return 0
+	case action == loglines.Installs, action == loglines.Loads:
+		return Installation
+	}
+	return 0
+}
+
+func describeSource(e *histories.Event) string {
+	if indexes, _ := e.Value.Ints(); len(indexes) == 2 {
+		return fmt.Sprintf("The index of its snapshot went from %d to %d.", indexes[0], indexes[1])
+	}
+	return `It logged "` + e.Error + `".`
+}
+
+// copiesOf returns the snapshots that the files of a node show. They count only if another node has such files too.
+func (t *Timeline) copiesOf(node string) []Change {
+	if !slices.ContainsFunc(t.Nodes, func(other string) bool { return other != node && len(t.keys.Copies(other)) > 0 }) {
+		return nil
+	}
+	return lists.Map(t.keys.Copies(node), func(c follow.Copy) Change {
+		if len(c.Fresh) == 0 || leads(t.StatusAt(node, c.By)) {
+			return snapshotChange(node, OwnSnapshot, c.After, c.By, "It wrote its earlier keys to a new file.")
+		}
+		return snapshotChange(node, Installation, c.After, c.By, "It got new keys in a new file, with its earlier ones.")
+	})
+}
+
+func snapshotChange(node string, kind ChangeKind, after, at time.Duration, source string) Change {
+	return Change{Node: node, Kind: kind, After: after, At: at, Evidence: source, deed: snapshotDeeds[kind]}
+}

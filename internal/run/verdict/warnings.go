@@ -1,0 +1,57 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+)
+
+// warningsOf returns what is alarming in a run without a violation. A known finding may explain any of it.
+func warningsOf(j *rundir.Judgement, run *judged, rule string) (warnings []rundir.Warning) {
+	if j.Status == rundir.StatusInvalid || j.Status == rundir.StatusFailed || len(known.Occurred(j.Known)) > 0 {
+		return nil
+	}
+	add := func(kind, text string) {
+		if rule != "" {
+			text += " (in the script " + rule + ")"
+		}
+		warnings = append(warnings, rundir.Warning{Kind: kind, Text: text})
+	}
+	if named, isKnown := rules.Named(rule); isKnown {
+		if reach := named.ReachIn(run.History); reach.Forbidden {
+			add("forbidden", reach.Why)
+		}
+		if stall, found := evidence.FirstMove(evidence.Attempts(run.History), evidence.ScriptStalled); found {
+			add("stall", "a connected quorum did not serve: "+stall.Text)
+		}
+	}
+	if e := differentMembers(run); e != nil {
+		add("members", fmt.Sprintf("connected nodes listed different members for %s: %s",
+			words.Duration(e.Time-e.Since), e.Error))
+	}
+	return warnings
+}
+
+// differentMembers returns the first event about different members that no other fault explains; nil if there is none.
+func differentMembers(run *judged) *histories.Event {
+	for i := range run.History {
+		e := &run.History[i]
+		if e.Process != histories.Observer || e.F != evidence.MembersDiffer {
+			continue
+		}
+		explains := func(f timeline.Fault) bool {
+			return !f.ChangesMembers() && f.Inject <= e.Time && f.End(histories.Forever) >= e.Since && f.HasEffect
+		}
+		if !slices.ContainsFunc(run.timeline.Faults, explains) {
+			return e
+		}
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+// Package checklist decides how the script of a rule is played, what its run says about the rule, and when a checklist
+// passes. checker rules, the sweeps of reference nodes and go test only differ in how they start a run.
+package checklist
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Script returns the script of a rule for a schedule, and the time limit of its run. Most end after a tenth of that.
+func Script(rule rules.Rule, election time.Duration, resets bool) (script *schedule.Script, limit time.Duration) {
+	const elections = 120
+	script = &schedule.Script{Rule: rule.Name, Election: election, Resets: resets}
+	return script, max(2*time.Minute, elections*election).Round(time.Second)
+}
+
+// Result is what the test of a rule has shown. Saved searches have these values.
+type Result string
+
+// The results of a rule.
+const (
+	Held          Result = "held"
+	Violated      Result = "violated"
+	NotReached    Result = "not-reached"
+	NotApplicable Result = "not-applicable"
+)
+
+// Line is the result of one rule.
+type Line struct {
+	Result Result
+	// Why is the reason for the result. A rule that held has one only if its situation is unconfirmed.
+	Why string
+}
+
+// LineOf returns the result of a rule whose run has no violation. undecided says why that run is not valid; "" if it
+// is. mayHaveSnapshots is whether the run had a setting that makes snapshots frequent.
+func LineOf(reach rules.Reach, undecided string, mayHaveSnapshots bool) Line {
+	switch {
+	case reach.Forbidden:
+		return Line{NotReached, "the script saw what the rule forbids: " + reach.Why}
+	case reach.Unfit, reach.NoSnapshot && !mayHaveSnapshots:
+		return Line{NotApplicable, reach.Why}
+	case reach.Why != "" || undecided != "":
+		return Line{NotReached, cmp.Or(reach.Why, undecided)}
+	}
+	return Line{Held, reach.Unobserved}
+}
+
+// Count counts the results of a checklist.
+type Count struct{ Held, Unconfirmed, Violated, NotReached, NotApplicable int }
+
+// Add counts a line. An unconfirmed rule also counts as held.
+func (c *Count) Add(line Line) {
+	switch line.Result {
+	case Held:
+		c.Held++
+		if line.Why != "" {
+			c.Unconfirmed++
+		}
+	case Violated:
+		c.Violated++
+	case NotReached:
+		c.NotReached++
+	case NotApplicable:
+		c.NotApplicable++
+	}
+}
+
+// heldPerUnreached is how many rules must have held for each one that was not reached.
+const heldPerUnreached = 3
+
+// IsEnough reports whether so many rules have held that a checklist without a violation passes.
+func (c Count) IsEnough() bool { return c.Held > 0 && c.Held >= heldPerUnreached*c.NotReached }
+
+// String lists the numbers.
+func (c Count) String() string {
+	held := fmt.Sprint(c.Held, " held")
+	if c.Unconfirmed > 0 {
+		held += fmt.Sprintf(" (%d unconfirmed)", c.Unconfirmed)
+	}
+	return fmt.Sprintf("%s: %s, %d violated, %d not reached, %d not applicable",
+		words.Plural(c.Held+c.Violated+c.NotReached+c.NotApplicable, "rule"), held, c.Violated, c.NotReached,
+		c.NotApplicable)
+}

@@ -1,0 +1,85 @@
+package moves
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+)
+
+func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		answer   histories.Type
+		answerer string
+		beyond   follow.Change // in the files of the node beyond the cut
+		allVote  bool
+		want     []string
+	}{
+		"half commits":              {histories.OK, "n1", stored(1, 9, 9), true, []string{evidence.ScriptViolated}},
+		"not every node may vote":   {histories.OK, "n1", stored(1, 9, 9), false, []string{evidence.ScriptForbidden}},
+		"the cut has leaked":        {histories.OK, "n1", stored(1, 1, 1), true, []string{evidence.ScriptForbidden}},
+		"the write times out":       {histories.Info, "n1", stored(1, 9, 9), true, nil},
+		"the client was redirected": {histories.OK, "n3", stored(1, 9, 9), true, nil},
+	} {
+		cluster := withFiles(map[string][]follow.Change{"n3": {c.beyond}})
+		cluster.AllVote = c.allVote
+		got := withPlayer(t, cluster, func(s *Player) {
+			w := writesOf(1, 1)
+			w.requests[0].node, w.requests[0].ended = "n1", true
+			w.requests[0].result = histories.Operation{Type: c.answer, Node: c.answerer}
+			s.ForbidCommits(w, "n3")
+		})
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
+	for isEarly, want := range map[bool][]string{true: {evidence.ScriptForbidden}, false: nil} {
+		got := withPlayer(t, Cluster{}, func(s *Player) {
+			s.attempt.tail = writesOf(1, 1)
+			r := s.attempt.tail.requests[0]
+			r.result.Type = histories.OK
+			r.ended = isEarly
+			s.setCuts(nil)
+			r.ended = true
+			s.checkTail()
+		})
+		if !slices.Equal(got, want) {
+			t.Errorf("acknowledged before the change: %t: %q", isEarly, got)
+		}
+	}
+}
+
+func TestOnlyALeaderOfALaterTermIsForbidden(t *testing.T) {
+	for term, count := range map[uint64]int{2: 0, 3: 1} {
+		cluster := Cluster{Status: func(context.Context, string) histories.Status {
+			return histories.Status{Up: true, Role: "leader", Term: term}
+		}}
+		got := withPlayer(t, cluster, func(s *Player) {
+			s.hasTerms = true
+			s.ForbidLeaders(2, "n2")
+		})
+		if len(got) != count {
+			t.Errorf("a leader of term %d: %q", term, got)
+		}
+	}
+}
+
+func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
+	for _, isUp := range []bool{true, false} {
+		for _, asks := range []bool{true, false} {
+			status := func(context.Context, string) histories.Status { return histories.Status{Up: isUp} }
+			withPlayer(t, Cluster{Status: status, AsksNodes: asks}, func(s *Player) {
+				up, down := s.SawUp("n1", follow.Yes, "%s is up"), s.SawUp("n1", follow.No, "%s is down")
+				if up.IsSeen() != (asks && isUp) || down.IsSeen() != (asks && !isUp) {
+					t.Errorf("up: %t, asked: %t: %+v, %+v", isUp, asks, up, down)
+				}
+			})
+		}
+	}
+}

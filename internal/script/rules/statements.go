@@ -1,0 +1,51 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// A script can meet any bug on its way, so a failure in its situation need not contradict the statement of its rule.
+
+// electsLeader has the rules that only a missing leader violates.
+var electsLeader = []string{"leader-is-replaced", "candidate-learns-term"}
+
+// onlySafety has the rules outside of elections, commitment and reads whose statements promise no progress.
+var onlySafety = []string{
+	"overwritten-request", "follower-syncs-first", "leader-syncs-first", "failed-sync", "vote-survives-restart",
+	"vote-survives-power-loss", "term-survives-restart", "one-change-at-a-time", "new-leader-commits-first",
+}
+
+// stalls are the kinds of failures in which a cluster does not serve.
+var stalls = []string{"no-service", "no-recovery", "progress"}
+
+// promisesProgress reports whether a cluster that does not serve violates the statement of the rule.
+func (r Rule) promisesProgress() bool {
+	isOfSafety := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic) ||
+		slices.Contains(onlySafety, r.Name)
+	return r.Topic != "" && !isOfSafety || slices.Contains(electsLeader, r.Name)
+}
+
+// IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement. A crash can, because
+// many systems assert the invariants of Raft.
+func (r Rule) IsViolatedBy(f Failure) bool {
+	isStall := slices.Contains(stalls, f.Symptom)
+	isOfReads := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
+	switch {
+	case r.Topic == "": // the statement of a cell or a walk is only that the cluster survives
+		return true
+	case slices.Contains(electsLeader, r.Name):
+		return isStall && f.Mechanism != evidence.StalledReplication && (f.Mechanism != "" || f.Symptom == stalls[0])
+	case isStall:
+		return r.promisesProgress()
+	case r.Reads:
+		isOfLog := known.IsCrash(f.Symptom) || f.Symptom == string(checkers.LostWrite) || f.Symptom == "two-leaders"
+		return isOfReads || f.Mechanism == evidence.EarlyRead || !isOfLog
+	case r.Topic == "membership" || r.Topic == "transfers": // a read also counts a quorum, and a lease must end
+		return true
+	}
+	return !isOfReads && (f.Mechanism != evidence.EarlyRead || r.Topic == "snapshots")
+}

@@ -1,0 +1,63 @@
+package rules
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
+	for _, c := range []struct {
+		rule, symptom string
+		mechanism     evidence.Mechanism
+		isViolated    bool
+	}{
+		{"leader-is-replaced", "no-service", evidence.StalledElection, true},
+		{"leader-is-replaced", "no-recovery", evidence.StalledReplication, false},
+		{"leader-is-replaced", "lost-write", "", false},
+		{"follower-catches-up", "no-service", evidence.StalledReplication, true},
+		{"follower-catches-up", "stale-read", evidence.UnconfirmedRead, false},
+		{"commit-needs-majority", "lost-write", evidence.CommitWithoutMajority, true},
+		{"commit-needs-majority", "crash", "", true},
+		{"commit-needs-majority", "no-service", "", false},
+		{"follower-read", "stale-read", "", true},
+		{"follower-read", "lost-write", evidence.Unsynced, false},
+		{"follower-read", "crash", "", false},
+		{Cells()[0].Name, "no-service", "", true},
+	} {
+		rule, _ := Named(c.rule)
+		if got := rule.IsViolatedBy(Failure{Symptom: c.symptom, Mechanism: c.mechanism}); got != c.isViolated {
+			t.Errorf("%+v: %t", c, got)
+		}
+	}
+	for _, name := range slices.Concat(electsLeader, onlySafety) {
+		if _, known := Named(name); !known {
+			t.Errorf("there is no rule %s", name)
+		}
+	}
+}
+
+func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
+	for _, c := range []struct {
+		rule, key string
+		want      checkers.Verdict
+	}{
+		{"half-commits-nothing", evidence.ScriptMoved, checkers.Valid},
+		{"half-commits-nothing", evidence.ScriptForbidden, checkers.Unknown},
+		{"half-commits-nothing", evidence.ScriptViolated, checkers.Invalid},
+		{"half-commits-nothing", evidence.ScriptStalled, checkers.Valid},
+		{"follower-catches-up", evidence.ScriptStalled, checkers.Unknown},
+	} {
+		history := append(storyOf("0 confirmed reached"), histories.Event{
+			Process: histories.Observer, F: evidence.ScriptEvent, Key: c.key, Node: "n1", Error: "it was seen",
+		})
+		got := Checker{&schedule.Script{Rule: c.rule}}.Check(t.Context(), &checkers.Run{History: history})
+		if got.Verdict != c.want {
+			t.Errorf("%+v: %s: %s", c, got.Verdict, got.Summary)
+		}
+	}
+}
