@@ -21,6 +21,7 @@ func TestATokenIsJudgedUnderAnyName(t *testing.T) {
 	open := statuses{"8": StatusUnknown, "3": StatusUnknown}
 	for _, c := range []struct{ form, mapping string }{
 		{"{:token #}", ""}, {`{:fencingToken "#", :node "n1"}`, ""}, {"nil, :fence #", ""},
+		{"{:lock-id #}", "output: {lock-id: token}"},
 		{"{:epoch #}", "output: {epoch: token}"}, {"nil, :generation #", "output: {generation: revision}"},
 		{"{:grant {:number #}}", "output: {grant.number: token}"}, {"#", `outcomes: {"acquire value=*": token}`},
 	} {
@@ -96,6 +97,10 @@ func TestARefusalInAResultIsNoSuccess(t *testing.T) {
 			":ok": StatusInvalid, `{:node "n1", :debug {:cached false}}`: StatusInvalid,
 		})
 	}
+	checkStatuses(t, FileOptions{}, ednOf("write 1", "cas [1 2] => %", "cas [1 3] => nil"), statuses{"true": StatusUnknown, "nil": StatusInvalid})
+	checkStatuses(t, FileOptions{}, ednOf("generate nil => 1", "generate nil => %", "generate nil => %"), statuses{"false": StatusUnknown, "2": StatusInvalid})
+	checkStatuses(t, FileOptions{}, ednOf("txn [[:w 1 1]]", "txn [[:w 1 2]] => [[:w 1 %]]", "txn [[:r 1 nil]] => [[:r 1 1]]"),
+		statuses{"false": StatusUnknown, "2 :rejected": StatusUnknown, `2 "n1"`: StatusInvalid})
 	absent := ednOf("read nil => %", "write 1", "read nil => 1")
 	checkStatuses(t, FileOptions{}, absent, statuses{":not-found": StatusUnknown, ":green": StatusInvalid})
 	checkStatuses(t, mapped(t, `outcomes: {"read value=not-found": absent}`), absent, statuses{":not-found": StatusValid})

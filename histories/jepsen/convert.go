@@ -382,6 +382,7 @@ func microFunction(name string) string {
 
 func (c *converter) transaction(steps []edn.Value, space string) (histories.Value, error) {
 	micros := make([]histories.Micro, 0, len(steps))
+	c.annotation = nil
 	for i := range steps {
 		step := &steps[i]
 		if pollOf(step) {
@@ -413,7 +414,11 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 			}
 		}
 		if len(step.Items) == 4 {
-			m.Revision = step.Items[3].Int
+			fourth := &step.Items[3]
+			m.Revision = fourth.Int
+			if fourth.Kind != edn.Int && (c.annotation == nil || objects(fourth)) {
+				c.annotation = fourth
+			}
 		}
 		micros = append(micros, m)
 	}

@@ -92,7 +92,7 @@ func (c *converter) addOrphan(o *op) {
 }
 
 func (c *converter) noteProcess(process int) {
-	if c.reader.MayBeCut && len(c.begun) < maxTracked {
+	if c.reader.MayBeCut && c.beginning.firstIndex != 0 && len(c.begun) < maxTracked {
 		c.begun[process] = true
 	}
 }

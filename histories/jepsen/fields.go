@@ -214,6 +214,8 @@ func (c *converter) mayBeData(f *field) bool {
 	switch {
 	case f.role == confirmationRole || f.role == objectionRole || f.role == statusRole && f.name != "result":
 		return false
+	case f.role == identifierRole:
+		return isNumber && f.inValue && c.current.F == "acquire"
 	case f.name == "index" || f.name == "term": // those of Raft's log, unless they are a position or a token
 		return isNumber && f.inValue && (c.current.F == "acquire" || c.current.F == "enqueue" || c.current.F == "append")
 	case f.role == tokenRole || f.role == likeTokenRole:

@@ -158,11 +158,11 @@ func (m *meanings) meaningOfField(name string) string {
 	}
 	meaning = cmp.Or(m.reader.Mapping.Input[name], fieldMeanings[name])
 	record(m.fields, name, cmp.Or(meaning, reading.Ignore))
-	switch role := roleOf(name); {
+	switch r := roleOf(name); {
 	case meaning != "":
-	case m.isMappedResult(name), role != unknownRole && role != harmlessRole && role != ownerRole:
+	case m.isMappedResult(name), !slices.Contains([]role{unknownRole, harmlessRole, identifierRole, ownerRole}, r):
 		meaning = mayMatter
-	case role == unknownRole:
+	case r == unknownRole:
 		meaning = unknownField
 	}
 	if len(m.allFields) < reading.MaxNames {

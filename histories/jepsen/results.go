@@ -19,15 +19,17 @@ import (
 
 // results is what a converter has learnt about the results of a history.
 type results struct {
-	roles     map[string]role
-	requested map[[2]string]bool // by operation and field: an invocation had it, so it is an argument
-	implied   map[string]string  // by operation: what a :value is that is its whole object
-	fenced    map[string]bool    // by key: a grant of the lock had a token
-	written   map[int64]bool     // the values that look like no values, but were written
-	queued    bool               // a map was enqueued
-	unread    string             // see [reading.Report]
-	guessed   string             // likewise
-	current   completion
+	roles       map[string]role
+	requested   map[[2]string]bool // by operation and field: an invocation had it, so it is an argument
+	implied     map[string]string  // by operation: what a :value is that is its whole object
+	fenced      map[string]bool    // by key: a grant of the lock had a token
+	written     map[int64]bool     // the values that look like no values, but were written
+	queued      bool               // a map was enqueued
+	swapsAnswer bool               // a compare-and-swap has returned something else than nil
+	annotation  *edn.Value         // the fourth element of a micro-operation of the current transaction, if it is no revision
+	unread      string             // see [reading.Report]
+	guessed     string             // likewise
+	current     completion
 }
 
 // completion is an :ok completion whose parts are being read.
@@ -117,7 +119,8 @@ func record(section map[string]string, name, meaning string) {
 func (c *converter) readResult(o *op, e *histories.Event, value *edn.Value, begun *invocation) {
 	changes := isChange(begun.f)
 	repeats := !e.Value.IsNil() && e.Value.Equal(begun.value) && !hasFields(begun.f) && len(c.implied) == 0
-	isPlain := begun.f == checkTxn || changes && repeats || !changes && value.Kind == edn.Int
+	c.swapsAnswer = c.swapsAnswer || value.Kind != edn.Nil && begun.f == "cas"
+	isPlain := begun.f == checkTxn && c.annotation == nil || changes && repeats || !changes && value.Kind == edn.Int
 	if isPlain && len(o.extras) == 0 && !e.Refused && len(c.reader.Mapping.Outcomes) == 0 {
 		return
 	}
@@ -136,8 +139,11 @@ func (c *converter) readResult(o *op, e *histories.Event, value *edn.Value, begu
 		c.readWhole(value)
 	case value.Kind == edn.Map && (isRead && c.hasEnvelope(begun.f) || begun.f == "echo" && !begun.isRecord):
 		c.readFields(value.Items, "", true)
-	case isRead:
+	case isRead || begun.f == "generate":
 		c.readNonValue(value)
+	case begun.f == checkTxn && c.annotation != nil:
+		step := field{name: "micro-operation", value: c.annotation, role: confirmationRole, inValue: true}
+		c.useField(&step, cmp.Or(c.reader.Mapping.Output[step.name], c.meaningOf(&step)))
 	}
 	c.readFields(o.extras, "", false)
 	c.finishResult()
@@ -299,6 +305,8 @@ func (c *converter) readWhole(v *edn.Value) {
 		c.applyOutcome("value", v, "ok")
 	case isData && !isFalse(v) && (v.Kind != edn.Keyword || !objects(v)) && (v.Kind != edn.Nil || meaning == reading.Old):
 		c.take(meaning, v)
+	case v.Kind == edn.Nil && f == "cas" && c.swapsAnswer: // Clojure takes nil for false
+		c.applyOutcome("value", v, reading.Open)
 	case c.repeatsRequest(v, returned):
 	case c.impliesState(v):
 		c.take(c.implied[f], v)

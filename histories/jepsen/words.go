@@ -18,6 +18,7 @@ type role uint8
 const (
 	unknownRole role = iota
 	harmlessRole
+	identifierRole   // harmless, unless it numbers the grants of a lock
 	tokenRole        // a fencing token
 	likeTokenRole    // a number that may be one
 	ownerRole        // the owner of a lock
@@ -77,7 +78,7 @@ func roleOf(name string) role {
 		}
 	}
 	if found == unknownRole && slices.Contains(words, "id") {
-		return harmlessRole
+		return identifierRole
 	}
 	return found
 }

@@ -13,13 +13,11 @@ import (
 // completions finds successful operations whose completion states another change than their invocation. The file does
 // not say which of the two the system performed, so such a history cannot be valid.
 type completions struct {
-	recent [256]argument           // by process; nearly every lookup ends here
-	others map[int]histories.Value // of processes whose place in recent was taken
-	count  int
-	first  string // describes the first contradiction
-	// misleads reports that a contradiction is not in a transaction. The checkers believe the completion of a transaction,
-	// as Elle does, but the invocation of any other change, so a violation that they find may follow from that choice.
-	misleads bool
+	recent   [256]argument           // by process; nearly every lookup ends here
+	others   map[int]histories.Value // of processes whose place in recent was taken
+	count    int
+	first    string // describes the first contradiction
+	misleads bool   // some contradiction does, see [misleads]
 }
 
 // argument is what an open operation was invoked with.
@@ -54,13 +52,10 @@ func (c *completions) add(e *histories.Event) {
 		invoked = c.others[e.Process]
 		delete(c.others, e.Process)
 	}
-	if e.Type != histories.OK || statedParts(e) != nil || !contradicts(e, invoked) {
+	if e.Type != histories.OK || !contradicts(e, invoked) || statedParts(e) != nil {
 		return
 	}
-	_, wasSingle := invoked.Int()
-	_, isSingle := e.Value.Int()
-	isFalse := e.Value.Equal(histories.Int(histories.Word("false")))
-	c.misleads = c.misleads || e.F != "txn" && (wasSingle == isSingle || invoked.IsNil() || isFalse)
+	c.misleads = c.misleads || misleads(e, invoked)
 	c.count++
 	if c.count == 1 {
 		c.first = fmt.Sprintf("process %d invoked %s of %.200s, but its completion (event %d) has %.200s",
@@ -88,6 +83,25 @@ func contradicts(e *histories.Event, invoked histories.Value) bool {
 	}
 	_, isOwner := e.Value.Ints()
 	return e.F != "acquire" || !isOwner && e.Revision == 0
+}
+
+// misleads reports whether a violation may follow from the way in which the checkers resolve a contradiction. They
+// believe the invocation of a single change, although its completion may state the real one, or a refusal. Like Elle,
+// they believe the completion of a transaction, although a step of it may have returned something else than a change.
+func misleads(e *histories.Event, invoked histories.Value) bool {
+	if e.F != "txn" {
+		_, wasSingle := invoked.Int()
+		_, isSingle := e.Value.Int()
+		return wasSingle == isSingle || invoked.IsNil() || e.Value.Equal(histories.Int(histories.Word("false")))
+	}
+	asked, _ := invoked.Micros()
+	done, _ := e.Value.Micros()
+	for i := range min(len(asked), len(done)) {
+		if a, b := &asked[i], &done[i]; a.F != "r" && a.F == b.F && kindOf(a.Value) == number && kindOf(b.Value) == text {
+			return true
+		}
+	}
+	return false
 }
 
 func isAcknowledgement(v histories.Value) bool {

@@ -115,9 +115,9 @@ func (c *content) add(e *histories.Event) error {
 
 func (c *content) succeeded(op *operation, e *histories.Event) {
 	now := kindOf(e.Value)
-	if parts := statedParts(e); parts != nil {
+	if now == list && statedParts(e) != nil {
 		c.states = true
-		now = kindOf(parts[0].Value)
+		now = kindOf(statedParts(e)[0].Value)
 	}
 	op.listed = op.listed || now == list
 	if op.returned == nothing || now == nothing {
