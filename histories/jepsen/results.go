@@ -26,7 +26,7 @@ type results struct {
 	written     map[int64]bool     // the values that look like no values, but were written
 	queued      bool               // a map was enqueued
 	swapsAnswer bool               // a compare-and-swap has returned something else than nil
-	annotation  *edn.Value         // the fourth element of a micro-operation of the current transaction, if it is no revision
+	annotation  *edn.Value         // a fourth element in the current transaction that is no revision
 	unread      string             // see [reading.Report]
 	guessed     string             // likewise
 	current     completion
