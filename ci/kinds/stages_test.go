@@ -2,9 +2,12 @@ package kinds
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,18 +48,20 @@ func TestInterruptedProceduresComeToTheirEndAndDoNotAccuseTheReferenceNode(t *te
 	t.Cleanup(virtual.EndSimulators)
 	const columns = 12
 	observed := make(map[string]bool) // by procedure
+	var unobserved []string
 	for i, rule := range rules.Cells() {
 		if row := i / columns; i%columns != row%columns {
 			continue
 		}
 		reach := playScript(t, "../../docs/examples/raftnode.yaml", rule, rule.Options(), i)
-		procedure := rule.Cell.Procedure
-		observed[procedure] = observed[procedure] || len(reach.Evidence) > 0
-	}
-	for procedure, isObserved := range observed {
-		if !isObserved {
-			t.Errorf("no stage of %s was observed", procedure)
+		observed[rule.Cell.Procedure] = observed[rule.Cell.Procedure] || len(reach.Evidence) > 0
+		if len(reach.Evidence) == 0 {
+			unobserved = append(unobserved, rule.Name+": "+reach.Why+reach.Unobserved)
 		}
+	}
+	const mostUnobserved = 4 // some stages last only a moment, and each has a single attempt
+	if len(unobserved) > mostUnobserved || slices.Contains(slices.Collect(maps.Values(observed)), false) {
+		t.Errorf("these scripts did not observe their stages:\n%s", strings.Join(unobserved, "\n"))
 	}
 }
 
