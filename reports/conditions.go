@@ -49,6 +49,9 @@ func (r *Run) setupProblems() (problems []string) {
 			problems = append(problems, faults.Problems[len(faults.Problems)-1])
 		}
 	}
+	if r.Verdict == string(checkers.Invalid) { // a selector that never matched causes no violation, so it is only a note
+		return problems
+	}
 	return append(problems, r.Advice...)
 }
 
