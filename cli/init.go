@@ -31,8 +31,8 @@ With --ci, also create a workflow in the root of your git repository. It builds
 Capsize from --repository, runs checker rules and checker regress for each pull
 request, and runs checker explore every night.
 
-In the repository of a built-in system, such as hashicorp-raft, name that system
-instead of a FILE. Only the workflow is then created, and it tests the checkout.
+In the repository of a built-in system, such as hashicorp-raft, pass its name to
+--system. Only the workflow is then created, and it tests the checkout.
 
 With --node, send the requests of the file to a running node, and print how the
 file interprets each answer.`
@@ -55,7 +55,7 @@ func newInit(status *harness.Status) *cobra.Command {
 				return harness.InvalidValue("--system", system, "either this flag or a FILE")
 			}
 			path := append(args, cmp.Or(system, "system.yaml"))[0]
-			if version != "" || isCheckoutOf(path) {
+			if version != "" || system != "" && isCheckoutOf(system) {
 				if language != "" || node != "" {
 					return &harness.UsageError{Reason: "--client and --node are for a system file, not for a built-in system"}
 				}
