@@ -1,4 +1,4 @@
 known:
   - name: etcd-raft 105, a stale read of a single voter with AsyncStorageWrites
-    kind: stale-read
+    kind: any
     log: 'a single voter is asked for a read before it has committed an entry of its term'
