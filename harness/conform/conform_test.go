@@ -253,6 +253,9 @@ func (f *faulty) Put(ctx context.Context, key string, value int64) (histories.Re
 	}
 	if f.asked != nil {
 		_, _ = f.asked.Get(ctx, "status")
+		if ctx.Err() != nil { // the put would not be sent, which is a definite failure
+			return histories.Reply{}, ctx.Err()
+		}
 	}
 	if f.bug == "(asks first)" {
 		if _, err := f.KV.Get(ctx, key); ctx.Err() != nil {
