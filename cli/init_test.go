@@ -149,8 +149,8 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line, want := range map[string]string{
-		"etcd-raft":             "missing --ci",
-		"etcd-raft --client=go": "are for a system file",
+		"--system=etcd-raft":                                "missing --ci",
+		"--system=etcd-raft --client=go":                    "are for a system file",
 		"hashicorp-raft --system-version=.. --ci=github":    "but it has go.etcd.io/raft/v3",
 		"etcd-raft --system-version=v3.6.0 --ci=github":     "a directory",
 		"mine.yaml --system-version=.. --ci=github":         "the built-in system",
