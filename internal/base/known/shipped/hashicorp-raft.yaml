@@ -33,3 +33,6 @@ known:
   - name: a late snapshot that replaces a newer state
     kind: any
     log: 'a snapshot took the state machine back'
+  - name: an unfinished snapshot that blocks its receiver
+    kind: outage
+    log: 'ignoring installSnapshot request with older term|network transfer progress: .*percent-complete="\d?\d\.'
