@@ -64,7 +64,9 @@ func (store) Process(c clusters.Cluster, node string) clusters.Process {
 }
 
 func (store) Open(c clusters.Cluster, node string) (systems.KV, error) {
-	return &client{url: "http://" + c.Dial(clusters.Client, node, "client")}, nil
+	// With a shared transport, closing one client could break a request of another.
+	own := http.Client{Transport: new(http.Transport)}
+	return &client{url: "http://" + c.Dial(clusters.Client, node, "client"), http: own}, nil
 }
 
 // client is the client of one node.
