@@ -36,3 +36,6 @@ known:
   - name: an unfinished snapshot that blocks its receiver
     kind: outage
     log: 'ignoring installSnapshot request with older term|network transfer progress: .*percent-complete="\d?\d\.'
+  - name: a leader that does not campaign after its uncommitted removal
+    kind: outage
+    log: '(?s)command=(RemoveServer|DemoteVoter).*not triggering a leader election'
