@@ -59,6 +59,23 @@ func TestALimitedProcessorLetsOneGoroutineOvertakeAnother(t *testing.T) {
 	}
 }
 
+func TestDelayedGoroutinesFallBehindTheOthers(t *testing.T) {
+	testenv.Long(t)
+	if status, text := probe(t, 1, "backlog"); status != harness.StatusValid {
+		t.Errorf("without delays: %s\n%s", status, text)
+	}
+	var steps []schedule.Step
+	for at := time.Duration(0); at < 3*time.Second; at += 300 * time.Millisecond { // each chooses a kind
+		steps = append(steps, schedule.Step{
+			At: at, Duration: 250 * time.Millisecond, Fault: "cpu", Target: "n1", Params: schedule.Params{"delay": "80ms"},
+		})
+	}
+	status, text := probe(t, 1, "backlog", steps...)
+	if status != harness.StatusInvalid || !strings.Contains(text, "the queue is full") {
+		t.Errorf("with delays: %s\n%s", status, text)
+	}
+}
+
 func TestAClusterSurvivesHeldMessagesAndNewAddresses(t *testing.T) {
 	testenv.Long(t)
 	text, err := os.ReadFile(example)

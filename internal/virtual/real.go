@@ -18,6 +18,8 @@ func (s *System) RealCluster(usual string, faults schedule.Schedule) (string, er
 	}
 	garbles := func(step schedule.Step) bool { return step.Fault == "packet" && step.Params["kind"] == "garble" }
 	switch {
+	case slices.ContainsFunc(faults.PossibleSteps(), schedule.Step.DelaysGoroutines):
+		return "", errors.New("only a simulation can delay goroutines")
 	case cluster != "local" && slices.ContainsFunc(faults.Steps, garbles):
 		return "", errors.New("only a local cluster can garble packets, and these nodes need the cluster " + cluster)
 	case s.Data == "" && faults.Needs(faultspec.Disks):

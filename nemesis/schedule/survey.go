@@ -99,6 +99,9 @@ func (s Survey) find(node, name string) faultspec.Ability {
 	if node == faultspec.VirtualNode {
 		return faultspec.Ability{Name: name, Why: notSimulated, Lack: faultspec.ClusterLacks}
 	}
+	if name == faultspec.Goroutines {
+		return faultspec.Ability{Name: name, Why: "it needs virtual time: use checker simulate", Lack: faultspec.ClusterLacks}
+	}
 	return faultspec.Ability{Name: name, Why: fmt.Sprintf("its agent does not know the ability %q", name)}
 }
 

@@ -51,6 +51,8 @@ type Cluster struct {
 	Wall func(node string, shift faultspec.ClockShift)
 	// Cores limits the processor time of a node; 0 ends the limit.
 	Cores func(node string, cores float64)
+	// Delay delays one kind of goroutine of a node again and again, each time for up to the longest delay; 0 ends that.
+	Delay func(node string, longest time.Duration)
 	// Disk sets the rules for the operations on the node's disk.
 	Disk func(node string, rules []faultspec.Rule)
 	// Affected reports whether a rule that Disk has set has affected an operation. Nil: the rules take effect at once.

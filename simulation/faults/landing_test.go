@@ -42,6 +42,7 @@ func (p *programs) cluster() Cluster {
 	c.Runs = p.runs
 	c.Affected = func(string, faultspec.Rule) bool { return !p.idle }
 	c.Cores = func(node string, cores float64) { p.say("cores %s %v", node, cores) }
+	c.Delay = func(node string, longest time.Duration) { p.say("delay %s %s", node, longest) }
 	c.Readdress = func(node string) { p.say("readdress %s", node) }
 	c.Start = func(node string) {
 		p.down[node] = !p.runs(node)
@@ -102,6 +103,9 @@ func TestFaultsThatWaitForTheProcess(t *testing.T) {
 			"kill-at", nil, func(p *programs) { p.idle = true }, []string{"1s disk n1 1", "4s disk n1 0"}, histories.Missed,
 		},
 		"a limited processor": {"cpu", nil, nil, []string{"1s cores n1 0.1", "2s cores n1 0"}, histories.Healed},
+		"delayed goroutines": {
+			"cpu", schedule.Params{"delay": "2s"}, nil, []string{"1s delay n1 2s", "2s delay n1 0s"}, histories.Healed,
+		},
 		"older files": {
 			"file", schedule.Params{"kind": "swap"}, nil, []string{"1s keep n1", "2s kill n1 ", "2s swap n1", "2s start n1"},
 			histories.Healed,

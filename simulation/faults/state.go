@@ -30,6 +30,8 @@ type effect struct {
 
 	starved     []string // nodes that get only this many cores
 	cores       float64
+	delayed     []string // nodes on which one kind of goroutine waits for up to delay
+	delay       time.Duration
 	held        []faultspec.Pair
 	heldClients []string // the nodes to which no client sends
 }
@@ -88,6 +90,9 @@ func activeEffect(p schedule.Planned, elapsed time.Duration) effect {
 		}
 		return e
 	case "cpu":
+		if delay := p.Params.Duration("delay"); delay > 0 {
+			return effect{delayed: p.Nodes, delay: delay}
+		}
 		return effect{starved: p.Nodes, cores: p.Params.Number("cores")}
 	case "crash-loop":
 		if down := p.Params.Duration("down"); elapsed%(down+p.Params.Duration("up")) < down {
@@ -183,6 +188,7 @@ func (c Cluster) survey() schedule.Survey {
 	add(c.Rate != nil, faultspec.TimeoutClock)
 	add(c.Wall != nil, faultspec.WallClock)
 	add(c.Cores != nil, faultspec.LimitCPU)
+	add(c.Delay != nil, faultspec.Goroutines)
 	add(c.Disk != nil, faultspec.Disks)
 	add(c.Affected != nil, faultspec.KillPoints)
 	add(c.Damage != nil, faultspec.DataFiles, faultspec.BitFlips)
@@ -205,6 +211,7 @@ type state struct {
 	killedBy     map[string][]int // the steps that keep a node down
 	rates        map[string]float64
 	cores        map[string]float64 // of the nodes that have a limit
+	delays       map[string]time.Duration
 	walls        map[string]faultspec.ClockShift
 	rules        map[string][]faultspec.Rule
 	members      map[string]Member
@@ -215,6 +222,7 @@ func newState() state {
 		down: make(map[string]bool), paused: make(map[string]bool), killedBy: make(map[string][]int),
 		rates: make(map[string]float64), rules: make(map[string][]faultspec.Rule),
 		walls: make(map[string]faultspec.ClockShift), cores: make(map[string]float64),
+		delays: make(map[string]time.Duration),
 	}
 }
 
@@ -253,6 +261,9 @@ func (n *Nemesis) apply() {
 		}
 		for _, node := range e.starved {
 			want.cores[node] = min(cmp.Or(want.cores[node], e.cores), e.cores)
+		}
+		for _, node := range e.delayed {
+			want.delays[node] = max(want.delays[node], e.delay)
 		}
 		for _, node := range e.disks {
 			want.rules[node] = append(want.rules[node], e.rules...)
@@ -320,6 +331,9 @@ func (n *Nemesis) applyMachine(node string, want state) {
 	}
 	if want.cores[node] != before.cores[node] {
 		n.cluster.Cores(node, want.cores[node])
+	}
+	if want.delays[node] != before.delays[node] {
+		n.cluster.Delay(node, want.delays[node])
 	}
 	if !slices.Equal(want.rules[node], before.rules[node]) {
 		n.cluster.Disk(node, want.rules[node])

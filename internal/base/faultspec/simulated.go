@@ -11,6 +11,7 @@ const (
 	WallClock     = "clock.wall"       // set the wall clock, and change its rate
 	TimeoutClock  = "clock.timeouts"   // change the rate of the clock for timeouts
 	KillPoints    = "disk.kill"        // end a process within a write or an fsync
+	Goroutines    = "goroutines"       // delay one kind of goroutine
 	BitFlips      = "files.flip"       // change one bit of a file
 	Stops         = "stop"             // ask a process to exit
 	DataDirectory = "data directory"   // know where a node keeps its data

@@ -27,6 +27,7 @@ var patched, _ = any(new(runtime.Frames)).(interface {
 	CapsizeWait()
 	CapsizeReset()
 	CapsizeSeed(seed uint64)
+	CapsizeRecordOrigins(record bool)
 })
 
 // Installed reports whether the program was built with the overlay.

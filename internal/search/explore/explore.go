@@ -178,6 +178,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 		faults.changeOneOfThree(&t, fixed, seed)
 		faults.addJoins(&t, seed)
 	}
+	faults.addDelays(&t, seed)
 	if system.Probes {
 		t.ProbeFaults = faults.drawProbeFaults(seed)
 	}

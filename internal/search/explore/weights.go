@@ -45,6 +45,7 @@ var weights = struct {
 	absentMinority, crashAtAcknowledgement             odds
 	races, racesOnLeader, crashInWork                  odds
 	coresInRaces, coresOfLeader                        []string
+	delays                                             odds
 }{
 	// The cluster. Small ones are fast and lose their quorum easily, so 3 and 5 nodes are preferred.
 	nodes: []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7},
@@ -187,4 +188,6 @@ var weights = struct {
 	// A leader alone gets delays that can outlast an election, so that it is deposed in the middle of a function.
 	racesOnLeader: odds{1, 2},
 	coresOfLeader: []string{"0.01", "0.03", "0.1"},
+	// While goroutines are delayed, no quorum has to serve, and no status can confirm a suspicion.
+	delays: odds{1, 4},
 }

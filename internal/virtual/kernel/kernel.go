@@ -31,6 +31,7 @@ type Host struct {
 	root    string // the real directory of all its files, without symbolic links
 	network *Network
 	starved atomic.Pointer[starvation] // nil unless its processor is limited
+	delays  atomic.Pointer[delays]     // nil unless some of its goroutines are delayed
 
 	mu       sync.Mutex // guards the rest, and the host's processes; never held while time passes
 	random   *rand.Rand

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -27,12 +28,14 @@ func Cover(ran []byte, functions string, delayVariable *func(block int)) {
 	}
 }
 
-// allowDelays lets the kernel delay the nodes if a step limits a processor. Other tests do not pay for the calls.
+// allowDelays lets the kernel delay the nodes in the ways that the steps need. Other tests do not pay for the calls.
 func allowDelays(steps []schedule.Step) {
+	limitsProcessor := func(step schedule.Step) bool { return step.Fault == "cpu" && !step.DelaysGoroutines() }
 	*delay = nil
-	if slices.ContainsFunc(steps, func(step schedule.Step) bool { return step.Fault == "cpu" }) {
+	if slices.ContainsFunc(steps, limitsProcessor) {
 		*delay = kernel.Delay
 	}
+	hooks.RecordOrigins(slices.ContainsFunc(steps, schedule.Step.DelaysGoroutines))
 }
 
 // takeProfile returns what has run since its last call.

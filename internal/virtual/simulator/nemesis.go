@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -34,6 +35,7 @@ func (t *test) forFaults() faults.Cluster {
 		Rate:      func(node string, rate float64) { host(node).SetRate(rate) },
 		Wall:      func(node string, shift faultspec.ClockShift) { host(node).SetWall(shift.Jump, shift.Rate) },
 		Cores:     func(node string, cores float64) { host(node).LimitProcessor(cores) },
+		Delay:     func(node string, longest time.Duration) { host(node).DelayGoroutines(longest) },
 		Disk:      func(node string, rules []faultspec.Rule) { host(node).SetDiskRules(rules) },
 		Affected:  func(node string, rule faultspec.Rule) bool { return host(node).RuleFired(rule) },
 		Runs:      func(node string) bool { return host(node).Runs() },

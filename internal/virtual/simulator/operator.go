@@ -92,6 +92,9 @@ func (t *test) recordFault(e histories.Event) {
 	if e.Fault.Phase == histories.Heal && timeline.IsPowerFailure(e.Fault) {
 		e.Fault.Proof = append(e.Fault.Proof, t.lossesOf(e.Fault.Nodes)...)
 	}
+	if e.Fault.Phase == histories.Heal && (schedule.Step{Fault: e.Fault.Name, Params: e.Fault.Params}).DelaysGoroutines() {
+		e.Fault.Proof = append(e.Fault.Proof, t.delaysOf(e.Fault.Nodes)...)
+	}
 	t.nemesis.RecordFault(e)
 	t.phases.Observer.NoteFault(e.Fault)
 }
@@ -102,6 +105,16 @@ func (t *test) lossesOf(nodes []string) (proof []string) {
 	for _, node := range nodes {
 		if files := t.hosts.nodes[node].host.TakeLostFiles(); len(files) > 0 {
 			proof = append(proof, node+": lost data in "+journal.NameFiles(files))
+		}
+	}
+	return proof
+}
+
+// delaysOf says which goroutines of some nodes have been delayed.
+func (t *test) delaysOf(nodes []string) (proof []string) {
+	for _, node := range nodes {
+		if text := t.hosts.nodes[node].host.DescribeDelays(); text != "" {
+			proof = append(proof, node+": "+text)
 		}
 	}
 	return proof

@@ -90,7 +90,7 @@ func (p *process) perform(t *test) error {
 	if err := t.prepare(); err != nil {
 		return err
 	}
-	allowDelays(t.Schedule.Steps)
+	allowDelays(t.Schedule.PossibleSteps())
 	var incomplete error
 	hooks.Seed(t.Pace.Seed)
 	stop := p.watch()

@@ -159,15 +159,30 @@ var LimitCPU = ResourceLimit{
 		Params: []schedule.Param{{
 			Name: "cores", Kind: Number, Default: "0.1", Least: "0.01", Most: "64",
 			Meaning: "CPU seconds per second: 0.1 is a tenth of a core",
-		}, tightenParam},
-		NeedsInVirtualTime: needs(faultspec.LimitCPU), NeedsProcess: true,
-		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitCPU}),
+		}, tightenParam, {
+			Name: "delay", Kind: Duration, Default: "0s", Least: "0s", Most: "1m",
+			Meaning: "only in virtual time, and instead of cores: one kind of goroutine on each node waits again and " +
+				"again, each time for up to this long",
+		}},
+		NeedsInVirtualTime: needsOfCPU, NeedsProcess: true, Target: schedule.Always(One), Needs: needsOfCPU,
 		Cards: []schedule.StepTemplate{
 			template(Leader, tightened, 3, 1), template(Minority, tightened, 3, 3),
 			template(All, map[string]string{"cores": "0.3", Tighten: "yes"}, 3, 1),
 		},
 	},
-	detail: func(p Params) string { return " to " + p["cores"] + " cores" },
+	detail: func(p Params) string {
+		if p.Duration("delay") > 0 {
+			return ", one kind of goroutine by up to " + p["delay"]
+		}
+		return " to " + p["cores"] + " cores"
+	},
+}
+
+func needsOfCPU(p Params) []string {
+	if p.Duration("delay") > 0 {
+		return []string{faultspec.Goroutines}
+	}
+	return []string{faultspec.LimitCPU}
 }
 
 var LimitMemory = ResourceLimit{

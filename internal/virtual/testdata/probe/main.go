@@ -57,6 +57,9 @@ func main() {
 	if *then == "exit at the first start" && os.Mkdir("started", 0o755) == nil {
 		log.Fatal("too early")
 	}
+	if *then == "backlog" {
+		backlog()
+	}
 	if *then == "race" {
 		go race()
 	}

@@ -14,11 +14,14 @@ var capsize struct {
 	// does not prove a deadlock.
 	handedOver bool
 	spinning   bool // a busy loop was found that only preemption interrupts
+
+	recordsOrigins bool
 }
 
 type capsizeProcess struct {
 	name           string
 	value          any
+	delayer        capsizeDelayer   // the value, if it is one
 	variables      []unsafe.Pointer // of a simulated program, by their numbers
 	paused, killed bool
 	waiting        gQueue // for the end of the pause
@@ -29,6 +32,7 @@ type capsizeProcess struct {
 type capsizeG struct {
 	process *capsizeProcess // which it inherits
 	outside bool            // it runs code of the simulator
+	origin  capsizeOrigin   // is zero unless it was recorded
 
 	wants      CapsizeLock
 	wantsSince int64
@@ -73,6 +77,7 @@ func (*Frames) CapsizeProcess(name string, value any) any {
 	if program, ok := value.(CapsizeProgram); ok {
 		p.variables = program.Variables()
 	}
+	p.delayer, _ = value.(capsizeDelayer)
 	return p
 }
 
@@ -203,6 +208,9 @@ func capsizeStep(gp *g) {
 		return // the simulator or the runtime itself is at work
 	}
 	capsizeCount(gp)
+	if gp.capsize.origin[0] != 0 {
+		capsizeDelay(gp, p)
+	}
 	for p.paused && !p.killed {
 		gopark(capsizeHold, unsafe.Pointer(p), waitReasonSleep, traceBlockSleep, 1)
 	}
@@ -240,7 +248,11 @@ func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool)
 // capsizeInherit is called for each go statement.
 func capsizeInherit(child, parent *g) {
 	child.capsize.process = parent.capsize.current()
-	if child.capsize.process == nil || parent.capsize.locks == 0 {
+	if child.capsize.process == nil {
+		return
+	}
+	capsizeRecordOrigin(child, parent)
+	if parent.capsize.locks == 0 {
 		return
 	}
 	for i := range capsize.held {

@@ -1,0 +1,28 @@
+package explore
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// maxDelay is the longest delay that the fault accepts.
+const maxDelay = time.Minute
+
+// addDelays lets one kind of goroutine on each node fall behind in some tests, from their beginning to their time
+// limit. A backlog needs time to grow, and does harm only if another fault meets it.
+func (f *faults) addDelays(t *Test, seed uint64) {
+	f.dice = dice{rand.New(rand.NewPCG(seed, 0x64656c617973))} // the rest of the test does not depend on it
+	longest := f.duration(f.election/2, 4*f.election)
+	step := schedule.Step{
+		Duration: t.TimeLimit, Fault: "cpu", Target: schedule.All, Entry: f.entry,
+		Params: schedule.Params{"delay": min(longest, maxDelay).String()},
+	}
+	runsAlone := slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
+	if f.system.HidesRaces && !runsAlone && f.permits(step) && f.chance(weights.delays) {
+		t.Schedule.Steps = slices.Insert(t.Schedule.Steps, 0, step)
+		t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+	}
+}
