@@ -1,6 +1,9 @@
 package invariants
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // The commit rule (I9) and the leader's view of its followers (I18).
 
@@ -12,7 +15,8 @@ type claim struct {
 	leadership *leadership
 	conf       *Conf
 	// alternative is the configuration that became active right after: a commit that a membership change
-	// makes possible may be traced before the change.
+	// makes possible may be traced before the change. Or it is the one before a change that is active although it is
+	// not committed, which may still commit the entries up to that change.
 	alternative *Conf
 	self        bool // the leader's own log was durable up to index
 	early       bool // the leader did not know of a quorum yet
@@ -53,6 +57,9 @@ func (c *Checker) leaderCommits(n *node, e *Event) {
 		}
 	}
 	n.pending = claim{index: e.Index, source: n.at(e), leadership: r, conf: n.conf, self: n.durable >= e.Index}
+	if e.Index <= n.replaced.index {
+		n.pending.alternative = n.replaced.conf
+	}
 }
 
 // known reports whether the leader knew of a quorum for its commit.
@@ -81,14 +88,15 @@ func (c *Checker) ackOf(member string, r *leadership) ack {
 func (c *Checker) finishCommit(n *node, next *Conf) {
 	k := n.pending
 	n.pending = claim{}
-	k.alternative = next
+	k.alternative = cmp.Or(next, k.alternative)
 	k.early = !k.known(n.name)
 	if c.options.OneClock {
 		c.finishClaim(k.leadership, &k)
 	}
 	claims := k.leadership.claims
 	for i := len(claims) - 1; i >= 0 && i >= len(claims)-maxSimilarClaims; i-- {
-		if o := &claims[i]; o.conf == k.conf && o.alternative == next && o.self == k.self && o.early == k.early {
+		o := &claims[i]
+		if o.conf == k.conf && o.alternative == k.alternative && o.self == k.self && o.early == k.early {
 			o.index, o.source = k.index, k.source
 			return
 		}

@@ -241,7 +241,9 @@ func (c *Checker) finishElection(r *leadership) {
 		c.undecide(VoteQuorum, "the configuration in which "+name+" was elected is unknown")
 		return
 	}
-	if !conf.votes(name) {
+	// A node may lead until the change that takes its vote is committed (dissertation 4.2.2).
+	wasVoter := r.event.Old != nil && r.event.Old.votes(name)
+	if !conf.votes(name) && !wasVoter {
 		c.checks[VoteQuorum]++
 		c.violated(VoteQuorum, []Event{*r.event},
 			"%s became leader of term %d, but is not a voter in its configuration.", name, r.term)

@@ -40,12 +40,13 @@ const (
 	ReadIndex
 	ReadServe
 	PreVoteSend // for reports; no invariant needs it
+	ConfUse     // instead of ConfApply, for a configuration that is not tied to an applied entry
 )
 
 var kindNames = [...]string{
 	"other", "boot", "term", "votePersist", "campaign", "voteSend", "leader", "stepDown", "append", "confAppend",
 	"truncate", "persist", "ackSend", "commit", "apply", "confApply", "snapTake", "snapInstall", "compact",
-	"progress", "readConfirm", "readStart", "readIndex", "readServe", "preVoteSend",
+	"progress", "readConfirm", "readStart", "readIndex", "readServe", "preVoteSend", "confUse",
 }
 
 // String returns the value of the ev field.
@@ -124,6 +125,7 @@ type Event struct {
 	Conf      *Conf    `json:"conf,omitempty"` // nil: not reported
 	Old       *Conf    `json:"old,omitempty"`
 	New       *Conf    `json:"new,omitempty"`
+	Logged    *Conf    `json:"logged,omitempty"` // what Conf should be, according to the node's log or snapshot
 	Voters    []string `json:"voters,omitempty"`
 	ID        uint64   `json:"id,omitempty"`
 	Peer      string   `json:"peer,omitempty"`
@@ -169,7 +171,7 @@ func Decode(line []byte) (Event, error) {
 	if missing := e.missing(); missing != "" {
 		return Event{}, fmt.Errorf("decode event: %s without %s: %s", e.Kind, missing, excerpt(line))
 	}
-	for _, conf := range [...]*Conf{e.Conf, e.Old, e.New} {
+	for _, conf := range [...]*Conf{e.Conf, e.Old, e.New, e.Logged} {
 		if conf != nil {
 			conf.sort()
 		}
@@ -235,7 +237,7 @@ func (e *Event) missing() string {
 		return "peer"
 	case e.Kind == Commit && e.Role == "":
 		return "role"
-	case e.Kind == ConfApply && e.Conf == nil:
+	case (e.Kind == ConfApply || e.Kind == ConfUse) && e.Conf == nil:
 		return "conf"
 	}
 	return ""

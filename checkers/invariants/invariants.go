@@ -174,6 +174,8 @@ func (c *Checker) Add(e Event) {
 		c.apply(n, &e)
 	case ConfApply:
 		c.confApply(n, &e)
+	case ConfUse:
+		c.confUse(n, &e)
 	case SnapTake:
 		c.snapTake(n, &e)
 	case SnapInstall:

@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -9,6 +10,9 @@ import (
 // leader appends no change before it has applied the previous one; no node campaigns with a committed change that
 // it has not applied; and the commit of the previous change must be durable on the leader that makes the next one
 // (etcd issue 7625).
+//
+// With [ConfUse] a change may instead be active once it is appended, as in the dissertation. Its leader must then have
+// committed an entry of its own term, because an earlier leader may have left another change that it does not know.
 
 // confMark is a configuration with the event that reported it.
 type confMark struct {
@@ -58,11 +62,12 @@ func (c *Checker) campaign(n *node, e *Event) {
 			n.name, e.Term)
 		return
 	}
+	applied := cmp.Or(e.Applied, n.applied) // a library can hand over entries long before they are applied
 	for _, m := range n.confEntries {
-		if m.index > n.applied && m.index <= n.commit {
+		if m.index > applied && m.index <= n.commit {
 			c.violated(Membership, []Event{*e, c.indexEvent(m)},
 				"%s campaigned in term %d with the committed membership change %d, but had applied only entry %d.",
-				n.name, e.Term, m.index, n.applied)
+				n.name, e.Term, m.index, applied)
 			return
 		}
 	}
@@ -129,6 +134,34 @@ func (c *Checker) confApply(n *node, e *Event) {
 				delete(n.leadership.views, peer) // if it is added again, its progress starts anew
 			}
 		}
+	}
+}
+
+func (c *Checker) confUse(n *node, e *Event) {
+	c.checks[Membership]++
+	if e.Logged != nil && !e.Conf.equal(e.Logged) {
+		c.violated(Membership, []Event{*e}, "%s uses the configuration %v, but its log or its snapshot has %v.",
+			n.name, e.Conf, e.Logged)
+	}
+	if e.Old != nil && len(e.Old.Voters) > 0 {
+		if why := e.Conf.follows(e.Old); why != "" {
+			c.violated(Membership, []Event{*e}, "%s went from configuration %v to %v: %s.", n.name, e.Old, e.Conf, why)
+		}
+	}
+	n.conf = e.Conf
+	r := n.leadership
+	if r == nil {
+		return
+	}
+	r.activate(e.Conf, e)
+	if e.Index == 0 {
+		return
+	}
+	n.replaced = confAt{e.Index, e.Old}
+	if r.commits.index == 0 {
+		c.violated(Membership, []Event{*e, *r.event},
+			"%s, leader of term %d, appended the membership change %d before it had committed an entry of its term.",
+			n.name, r.term, e.Index)
 	}
 }
 

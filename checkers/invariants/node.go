@@ -32,6 +32,7 @@ type node struct {
 	snapshot        uint64 // index of the newest snapshot
 	conf            *Conf  // the active configuration; nil: unknown
 	confs           []confAt
+	replaced        confAt // by the last change that took effect when it was appended, with the index of that change
 	confEntries     []mark // membership changes in the log that may still matter
 
 	leadership *leadership // nil: not the leader

@@ -72,7 +72,7 @@ func (e *Event) identify() { e.rename(identity) }
 // Named returns the event with other names for the members.
 func (e Event) Named(called func(member string) string) Event {
 	e.Voters = slices.Clone(e.Voters)
-	for _, conf := range []**Conf{&e.Conf, &e.Old, &e.New} {
+	for _, conf := range []**Conf{&e.Conf, &e.Old, &e.New, &e.Logged} {
 		if *conf != nil {
 			c := **conf
 			c.Voters, c.Outgoing, c.Learners, c.Next = slices.Clone(c.Voters), slices.Clone(c.Outgoing),
@@ -89,7 +89,7 @@ func (e *Event) rename(called func(member string) string) {
 		*name = called(*name)
 	}
 	lists := [][]string{e.Voters}
-	for _, conf := range []*Conf{e.Conf, e.Old, e.New} {
+	for _, conf := range []*Conf{e.Conf, e.Old, e.New, e.Logged} {
 		if conf != nil {
 			lists = append(lists, conf.Voters, conf.Outgoing, conf.Learners, conf.Next)
 		}

@@ -49,13 +49,9 @@ func All() []Invariant {
 	return all
 }
 
-// Unobservable returns the invariants for which the hooks in a Raft library report too little: they have no
-// configurations, snapshots, reads or match indexes, and do not see when a write becomes durable.
-func Unobservable() []Invariant {
-	return []Invariant{
-		VoteQuorum, UpToDateVotes, CommitRule, PersistBeforeSend, Snapshots, Membership, LinearizableReads, ReplicationView,
-	}
-}
+// Unobservable returns the invariants for which the hooks in a Raft library report too little: they have no reads, and
+// do not see when a write becomes durable.
+func Unobservable() []Invariant { return []Invariant{PersistBeforeSend, LinearizableReads} }
 
 // String returns "I1" to "I18".
 func (i Invariant) String() string { return fmt.Sprintf("I%d", uint8(i)) }

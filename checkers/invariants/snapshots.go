@@ -40,6 +40,10 @@ func (n *node) confAt(index uint64) *Conf {
 }
 
 func (c *Checker) addSnapshot(n *node, e *Event) {
+	if e.Conf != nil && e.Logged != nil && !e.Conf.equal(e.Logged) {
+		c.violated(Snapshots, []Event{*e}, "The snapshot of %s at entry %d has configuration %v, but its log has %v there.",
+			n.name, e.Index, e.Conf, e.Logged)
+	}
 	c.next.snapshots = append(c.next.snapshots, snapshotMark{
 		index: e.Index, term: e.Term, hash: e.Hash, digest: e.Digest, conf: e.Conf, source: n.at(e),
 	})
@@ -51,6 +55,13 @@ func (c *Checker) snapInstall(n *node, e *Event) {
 		c.checks[LeaderAppendOnly]++
 		c.violated(LeaderAppendOnly, []Event{*e, *n.leadership.event},
 			"%s replaced its log by a snapshot as leader of term %d.", n.name, n.leadership.term)
+	}
+	if e.Last > 0 { // the node keeps its log
+		c.checks[Snapshots]++
+		n.commit = max(n.commit, e.Index)
+		n.applied = max(n.applied, e.Index)
+		n.snapshot = max(n.snapshot, e.Index)
+		return
 	}
 	if n.gap != "" {
 		c.undecide(Snapshots, n.gap)

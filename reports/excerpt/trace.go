@@ -63,6 +63,8 @@ func Describe(e invariants.Event) string {
 		return fmt.Sprintf("rejects the vote for %s in term %d", cmp.Or(e.To, e.Candidate), e.Term)
 	case invariants.Leader:
 		return fmt.Sprintf("becomes leader of term %d, elected by %s", e.Term, cmp.Or(strings.Join(e.Voters, " "), "nobody"))
+	case invariants.ConfUse:
+		return fmt.Sprintf("uses the configuration %s", e.Conf)
 	case invariants.StepDown:
 		return fmt.Sprintf("steps down in term %d", e.Term)
 	case invariants.Persist:
@@ -251,7 +253,7 @@ func (f *File) Led(e invariants.Event) []Step {
 }
 
 // superseded are the kinds of which only the last event explains a later one.
-var superseded = []invariants.Kind{invariants.ConfApply, invariants.Progress, invariants.Boot}
+var superseded = []invariants.Kind{invariants.ConfApply, invariants.ConfUse, invariants.Progress, invariants.Boot}
 
 // Same reports whether two events of a trace are one. A node that joins again counts its starts and events anew.
 func Same(a, b invariants.Event) bool {
@@ -308,7 +310,8 @@ var elections = []invariants.Kind{
 
 // leadsTo reports whether an event explains a later one of the same node.
 func leadsTo(cause, e invariants.Event) bool {
-	if cause.Kind == invariants.ConfApply && (e.Kind == invariants.Campaign || e.Kind == invariants.ConfAppend) {
+	isConf := cause.Kind == invariants.ConfApply || cause.Kind == invariants.ConfUse
+	if isConf && (e.Kind == invariants.Campaign || e.Kind == invariants.ConfAppend) {
 		return true
 	}
 	if cause.Kind == invariants.Progress && e.Kind == invariants.Commit {

@@ -7,28 +7,33 @@ import (
 
 const etcdRaft = "go.etcd.io/raft/v3"
 
-// The hooks of etcd-raft are at the calls of its own trace, which do nothing without the build tag with_tla.
+// Most hooks of etcd-raft are at the calls of its own trace, which do nothing without the build tag with_tla.
 var (
-	etcdRaft37 = library{etcdRaft, regexp.MustCompile(`^v3\.7\.`), etcdRaftEdits, etcdRaftSource}
-	etcdRaft36 = library{etcdRaft, regexp.MustCompile(`^v3\.6\.`), etcdRaftEdits, withoutGetters(etcdRaftSource)}
+	etcdRaft37 = library{etcdRaft, regexp.MustCompile(`^v3\.7\.`), etcdRaftEdits, nil, etcdRaftSource}
+	etcdRaft36 = library{etcdRaft, regexp.MustCompile(`^v3\.6\.`), etcdRaftEdits, nil, withoutGetters(etcdRaftSource)}
 )
 
 var etcdRaftEdits = []edit{
-	after("raft.go", "type raft struct {", "capsize *capsizeMember;"),
-	after("rawnode.go", "r := newRaft(config)", "; r.capsizeStarted()"),
+	after("raft.go", "type raft struct {", "capsize *capsizeMember; capsizeCandidate capsizePosition;"),
+	after("rawnode.go", "r := newRaft(config)", "; r.capsizeStarted(config.Storage)"),
 	before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
 	before("raft.go", "traceBecomeLeader(r)", "r.capsizeElected()"),
-	before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted()"),
+	before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted(r.raftLog.committed)"),
+	before("raft.go", "traceConfChangeEvent(cfg, r)", "r.capsizeSwitches(cfg)"),
+	after("raft.go", "func (r *raft) campaign(t CampaignType) {", "r.capsizeCampaigns(t);"),
+	before("raft.go", "r.raftLog.restore(s)", "defer r.capsizeRestores(s)()"),
 	replace("raft.go", "traceReplicate(r, ", "r.capsizeAppended("),
 	replace("raft.go", "traceSendMessage(r, ", "r.capsizeQueued("),
 	replace("raft.go", "traceReceiveMessage(r, ", "r.capsizeReceived("),
 	before("rawnode.go", "traceReady(rn.raft)", "rn.raft.capsizeApplied(rd)"),
 }
 
-// withoutGetters adapts the hooks to v3.6, whose messages have only fields, and whose entries are values.
+// withoutGetters adapts the hooks to v3.6, whose messages have only fields, and whose entries and snapshots are
+// values.
 func withoutGetters(source string) string {
 	source = regexp.MustCompile(`\.Get(\w+)\(\)`).ReplaceAllString(source, ".$1")
-	return strings.ReplaceAll(source, "*pb.Entry", "pb.Entry")
+	return strings.NewReplacer("*pb.Entry", "pb.Entry", "*pb.Snapshot", "pb.Snapshot", "*pb.ConfState", "pb.ConfState").
+		Replace(source)
 }
 
 // The library only queues a reply, and the program must make the state durable before it sends that. So a reply counts
@@ -38,41 +43,113 @@ const etcdRaftSource = `package raft
 import (
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 	pb "github.com/capsize-raft/capsize/simulated/go.etcd.io/raft/v3/raftpb"
+	"github.com/capsize-raft/capsize/simulated/go.etcd.io/raft/v3/tracker"
 )
 
-type capsizeMember = observed.Member
+type (
+	capsizeMember   = observed.Member
+	capsizePosition = observed.Position
+)
 
 func (r *raft) capsizeLast() observed.Position {
 	last := r.raftLog.lastEntryID()
 	return observed.Position{Index: last.index, Term: last.term}
 }
 
-func (r *raft) capsizeStarted() {
+func (r *raft) capsizeCommit() observed.Position {
+	term, err := r.raftLog.term(r.raftLog.committed)
+	if err != nil {
+		return observed.Position{}
+	}
+	return observed.Position{Index: r.raftLog.committed, Term: term}
+}
+
+func capsizeConf(c tracker.Config) *observed.Conf {
+	conf := &observed.Conf{Voters: c.Voters[0].Slice(), Outgoing: c.Voters[1].Slice()}
+	for id := range c.Learners {
+		conf.Learners = append(conf.Learners, id)
+	}
+	return conf
+}
+
+func capsizeConfOfState(s *pb.ConfState) *observed.Conf {
+	return &observed.Conf{Voters: s.GetVoters(), Outgoing: s.GetVotersOutgoing(), Learners: s.GetLearners()}
+}
+
+func (r *raft) capsizeStarted(storage Storage) {
 	r.capsize = observed.Start(observed.State{
 		ID: r.id, Term: r.Term, VoteTerm: r.Term, Vote: r.Vote,
 		Last: r.capsizeLast(), LastApplied: r.raftLog.applied,
 	})
+	if r.capsize == nil {
+		return
+	}
+	if _, stored, err := storage.InitialState(); err == nil {
+		r.capsize.Uses(capsizeConf(r.trk.Config), capsizeConfOfState(stored))
+	}
+}
+
+func (r *raft) capsizeCampaigns(t CampaignType) {
+	if r.capsize == nil {
+		return
+	}
+	r.capsize.Uses(capsizeConf(r.trk.Config), nil)
+	term := r.Term + 1
+	if t == campaignPreElection {
+		term = r.Term
+	}
+	r.capsize.Campaigns(term, t == campaignPreElection, r.capsizeCommit(), r.raftLog.applied)
 }
 
 func (r *raft) capsizeElected() {
 	if r.capsize != nil {
+		r.capsize.Uses(capsizeConf(r.trk.Config), nil)
 		r.capsize.Elected(r.Term, r.capsizeLast())
 	}
 }
 
-func (r *raft) capsizeCommitted() {
+func (r *raft) capsizeSwitches(to tracker.Config) {
 	if r.capsize != nil && r.state == StateLeader {
+		r.capsize.Changed(capsizeConf(to))
+	}
+}
+
+// capsizeRestores returns the function that records the result.
+func (r *raft) capsizeRestores(s *pb.Snapshot) func() {
+	if r.capsize == nil {
+		return func() {}
+	}
+	at := observed.Position{Index: s.GetMetadata().GetIndex(), Term: s.GetMetadata().GetTerm()}
+	given := capsizeConfOfState(s.GetMetadata().GetConfState())
+	r.capsize.Installs(at, given, r.capsizeCommit())
+	return func() { r.capsize.Uses(capsizeConf(r.trk.Config), given) }
+}
+
+func (r *raft) capsizeCommitted(before uint64) {
+	if r.capsize == nil || r.state != StateLeader {
+		return
+	}
+	for id, p := range r.trk.Progress {
+		r.capsize.Leadership().Matched(id, p.Match, p.Next)
+	}
+	if r.raftLog.committed > before {
 		r.capsize.Committed(r.raftLog.committed)
 	}
 }
 
+// capsizeAppended takes no entry for a change if the program has taken over the rule that they must not overlap.
 func (r *raft) capsizeAppended(entries ...*pb.Entry) {
 	traceReplicate(r, entries...)
 	if r.capsize == nil {
 		return
 	}
 	for _, e := range entries {
-		r.capsize.Appended(observed.Position{Index: e.GetIndex(), Term: e.GetTerm()}, e.GetData())
+		at := observed.Position{Index: e.GetIndex(), Term: e.GetTerm()}
+		if e.GetType() == pb.EntryNormal || r.disableConfChangeValidation {
+			r.capsize.Appended(at, e.GetData())
+		} else {
+			r.capsize.AppendedChange(at, e.GetData(), nil)
+		}
 	}
 }
 
@@ -81,7 +158,7 @@ func (r *raft) capsizeQueued(m *pb.Message) {
 	switch {
 	case r.capsize == nil || m.GetReject():
 	case m.GetType() == pb.MsgVoteResp:
-		r.capsize.Voted(m.GetTerm(), m.GetTo(), m.GetTo(), false)
+		r.capsize.Voted(m.GetTerm(), m.GetTo(), m.GetTo(), r.capsizeCandidate, false)
 	case m.GetType() == pb.MsgAppResp && m.GetIndex() > 0:
 		term, err := r.raftLog.term(m.GetIndex())
 		if err == nil {
@@ -94,6 +171,8 @@ func (r *raft) capsizeReceived(m *pb.Message) {
 	traceReceiveMessage(r, m)
 	switch {
 	case r.capsize == nil || m.GetReject():
+	case m.GetType() == pb.MsgVote:
+		r.capsizeCandidate = observed.Position{Index: m.GetIndex(), Term: m.GetLogTerm()}
 	case m.GetType() == pb.MsgVoteResp:
 		r.capsize.Received(m.GetFrom(), m.GetTerm(), 0)
 	case m.GetType() == pb.MsgAppResp && m.GetIndex() > 0:

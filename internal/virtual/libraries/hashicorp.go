@@ -1,14 +1,20 @@
 package libraries
 
-import "regexp"
+import (
+	"regexp"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+)
 
 const hashicorpRaft = "github.com/hashicorp/raft"
 
 // The requests of hashicorp/raft have the ID of their sender since v1.4.
-var hashicorp = library{hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashicorpEdits, hashicorpSource}
+var hashicorp = library{
+	hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashicorpEdits, hashicorpExtras, hashicorpSource,
+}
 
 var hashicorpEdits = []edit{
-	after("api.go", "type Raft struct {", "capsize *capsizeMember;"),
+	after("api.go", "type Raft struct {", "capsize *capsizeMember; capsizeServers []Server; capsizeDecides bool;"),
 	// Tools make a Raft that never runs.
 	after("raft.go", "func (r *Raft) run() {", "r.capsizeStarted(); defer r.capsize.Stopped();"),
 	before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)"),
@@ -25,13 +31,37 @@ var hashicorpEdits = []edit{
 	after("raft.go", "func (r *Raft) prepareLog(l *Log, future *logFuture) *commitTuple {", "r.capsizeApplied(l);"),
 }
 
+var hashicorpExtras = []extra{
+	{invariants.Membership, []edit{
+		// A server campaigns whenever a leader asks it to, by design, so only its own decisions are recorded.
+		after("raft.go", "func (r *Raft) runFollower() {", "r.capsizeDecides = true;"),
+		after("raft.go", "func (r *Raft) timeoutNow(rpc RPC, req *TimeoutNowRequest) {", "r.capsizeDecides = false;"),
+		after("raft.go", "func (r *Raft) runCandidate() {", "r.capsizeCampaigns();"),
+	}},
+	{invariants.ReplicationView, []edit{
+		after("commitment.go", "type commitment struct {", "capsize *capsizeLeadership;"),
+		before("raft.go", "r.leaderState.inflight = list.New()", "r.leaderState.commitment.capsize = r.capsize.Leadership()"),
+		before("commitment.go", "c.recalculate()", "capsizeMatched(c.capsize, c.matchIndexes)"),
+	}},
+	{invariants.Snapshots, []edit{
+		requires("snapshot.go", "r.snapshots.Create(version, snapReq.index, snapReq.term, committed,"),
+		before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)",
+			"r.capsizeTook(snapReq.index, snapReq.term, committed)"),
+		before("snapshot.go", "if err := r.logs.DeleteRange(minLog, maxLog);", "r.capsizeCompacts(maxLog)"),
+		before("raft.go", "r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)", "r.capsizeInstalls(req)"),
+	}},
+}
+
 // The library responds when its stores have returned, which promise that the data is durable by then. The file is not
 // rewritten like the others, so it must not use the package's variables.
 const hashicorpSource = `package raft
 
 import "github.com/capsize-raft/capsize/internal/virtual/observed"
 
-type capsizeMember = observed.Member
+type (
+	capsizeMember     = observed.Member
+	capsizeLeadership = observed.Leadership
+)
 
 func capsizePosition(index, term uint64) observed.Position { return observed.Position{Index: index, Term: term} }
 
@@ -49,6 +79,47 @@ func (r *Raft) capsizeStarted() {
 		Last: capsizePosition(r.getLastEntry()), Snapshot: capsizePosition(r.getLastSnapshot()),
 		LastApplied: r.getLastApplied(),
 	})
+	r.capsizeUses()
+}
+
+func capsizeConf(c Configuration) *observed.Conf {
+	conf := new(observed.Conf)
+	for _, s := range c.Servers {
+		if s.Suffrage == Voter {
+			conf.Voters = append(conf.Voters, observed.Digest([]byte(s.ID)))
+		} else {
+			conf.Learners = append(conf.Learners, observed.Digest([]byte(s.ID)))
+		}
+	}
+	return conf
+}
+
+// capsizeUses may be called only by the main goroutine, which does not handle heartbeats.
+func (r *Raft) capsizeUses() {
+	if r.capsize != nil {
+		r.capsizeServers = r.configurations.latest.Servers
+		r.capsize.UsesLatest(capsizeConf(r.configurations.latest), capsizePosition(r.getLastEntry()),
+			capsizePosition(r.getLastSnapshot()))
+	}
+}
+
+// capsizeMayHaveChanged reports whether the configuration has changed with some entries, or should have.
+func (r *Raft) capsizeMayHaveChanged(entries []*Log) bool {
+	for _, l := range entries {
+		if l.Type == LogConfiguration {
+			return true
+		}
+	}
+	latest := r.configurations.latest.Servers
+	return len(latest) != len(r.capsizeServers) || len(latest) > 0 && &latest[0] != &r.capsizeServers[0]
+}
+
+func (r *Raft) capsizeCampaigns() {
+	if r.capsize != nil && r.capsizeDecides {
+		r.capsizeDecides = false
+		r.capsizeUses()
+		r.capsize.Campaigns(r.getCurrentTerm(), true, observed.Position{}, 0)
+	}
 }
 
 func (r *Raft) capsizeVoted(req *RequestVoteRequest) {
@@ -59,11 +130,13 @@ func (r *Raft) capsizeVoted(req *RequestVoteRequest) {
 	if len(candidate) == 0 {
 		candidate = req.Candidate
 	}
-	r.capsize.Voted(req.Term, observed.Digest(req.ID), observed.Digest(candidate), true)
+	last := capsizePosition(req.LastLogIndex, req.LastLogTerm)
+	r.capsize.Voted(req.Term, observed.Digest(req.ID), observed.Digest(candidate), last, true)
 }
 
 func (r *Raft) capsizeElected(term uint64) {
 	if r.capsize != nil {
+		r.capsizeUses()
 		r.capsize.Elected(term, capsizePosition(r.getLastEntry()))
 	}
 }
@@ -73,7 +146,47 @@ func (r *Raft) capsizeAppended(logs []*Log) {
 		return
 	}
 	for _, l := range logs {
-		r.capsize.Appended(capsizePosition(l.Index, l.Term), l.Data)
+		at := capsizePosition(l.Index, l.Term)
+		switch l.Type {
+		case LogConfiguration:
+			r.capsize.AppendedChange(at, l.Data, capsizeConf(DecodeConfiguration(l.Data)))
+		case LogAddPeerDeprecated, LogRemovePeerDeprecated:
+			peers, _ := decodePeers(l.Data, r.trans) // the library has just encoded them
+			r.capsize.AppendedChange(at, l.Data, capsizeConf(peers))
+		default:
+			r.capsize.Appended(at, l.Data)
+		}
+	}
+}
+
+func capsizeMatched(l *capsizeLeadership, matches map[ServerID]uint64) {
+	for id, match := range matches {
+		l.Matched(observed.Digest([]byte(id)), match, match+1)
+	}
+}
+
+func (r *Raft) capsizeTook(index, term uint64, conf Configuration) {
+	if r.capsize != nil {
+		r.capsize.Took(capsizePosition(index, term), capsizeConf(conf))
+	}
+}
+
+func (r *Raft) capsizeInstalls(req *InstallSnapshotRequest) {
+	if r.capsize == nil {
+		return
+	}
+	var conf *observed.Conf
+	if req.SnapshotVersion > 0 {
+		conf = capsizeConf(DecodeConfiguration(req.Configuration))
+	}
+	r.capsize.Installs(capsizePosition(req.LastLogIndex, req.LastLogTerm), conf, observed.Position{})
+}
+
+// capsizeCompacts ignores a log without gaps, of which the library removes all entries after it has got a snapshot.
+func (r *Raft) capsizeCompacts(index uint64) {
+	logs, can := r.logs.(interface{ IsMonotonic() bool })
+	if r.capsize != nil && !(can && logs.IsMonotonic()) {
+		r.capsize.Compacts(index)
 	}
 }
 
@@ -91,6 +204,7 @@ func (r *Raft) capsizeCommitted(index uint64) {
 
 func (r *Raft) capsizeAdopts(index, term uint64) {
 	if r.capsize != nil {
+		r.capsizeServers = nil // the entries may have had the latest configuration
 		r.capsize.Adopts(capsizePosition(index, term))
 	}
 }
@@ -111,11 +225,15 @@ func (r *Raft) capsizeResponds(request, response interface{}, err error) {
 		}
 		if response.(*AppendEntriesResponse).Success && last.Index > 0 {
 			r.capsize.Acknowledged(req.Term, observed.Digest(req.ID), last, true)
+			if r.capsizeMayHaveChanged(req.Entries) {
+				r.capsizeUses()
+			}
 		}
 	case *InstallSnapshotRequest:
 		if response.(*InstallSnapshotResponse).Success {
 			last := capsizePosition(req.LastLogIndex, req.LastLogTerm)
 			r.capsize.Acknowledged(req.Term, observed.Digest(req.ID), last, true)
+			r.capsizeUses()
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,7 +26,14 @@ type library struct {
 	importPath string
 	versions   *regexp.Regexp
 	edits      []edit
+	extras     []extra
 	source     string // of the file that is added
+}
+
+// extra has edits that only one invariant needs, so that the other hooks remain if a working copy lacks their places.
+type extra struct {
+	serves invariants.Invariant
+	edits  []edit
 }
 
 // edit replaces each occurrence of a text in a file.
@@ -38,6 +46,9 @@ type edit struct {
 func replace(file, old, code string) edit   { return edit{file: file, old: old, new: code} }
 func before(file, anchor, code string) edit { return replace(file, anchor, code+"; "+anchor) }
 func after(file, anchor, code string) edit  { return replace(file, anchor, anchor+" "+code) }
+
+// requires changes nothing. Its text has the variables that the code of another edit uses.
+func requires(file, text string) edit { return replace(file, text, text) }
 
 func (e edit) in(methods ...string) edit {
 	e.methods = methods
@@ -125,10 +136,8 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 		if !linked {
 			continue
 		}
-		edited, misfit := l.editedFiles(dir, version)
-		if misfit != nil {
-			notes = append(notes, Unobserved(l.importPath, misfit))
-		}
+		edited, misfits := l.editedFiles(dir, version)
+		notes = append(notes, misfits...)
 		for path, text := range edited {
 			originals[path], _ = os.ReadFile(path) // only the added file is missing
 			if err := os.WriteFile(path, text, 0o644); err != nil {
@@ -142,20 +151,38 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 	return notes, func() error { return restore(originals) }, nil
 }
 
-// editedFiles returns the files of a library with its hooks, by their paths, or why it has no hooks for this source.
-func (c foundCopy) editedFiles(dir, version string) (map[string][]byte, error) {
-	for _, l := range known {
-		if l.importPath == c.importPath && l.versions.MatchString(version) {
-			return l.edited(filepath.Join(dir, c.importPath))
-		}
+// editedFiles returns the files of a library with its hooks, by their paths, and a note for the hooks that do not fit.
+func (c foundCopy) editedFiles(dir, version string) (texts map[string][]byte, notes []string) {
+	at := slices.IndexFunc(known, func(l library) bool {
+		return l.importPath == c.importPath && l.versions.MatchString(version)
+	})
+	if at < 0 {
+		cause := fmt.Errorf("it is %s, and Capsize knows only the releases %s of %s",
+			cmp.Or(version, "a part of the program"), c.of.releases, c.of.importPath)
+		return nil, []string{Unobserved(c.importPath, cause)}
 	}
-	return nil, fmt.Errorf("it is %s, and Capsize knows only the releases %s of %s",
-		cmp.Or(version, "a part of the program"), c.of.releases, c.of.importPath)
+	l := known[at]
+	dir = filepath.Join(dir, c.importPath)
+	texts, err := withEdits(map[string][]byte{filepath.Join(dir, hookFile): []byte(l.source)}, dir, l.edits)
+	if err != nil {
+		return nil, []string{Unobserved(c.importPath, err)}
+	}
+	for _, x := range l.extras {
+		more, err := withEdits(texts, dir, x.edits)
+		if err != nil {
+			notes = append(notes, fmt.Sprintf("The check of %s (%s) is lost in %s, at least in part, because %v",
+				x.serves.Name(), x.serves, c.importPath, err))
+			continue
+		}
+		texts = more
+	}
+	return texts, notes
 }
 
-func (l library) edited(dir string) (map[string][]byte, error) {
-	texts := map[string][]byte{filepath.Join(dir, hookFile): []byte(l.source)}
-	for _, e := range l.edits {
+// withEdits returns a copy of some texts with edits. It reads the files that the texts lack from a directory.
+func withEdits(texts map[string][]byte, dir string, edits []edit) (map[string][]byte, error) {
+	texts = maps.Clone(texts)
+	for _, e := range edits {
 		path := filepath.Join(dir, e.file)
 		text, read := texts[path]
 		if !read {

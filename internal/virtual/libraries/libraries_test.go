@@ -49,6 +49,9 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 		}
 		notes, undo, err := Hook(dir, func(path string) (string, bool) { return c.version, path == hashicorpRaft })
 		noted := len(notes) == 1 && strings.Contains(notes[0], c.cause) && strings.Contains(notes[0], "durability (I12)")
+		if hooked && (len(notes) != len(hashicorpExtras) || !strings.Contains(notes[0], "membership (I15) is lost")) {
+			t.Errorf("the source lacks the places of all extra hooks: %q", notes)
+		}
 		if err != nil || noted == hooked || unchanged() == hooked || (undo != nil) != hooked {
 			t.Fatalf("%s with %d places: %q, %v", c.version, len(c.edits), notes, err)
 		}

@@ -2,6 +2,7 @@ package libraries
 
 import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 
@@ -10,7 +11,7 @@ import (
 type member struct {
 	*group
 	number   int
-	node     string  // empty until it starts
+	node     string  // empty if it never starts
 	linkedTo *member // see representative
 
 	now              int64 // the time of the present record
@@ -22,6 +23,9 @@ type member struct {
 	commit, applied uint64
 	term            uint64 // the highest in its events since it started
 	leads           uint64 // the term that it leads; 0: none
+
+	conf  *invariants.Conf // that it uses; nil: unknown
+	views map[string]*view // of its followers, in the term that it leads
 
 	promised uint64          // the highest term of a reply that was sent
 	ballot   observed.Record // the last vote that was sent
@@ -83,6 +87,9 @@ func (m *member) extend(missing []uint64) {
 	for i := len(missing) - 1; i >= 0; i-- {
 		m.terms = append(m.terms, missing[i])
 		m.emit(invariants.Event{Kind: invariants.Append, Index: m.last(), Term: missing[i], Hash: m.hashAt(m.last())})
+		if m.entries[m.at(m.last())].isChange {
+			m.emit(invariants.Event{Kind: invariants.ConfAppend, Index: m.last()})
+		}
 	}
 }
 
@@ -124,21 +131,17 @@ func (m *member) start(found *observed.Member) error {
 	case again && m.Rejoined != 0 && m.now >= m.Rejoined && found.Last.Index <= m.initial.Index:
 		return errRejoined
 	}
-	end := found.Last
-	if !m.contains(end, found.Snapshot) { // hashicorp/raft keeps the entries that conflict with a snapshot
-		end = found.Snapshot
-	}
-	common, missing, err := m.compare(end)
+	common, missing, err := m.compare(m.endOf(found.Last, found.Snapshot))
 	if err != nil {
 		return err
 	}
 	if found.Resumes && (found.Term < m.promised || common < m.commit) {
 		return errOtherStorage
 	}
-	m.node = found.Node
 	m.incarnation++
 	m.seq = 0
 	m.leads = 0
+	m.conf = nil
 	m.terms = m.terms[:common-m.initial.Index]
 	m.applied = min(max(found.LastApplied, m.initial.Index), common)
 	m.commit = m.applied
@@ -155,7 +158,10 @@ func (m *member) start(found *observed.Member) error {
 	}
 	m.emitWithLog(boot)
 	m.extend(missing)
-	return nil
+	if found.Snapshot.Index <= m.initial.Index {
+		return nil
+	}
+	return m.install(&observed.Record{At: found.Snapshot, Details: new(observed.Details)})
 }
 
 func (m *member) lead(term uint64, last observed.Position) error {
@@ -170,28 +176,58 @@ func (m *member) lead(term uint64, last observed.Position) error {
 	m.leads = term
 	m.term = max(m.term, term)
 	m.leaders = append(m.leaders, m)
-	m.emitWithLog(invariants.Event{Kind: invariants.Leader, Term: term})
+	m.views = make(map[string]*view)
+	m.emitWithLog(invariants.Event{
+		Kind: invariants.Leader, Term: term, Voters: m.votes[candidacy{m, term}], Conf: m.conf, Old: m.entries[last].replaced,
+	})
 	return nil
 }
 
-func (m *member) append(at observed.Position, digest uint64) error {
+func (m *member) append(r *observed.Record) error {
+	at := r.At
 	if at.Index != m.last()+1 {
 		return errUnknownEntry
 	}
-	m.emit(invariants.Event{Kind: invariants.Append, Index: at.Index, Term: at.Term, Hash: invariants.Hash(digest)})
+	m.emit(invariants.Event{Kind: invariants.Append, Index: at.Index, Term: at.Term, Hash: invariants.Hash(r.Digest)})
 	if _, taken := m.entries[at]; taken { // the checker reports that, but positions no longer identify logs
 		return errTwoEntries
 	}
-	m.entries[at] = entry{previousTerm: m.at(m.last()).Term, digest: digest}
+	previous := m.at(m.last())
+	added := m.entries[previous]
+	added.previousTerm = previous.Term
+	added.digest = r.Digest
+	added.isChange = r.Details != nil
+	if added.isChange {
+		added.conf = m.named(r.Conf)
+		m.emit(invariants.Event{Kind: invariants.ConfAppend, Index: at.Index})
+	}
+	if added.isChange && added.conf != nil {
+		added.replaced = m.conf
+		m.change(added.conf, at.Index)
+	}
+	m.entries[at] = added
 	m.terms = append(m.terms, at.Term)
 	return nil
 }
 
 func (m *member) commitAsLeader(index uint64) {
-	if m.leads != 0 && index > m.commit && m.at(min(index, m.last())).Term == m.leads {
+	if m.leads != 0 && index > m.commit {
 		m.commit = index
 		m.emit(invariants.Event{Kind: invariants.Commit, Index: index, Term: m.leads, Role: "leader"})
 	}
+}
+
+// commitAsFollower gives the log the entry at a position, and commits it, unless it is not beyond the commit index.
+func (m *member) commitAsFollower(at observed.Position) error {
+	if at.Index <= m.commit {
+		return nil
+	}
+	if err := m.adopt(at); err != nil {
+		return err
+	}
+	m.commit = at.Index
+	m.emit(invariants.Event{Kind: invariants.Commit, Index: at.Index, Term: max(m.term, 1), Role: "follower"})
+	return nil
 }
 
 // promise notes a reply that was sent, and returns the name of its receiver.
@@ -212,8 +248,17 @@ func (m *member) vote(r *observed.Record) {
 	}
 	m.ballot = *r
 	to := m.promise(r)
+	last := r.At
+	if last.Index <= m.initial.Index { // every member counts as having these entries
+		last = m.initial
+	}
 	m.emit(invariants.Event{Kind: invariants.VotePersist, Term: r.Term, Candidate: to})
-	m.emit(invariants.Event{Kind: invariants.VoteSend, Term: r.Term, To: to, Granted: true})
+	m.emit(invariants.Event{
+		Kind: invariants.VoteSend, Term: r.Term, To: to, Granted: true,
+		CandLast: invariants.Position{Term: last.Term, Index: last.Index},
+	})
+	of := candidacy{m.memberOf(r.To), r.Term}
+	m.votes[of] = lists.Union(m.votes[of], []string{m.name()})
 }
 
 func (m *member) acknowledge(r *observed.Record) error {
@@ -228,7 +273,9 @@ func (m *member) acknowledge(r *observed.Record) error {
 		return nil
 	}
 	to := m.promise(r)
-	m.emit(invariants.Event{Kind: invariants.Persist, Term: r.Term, UpTo: r.At.Index, UpToTerm: r.At.Term})
+	m.emit(invariants.Event{ // no hook sees whether the commit index is durable, so it is taken to be
+		Kind: invariants.Persist, Term: r.Term, UpTo: r.At.Index, UpToTerm: r.At.Term, Commit: m.commit,
+	})
 	if !toItself {
 		m.emit(invariants.Event{Kind: invariants.AckSend, Term: r.Term, To: to, Index: r.At.Index})
 	}
@@ -243,9 +290,8 @@ func (m *member) apply(at observed.Position, digest uint64) error {
 	if err := m.adopt(at); err != nil {
 		return err
 	}
-	if at.Index > m.commit {
-		m.commit = at.Index
-		m.emit(invariants.Event{Kind: invariants.Commit, Index: at.Index, Term: max(m.term, 1), Role: "follower"})
+	if err := m.commitAsFollower(at); err != nil {
+		return err
 	}
 	for m.applied++; m.applied < at.Index; m.applied++ {
 		skipped := m.at(m.applied)

@@ -22,7 +22,7 @@ func record(t *testing.T) (*observed.Recording, *observed.Member, string) {
 
 func TestAQueuedReplyCountsWhenItIsReceived(t *testing.T) {
 	r, m, _ := record(t)
-	m.Voted(2, 1, 1, false)
+	m.Voted(2, 1, 1, position{Index: 4, Term: 1}, false)
 	m.Acknowledged(2, 1, position{Index: 5, Term: 2}, false)
 	m.Received(1, 2, 0)
 	m.Received(1, 2, 4)

@@ -1,6 +1,7 @@
 package libraries
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,6 +32,13 @@ func Traces(records []observed.Record, c Circumstances) (traces map[string][]inv
 	g := &group{
 		Circumstances: c, initial: records[first].At, entries: make(map[observed.Position]entry),
 		members: make(map[uint64]*member), traces: make(map[string][]invariants.Event),
+		votes: make(map[candidacy][]string),
+	}
+	for i := range records { // a configuration can name a member before that has started
+		if r := &records[i]; r.Kind == observed.Started {
+			m := g.memberOf(r.Member.ID)
+			m.node = cmp.Or(m.node, r.Member.Node)
+		}
 	}
 	for i := 0; i < len(records) && ended == nil; i++ {
 		ended = g.add(&records[i])
@@ -51,6 +59,7 @@ var (
 	errRejoined      = errors.New("a node has joined again under the ID that it had before")
 	errOtherStorage  = errors.New("a process has started the Raft library again without its earlier state")
 	errUnknownEntry  = errors.New("a log has an entry that no leader has appended, as after a restore")
+	errLogReplaced   = errors.New("a snapshot has replaced committed entries")
 	errTwoEntries    = errors.New("two entries have the same index and term")
 )
 
@@ -66,6 +75,7 @@ type group struct {
 	entries map[observed.Position]entry
 	members map[uint64]*member // by ID
 	leaders []*member
+	votes   map[candidacy][]string // the names of those who have sent theirs
 	traces  map[string][]invariants.Event
 }
 
@@ -73,6 +83,16 @@ type group struct {
 type entry struct {
 	previousTerm uint64
 	digest       uint64
+	isChange     bool // of the members
+	// conf is the latest configuration up to the entry, if changes take effect when they are appended; otherwise, and
+	// before the first change, nil. replaced is the one before it.
+	conf, replaced *invariants.Conf
+}
+
+// candidacy is a member that wants to lead a term.
+type candidacy struct {
+	candidate *member
+	term      uint64
 }
 
 // initialDigest stands for the content of the initial entries.
@@ -98,7 +118,7 @@ func (g *group) add(r *observed.Record) error {
 	case observed.Elected:
 		return m.lead(r.Term, r.At)
 	case observed.Appended:
-		return m.append(r.At, r.Digest)
+		return m.append(r)
 	case observed.Committed:
 		m.commitAsLeader(r.At.Index)
 	case observed.Adopts:
@@ -109,6 +129,20 @@ func (g *group) add(r *observed.Record) error {
 		return m.acknowledge(r)
 	case observed.Applied:
 		return m.apply(r.At, r.Digest)
+	case observed.Uses:
+		m.use(r)
+	case observed.Changed:
+		m.change(m.named(r.Conf), 0)
+	case observed.Campaigns:
+		return m.campaign(r)
+	case observed.Matched:
+		m.match(r)
+	case observed.Took:
+		m.take(r.At, r.Conf)
+	case observed.Installs:
+		return m.install(r)
+	case observed.Compacts:
+		m.compact(r.At.Index)
 	}
 	return nil
 }
@@ -136,10 +170,18 @@ func (m *member) link(other *member) {
 // name returns the name of the member in a trace.
 func (m *member) name() string { return fmt.Sprintf("%s#%d", m.node, m.number) }
 
-// contains reports whether the log that ends at one position has the entry at another.
+// endOf returns the end of a log, or else its snapshot, because hashicorp/raft keeps the entries that conflict with one.
+func (g *group) endOf(last, snapshot observed.Position) observed.Position {
+	if snapshot.Index <= g.initial.Index || g.contains(last, snapshot) {
+		return last
+	}
+	return snapshot
+}
+
+// contains reports whether the log that ends at one position has the entry at another, which is no initial one.
 func (g *group) contains(end, at observed.Position) bool {
-	for end.Index > max(at.Index, g.initial.Index) {
+	for end.Index > at.Index {
 		end = observed.Position{Index: end.Index - 1, Term: g.entries[end].previousTerm}
 	}
-	return end == at || at.Index <= g.initial.Index
+	return end == at
 }

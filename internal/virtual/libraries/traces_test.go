@@ -31,15 +31,17 @@ func (s *story) start(id uint64, state observed.State) {
 	state.ID = id
 	s.members[id] = &observed.Member{Node: "n" + string(rune('0'+id)), State: state}
 	s.add(id, observed.Record{Kind: observed.Started})
+	s.uses(id, voters(1, 2, 3), nil)
 }
 
 func (s *story) vote(id, term, to uint64, sent bool) {
-	s.add(id, observed.Record{Kind: observed.Voted, Term: term, To: to, Digest: to, Sent: sent})
+	s.add(id, observed.Record{Kind: observed.Voted, Term: term, To: to, Digest: to, At: pending, Sent: sent})
 }
 
 func (s *story) elect(id, term uint64, last position, voter uint64) {
-	s.vote(id, term, id, true)
-	s.vote(voter, term, id, true)
+	for _, from := range []uint64{id, voter} {
+		s.add(from, observed.Record{Kind: observed.Voted, Term: term, To: id, Digest: id, At: last, Sent: true})
+	}
 	s.add(id, observed.Record{Kind: observed.Elected, Term: term, At: last})
 }
 
@@ -49,6 +51,16 @@ func (s *story) entry(kind observed.Kind, id uint64, at position, data string) {
 
 func (s *story) acknowledge(id, term, to uint64, at position, sent bool) {
 	s.add(id, observed.Record{Kind: observed.Acknowledged, Term: term, To: to, At: at, Sent: sent})
+}
+
+// commit lets the leader of an entry's term commit it, after some followers have acknowledged it.
+func (s *story) commit(leader uint64, at position, followers ...uint64) {
+	s.acknowledge(leader, at.Term, leader, at, true)
+	for _, follower := range followers {
+		s.acknowledge(follower, at.Term, leader, at, true)
+		s.match(leader, at.Term, follower, at.Index)
+	}
+	s.add(leader, observed.Record{Kind: observed.Committed, At: position{Index: at.Index}})
 }
 
 var (
@@ -66,9 +78,7 @@ func newStory() *story {
 	}
 	s.elect(1, 2, initial, 2)
 	s.entry(observed.Appended, 1, committed, "a")
-	s.acknowledge(1, 2, 1, committed, true)
-	s.acknowledge(2, 2, 1, committed, true)
-	s.add(1, observed.Record{Kind: observed.Committed, At: position{Index: committed.Index}})
+	s.commit(1, committed, 2)
 	s.entry(observed.Applied, 1, committed, "a")
 	s.entry(observed.Appended, 1, pending, "b")
 	return s
@@ -128,16 +138,16 @@ func TestWhatACorrectMemberMayDoIsNoViolation(t *testing.T) {
 			s.replacePending()
 			s.acknowledge(1, 3, 2, replacing, false)
 			s.start(1, votedFor1(pending))
+			s.commit(2, replacing, 3)
 			s.entry(observed.Applied, 1, replacing, "c")
-			s.add(2, observed.Record{Kind: observed.Committed, At: position{Index: replacing.Index}})
 		},
 		"its log conflicts with its snapshot": func(s *story) {
 			s.replacePending()
-			s.acknowledge(1, 3, 2, replacing, true)
+			s.commit(2, replacing, 1)
 			s.start(1, observed.State{Term: 3, Last: pending, Snapshot: replacing})
 		},
 		"it applies the first entry after a snapshot": func(s *story) {
-			s.add(1, observed.Record{Kind: observed.Committed, At: position{Index: pending.Index}})
+			s.commit(1, pending, 2)
 			s.entry(observed.Applied, 3, pending, "b")
 		},
 	} {
@@ -159,8 +169,8 @@ func TestABrokenPromiseIsAViolation(t *testing.T) {
 		"a lost term":     {invariants.TermMonotone, func(s *story) { s.start(2, observed.State{Term: 1, Last: committed}) }},
 		"a second vote":   {invariants.OneVote, func(s *story) { s.vote(2, 2, 3, true) }},
 		"another command": {invariants.StateMachine, func(s *story) { s.entry(observed.Applied, 2, committed, "x") }},
-		"a leader without a committed entry": {
-			invariants.LeaderCompleteness, func(s *story) { s.elect(3, 3, initial, 2) },
+		"a vote for a log without a committed entry": {
+			invariants.UpToDateVotes, func(s *story) { s.elect(3, 3, initial, 2) },
 		},
 		"an entry in the term of the successor": {invariants.LeaderAppendOnly, func(s *story) {
 			s.entry(observed.Appended, 1, position{Index: 4, Term: 3}, "d")

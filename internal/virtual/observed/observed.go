@@ -32,6 +32,13 @@ const (
 	Voted
 	Acknowledged
 	Applied
+	Uses
+	Changed
+	Campaigns
+	Matched
+	Took
+	Installs
+	Compacts
 )
 
 // Record is one call of a hook. Its kind decides which fields it has.
@@ -44,6 +51,8 @@ type Record struct {
 	Digest uint64 // of an entry, or of the candidate as the library stores it
 	To     uint64 // the member that gets a vote or an acknowledgement
 	Sent   bool   // the vote or acknowledgement is known to have left the library and its storage
+	Next   uint64 // the next index of a follower
+	*Details
 }
 
 // Member is one instance of a library, from its start until it is shut down or its process ends.
@@ -53,9 +62,10 @@ type Member struct {
 	// Resumes is true if its process has shut down an earlier instance, whose storage this one may or may not have.
 	Resumes bool
 
-	recording *Recording
-	commit    uint64 // the last index of Committed
-	stopped   bool
+	recording  *Recording
+	commit     uint64 // the last index of Committed
+	stopped    bool
+	leadership *Leadership
 }
 
 // State is what an instance has read from its storage.
@@ -85,7 +95,7 @@ type Recording struct {
 // reply is a vote, whose index is 0, or an acknowledgement.
 type reply struct{ from, to, term, index uint64 }
 
-// maxRecords bounds the memory of a recording to about 130 MB.
+// maxRecords bounds the memory of a recording to about 160 MB.
 const maxRecords = 2_000_000
 
 // current is the recording of the test that runs. A simulator runs one test at a time.
@@ -175,7 +185,11 @@ func (m *Member) add(record Record) {
 		}
 		record.Member = m
 		record.Time = time.Now().UnixNano()
-		if (record.Kind == Voted || record.Kind == Acknowledged) && !record.Sent {
+		switch {
+		case record.Sent:
+		case record.Kind == Voted:
+			r.queued[reply{m.ID, record.To, record.Term, 0}] = len(r.Records)
+		case record.Kind == Acknowledged:
 			r.queued[reply{m.ID, record.To, record.Term, record.At.Index}] = len(r.Records)
 		}
 		r.Records = append(r.Records, record)
@@ -184,6 +198,7 @@ func (m *Member) add(record Record) {
 
 // Elected records that the member leads a term. last is the end of its log before its own first entry.
 func (m *Member) Elected(term uint64, last Position) {
+	m.leadership = &Leadership{member: m, term: term, matches: make(map[uint64]uint64)}
 	m.add(Record{Kind: Elected, Term: term, At: last})
 	r := m.recording
 	var oneGroup bool
@@ -215,8 +230,9 @@ func (m *Member) Adopts(at Position) { m.add(Record{Kind: Adopts, At: at}) }
 
 // Voted records a granted vote. stored identifies the candidate as [State].Vote does. If the vote is only queued, so
 // that the program can still make it durable, sent is false, and the vote counts when its receiver calls Received.
-func (m *Member) Voted(term, to, stored uint64, sent bool) {
-	m.add(Record{Kind: Voted, Term: term, To: to, Digest: stored, Sent: sent})
+// last is the end of the candidate's log.
+func (m *Member) Voted(term, to, stored uint64, last Position, sent bool) {
+	m.add(Record{Kind: Voted, Term: term, To: to, Digest: stored, At: last, Sent: sent})
 }
 
 // Acknowledged records that the member has the log up to an entry. A leader acknowledges its entries to itself. sent is
