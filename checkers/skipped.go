@@ -20,6 +20,7 @@ const (
 	NeedLongerFaults Need = "longer-faults"
 	NeedMoreWrites   Need = "more-writes"
 	NeedErrors       Need = "expected-errors"
+	NeedIndexes      Need = "indexes"
 )
 
 var needAdvice = map[Need]string{
@@ -34,6 +35,7 @@ var needAdvice = map[Need]string{
 	NeedLongerFaults: "faults or pauses between them that last longer than --serve-within",
 	NeedMoreWrites:   "more writes (--rate, --time-limit)",
 	NeedErrors:       "the errors that the system documents (`expected-errors` in a system file)",
+	NeedIndexes:      "the last index and the commit index of each node (`last` and `commit` in `status`)",
 }
 
 // Advice returns what a user must provide, as the object of "needs". For a need that this package does not define, it

@@ -151,17 +151,15 @@ func (n *Nemesis) Observe(e schedule.Event) {
 	}
 }
 
-// Perform begins a valid step for the script of the schedule, and returns a function that ends it early. Neither waits:
-// listen gets each event of the step, and must not block. Perform does nothing if the schedule has no script, or after
-// the context of [Nemesis.Run] has ended.
+// Perform begins a valid step that the schedule does not have, such as one of its script, and returns a function that
+// ends it early. Neither waits: listen gets each event of the step, and must not block. Perform does nothing after
+// [Nemesis.Run] has returned, or its context has ended.
 func (n *Nemesis) Perform(step Step, listen func(histories.Event)) (end func()) {
-	if n.config.Schedule.Script == nil {
-		return func() {}
-	}
 	var s *liveStep
 	n.update(func(now time.Duration) {
 		step.At = now
 		s = n.add(step)
+		s.IsUnplanned = true
 		s.listen = listen
 	})
 	return func() { n.update(s.Shorten) }

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"context"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -59,7 +60,8 @@ func (c *Scheduler) awaitsRecovery(s *Step) bool {
 	if !s.AfterRecovery || s.recovered || c.nemesis.AwaitRecovery == nil {
 		return false
 	}
-	if c.recovery == nil && areOver(c.steps[:s.ID-1]) {
+	isAwaited := func(earlier *Step) bool { return earlier.Phase != Over && !earlier.DelaysGoroutines() }
+	if c.recovery == nil && !slices.ContainsFunc(c.steps[:s.ID-1], isAwaited) {
 		c.beginRecovery()
 	}
 	if c.recovery != nil && wait.Closed(c.recovery.done) {
@@ -69,8 +71,10 @@ func (c *Scheduler) awaitsRecovery(s *Step) bool {
 	}
 	delay := c.now + Poll - s.At
 	for _, later := range c.steps[s.ID-1:] {
-		later.At += delay
-		later.Next = later.At
+		if !later.IsUnplanned {
+			later.At += delay
+			later.Next = later.At
+		}
 	}
 	return true
 }

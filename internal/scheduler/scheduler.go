@@ -74,6 +74,8 @@ type Step struct {
 	Since   time.Duration    // when the phase began
 	Next    time.Duration    // when there is something to do
 	Cause   error            // why it ends before its time, or nil
+	// IsUnplanned says that the step was added during the run, so that it does not wait for the steps before it.
+	IsUnplanned bool
 
 	plannedAt       time.Duration // At, before any step was postponed
 	triedAt, overAt time.Duration
@@ -173,10 +175,8 @@ func (c *Scheduler) Next() (at time.Duration, more bool) {
 }
 
 // IsOver reports whether all steps have ended.
-func (c *Scheduler) IsOver() bool { return areOver(c.steps) }
-
-func areOver(steps []*Step) bool {
-	return !slices.ContainsFunc(steps, func(s *Step) bool { return s.Phase != Over })
+func (c *Scheduler) IsOver() bool {
+	return !slices.ContainsFunc(c.steps, func(s *Step) bool { return s.Phase != Over })
 }
 
 // Run does what is due.

@@ -99,7 +99,7 @@ status: # faults can target the leader, and terms must not decrease
   path: /status
   term: term
   leader: '{{eq .Answer.role "leader"}}'
-  last: last # these two indexes show the scripts of rules what a node has
+  last: last # these two indexes show what a node has, and reveal a commit without a quorum
   commit: commit
   consistent: true # role and term are of the same time, so that two leaders of one term are a violation
 state: # after the run all nodes must have the same keys and values

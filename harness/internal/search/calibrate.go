@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -77,6 +78,9 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 		return nil
 	}
 	defer time.AfterFunc(s.left(), s.stop).Stop()
+	if why := statuses.Misread(calm.run.History); why != "" {
+		s.warn("indexes", why)
+	}
 	plan := calm.plan
 	count(s.reach.sizes, plan.Nodes, true) // it serves, even if this run was too short for a verdict
 	operations := calm.operations()
@@ -93,7 +97,7 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 		return err
 	}
 	if text := slowElection(measured, s.system.Settings); text != "" {
-		s.warnOfElection(text)
+		s.warn("election", text)
 	}
 	s.apply(measured)
 	return nil
@@ -182,7 +186,7 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		}
 		waited = pause
 	}
-	s.warnOfElection("no other node served within " + words.Duration(waited) + " of a pause of the leader")
+	s.warn("election", "no other node served within "+words.Duration(waited)+" of a pause of the leader")
 	return 0, nil
 }
 
@@ -205,11 +209,11 @@ func slowElection(measured reports.Calibration, settings []explore.Setting) stri
 		words.Duration(usual))
 }
 
-func (s *search) warnOfElection(text string) {
+func (s *search) warn(kind, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.say("warning: %s", text)
-	s.tally.Warn(rundir.Warning{Kind: "election", Text: text})
+	s.tally.Warn(rundir.Warning{Kind: kind, Text: text})
 }
 
 // longestOutage returns the longest time from the beginning of a fault until another node led or a later write

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
@@ -31,6 +32,7 @@ func (m Members) List(ctx context.Context, node string) ([]clusters.Member, erro
 	list, err := m.run.Can.Membership.Members(ctx, m.run.Hosts, node)
 	if err == nil && m.run.History != nil {
 		m.run.memberLists.note(m.run.History, node, list)
+		m.run.judgeList(list)
 	}
 	return list, err
 }
@@ -41,8 +43,14 @@ func (m Members) Change(ctx context.Context, changes ...clusters.MemberChange) e
 	ctx = m.passInterception(ctx)
 	began := r.Clock.Now()
 	watched, unanswered := answers.WatchMissing(ctx)
+	for _, change := range changes {
+		r.watch.tell(func(w *statuses.Watcher) { w.BeginChange(change.Node) })
+	}
 	err := r.Can.Membership.Change(watched, r.Hosts, changes...)
 	r.requested.note(changes, err, unanswered() || r.Clock.Now()-began > slowChange)
+	for _, change := range changes {
+		r.watch.tell(func(w *statuses.Watcher) { w.EndChange(change.Node) })
+	}
 	if err == nil {
 		r.demandChange(ctx, changes)
 	}

@@ -23,6 +23,7 @@ type Observer struct {
 	inferred leaders.Inferred              // the leader, if the nodes have no status
 	crashes  atomic.Int64                  // see [load.ExtraClients]
 	faultAt  atomic.Pointer[time.Duration] // see [Observer.lastFault]
+	onFault  atomic.Pointer[func(*histories.Fault)]
 
 	snapshots *snapshotRecorder
 	transfers moves.SnapshotLog // for a script that awaits snapshots
@@ -110,8 +111,12 @@ func (o *Observer) lastFault() time.Duration {
 	return histories.Forever
 }
 
-// NoteFault lets the clients know that a process has ended, or is about to start again.
+// NoteFault lets the clients know that a process has ended, or is about to start again, and passes each event of the
+// nemesis to the watch of the statuses.
 func (o *Observer) NoteFault(f *histories.Fault) {
+	if notify := o.onFault.Load(); notify != nil && f != nil {
+		(*notify)(f)
+	}
 	if f == nil || f.Phase != histories.TookEffect && f.Phase != histories.Heal {
 		return
 	}

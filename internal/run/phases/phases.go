@@ -49,6 +49,7 @@ type Run struct {
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
+	watch       statusWatch
 	starts      startup.Meter // of the client programs for which a request waits
 	reached     sync.Map      // the nodes to which a request could be sent while they started
 	hasUpdates  atomic.Bool   // an operation of the workload was an update
@@ -225,6 +226,7 @@ func (r *Run) Test(ctx context.Context) error {
 	r.activity = activity.Of(ctx)
 	r.activity.Note()
 	r.recordLearners()
+	r.watchStatuses()
 	stopObserving := r.observe(ctx) // the observer also records the recovery
 	defer stopObserving()
 	defer r.recordMistake()
@@ -232,7 +234,11 @@ func (r *Run) Test(ctx context.Context) error {
 	r.loop = loop
 	stopFollowing := r.followKeys(ctx, loop)
 	defer stopFollowing()
-	err := r.Cluster.Inject(ctx, func(working context.Context) error { return r.work(ctx, working, loop) })
+	err := r.Cluster.Inject(ctx, func(working context.Context) error {
+		defer r.awaitSuspicion(working)
+		return r.work(ctx, working, loop)
+	})
+	r.endWatch()
 	if errors.Is(err, ErrNotHealed) {
 		return err
 	}
@@ -278,6 +284,7 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 		r.Note("the comparison of the states was canceled: some requests did not return")
 		return nil
 	}
+	r.recordWatch(ctx, healed)
 	if r.mayProbe(ctx) {
 		r.probe(ctx, healed, reads == answered, lags)
 	}

@@ -15,9 +15,10 @@ import (
 
 // statusSource asks the nodes for their statuses.
 type statusSource struct {
-	ask     func(ctx context.Context, node string) (histories.Status, error) // nil if the adapter has no status
-	rate    pollRate
-	clients map[string]*clients.Clients // by node, if clients ask for the status
+	ask  func(ctx context.Context, node string) (histories.Status, error) // nil if the adapter has no status
+	rate pollRate
+	// clients has those of each node while they are not in use, if clients ask for the status.
+	clients map[string]chan *clients.Clients
 }
 
 // pollRate is how often a node is polled, and how long it may take to answer.
@@ -48,9 +49,10 @@ func (r *Run) newStatusSource() statusSource {
 		s = statusSource{ask: r.statusByCommand, rate: commandRate}
 		s.rate.timeout = cmp.Or(r.Can.AdminTimeout, s.rate.timeout)
 	case r.Can.ClientStatus:
-		s = statusSource{ask: r.statusByClient, rate: programRate, clients: make(map[string]*clients.Clients)}
+		s = statusSource{ask: r.statusByClient, rate: programRate, clients: make(map[string]chan *clients.Clients)}
 		for _, node := range r.Nodes {
-			s.clients[node] = &clients.Clients{System: r.Adapter, Cluster: r.Hosts, Pinned: true}
+			s.clients[node] = make(chan *clients.Clients, 1)
+			s.clients[node] <- &clients.Clients{System: r.Adapter, Cluster: r.Hosts, Pinned: true}
 		}
 	}
 	// After a timeout the status of every group is recorded again, so a node with many of them gets more time.
@@ -78,9 +80,15 @@ func (r *Run) statusByCommand(ctx context.Context, node string) (histories.Statu
 	return r.Can.StatusCommand.Parse(node, output)
 }
 
-// statusByClient must not be called concurrently for one node.
+// statusByClient lets concurrent calls for one node take turns, because they share its client.
 func (r *Run) statusByClient(ctx context.Context, node string) (histories.Status, error) {
-	return statusOf(ctx, r.status.clients[node], node)
+	select {
+	case open := <-r.status.clients[node]:
+		defer func() { r.status.clients[node] <- open }()
+		return statusOf(ctx, open, node)
+	case <-ctx.Done():
+		return histories.Status{}, ctx.Err()
+	}
 }
 
 func statusOf(ctx context.Context, open *clients.Clients, node string) (histories.Status, error) {
@@ -101,8 +109,10 @@ func (r *Run) Status() (ask func(ctx context.Context, node string) (histories.St
 }
 
 func (r *Run) closeStatusClients() {
-	for _, open := range r.status.clients {
+	for _, idle := range r.status.clients {
+		open := <-idle
 		open.Close()
+		idle <- open
 	}
 }
 
@@ -152,7 +162,17 @@ func (r *Run) watchStatus(ctx context.Context, node string, lastError *atomic.Po
 	}
 }
 
+// poll asks a node for its status, and judges that.
 func (r *Run) poll(ctx context.Context, node string) (histories.Status, error) {
+	asked := r.History.Elapsed()
+	status, err := r.askStatus(ctx, node)
+	if ctx.Err() == nil {
+		r.judgeStatus(ctx, node, status, asked)
+	}
+	return status, err
+}
+
+func (r *Run) askStatus(ctx context.Context, node string) (histories.Status, error) {
 	ctx, cancel := r.Clock.WithTimeout(ctx, r.status.rate.timeout)
 	defer cancel()
 	generation := r.Generation()

@@ -94,13 +94,8 @@ func (r *requestedMembers) learners() []string {
 func (r *requestedMembers) compare(nodes []string, list []clusters.Member) error {
 	for _, node := range nodes {
 		want := r.states(node)
-		is := faultspec.Removed
+		is := stateIn(list, node)
 		own := lists.Filter(list, func(m clusters.Member) bool { return m.Node == node })
-		if len(own) > 0 && own[0].Voter {
-			is = faultspec.Voter
-		} else if len(own) > 0 {
-			is = faultspec.Learner
-		}
 		switch {
 		case want == nil, slices.ContainsFunc(own, func(m clusters.Member) bool { return m.Joint }):
 		case len(own) > 1:
@@ -110,4 +105,16 @@ func (r *requestedMembers) compare(nodes []string, list []clusters.Member) error
 		}
 	}
 	return nil
+}
+
+// stateIn returns what a node is according to a list of the members.
+func stateIn(list []clusters.Member, node string) faultspec.State {
+	at := slices.IndexFunc(list, func(m clusters.Member) bool { return m.Node == node })
+	switch {
+	case at < 0:
+		return faultspec.Removed
+	case list[at].Voter:
+		return faultspec.Voter
+	}
+	return faultspec.Learner
 }

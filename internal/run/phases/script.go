@@ -22,7 +22,7 @@ import (
 type scriptedCluster interface {
 	// Script returns the script of the schedule, or nil.
 	Script() *schedule.Script
-	// Perform is that of [moves.Cluster]. It may be called while [Cluster].Inject runs its work.
+	// Perform is that of [moves.Cluster]. It may be called while [Cluster].Inject runs its work, also without a script.
 	Perform(step schedule.Step, listen func(histories.Event)) (end func())
 }
 
@@ -99,7 +99,8 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		Nodes: r.Nodes, Clock: r.Clock, Seed: r.ProbeSeed, Callers: callers, Perform: cluster.Perform,
 		Marks:    marks.In(r.Workload.Name(), r.Can.Queues),
 		Election: cluster.Script().Election, OpTimeout: r.OpTimeout, Patience: r.probeLimit(), TimeLimit: r.End,
-		Resets: cluster.Script().Resets, StatusAdvice: r.Can.StatusAdvice, NeverLead: r.Traits.NeverLead,
+		Resets: cluster.Script().Resets, Options: cluster.Script().May,
+		StatusAdvice: r.Can.StatusAdvice, NeverLead: r.Traits.NeverLead,
 		Follow: r.Follow, Recorded: r.Observer.latestOf, Snapshots: &r.Observer.transfers,
 		OnlyLeaderWrites: followers.Refuse, Record: func(e histories.Event) { Observed(r.History, e) },
 	}
@@ -118,9 +119,9 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		c.PrepareRemovals = r.Members().prepareRemovals
 		c.Intercept = r.Members().intercept
 		c.Demands.Members = r.demandMembersUnder
+		c.Demands.CatchUp = r.demandCatchUp
 	}
-	hasAllCopies := r.Copies == 0 || r.Copies >= len(r.Nodes)
-	c.AllVote = hasAllCopies && r.ServeWithin > 0 && r.neverLeading() == 0 // any majority must then serve
+	c.AllVote = r.anyMajorityServes()
 	if c.AllVote {
 		c.Demands.Write = r.demandNeeding
 	}
@@ -128,6 +129,12 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		c.Updates = registers.Updates()
 	}
 	return c
+}
+
+// anyMajorityServes reports whether the system promises that, so that each node has a vote and a copy of every key.
+func (r *Run) anyMajorityServes() bool {
+	hasAllCopies := r.Copies == 0 || r.Copies >= len(r.Nodes)
+	return hasAllCopies && r.ServeWithin > 0 && r.neverLeading() == 0
 }
 
 // demandNeeding asks each node of a quorum that has been silent for a write once more, and records the result.
@@ -145,7 +152,7 @@ func (r *Run) demandNeeding(ctx context.Context, needed string, quorum []string,
 func (r *Run) latestStatus(ctx context.Context, node string) histories.Status {
 	status := histories.Status{Up: true}
 	if r.Can.Status != nil {
-		status, _ = r.poll(ctx, node) // after an error it is not up
+		status = r.currentStatus(ctx, node)
 		if status.Groups == nil {
 			return status
 		}

@@ -14,6 +14,7 @@ var adviceWithoutFile = map[checkers.Need]string{
 	checkers.NeedLeaders:   "leaders with their terms, from logs or from a status that reads both at once",
 	checkers.NeedStates:    "the nodes' states",
 	checkers.NeedRevisions: "revisions in the answers",
+	checkers.NeedIndexes:   "the last index and the commit index in the status of each node",
 	checkers.NeedErrors:    "the errors that the system documents",
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -65,7 +66,9 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
 			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
-		},
+		})
+	add(run.History != nil && statuses.Applies(run.History.Events), statuses.Checker{})
+	add(true,
 		&checkers.Agreement{Promised: facts.States},
 		&checkers.Exits{NoSetup: facts.Virtual},
 		&checkers.Errors{Documented: o.Documented})

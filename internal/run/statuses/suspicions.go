@@ -1,0 +1,188 @@
+package statuses
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Suspicion is a violation that some statuses suggest.
+type Suspicion struct {
+	Invariant invariants.Invariant
+	Node      string        // that would have violated it
+	Since     time.Duration // of the status with which the others conflict
+	Text      string        // a sentence without its full stop
+	State     State
+
+	// witnesses returns the nodes whose latest statuses support the suspicion; none if these no longer suffice.
+	witnesses func() []*node
+	// Each witness must repeat its status in that many answers, and for that long.
+	answers  int
+	duration time.Duration
+	repeats  map[*node]repetition
+}
+
+// State is how far a suspicion has come.
+type State int
+
+// The states of a suspicion.
+const (
+	Open State = iota
+	Confirmed
+	Unconfirmed
+)
+
+// repetition says since when a node has reported the same last index.
+type repetition struct {
+	last    uint64
+	since   time.Duration
+	answers int
+}
+
+const (
+	// usualLag is how much later than its node a status may be without raising a suspicion.
+	usualLag = 50 * time.Millisecond
+	// ConfirmationTime is how long a log must be reported as too short. It is far longer than the lag that
+	// [CheckIndexes] accepts.
+	ConfirmationTime    = 2 * time.Second
+	confirmationAnswers = 3
+)
+
+// NeedsCut reports whether replication would soon remove the evidence.
+func (s *Suspicion) NeedsCut() bool { return s.duration > 0 }
+
+// suspect raises a suspicion if the status of a node gives rise to one.
+func (w *Watcher) suspect(n *node) *Suspicion {
+	for _, check := range []func(*node) *Suspicion{w.droppedEntry, w.commitWithoutQuorum, w.leaderWithoutVote} {
+		if w.open = check(n); w.open != nil {
+			w.open.repeats = make(map[*node]repetition)
+			w.review(n)
+			return new(*w.open)
+		}
+	}
+	return nil
+}
+
+// review notes the next answer of a node. It returns the suspicion if that has ended.
+func (w *Watcher) review(n *node) *Suspicion {
+	s := w.open
+	witnesses := s.witnesses()
+	if len(witnesses) == 0 {
+		return w.close(Unconfirmed)
+	}
+	r := s.repeats[n]
+	if !slices.Contains(witnesses, n) || s.NeedsCut() && r.last != n.status.Last { // it may still be loading its log
+		r = repetition{last: n.status.Last}
+	}
+	if r.answers == 0 {
+		r.since = n.answered
+	}
+	r.answers++
+	s.repeats[n] = r
+	isPending := func(n *node) bool {
+		r := s.repeats[n]
+		return r.answers < s.answers || n.asked-r.since < s.duration
+	}
+	if slices.ContainsFunc(witnesses, isPending) {
+		return nil
+	}
+	w.hasEnded = true
+	return w.close(Confirmed)
+}
+
+func (w *Watcher) close(state State) *Suspicion {
+	s := w.open
+	w.open = nil
+	if s != nil {
+		s.State = state
+	}
+	return s
+}
+
+// droppedEntry suspects a process whose log ends before an entry that it had committed.
+func (w *Watcher) droppedEntry(n *node) *Suspicion {
+	kept := n.kept
+	witnesses := func() []*node {
+		if n.kept == 0 || n.status.Last == 0 || n.end() >= kept {
+			return nil
+		}
+		return []*node{n}
+	}
+	if witnesses() == nil {
+		return nil
+	}
+	return &Suspicion{
+		Invariant: invariants.CommitSafety, Node: n.name, Since: n.keptAt,
+		Text: fmt.Sprintf("%s reported entry %d as committed at %s, but from %s on the same process reported a log that "+
+			"ends at entry %d", n.name, kept, checkers.Clock(n.keptAt), checkers.Clock(n.answered), n.end()),
+		witnesses: witnesses, answers: confirmationAnswers, duration: ConfirmationTime,
+	}
+}
+
+// commitWithoutQuorum suspects the latest commit of an entry that half of the voters have lacked since.
+func (w *Watcher) commitWithoutQuorum(*node) *Suspicion {
+	if !w.cluster.AllVote {
+		return nil
+	}
+	for _, c := range slices.Backward(w.commits) {
+		lacking := w.votersWithout(c)
+		if len(lacking) == 0 {
+			continue
+		}
+		logs := lists.Map(lacking, func(n *node) string { return fmt.Sprintf("%s at entry %d", n.name, n.end()) })
+		return &Suspicion{
+			Invariant: invariants.CommitRule, Node: c.node.name, Since: c.seenAt,
+			Text: fmt.Sprintf("%s reported entry %d as committed at %s, but no majority of the voters had it afterwards: "+
+				"the log ended on %s", c.node.name, c.index, checkers.Clock(c.seenAt), lists.And(logs)),
+			witnesses: func() []*node { return w.votersWithout(c) },
+			answers:   confirmationAnswers, duration: ConfirmationTime,
+		}
+	}
+	return nil
+}
+
+// votersWithout returns the voters that lack a committed entry, unless the other nodes are a majority of some
+// configuration that can be in effect. A node counts as having the entry unless its status shows the contrary.
+func (w *Watcher) votersWithout(c commit) (lacking []*node) {
+	having := 0
+	for _, n := range w.nodes {
+		isKnown := n.isKnownAt(c.after)
+		lacks := n != c.node && n.status.Last > 0 && n.asked >= c.seenAt+usualLag && max(n.end(), n.status.Commit) < c.index
+		switch {
+		case isKnown && !n.isVoter:
+		case !lacks || n.wipedUntil >= c.after || w.isDisturbed(n):
+			having++
+		case isKnown:
+			lacking = append(lacking, n)
+		}
+	}
+	if having > len(lacking) {
+		return nil
+	}
+	return lacking
+}
+
+// leaderWithoutVote suspects a node that leads a new term although it is no voter. A second answer suffices, because
+// only the role and the term of one answer can be from different times.
+func (w *Watcher) leaderWithoutVote(n *node) *Suspicion {
+	term := n.status.Term
+	witnesses := func() []*node {
+		if n.status.Role != "leader" || n.status.Term != term || n.status.AppliedTerm || !n.mustNotWin(term) {
+			return nil
+		}
+		return []*node{n}
+	}
+	if witnesses() == nil {
+		return nil
+	}
+	return &Suspicion{
+		Invariant: invariants.VoteQuorum, Node: n.name, Since: n.answered,
+		Text: fmt.Sprintf("%s reported at %s that it leads term %d, although it had been no voter since %s",
+			n.name, checkers.Clock(n.answered), term, checkers.Clock(n.knownSince)),
+		witnesses: witnesses, answers: 2,
+	}
+}

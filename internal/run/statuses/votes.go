@@ -1,0 +1,80 @@
+package statuses
+
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// The watcher does not know which configuration a leader uses. It knows what the nemesis has requested, so a node whose
+// vote is being changed counts in whichever way is best for the system.
+
+// settleTime is how long after a change of the members has been listed a leader may still commit without it.
+const settleTime = time.Second
+
+// vote says whether a node is a voter.
+type vote struct {
+	isVoter    bool
+	knownSince time.Duration // [histories.Forever]: it is not known
+	requests   int           // that have not returned
+
+	// A node without a vote may still win an election as long as it does not know that its change is committed. It knows
+	// that once it has the entry at proofIndex, which was committed later, unless it has been restarted since.
+	proofIndex, proofTerm uint64
+	mayHaveForgotten      bool
+}
+
+// BeginChange notes that a change of a member is requested. The caller calls [Watcher.EndChange] when that returns.
+func (w *Watcher) BeginChange(name string) {
+	n := w.nodeNamed(name)
+	n.requests++
+	n.doubt()
+}
+
+// EndChange notes that a request has returned, with any result.
+func (w *Watcher) EndChange(name string) { w.nodeNamed(name).requests-- }
+
+// Doubt notes that a node may or may not be a voter.
+func (w *Watcher) Doubt(name string) { w.nodeNamed(name).doubt() }
+
+// Listed notes that a complete list of the members agrees with the requests about a node. While a fault slows down the
+// nodes, that does not show when a leader will follow it.
+func (w *Watcher) Listed(name string, isVoter bool, now time.Duration) {
+	n := w.nodeNamed(name)
+	if n.knownSince == histories.Forever && n.requests == 0 && !w.isAnySlow() {
+		n.vote = vote{isVoter: isVoter, knownSince: now}
+	}
+}
+
+func (v *vote) doubt() {
+	v.knownSince = histories.Forever
+	v.proofIndex = 0
+}
+
+func (v *vote) doubtIfRecent(now time.Duration) {
+	if !v.isKnownAt(now) {
+		v.doubt()
+	}
+}
+
+// isKnownAt reports whether every configuration that can be in effect after a time agrees about the node.
+func (v *vote) isKnownAt(at time.Duration) bool { return v.knownSince <= at-settleTime }
+
+func (v *vote) noteCommit(c commit, term uint64) {
+	if v.proofIndex == 0 && v.isKnownAt(c.after) {
+		v.proofIndex = c.index
+		v.proofTerm = term
+	}
+}
+
+func (v *vote) noteStatus(s histories.Status) {
+	if v.proofIndex > 0 && s.Commit >= v.proofIndex && s.Role != "leader" {
+		v.mayHaveForgotten = false
+		v.proofTerm = max(v.proofTerm, s.Term)
+	}
+}
+
+// mustNotWin reports whether a correct node cannot be elected in a term.
+func (v *vote) mustNotWin(term uint64) bool {
+	return !v.isVoter && v.proofIndex > 0 && !v.mayHaveForgotten && term > v.proofTerm
+}
