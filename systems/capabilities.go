@@ -30,6 +30,9 @@ type Capabilities struct {
 	// StatusAdvice says what a user needs for a status, if no system file could describe the system. Advice then names no
 	// such file.
 	StatusAdvice string
+	// ProposeIndexes asks a node for its status, and returns the lines that would add the indexes in that to the
+	// description of the system. Only checker conform calls it.
+	ProposeIndexes func(ctx context.Context, c clusters.Cluster, node string) ([]string, error)
 	// ClientPrograms is true if Open starts a program. The time that this takes then counts towards no limit of the
 	// system.
 	ClientPrograms bool

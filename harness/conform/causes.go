@@ -29,7 +29,7 @@ var breaksToo = map[string][]string{
 	nilGuarantee:          {"one-request", "fail-is-final", "paused-leader", "isolated-leader", "delete", mainGuarantee},
 	mainGuarantee:         {dataGuarantee},
 	"links-are-used":      {"isolated-leader"},
-	"leader-and-term":     {"new-leader"},
+	"leader-and-term":     {"new-leader", "log-indexes"},
 	"time-out-is-unknown": {"paused-leader"},
 	listGuarantee:         {"demote", "remove", "replace"},
 	dataGuarantee:         {"fail-is-final", "data-is-reached"},

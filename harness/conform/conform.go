@@ -96,6 +96,7 @@ var withoutFaults = []guarantee{
 	{"revisions", "each change of a key increases its revision, and a read returns the revision of its value", revisions},
 	{"states-agree", "nodes that have applied the same changes report the same state", statesAgree},
 	{"leader-and-term", "nodes report the leader and its term", leaderAndTerm},
+	{"log-indexes", "a status has the index of the last entry, committed or not, and the commit index", logIndexes},
 	{"one-request", "a request without an answer is indeterminate, and the client does not retry it", oneRequest},
 }
 

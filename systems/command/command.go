@@ -86,6 +86,9 @@ func (s *System) Capabilities() systems.Capabilities {
 		KeyBytes: s.spec.MaxKeySize, ValueBytes: int(s.spec.MaxValueSize), BatchBytes: s.spec.MaxBatchSize,
 	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
+	if s.spec.Status != nil {
+		c.ProposeIndexes = s.proposeIndexes
+	}
 	switch status := s.spec.Status; {
 	case status == nil:
 	case status.Program:

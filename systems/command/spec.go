@@ -306,7 +306,7 @@ type Status struct {
 	Leader  string `yaml:"leader"` // template over the answer; the node leads if the result is "true"
 	Term    string `yaml:"term"`   // selects the term in the answer
 	// Last, Commit and Snapshot select the indexes of the last entry in the log, of the last committed one, and of the
-	// last one that a snapshot covers. They are evidence for the scripts of rules, and no verdict depends on them.
+	// last one that a snapshot covers. They are evidence for the scripts of rules, and the checker statuses judges them.
 	Last     string `yaml:"last,omitempty"`
 	Commit   string `yaml:"commit,omitempty"`
 	Snapshot string `yaml:"snapshot,omitempty"`

@@ -114,6 +114,8 @@ func (s *search) advice() (advice []string) {
 	described := s.Plan.SystemFile != ""
 	add(s.tally.Count(tally.Passed) == 0 || slices.Contains(slices.Collect(maps.Values(r.Named)), false) || r.StillGrows(),
 		"a longer --budget, because the last tests still reached new states")
+	add(described && 2*s.coverage.needs[checkers.NeedIndexes] > r.Tests, "`last` and `commit` in `status`, which reveal "+
+		"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
 	missing := missingAbility(s.described.Works, s.performs)
 	add(described && missing != "", missing)
 	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
@@ -129,7 +131,8 @@ func (s *search) advice() (advice []string) {
 		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
 	for _, need := range slices.Sorted(maps.Keys(s.coverage.needs)) {
 		// A search itself lets a fault last for as long as the system does not serve.
-		useful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults
+		useful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults &&
+			need != checkers.NeedIndexes
 		add(described && useful && s.coverage.needs[need] == r.Tests, "for further checks, "+need.Advice())
 	}
 	for _, group := range []string{"clock", "disk"} { // the others work on every cluster, or depend on the system
