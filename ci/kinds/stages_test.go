@@ -12,20 +12,29 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // playScript plays a script in virtual time, and demands a valid run.
 func playScript(t *testing.T, system string, rule rules.Rule, options []string, variant int) rules.Reach {
+	return rule.ReachIn(historyOfScript(t, system, rule, options, rule.Sizes()[variant%2], uint64(variant+1)))
+}
+
+func historyOfScript(
+	t *testing.T, system string, rule rules.Rule, options []string, nodes int, seed uint64,
+) []histories.Event {
 	plan := harness.DefaultPlan()
 	plan.System = system
 	plan.Cluster = virtual.Cluster
 	plan.ResolveSystem("")
-	plan.Seed = uint64(variant + 1)
-	plan.Nodes = rule.Sizes()[variant%2]
+	plan.Seed = seed
+	plan.Nodes = nodes
 	plan.Settings = []string{"snapshot-entries=8", "keep-entries=3"}
 	plan.Deletes = true
 	plan.TimeLimit = 2 * time.Minute
@@ -39,7 +48,7 @@ func playScript(t *testing.T, system string, rule rules.Rule, options []string, 
 	if result.Judgement.Status != harness.StatusValid {
 		t.Errorf("%s: %s", rule.Name, result.Judgement.Headline)
 	}
-	return rule.ReachIn(result.Report.History)
+	return result.Report.History
 }
 
 // The test plays each stage once and each interruption twice. The nightly search for false alarms plays all cells.
@@ -53,7 +62,8 @@ func TestInterruptedProceduresComeToTheirEndAndDoNotAccuseTheReferenceNode(t *te
 		if row := i / columns; i%columns != row%columns {
 			continue
 		}
-		reach := playScript(t, "../../docs/examples/raftnode.yaml", rule, rule.Options(), i)
+		options := lists.Map(rule.Cell.Options, func(o stages.Option) string { return o.Name })
+		reach := playScript(t, "../../docs/examples/raftnode.yaml", rule, options, i)
 		observed[rule.Cell.Procedure] = observed[rule.Cell.Procedure] || len(reach.Evidence) > 0
 		if len(reach.Evidence) == 0 {
 			unobserved = append(unobserved, rule.Name+": "+reach.Why+reach.Unobserved)
@@ -62,6 +72,34 @@ func TestInterruptedProceduresComeToTheirEndAndDoNotAccuseTheReferenceNode(t *te
 	const mostUnobserved = 4 // some stages last only a moment, and each has a single attempt
 	if len(unobserved) > mostUnobserved || slices.Contains(slices.Collect(maps.Values(observed)), false) {
 		t.Errorf("these scripts did not observe their stages:\n%s", strings.Join(unobserved, "\n"))
+	}
+}
+
+func TestAnOptionAddsItsMoveAndDoesNotAccuseTheReferenceNode(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	for _, c := range []struct{ option, cell, move string }{
+		{"overlapping-removal", "send-snapshot.sending.new-leader", "the removal of"},
+		{"overlapping-demotion", "transfer.requested.new-leader", "the demotion of"},
+		{"missed-demotion", "send-snapshot.installing.new-leader", "has to catch up"},
+		{"overlapping-snapshot", "remove-member.committed.new-leader", "160 changes"},
+		{"overlapping-transfer", "add-member.appended.new-leader", "a transfer of the leadership"},
+		{"second-change", "remove-member.replicated.new-leader", "the leader is asked to remove"},
+		{"bare-quorum", "take-snapshot.compacted.new-leader", "what the other links carry is lost"},
+		{"slow-goroutines", "take-snapshot.compacted.new-leader", "falls behind"},
+	} {
+		rule, _ := rules.Named(c.cell)
+		moves := func(options ...string) (count int) {
+			for _, e := range historyOfScript(t, "../../docs/examples/raftnode.yaml", rule, options, 5, 1) {
+				if e.F == "script" && strings.Contains(e.Error, c.move) {
+					count++
+				}
+			}
+			return count
+		}
+		if without, with := moves(), moves(c.option); with <= without {
+			t.Errorf("%s has the move %q %d times with %s, and %d times without", c.cell, c.move, with, c.option, without)
+		}
 	}
 }
 

@@ -30,6 +30,8 @@ type cell struct {
 const (
 	likelyCellWeight  = 2 // how many tests a cell of public bugs gets for each one of another cell
 	removalChance     = 2 // that another member leaves, which needs a larger cluster
+	soleProcedure     = 3 // that a varied test has no second procedure
+	hardshipChance    = 3 // of each of [stages.Hardships] in a varied test
 	repetitionChance  = 3 // of a workload in which every repeated entry shows
 	largeValuesChance = 3 // that a snapshot has several chunks even if these are large
 	largeValueSize    = 1 << 10
@@ -127,7 +129,8 @@ func (s *search) startCell(ctx context.Context) bool {
 	}
 	c.begun++
 	s.cellTests++
-	t := s.cellTest(c.Rule, s.Plan.Seed+firstCellSeed+s.cellTests*uint64(s.Shards)+uint64(s.Shard))
+	isVaried := c.begun > 1 || !c.Cell.IsLikely // the public bugs of a likely cell need nothing more
+	t := s.cellTest(c.Rule, s.Plan.Seed+firstCellSeed+s.cellTests*uint64(s.Shards)+uint64(s.Shard), isVaried)
 	s.start(func() error {
 		o, err := s.runWithRetry(ctx, t)
 		if err == nil {
@@ -139,28 +142,40 @@ func (s *search) startCell(ctx context.Context) bool {
 }
 
 // cellTest draws the test of a cell that can be tested. The caller holds s.mu.
-func (s *search) cellTest(rule rules.Rule, seed uint64) test {
+func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 	plain := rule
 	random := rand.New(rand.NewPCG(seed, firstCellSeed))
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
 	canKeepLog := rule.Cell.KeepsLog && slices.ContainsFunc(s.system.Settings, func(setting explore.Setting) bool {
 		return keepSetting.MatchString(setting.Name)
 	})
+	var drawn []stages.Option
+	if isVaried {
+		drawn = s.drawOptions(rule, random)
+	}
+	if slices.ContainsFunc(drawn, func(o stages.Option) bool { return o.Snapshots }) {
+		catchingUp := *rule.Cell
+		catchingUp.Snapshots = true
+		catchingUp.CatchesUp = true
+		catchingUp.KeepsLog = false
+		rule.Cell = &catchingUp
+	}
 	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(2) // for its settings
 	rule.Batches = oneIn(2)
 	rule.Timed = rule.Cell.CatchesUp
 	t, _ := s.scriptTest(rule, seed)
 	s.varyThresholds(&t.plan, rule, random)
 	t.plan.Settings = append(t.plan.Settings, s.system.DrawHabits(seed)...)
-	t.faults.Script.May = lists.Filter(rule.Options(), func(option string) bool {
-		return s.supportOfRule(rule.With([]string{option})).Works
-	})
-
-	larger := slices.IndexFunc(rule.Sizes(), func(size int) bool {
-		return size > calibrationNodes && s.supportOfSize(rule, size).Works
-	})
-	if slices.Contains(t.faults.Script.May, stages.Removals.Name) && larger >= 0 && oneIn(removalChance) {
-		t.plan.Nodes = rule.Sizes()[larger]
+	least := 0
+	for _, option := range slices.Concat(lists.Filter(rule.Cell.Options, s.supportsOption(rule)), drawn) {
+		t.faults.Script.May = append(t.faults.Script.May, option.Name)
+		least = max(least, option.MinNodes)
+	}
+	if slices.Contains(t.faults.Script.May, stages.Removals.Name) && oneIn(removalChance) {
+		least = max(least, calibrationNodes+1)
+	}
+	if size := s.sizeOfAtLeast(rule, least); size > t.plan.Nodes {
+		t.plan.Nodes = size
 		t.plan.Hosts = s.Plan.Hosts[:min(len(s.Plan.Hosts), t.plan.Nodes)]
 	}
 	repeating := lists.Filter(s.system.Workloads, func(name string) bool { return slices.Contains(showRepetitions, name) })
@@ -173,6 +188,37 @@ func (s *search) cellTest(rule rules.Rule, seed uint64) test {
 		t, _ = s.scriptTest(plain, seed)
 	}
 	return t
+}
+
+// drawOptions draws at most one second procedure for the test of a cell, and some hardships.
+func (s *search) drawOptions(rule rules.Rule, random *rand.Rand) (drawn []stages.Option) {
+	overlaps := lists.Filter(rule.Cell.Overlaps, s.supportsOption(rule))
+	if len(overlaps) > 0 && random.IntN(soleProcedure) > 0 {
+		drawn = append(drawn, overlaps[random.IntN(len(overlaps))])
+	}
+	for _, hardship := range lists.Filter(stages.Hardships, s.supportsOption(rule)) {
+		if random.IntN(hardshipChance) == 0 {
+			drawn = append(drawn, hardship)
+		}
+	}
+	return drawn
+}
+
+// supportsOption returns a function that reports whether the search can play a cell with an option.
+func (s *search) supportsOption(rule rules.Rule) func(stages.Option) bool {
+	return func(o stages.Option) bool {
+		return s.supportOfRule(rule.With([]string{o.Name})).Works && s.sizeOfAtLeast(rule, o.MinNodes) > 0
+	}
+}
+
+// sizeOfAtLeast returns the smallest cluster with a number of nodes or more on which the search can play a cell, or 0.
+func (s *search) sizeOfAtLeast(rule rules.Rule, least int) int {
+	for _, size := range rule.Sizes() {
+		if size >= least && s.supportOfSize(rule, size).Works {
+			return size
+		}
+	}
+	return 0
 }
 
 // The thresholds that a cell draws are low enough for the changes that its script makes.

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -89,7 +90,7 @@ func TestTheRulesAlternateWithCellsOnlyUntilEachLikelyOneHasBegun(t *testing.T) 
 func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 	s := withCells(t, false)
 	for _, c := range s.cells {
-		script := s.cellTest(c.Rule, 1).faults.Script
+		script := s.cellTest(c.Rule, 1, true).faults.Script
 		for _, step := range c.With(script.May).Faults() {
 			if step.Fault == "kill" || step.Fault == powerFailure {
 				t.Errorf("%s has the fault %s", c.Name, step.Fault)
@@ -110,7 +111,7 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 	rule, _ := rules.Named("send-snapshot.sending.new-leader")
 	var seen []string
 	for seed := range uint64(40) {
-		plan := s.cellTest(rule, seed).plan
+		plan := s.cellTest(rule, seed, true).plan
 		if plan.Workload == "register" && !plan.Deletes {
 			t.Errorf("the node misses no delete with the seed %d", seed)
 		}
@@ -123,6 +124,33 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 	}
 	if !slices.Equal(seen, want) {
 		t.Errorf("%q", seen)
+	}
+}
+
+func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
+	s := withCells(t, true)
+	rule, _ := rules.Named("send-snapshot.sending.new-leader")
+	isIn := func(options []stages.Option) func(string) bool {
+		return func(name string) bool {
+			return slices.ContainsFunc(options, func(o stages.Option) bool { return o.Name == name })
+		}
+	}
+	isOverlap, isHardship := isIn(rule.Cell.Overlaps), isIn(stages.Hardships)
+	var drawn []string
+	for seed := range uint64(40) {
+		plain := s.cellTest(rule, seed, false).faults.Script.May
+		if slices.ContainsFunc(plain, isOverlap) || slices.ContainsFunc(plain, isHardship) {
+			t.Errorf("the plain test of the seed %d has %q", seed, plain)
+		}
+		varied := s.cellTest(rule, seed, true)
+		overlaps := lists.Filter(varied.faults.Script.May, isOverlap)
+		if len(overlaps) > 1 || len(overlaps) == 1 && varied.plan.Nodes < 4 {
+			t.Errorf("the seed %d has %q on %d nodes", seed, overlaps, varied.plan.Nodes)
+		}
+		drawn = lists.Union(drawn, varied.faults.Script.May)
+	}
+	if len(lists.Filter(drawn, isOverlap)) != len(rule.Cell.Overlaps) || !slices.ContainsFunc(drawn, isHardship) {
+		t.Errorf("the varied tests had only %q", drawn)
 	}
 }
 

@@ -16,6 +16,8 @@ type Demands struct {
 	Write func(ctx context.Context, needed string, quorum []string, silence time.Duration)
 	// Members demands that a leader lists the requested members, and that its followers agree. It may be nil.
 	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
+	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
+	CatchUp func(ctx context.Context, learner string) (isMet bool)
 }
 
 // Need is like [Player.Serve] for a majority of the voters that needs one of its nodes. They must be running, and must
@@ -26,10 +28,9 @@ func (s *Player) Need(node string, quorum ...string) (leader string) {
 		s.Expect(leader != "", "no write succeeded at %s", lists.And(quorum))
 		return cmp.Or(leader, quorum[0])
 	}
-	began := s.now()
 	leader = s.Serve(quorum...)
-	if s.obstacle == stuck {
-		s.cluster.Demands.Write(s.ctx, node, quorum, s.now()-began)
+	if s.attempt.silence > 0 {
+		s.cluster.Demands.Write(s.ctx, node, quorum, s.attempt.silence)
 	}
 	return leader
 }
@@ -61,10 +62,26 @@ func (s *Player) TryVictory(elections float64, nodes ...string) string {
 // long.
 func (s *Player) CompareMembers(leader string, followers ...string) {
 	if s.cluster.Demands.Members != nil && s.isActive() {
+		s.endDelays()
 		s.tell("the members are listed at %s", leader)
 		if !s.cluster.Demands.Members(s.ctx, leader, followers) {
 			s.Expect(false, "the members were wrong under %s", leader)
 			s.giveUp(stuck)
 		}
+	}
+}
+
+// NeedCatchUp lets the probes demand that a learner of a connected cluster catches up. No quorum needs it, so nothing
+// else would show that it is stuck before its promotion has repaired that.
+func (s *Player) NeedCatchUp(learner string) {
+	if s.cluster.Demands.CatchUp == nil || !s.isActive() {
+		return
+	}
+	s.endDelays()
+	s.tell("the learner %s has to catch up", learner)
+	if !s.cluster.Demands.CatchUp(s.ctx, learner) {
+		s.Wait(0.05) // so that a report does not take its promotion for the cause
+		s.Expect(false, "the learner %s was not seen to catch up", learner)
+		s.giveUp(refused) // further attempts would only wait as long
 	}
 }

@@ -81,7 +81,10 @@ var (
 		begins: "%s joins again without data, as a learner", ends: Demote.ends,
 		requested: "the addition of %s as a learner is requested",
 	}
-	Demote = Kind{fault: "demote", begins: "%s becomes a learner", ends: "%s is promoted"}
+	Demote = Kind{
+		fault: "demote", begins: "%s becomes a learner", ends: "%s is promoted",
+		requested: "the demotion of %s is requested",
+	}
 	// Learners is what [Player.MakeLearners] needs of a system, which can promote a node if it has any way to make one.
 	Learners = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
 	// Transfer is what [Player.Transfer] needs of a system. That is a request and no step, because it may fail.

@@ -35,6 +35,7 @@ type Cluster struct {
 	// ScriptNodes is the number of nodes for which the script is written; 0: as many as there are.
 	ScriptNodes  int
 	ScriptFaults []schedule.Step // one of each kind that the script needs
+	Options      []string        // the names of [schedule.Script].May
 	NeverLead    []string        // the witnesses
 	Clock        clock.Clock
 	Seed         uint64
@@ -134,6 +135,8 @@ type attempt struct {
 	partition    *Fault           // nil: all nodes are connected
 	cuts         []faultspec.Pair // of the partition
 	delay        time.Duration    // of all messages
+	delays       *Fault           // of goroutines, or nil
+	silence      time.Duration    // for which [Player.insist] has last got no answer
 }
 
 // maxMisses is how many attempts may miss their situation.
@@ -240,6 +243,9 @@ func (s *Player) May(kind Kind) bool {
 		return kind.Is(Kind{fault: step.Fault, params: step.Params})
 	})
 }
+
+// HasOption reports whether the test of the script has an option.
+func (s *Player) HasOption(name string) bool { return slices.Contains(s.cluster.Options, name) }
 
 // Wait lets the time of a number of elections pass.
 func (s *Player) Wait(elections float64) {

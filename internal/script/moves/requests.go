@@ -289,11 +289,15 @@ func (s *Player) sendAll(f, node string, keys []int64) []*request {
 // so that the checkers have the evidence if it does not.
 func (s *Player) insist(f string, nodes []string, nextKey func() int64) *request {
 	s.expectCandidate(nodes...)
+	if first := s.tryUnderDelays(f, nodes, nextKey); first != nil {
+		return first
+	}
 	began := s.now()
 	first := s.repeat(f, nodes, nextKey, s.cluster.Patience+3*max(s.cluster.OpTimeout, s.cluster.Election))
 	if first == nil && s.isActive() {
+		s.attempt.silence = s.now() - began
 		text := fmt.Sprintf("no %s succeeded at %s for %s", f, lists.And(s.membersOf(nodes...)),
-			words.Duration(s.now()-began))
+			words.Duration(s.attempt.silence))
 		s.record(evidence.ScriptStalled, text)
 		s.Expect(false, "%s", text)
 		s.giveUp(stuck)

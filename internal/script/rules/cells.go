@@ -23,12 +23,12 @@ var Cells = sync.OnceValue(func() []Rule {
 	})
 })
 
-// Options returns the names of the faults that the script can do without.
+// Options returns the names of all that the script can do without.
 func (r Rule) Options() []string {
 	if r.Cell == nil {
 		return nil
 	}
-	return lists.Map(r.Cell.Options, func(o stages.Option) string { return o.Name })
+	return lists.Map(r.Cell.AllOptions(), func(o stages.Option) string { return o.Name })
 }
 
 // With returns the rule whose script may use some of its [Rule.Options].
@@ -37,7 +37,7 @@ func (r Rule) With(options []string) Rule {
 		return r
 	}
 	r.faults = slices.Clone(r.faults)
-	for _, o := range r.Cell.Options {
+	for _, o := range r.Cell.AllOptions() {
 		if slices.Contains(options, o.Name) {
 			r.faults = append(r.faults, o.Fault)
 		}

@@ -15,13 +15,19 @@ func (sc *scene) exposeInvolved() {
 		sc.Wait(0.5) // for the node to catch up
 	}
 	sc.releaseAll()
+	sc.completeProposal()
 	if sc.change == nil {
 		sc.expose(sc.exposed)
 		return
 	}
 	sc.settle()
-	if sc.change.removal != nil && len(sc.nonvoters) == 0 { // a new voter may need a cluster that serves in order to join
+	votes := !slices.Contains(sc.nonvoters, sc.change.member)
+	if sc.change.removal != nil && votes { // a new voter may need a cluster that serves in order to join
 		sc.restoreMembers()
+	}
+	isLearner := sc.change.leavesLearner() && sc.TookEffect(sc.change.request).IsSeen()
+	if isLearner && sc.TryServe(serveLimit, sc.voters()...) != "" {
+		sc.NeedCatchUp(sc.change.member)
 	}
 	first := sc.struck()
 	if slices.Contains(sc.nonvoters, first) {

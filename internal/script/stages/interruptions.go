@@ -89,7 +89,7 @@ func (sc *scene) depose(connect func(...string)) (tail moves.Writes) {
 func replaceLeader(sc *scene) {
 	tail := sc.depose(sc.ConnectAndReset)
 	sc.proceedWithout(sc.leader)
-	if sc.isChangeLost { // a former leader may forward the change for as long as it keeps other requests open
+	if sc.loss != notLost { // a former leader may forward the change for as long as it keeps other requests open
 		sc.awaitAnswers(tail)
 	}
 }
@@ -118,7 +118,7 @@ func electRepeatedly(sc *scene) {
 		sc.Wait(0.25) // so that another node campaigns first
 		sc.restart(down, winner)
 	}
-	sc.Connect(sc.nodes...)
+	sc.reunite(pause)
 	sc.Ask(sc.leader)
 	sc.End(pause)
 	sc.Wait(0.5)
@@ -220,7 +220,7 @@ func timeOutNode(sc *scene) {
 func reelectLeader(sc *scene) {
 	sc.loseQuorum()
 	sc.releaseAll()
-	if sc.leaderMayHaveLeft {
+	if sc.leaderMayHaveLeft || sc.isQuorumUnknown {
 		sc.TryServe(serveLimit, sc.voters(sc.node)...)
 	} else {
 		sc.Need(sc.leader, sc.voters(sc.node)...)

@@ -5,18 +5,17 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/script/moves"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // A change of the members needs four nodes, so that three voters can lose their leader while the fourth is no voter.
 
 var addMember = procedure{
 	name: "add-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
-	options: []Option{learners},
+	options: []Option{learners}, overlaps: overlapsOfChange,
 	stages: []stage{
 		{
-			name: "appended", when: "while only the leader has a new member", reach: appended(toAdd),
-			likely: []string{newLeaders}, keepsLog: true,
+			name: "appended", when: "while only the leader has a new member",
+			reach: appended(toAdd, mostlyByAppend), likely: []string{newLeaders}, keepsLog: true,
 		},
 		{name: "replicated", when: "before a new member is committed", reach: replicated(toAdd)},
 		{
@@ -31,11 +30,11 @@ var addMember = procedure{
 }
 
 var promoteMember = procedure{
-	name: "promote-member", minNodes: 4, faults: []moves.Kind{moves.Learners},
+	name: "promote-member", minNodes: 4, faults: []moves.Kind{moves.Learners}, overlaps: overlapsOfChange,
 	stages: []stage{
 		{
-			name: "appended", when: "while only the leader has a promotion", reach: appended(toPromote),
-			likely: []string{newLeader}, keepsLog: true,
+			name: "appended", when: "while only the leader has a promotion",
+			reach: appended(toPromote, mostlyBySnapshot), likely: []string{newLeader}, keepsLog: true,
 		},
 		{name: "replicated", when: "before a promotion is committed", reach: replicated(toPromote)},
 		{
@@ -47,11 +46,11 @@ var promoteMember = procedure{
 
 var removeMember = procedure{
 	name: "remove-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
-	options: []Option{learners, lingers},
+	options: []Option{learners, lingers}, overlaps: overlapsOfChange,
 	stages: []stage{
 		{
-			name: "appended", when: "while only the leader has a removal", reach: appended(toRemove),
-			likely: []string{newLeader, reelection}, keepsLog: true,
+			name: "appended", when: "while only the leader has a removal",
+			reach: appended(toRemove, mostlyByAppend), likely: []string{newLeader, reelection}, keepsLog: true,
 		},
 		{
 			name: "replicated", when: "before a removal is committed", reach: replicated(toRemove),
@@ -84,10 +83,15 @@ func (c *memberChange) isRemoval() bool {
 
 // leavesVoter reports whether the member votes after the change has taken effect, or was given up.
 func (c *memberChange) leavesVoter(tookEffect bool) bool {
-	if c.isRemoval() {
+	if c.isRemoval() || c.kind.Is(moves.Demote) {
 		return !tookEffect
 	}
 	return tookEffect && !c.kind.Is(moves.AddLearner)
+}
+
+// leavesLearner reports whether the member is a learner after the change has taken effect.
+func (c *memberChange) leavesLearner() bool {
+	return c.kind.Is(moves.Demote) || c.kind.Is(moves.AddLearner)
 }
 
 // How long a change is requested, in elections. A request that is given up leaves an entry that a new leader may
@@ -99,7 +103,7 @@ const (
 
 func toAdd(sc *scene) *memberChange {
 	c := &memberChange{member: sc.node, kind: sc.wayToJoin(), removal: sc.Inject(moves.Remove, sc.node)}
-	c.missed = sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	c.missed = sc.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
 	return c
 }
 
@@ -155,17 +159,29 @@ const (
 	releaseLimit = 0.75 // until the messages of another link have arrived, which TCP may send again
 )
 
+// lossOfChange is what becomes of a change that only the leader has, if it is not requested again.
+type lossOfChange int
+
+const (
+	notLost lossOfChange = iota
+	replacedByAppend
+	replacedBySnapshot
+)
+
+// The losses from which a row draws. The rows differ, so that a short search is likely to have both.
+var (
+	mostlyByAppend   = []lossOfChange{replacedBySnapshot, replacedByAppend, replacedByAppend, replacedByAppend}
+	mostlyBySnapshot = []lossOfChange{replacedByAppend, replacedBySnapshot, replacedBySnapshot, replacedBySnapshot}
+)
+
 // appended lets the leader commit earlier writes while it has the change, so that it may take a snapshot then.
-func appended(prepare func(*scene) *memberChange) func(*scene) {
+func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*scene) {
 	return func(sc *scene) {
 		sc.prepareChange(prepare)
 		patience := float64(repeated)
-		sc.isChangeLost = sc.by.forgetsRequests()
-		sc.isLossCompacted = sc.oneIn(4)
-		if sc.change.kind.Is(moves.Learners) { // so that the first tests of a search are likely to have both ways
-			sc.isLossCompacted = !sc.isLossCompacted
-		}
-		if sc.isChangeLost {
+		loss := pick(sc, losses...)
+		if sc.by.forgetsRequests() {
+			sc.loss = loss
 			patience = givenUp
 		}
 		followers := sc.Others(sc.leader)
@@ -222,7 +238,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 		sc.requestChangeAfter(repeated, func() { sc.holdLinks(sc.node) })
 		known := sc.AwaitSeen(2, listed)
 		if sc.change.member != sc.leader {
-			hasWritten := sc.Change(sc.leader, pick(sc, fewChanges, someChanges)).Count() > 0
+			hasWritten := sc.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
 			sc.mustServe = known.IsSeen() && hasWritten && sc.change.kind.Is(moves.Learners) && sc.by.kind == deposes
 		}
 		sc.interrupt(known)
@@ -248,7 +264,7 @@ func newMemberCatchingUp(sc *scene) {
 	}
 	beginning := sc.awaitBeginning(catchUp, catchUpLimit, runs)
 	if sc.by.movesLeader() {
-		sc.awaitCatchUp(catchUp, pick(sc, 0, 1.2, 3.2))
+		sc.awaitCatchUp(catchUp, sc.someParts())
 		sc.interrupt(beginning, sc.Lags(catchUp))
 	} else {
 		sc.interruptRepeatedly(catchUp, runs)
@@ -266,7 +282,7 @@ func newMemberUnknown(sc *scene) {
 	sc.holdLinks(sc.exposed)
 	sc.MakeVoters(sc.node)
 	sc.hasNewVoter = true
-	missed = sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	missed = sc.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
 	sc.Wait(0.15) // for the others to learn of the commit
 	sc.hold(only(sc.leader), sc.Others(sc.leader, sc.node, sc.exposed))
 	sc.Has(sc.node, sc.Offer(sc.leader), 1)
@@ -279,7 +295,7 @@ func newMemberUnknown(sc *scene) {
 func (sc *scene) rejoin() {
 	c := sc.change
 	hasTakenEffect := func() bool { return sc.TookEffect(sc.change.request).IsSeen() }
-	if c == nil || !c.isRemoval() || c.member != sc.node || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
+	if c == nil || sc.isQuorumUnknown || !c.isRemoval() || c.member != sc.node || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
 		return
 	}
 	sc.change = &memberChange{member: c.member, kind: sc.wayToJoin(), removal: c.request}
@@ -297,7 +313,7 @@ func (sc *scene) settle() {
 		sc.Expect(tookEffect, "the members have changed after the change of %s was given up", c.member)
 	}
 	if !c.leavesVoter(tookEffect) {
-		sc.nonvoters = only(c.member)
+		sc.nonvoters = append(sc.nonvoters, c.member)
 	}
 }
 
@@ -308,7 +324,8 @@ func (sc *scene) changesLate(changed func() moves.Observation) bool {
 	return sc.AwaitSeen(1, changed).IsSeen()
 }
 
-// restoreMembers makes a voter of the member again. Its removal ends first, or the end of its addition would repeat it.
+// restoreMembers makes voters of all nodes again. The removal of the member ends first, or the end of its addition
+// would repeat it.
 func (sc *scene) restoreMembers() {
 	if removal := sc.change.removal; removal != nil {
 		sc.finish(removal)
@@ -317,5 +334,5 @@ func (sc *scene) restoreMembers() {
 		sc.MakeVoters(sc.change.member)
 	}
 	sc.Heal()
-	sc.nonvoters = schedule.Without(sc.nonvoters, only(sc.change.member))
+	sc.nonvoters = nil
 }

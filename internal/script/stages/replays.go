@@ -9,6 +9,7 @@ import (
 
 var replay = procedure{
 	name: "replay", minNodes: 3, faults: []moves.Kind{moves.Kill}, options: []Option{Removals, slowDisk},
+	overlaps: overlapsOfCatchUp,
 	stages: []stage{
 		{name: "starting", when: "while the node starts", reach: nodeStarting},
 		{
@@ -31,6 +32,7 @@ func (sc *scene) crashWithLog() (down *moves.Fault, missed moves.Writes) {
 	sc.Offer(sc.node, sc.node, sc.node)
 	sc.Ask(sc.node)
 	down = sc.Inject(moves.Kill, sc.node)
+	sc.missDemotion()
 	return down, sc.Change(sc.leader, fewChanges)
 }
 

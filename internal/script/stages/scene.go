@@ -20,7 +20,8 @@ const serveLimit = 5
 // scene is one attempt of a script.
 type scene struct {
 	*moves.Player
-	by interruption
+	by      interruption
+	overlap overlap // the zero one if there is no second procedure
 
 	nodes        []string
 	leader, node string // the two sides of the procedure
@@ -39,10 +40,12 @@ type scene struct {
 	// or while nodes may disagree about the members.
 	mustServe bool
 	change    *memberChange // that is interrupted, or nil
-	// isChangeLost says that only the leader has the change, which is not requested again.
-	isChangeLost bool
-	// isLossCompacted says that a snapshot is to replace such a change, and no append.
-	isLossCompacted bool
+	loss      lossOfChange
+	proposals *moves.Proposals // for a second change
+	proposed  string           // the node whose removal that is, until it is complete
+	// isQuorumUnknown says that a second procedure may have changed who leads or votes.
+	isQuorumUnknown  bool
+	hasMetBareQuorum bool
 	// leaderMayHaveLeft says that the leader may have committed its own removal. If the others apply a change only when
 	// they learn of its commit, they then need the node for a quorum.
 	leaderMayHaveLeft bool
@@ -50,11 +53,21 @@ type scene struct {
 	restartsFirst bool
 }
 
-// newScene begins an attempt.
-func newScene(s *moves.Player, by interruption) *scene {
+// newScene begins an attempt, which may have one of some overlaps.
+func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 	nodes := s.Begin()
 	s.Prepare(nodes[0])
-	return &scene{Player: s, by: by, nodes: nodes, leader: nodes[0], node: nodes[1], exposed: nodes[1], mustServe: true}
+	sc := &scene{
+		Player: s, by: by, overlap: chooseOverlap(s, overlaps),
+		nodes: nodes, leader: nodes[0], node: nodes[1], exposed: nodes[1], mustServe: true,
+	}
+	if sc.overlap.Name == withSecondChange.Name {
+		sc.proposals = s.PrepareProposals()
+	}
+	if s.HasOption(slowGoroutines.Name) {
+		s.DelayGoroutines(pick(sc, 0.5, 1, 2)) // a request of the script times out after three elections
+	}
+	return sc
 }
 
 // interrupt records what was observed of the stage, and interrupts the procedure. All nodes are connected afterwards.
@@ -64,8 +77,9 @@ func (sc *scene) interrupt(observed ...moves.Observation) {
 }
 
 func (sc *scene) strike() {
+	sc.beginOverlap()
 	sc.by.strike(sc)
-	sc.Connect(sc.nodes...)
+	sc.reunite(new(moves.Fault))
 }
 
 // struck returns the side of the procedure that the interruption strikes.
@@ -137,10 +151,10 @@ func (sc *scene) proceedWithout(absent string) {
 	sc.Ask(absent)
 	switch {
 	case leader == "":
-	case sc.isChangeLost && sc.isLossCompacted:
+	case sc.loss == replacedBySnapshot:
 		sc.Change(leader, backlog)
 	default:
-		sc.Change(leader, pick(sc, 0, fewChanges, someChanges))
+		sc.Change(leader, sc.missedChanges(0, fewChanges, someChanges))
 	}
 }
 
@@ -148,19 +162,6 @@ func (sc *scene) proceedWithout(absent string) {
 func (sc *scene) awaitAnswers(open moves.Writes) {
 	const requestLife = 8 // elections
 	sc.Watch(requestLife, func() bool { return sc.Open(open).Count() == 0 })
-}
-
-// loseMember removes a node that has no part in the procedure, if the script may. Some systems refuse that while
-// another node is down.
-func (sc *scene) loseMember(leader string) {
-	if len(sc.nodes) <= 3 || !sc.May(moves.Remove) {
-		return
-	}
-	bystanders := schedule.Without(sc.nodes, []string{leader, sc.leader, sc.node})
-	leaving := bystanders[len(bystanders)-1]
-	if sc.Settle(sc.Request(moves.Remove, leaving, serveLimit)) {
-		sc.nonvoters = append(sc.nonvoters, leaving)
-	}
 }
 
 // currentLeader returns the leader of some nodes that may be unable to serve, or else the first leader.

@@ -4,7 +4,7 @@ import "github.com/capsize-raft/capsize/internal/script/moves"
 
 var sendSnapshot = procedure{
 	name: "send-snapshot", minNodes: 3, snapshots: true, catchesUp: true, options: []Option{Removals, throttle},
-	faults: []moves.Kind{moves.Delay},
+	faults: []moves.Kind{moves.Delay}, overlaps: overlapsOfCatchUp,
 	stages: []stage{
 		{
 			name: "sending", when: "while a snapshot is on its way to the node", reach: snapshotOnItsWay,
@@ -22,7 +22,7 @@ var sendSnapshot = procedure{
 }
 
 var takeSnapshot = procedure{
-	name: "take-snapshot", minNodes: 3, snapshots: true, options: []Option{Removals},
+	name: "take-snapshot", minNodes: 3, snapshots: true, options: []Option{Removals}, overlaps: overlapsOfOthers,
 	stages: []stage{
 		{
 			name: "written", when: "while a node writes a snapshot of its own", reach: ownSnapshotAt(moves.FileWritten),
@@ -35,6 +35,7 @@ var takeSnapshot = procedure{
 		{
 			name: "compacted", when: "just after a node has compacted its log", reach: ownSnapshotAt(moves.FileReplaces),
 			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders}, repeats: 6,
+			reachFor: map[string]func(*scene){newLeaders: compactedAfterLeader},
 		},
 		{
 			name: "overtaken", when: "after a snapshot of the leader has overtaken a node's own", reach: ownSnapshotOvertaken,
@@ -62,6 +63,7 @@ func (sc *scene) fallBehind() moves.Writes {
 		down = sc.Inject(moves.Kill, sc.node)
 	}
 	sc.loseMember(sc.leader)
+	sc.missDemotion()
 	missed := sc.Change(sc.leader, backlog)
 	sc.Expect(missed.Count() > backlog/4, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
 	sc.restart(down, sc.node)
@@ -118,6 +120,10 @@ func snapshotOnItsWay(sc *scene) {
 	sc.finish(slow...)
 }
 
+// A part of a snapshot arrives after an odd number of delays of its link. betweenMessages is added to that number, so
+// that a cut falls just after one part and before its answer.
+const betweenMessages = 0.2
+
 // interruptTransfer interrupts the transfer of a snapshot once. A leader may log its beginning several round trips
 // before the first part arrives, and many systems show no transfer until it has ended. A node that has caught up too
 // soon falls behind again, and the second transfer is interrupted after most of the time that the first one took.
@@ -125,11 +131,11 @@ func (sc *scene) interruptTransfer(c moves.CatchUp, isOnItsWay func(moves.CatchU
 	sc.mustServe = false
 	began := sc.Elapsed()
 	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
-	delays := pick(sc, 1.2, 3.2)
-	if sc.by.kind == deposes { // which loses the parts that are on their way
-		delays = pick(sc, 7.2, 9.2)
+	delays := pick(sc, 1.0, 3.0)
+	if sc.by.kind == deposes { // which loses the parts that are on their way, so more must have arrived
+		delays = pick(sc, 7.0, 9.0)
 	}
-	if sc.changeDuring(c, sc.Delays(delays)) {
+	if sc.changeDuring(c, sc.Delays(delays+betweenMessages)) {
 		took := sc.Elapsed() - began
 		sc.ConnectAndReset(sc.Others(sc.node)...)
 		c = sc.beginCatchUp(sc.Change(sc.leader, backlog))
@@ -170,6 +176,9 @@ func (sc *scene) awaitCatchUp(c moves.CatchUp, delays float64) bool {
 	return sc.Watch(sc.Delays(delays), func() bool { return sc.HasCaughtUp(c).IsSeen() })
 }
 
+// someParts returns the number of delays after which none, one or two parts of a snapshot have arrived.
+func (sc *scene) someParts() float64 { return pick(sc, 0, 1+betweenMessages, 3+betweenMessages) }
+
 // catchUpSlices are the times for which a node may catch up between two interruptions, in delays of a link. They grow
 // slowly, so that one of them ends during the transfer, however long the leader takes to connect.
 var catchUpSlices = []float64{4.5, 7, 10, 14, 20, 28}
@@ -183,7 +192,7 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 	for turn, delays := range catchUpSlices {
 		beginning := sc.awaitBeginning(c, sc.Delays(delays), hasBegun)
 		if beginning.IsSeen() {
-			sc.awaitCatchUp(c, pick(sc, 0, 1.2, 3.2)+2*float64(turn))
+			sc.awaitCatchUp(c, sc.someParts()+2*float64(turn))
 		}
 		if turn > 0 && sc.HasCaughtUp(c).IsSeen() {
 			break
@@ -238,25 +247,30 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 			taker = sc.leader
 		}
 		if stage == moves.FileReplaces {
-			sc.brake(sc.DelayLinks(taker, 0.3)) // a round trip is shorter than a heartbeat
+			sc.brake(sc.DelayLinks(taker, shortDelay))
 		} else {
 			sc.slowDisk = sc.SlowDownSoon(taker)
 		}
-		awaitsOffset := stage == moves.FileReplaces && sc.by.kind == electsOften
-		if !awaitsOffset {
-			sc.leaveBareQuorum()
-		}
+		sc.leaveBareQuorum()
 		sc.Wait(0.15) // for the node to apply the earlier writes
-		if awaitsOffset {
-			sc.interrupt(sc.compactAfterLeader())
-			return
-		}
 		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
 		if stage == moves.FileReplaces && sc.oneIn(2) { // otherwise its log may be empty
 			sc.Write(sc.leader, 1)
 		}
 		sc.interrupt(reached)
 	}
+}
+
+// shortDelay is the share of the usual delay with which a round trip is shorter than a heartbeat.
+const shortDelay = 0.3
+
+// compactedAfterLeader leaves all voters connected, because several elections need them.
+func compactedAfterLeader(sc *scene) {
+	sc.loseMember(sc.leader)
+	sc.exposed = sc.struck()
+	sc.brake(sc.DelayLinks(sc.node, shortDelay))
+	sc.Wait(0.15) // for the node to apply the earlier writes
+	sc.interrupt(sc.compactAfterLeader())
 }
 
 // compactAfterLeader lets the node compact its log at a later entry than the leader has, and commits one more write. If

@@ -5,12 +5,13 @@
 // Every script has three parts. A stage leads the cluster into a procedure, and slows that down or stops it. An
 // interruption then strikes the leader or the other node of the procedure. Last, a node that was involved is exposed:
 // it is needed for a quorum, leads, serves reads, and restarts. The seed chooses the details, so that a second test of
-// a cell differs from the first.
+// a cell differs from the first. The options of a test can add a second procedure, a bare quorum or slow goroutines.
 package stages
 
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
@@ -22,7 +23,8 @@ type Cell struct {
 	Repeats                        int // how often a test plays it; 0: once
 
 	Faults    []moves.Kind // that it needs besides partitions
-	Options   []Option
+	Options   []Option     // that a test has if the system allows them
+	Overlaps  []Option     // of which a test may have one
 	MinNodes  int
 	Snapshots bool // it needs frequent snapshots
 	CatchesUp bool // a node gets a snapshot of the leader, which the script looks for in the logs
@@ -34,22 +36,32 @@ type Cell struct {
 // Name returns the name of the cell's script.
 func (c Cell) Name() string { return c.Procedure + "." + c.Stage + "." + c.Interruption }
 
-// Option is a fault that a script uses if it may, and can do without.
+// Option is something that a script uses if it may, and can do without. Saved runs have its name.
 type Option struct {
-	Name  string
-	Fault moves.Kind
+	Name      string
+	Fault     moves.Kind // that it needs
+	MinNodes  int
+	Snapshots bool // it needs frequent snapshots
 }
 
 // The options of the scripts. With Removals a script that changes no members lets a node miss or replay the removal of
 // another one, if the cluster has more than three.
 var (
-	Removals = Option{"removals", moves.Remove}
-	restarts = Option{"restarts", moves.Kill}
-	learners = Option{"learners", moves.AddLearner}
-	lingers  = Option{"running-removed", moves.RemoveRunning}
-	slowDisk = Option{"slow-disks", moves.SlowSync}
-	throttle = Option{"rate-limits", moves.LimitRate}
+	Removals = Option{Name: "removals", Fault: moves.Remove}
+	restarts = Option{Name: "restarts", Fault: moves.Kill}
+	learners = Option{Name: "learners", Fault: moves.AddLearner}
+	lingers  = Option{Name: "running-removed", Fault: moves.RemoveRunning}
+	slowDisk = Option{Name: "slow-disks", Fault: moves.SlowSync}
+	throttle = Option{Name: "rate-limits", Fault: moves.LimitRate}
+
+	bareQuorum     = Option{Name: "bare-quorum", Fault: moves.Reset}
+	slowGoroutines = Option{Name: "slow-goroutines", Fault: moves.DelayGoroutines}
+	// Hardships are the options of every cell that only some of its tests should have, because they hide other bugs.
+	Hardships = []Option{bareQuorum, slowGoroutines}
 )
+
+// AllOptions returns the options, the overlaps and the hardships of the cell.
+func (c Cell) AllOptions() []Option { return slices.Concat(c.Options, c.Overlaps, Hardships) }
 
 // procedure is a long procedure between a leader and one other node.
 type procedure struct {
@@ -57,6 +69,7 @@ type procedure struct {
 	stages    []stage
 	faults    []moves.Kind
 	options   []Option
+	overlaps  []overlap
 	minNodes  int
 	snapshots bool
 	catchesUp bool
@@ -68,7 +81,9 @@ type stage struct {
 	name string
 	when string // completes "The cluster survives a new leader"
 	// reach leads a scene to the stage, and calls [scene.interrupt] there.
-	reach    func(*scene)
+	reach func(*scene)
+	// reachFor replaces reach for some interruptions, by their names.
+	reachFor map[string]func(*scene)
 	faults   []moves.Kind
 	keepsLog bool
 	likely   []string // the names of the interruptions for [Cell].IsLikely
@@ -103,9 +118,15 @@ func newCell(p procedure, st stage, by interruption) Cell {
 	if c.IsLikely {
 		c.Repeats = st.repeats
 	}
+	c.Overlaps = lists.Map(p.overlaps, func(o overlap) Option { return o.Option })
+	reach, isSpecial := st.reachFor[by.name]
+	if !isSpecial {
+		reach = st.reach
+	}
 	c.Play = func(s *moves.Player) {
-		sc := newScene(s, by)
-		st.reach(sc)
+		sc := newScene(s, by, p.overlaps)
+		defer sc.completeProposal()
+		reach(sc)
 		sc.exposeInvolved()
 	}
 	return c

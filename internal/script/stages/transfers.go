@@ -3,7 +3,7 @@ package stages
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
 var transfer = procedure{
-	name: "transfer", minNodes: 3, faults: []moves.Kind{moves.Transfer},
+	name: "transfer", minNodes: 3, faults: []moves.Kind{moves.Transfer}, overlaps: overlapsOfOthers,
 	stages: []stage{
 		{
 			name: "waiting", when: "while a transfer waits for the node to catch up", reach: transferWaiting,

@@ -1,0 +1,158 @@
+package stages
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Most systems test each procedure alone, so many bugs need two at once. One of the two is always a change of the
+// members, because that changes what all others rest on. A restart needs no row here, since it is an interruption.
+
+// overlap is a second procedure, which a test has if it has the option.
+type overlap struct {
+	Option
+	begin func(*scene) // is called at the stage of the first procedure, just before the interruption; it may be nil
+}
+
+var (
+	withRemoval = overlap{
+		Option{Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4},
+		func(sc *scene) { sc.overlapWithChange(moves.Remove) },
+	}
+	withDemotion = overlap{
+		Option{Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4},
+		func(sc *scene) { sc.overlapWithChange(moves.Demote) },
+	}
+	// The node learns of its demotion only when it catches up: see [scene.missDemotion].
+	withMissedDemotion = overlap{Option: Option{Name: "missed-demotion", Fault: moves.Demote, MinNodes: 4}}
+	// The absent side misses a backlog, so that a snapshot brings it the change: see [scene.missedChanges].
+	withSnapshot = overlap{Option: Option{Name: "overlapping-snapshot", Fault: moves.Partition, Snapshots: true}}
+	withTransfer = overlap{Option{Name: "overlapping-transfer", Fault: moves.Transfer}, (*scene).overlapWithTransfer}
+	// Both changes must leave three voters.
+	withSecondChange = overlap{
+		Option{Name: "second-change", Fault: moves.RemoveRunning, MinNodes: 5}, (*scene).overlapWithRemoval,
+	}
+)
+
+// The overlaps of a change of the members, of a procedure in which the node catches up, and of any other one.
+var (
+	overlapsOfChange  = []overlap{withSnapshot, withTransfer, withSecondChange}
+	overlapsOfCatchUp = []overlap{withRemoval, withDemotion, withMissedDemotion}
+	overlapsOfOthers  = []overlap{withRemoval, withDemotion}
+)
+
+// chooseOverlap returns the first of some overlaps that the test has; the zero one if it has none.
+func chooseOverlap(s *moves.Player, overlaps []overlap) overlap {
+	for _, o := range overlaps {
+		if s.HasOption(o.Name) && len(s.Others()) >= o.MinNodes {
+			return o
+		}
+	}
+	return overlap{}
+}
+
+// beginOverlap begins the second procedure, unless an earlier interruption of the attempt has. Nobody knows afterwards
+// who leads or votes, until the changes are settled.
+func (sc *scene) beginOverlap() {
+	begin := sc.overlap.begin
+	if begin == nil {
+		return
+	}
+	sc.overlap.begin = nil
+	sc.mustServe = false
+	sc.isQuorumUnknown = true
+	begin(sc)
+}
+
+// overlapWithChange takes the vote from the node or from a bystander. The interruption strikes when that is requested,
+// or when it is replicated but not committed.
+func (sc *scene) overlapWithChange(kind moves.Kind) {
+	sc.change = &memberChange{member: pick(sc, sc.node, sc.lastBystander()), kind: kind}
+	isCommitHeld := !sc.oneIn(3)
+	sc.requestChangeAfter(repeated, func() {
+		if isCommitHeld {
+			sc.hold(sc.Others(sc.leader), only(sc.leader))
+		}
+	})
+	sc.Wait(0.1) // for the followers to get the entry
+}
+
+func (sc *scene) overlapWithTransfer() {
+	sc.Transfer(pick(sc, sc.node, sc.bystander()), 1)
+	sc.Wait(0.1) // for the request to arrive
+}
+
+// overlapWithRemoval asks the leader directly, because the nemesis makes one change after the other.
+func (sc *scene) overlapWithRemoval() {
+	sc.proposed = sc.lastBystander()
+	sc.Propose(sc.proposals, sc.proposed)
+}
+
+// completeProposal makes the second change, which may or may not have taken effect.
+func (sc *scene) completeProposal() {
+	if sc.proposed != "" {
+		sc.CompleteProposals(sc.proposals)
+		sc.nonvoters = append(sc.nonvoters, sc.proposed)
+		sc.proposed = ""
+	}
+}
+
+// missDemotion demotes the absent node, if the test has that overlap. Some systems refuse that while a node is down.
+func (sc *scene) missDemotion() {
+	if sc.overlap.Name != withMissedDemotion.Name {
+		return
+	}
+	sc.change = &memberChange{member: sc.node, kind: moves.Demote}
+	sc.mustServe = false
+	sc.isQuorumUnknown = true
+	sc.requestChange(serveLimit)
+	sc.Expect(sc.Settle(sc.change.request), "%s could not be demoted while it was absent", sc.node)
+}
+
+// loseMember removes a node that has no part in the procedure, unless another change is to overlap with that.
+func (sc *scene) loseMember(leader string) {
+	if len(sc.nodes) <= 3 || !sc.May(moves.Remove) || sc.overlap.Name != "" {
+		return
+	}
+	bystanders := schedule.Without(sc.nodes, []string{leader, sc.leader, sc.node})
+	leaving := bystanders[len(bystanders)-1]
+	if sc.Settle(sc.Request(moves.Remove, leaving, serveLimit)) {
+		sc.nonvoters = append(sc.nonvoters, leaving)
+	}
+}
+
+// lastBystander returns another node than [scene.bystander], in a cluster of four nodes or more.
+func (sc *scene) lastBystander() string {
+	others := sc.Others(sc.leader, sc.node)
+	return others[len(others)-1]
+}
+
+// missedChanges returns how many changes an absent node misses: one of some numbers, or enough for a snapshot.
+func (sc *scene) missedChanges(counts ...int) int {
+	count := pick(sc, counts...)
+	if sc.overlap.Name == withSnapshot.Name {
+		return backlog
+	}
+	return count
+}
+
+// reunite connects all nodes again, and ends a pause. With the option, the side that was struck first meets only a bare
+// quorum without the leader, which must elect one although its nodes have different terms. A leader that reached that
+// side would tell it the term, and so hide that the nodes cannot agree on one by themselves.
+func (sc *scene) reunite(pause *moves.Fault) {
+	struck := sc.struck()
+	isSure := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.brakes) == 0
+	if sc.HasOption(bareQuorum.Name) && isSure && !sc.hasMetBareQuorum {
+		sc.hasMetBareQuorum = true
+		voters := sc.voters(struck)
+		followers := slices.DeleteFunc(slices.Clone(voters), sc.Leads)
+		quorum := sc.quorumOf(struck, append(followers, voters...))
+		sc.ConnectAndReset(quorum...)
+		sc.End(pause)
+		sc.Need(struck, quorum...)
+		sc.successor = ""
+	}
+	sc.Connect(sc.nodes...)
+}
