@@ -15,14 +15,21 @@ known:
   - name: hashicorp/raft 697, the same snapshot for ever
     kind: outage
     log: '(Installed remote snapshot\n(.*\n){0,3}.*failed to get previous log(.*\n){1,20}.*){10}'
+  - name: a replaced entry that a later leader sends as committed
+    kind: invariant-I8
+    match: committed another entry
+    log: '(?s)Installed remote snapshot.*entering leader state.*failed to get log'
   - name: a candidate that keeps its leader
     kind: outage
     log: '(since we have a leader(.*\n){1,40}.*Election timeout reached(.*\n){1,40}.*){5}'
   - name: a new voter that cannot be elected
     kind: outage
-    log: '(since node is not (in configuration|a voter)(.*\n){1,40}.*Election timeout reached(.*\n){1,40}.*){5}'
+    log: '(since node is not (in configuration|a voter)(.*\n){1,40}.*(Election|heartbeat) timeout reached(.*\n){1,40}.*){5}'
   - name: a falling term
     kind: invariant-I5
+    log: 'the terms \d+ and \d+ are stored in a race'
+  - name: a second vote after a falling term
+    kind: invariant-I2
     log: 'the terms \d+ and \d+ are stored in a race'
   - name: two leaders after a new member has got an old address
     kind: two-leaders
