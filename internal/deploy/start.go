@@ -98,6 +98,10 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 		// The line is only for the verdict, because the progress masks no passwords.
 		line := phases.DescribeCommandLine(exit.node, firstArgv[exit.node])
 		d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
+		if d.plan.Spec != nil && d.Can.StartAfter == "" && exit.node != d.Cluster.Nodes()[0] && !alike {
+			d.record.Note("all nodes were started at once; if %s needs a running cluster to join, add start-after: "+
+				"serving to the system file", exit.node)
+		}
 		return d.explainExit(context.WithoutCancel(ctx), exit)
 	case <-d.stopped:
 		cancel()
@@ -140,10 +144,6 @@ func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
 	cause, crash := checkers.CauseOf(e.exit.Tail)
 	if d.plan.Spec != nil && d.Can.Ready == nil && crash && d.Phases.WasReached(e.node) {
 		d.record.Note("%s", phases.ReadyAdvice)
-	}
-	if d.plan.Spec != nil && d.Can.StartAfter == "" && e.node != d.Cluster.Nodes()[0] {
-		d.record.Note("all nodes were started at once; if %s needs a running cluster to join, add start-after: serving "+
-			"to the system file", e.node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
