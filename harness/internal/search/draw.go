@@ -120,8 +120,8 @@ const (
 	groupsAt        = 3
 )
 
-// hasAbsences reports whether a node is to miss changes in the next test, and to lead afterwards. Without snapshots or
-// changes of the members it would only get entries, which the other tests cover.
+// hasAbsences reports whether an absent node is to miss many changes in the next test. Without snapshots or changes of
+// the members it would only get entries, which the other tests cover.
 func (s *search) hasAbsences() bool {
 	remove, _ := schedule.Named("remove")
 	hasSnapshots := slices.ContainsFunc(s.system.Settings, func(own explore.Setting) bool { return own.Low != "" })

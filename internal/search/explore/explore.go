@@ -61,7 +61,7 @@ type System struct {
 
 	// Covered says how often each fault has taken effect in the search, which prefers the rare ones. Nil: it does not.
 	Covered map[string]int
-	// WantsAbsences asks for a test in which one node after the other misses changes, and leads afterwards. It needs
+	// WantsAbsences asks for a test in which an absent node misses deletes, and needs a snapshot. It needs
 	// AwaitsRecovery and three nodes.
 	WantsAbsences bool
 
@@ -169,7 +169,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 		return t
 	case isFree && system.WantsAbsences && faults.drawAbsences(&t, fixed, seed):
 	case isFree && system.AwaitsRecovery && inTurn(seed, []bool{false, true}):
-		faults.drawRounds(&t, fixed, seed, faults.round)
+		faults.drawRounds(&t, fixed, seed)
 	default:
 		faults.drawLanes(&t, fixed, seed)
 	}
@@ -218,9 +218,9 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.ProbeEachNode = t.ProbeEachNode || f.chance(weights.probeEachNode)
 	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
 	switch kind := f.IntN(weights.endings); {
-	case kind < weights.deposing:
-		f.deposeLeaders(t, fixed)
-	case kind < weights.deposing+weights.lasting && f.system.ServeWithin > 0:
+	case kind < weights.waiting:
+		f.letClientsWait(t, fixed)
+	case kind < weights.waiting+weights.lasting && f.system.ServeWithin > 0:
 		f.addLasting(t, f.overtime(t))
 	}
 }

@@ -172,11 +172,8 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 	}
 }
 
-func TestInSomeTestsClientsWaitWhileLeadersComeAndGo(t *testing.T) {
-	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool {
-		return test.OpTimeout >= 6*time.Second &&
-			!slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.Target != schedule.Leader })
-	})
+func TestInSomeTestsClientsWaitThroughSeveralElections(t *testing.T) {
+	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool { return test.OpTimeout >= 6*time.Second })
 	if len(waiting) < 10 || len(waiting) > 40 {
 		t.Errorf("%d of 200 tests", len(waiting))
 	}

@@ -13,7 +13,7 @@ import (
 // drawRounds gives a test rounds of a few overlapping faults, each of which begins when the cluster has recovered from
 // the one before. Lanes repeat a few faults, and the next election or restart repairs a node that they have left stuck.
 // Rounds try many combinations, and end the faults at the first one from which a node does not recover.
-func (f *faults) drawRounds(t *Test, fixed Test, seed uint64, nextRound func() []schedule.Step) {
+func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	sizes := weights.nodesOfRounds
 	if !slices.ContainsFunc(f.templates, template.endsProcess) {
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
@@ -39,7 +39,7 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64, nextRound func() [
 
 	t.Schedule = schedule.Schedule{Seed: seed}
 	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
-		round := nextRound()
+		round := f.round()
 		if races {
 			round = f.withRaces(round)
 		}

@@ -19,7 +19,8 @@ func hasRounds(test Test) bool {
 
 // withoutChangeOfThree returns the steps as they were before [faults.changeOneOfThree].
 func withoutChangeOfThree(steps []schedule.Step) []schedule.Step {
-	steps = slices.DeleteFunc(slices.Clone(steps), func(s schedule.Step) bool { return leavesTwoVoters(s) || isJoin(s) })
+	isAdded := func(s schedule.Step) bool { return leavesTwoVoters(s) || isJoin(s) || s.DelaysGoroutines() }
+	steps = slices.DeleteFunc(slices.Clone(steps), isAdded)
 	if len(steps) > 0 {
 		steps[0].AfterRecovery = false
 	}

@@ -20,27 +20,6 @@ func (f *faults) letClientsWait(t *Test, fixed Test) {
 	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, keys))
 }
 
-// deposeLeaders lets the clients wait. Unless the user has named faults, the schedule then only takes one leader after
-// the other away.
-func (f *faults) deposeLeaders(t *Test, fixed Test) {
-	f.letClientsWait(t, fixed)
-	templates := lists.Filter(f.templates, func(c template) bool { // a kill would end the requests
-		return c.Target == schedule.Leader && c.about.Name != "kill" && f.leavesQuorum(c)
-	})
-	if len(templates) == 0 || len(f.named) > 0 || f.corrupts {
-		return
-	}
-	t.Schedule.Steps = nil
-	for at := min(f.election, f.timeLimit/10); at < f.until && len(t.Schedule.Steps) < maxTimedSteps; {
-		step := pick(f.dice, templates).step()
-		step.At = at
-		step.Duration = min(f.duration(f.election, 2*f.election), f.until-at)
-		step.Entry, step.Lane = f.entry, 1
-		t.Schedule.Steps = append(t.Schedule.Steps, step)
-		at += step.Duration + f.duration(f.election/8, f.election)
-	}
-}
-
 // overtime returns for how long a fault must be able to last, so that it shows whether the remaining quorum is stuck.
 func (f *faults) overtime(t *Test) time.Duration {
 	return cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout)

@@ -23,8 +23,8 @@ var weights = struct {
 	atBusiest                                     odds
 	rarestEvent                                   int
 
-	endings, deposing, lasting int
-	lastingWithoutPartition    odds
+	endings, waiting, lasting int
+	lastingWithoutPartition   odds
 
 	emergency, restartAfterEmergency odds
 	backlog, watchesInBacklog        odds
@@ -36,9 +36,7 @@ var weights = struct {
 	join, joinAsLearner, promotion     odds
 
 	nodesOfAbsences, nodesOfChanges, operationsPerElection []int
-	registersInAbsences, shortAbsence, missedChange        odds
-	slowReturn, interruptedReturn, interruptionAtNode      odds
-	restartAfterReturn, leadAfterReturn, leadByTransfer    odds
+	registersInAbsences                                    odds
 
 	faultsOfRound                                      []int
 	scenarioAsRound, sameNode, anyTemplate, asOperator odds
@@ -111,11 +109,11 @@ var weights = struct {
 	// Rare events mark code that seldom runs.
 	rarestEvent: 4,
 
-	// How a test with lanes ends. Of this many, some only depose leaders, and some have a last fault that lasts until a
-	// write succeeds, which costs time only if the system is stuck.
-	endings:  8,
-	deposing: 1,
-	lasting:  4,
+	// How a test with lanes ends. Of this many, some have clients that wait through elections, and some have a last fault
+	// that lasts until a write succeeds, which costs time only if the system is stuck.
+	endings: 8,
+	waiting: 1,
+	lasting: 4,
 	// Partitions have more templates than the other faults together.
 	lastingWithoutPartition: odds{1, 2},
 
@@ -154,18 +152,6 @@ var weights = struct {
 	operationsPerElection: []int{16, 16, 32, 32, 64},
 	// Only registers are deleted. The other workloads show a change that is applied twice.
 	registersInAbsences: odds{1, 2},
-	// The node then misses only the entries around one compaction.
-	shortAbsence: odds{1, 5},
-	missedChange: odds{1, 2},
-	// A delay stretches the transfer of a snapshot, so that the interruption meets it.
-	slowReturn:         odds{1, 3},
-	interruptedReturn:  odds{2, 3},
-	interruptionAtNode: odds{1, 2},
-	// A restart shows what the node has stored, but repairs what is wrong only in its memory.
-	restartAfterReturn: odds{1, 3},
-	// A new leader repairs a node that its predecessor has left stuck, so some rounds keep theirs.
-	leadAfterReturn: odds{3, 4},
-	leadByTransfer:  odds{3, 4},
 
 	// Rounds. Most bugs need two faults, and many need both on one node.
 	faultsOfRound:   []int{1, 2, 2, 2, 3},

@@ -1,0 +1,28 @@
+package explore
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestSomeTestsDelayGoroutinesThroughoutIfTheSystemHidesRaces(t *testing.T) {
+	delayed := func(system System, fixed Test) []Test {
+		return lists.Filter(drawn(system, fixed), func(test Test) bool {
+			return slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool {
+				return s.DelaysGoroutines() && s.At == 0 && s.Duration == test.TimeLimit
+			})
+		})
+	}
+	if tests := delayed(System{HidesRaces: true}, Test{}); len(tests) < 25 || len(tests) > 75 {
+		t.Errorf("%d of 200 tests have delays", len(tests))
+	}
+	if tests := delayed(System{}, Test{}); len(tests) > 0 {
+		t.Errorf("%d tests of real processes have delays", len(tests))
+	}
+	if tests := delayed(System{HidesRaces: true}, Test{Nemesis: []string{"kill"}}); len(tests) > 0 {
+		t.Errorf("%d tests have delays, although only kills were named", len(tests))
+	}
+}
