@@ -84,18 +84,21 @@ func (sc *scene) overlapWithTransfer() {
 	sc.Wait(0.1) // for the request to arrive
 }
 
-// overlapWithRemoval asks the leader directly, because the nemesis makes one change after the other.
+// overlapWithRemoval asks the leader directly, because the nemesis makes one change after the other. The node is
+// paused meanwhile. It could otherwise learn of its removal and exit, which only a step of the nemesis excuses.
 func (sc *scene) overlapWithRemoval() {
-	sc.proposed = sc.lastBystander()
-	sc.Propose(sc.proposals, sc.proposed)
+	leaving := sc.lastBystander()
+	sc.leavingPause = sc.Inject(moves.Pause, leaving)
+	sc.nonvoters = append(sc.nonvoters, leaving)
+	sc.Propose(sc.proposals, leaving)
 }
 
 // completeProposal makes the second change, which may or may not have taken effect.
 func (sc *scene) completeProposal() {
-	if sc.proposed != "" {
+	if pause := sc.leavingPause; pause != nil {
+		sc.leavingPause = nil
 		sc.CompleteProposals(sc.proposals)
-		sc.nonvoters = append(sc.nonvoters, sc.proposed)
-		sc.proposed = ""
+		sc.End(pause)
 	}
 }
 

@@ -42,7 +42,8 @@ type scene struct {
 	change    *memberChange // that is interrupted, or nil
 	loss      lossOfChange
 	proposals *moves.Proposals // for a second change
-	proposed  string           // the node whose removal that is, until it is complete
+	// leavingPause holds the node whose removal that is, until it is complete.
+	leavingPause *moves.Fault
 	// isQuorumUnknown says that a second procedure may have changed who leads or votes.
 	isQuorumUnknown  bool
 	hasMetBareQuorum bool
