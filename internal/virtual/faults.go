@@ -12,7 +12,8 @@ import (
 // abilities are those that the cluster of package simulator has with every system.
 var abilities = faultspec.Simulated(append([]string{
 	faultspec.CutResets, faultspec.PacketGarble, faultspec.Holds, faultspec.WallClock, faultspec.TimeoutClock,
-	faultspec.LimitCPU, faultspec.Goroutines, faultspec.Disks, faultspec.KillPoints, faultspec.DataFiles, faultspec.BitFlips,
+	faultspec.LimitCPU, faultspec.Goroutines, faultspec.Disks, faultspec.KillPoints, faultspec.DataFiles,
+	faultspec.BitFlips,
 }, faultspec.PacketShapes...)...)
 
 // Simulates reports whether a fault exists in virtual time, for a system that has what it needs.

@@ -10,8 +10,8 @@ import (
 // Script returns the script of the schedule, or nil.
 func (n *Nemesis) Script() *schedule.Script { return n.script }
 
-// Perform adds a valid step, such as one of a script, which is due now. listen gets each of its events. The result makes
-// the end of the step due. After both calls the time of [Nemesis.Next] has changed.
+// Perform adds a valid step, such as one of a script, which is due now. listen gets each of its events. The result
+// makes the end of the step due. After both calls the time of [Nemesis.Next] has changed.
 func (n *Nemesis) Perform(
 	now time.Duration, given schedule.Step, listen func(histories.Event),
 ) (end func(now time.Duration)) {

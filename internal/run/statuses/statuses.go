@@ -60,7 +60,7 @@ type commit struct {
 	after, seenAt time.Duration
 }
 
-// maxCommits is the number of commits that are compared with each status. Under load the latest one is too new for that.
+// maxCommits is how many commits are compared with each status. Under load the latest one is too new for that.
 const maxCommits = 16
 
 // NewWatcher returns a watcher of a cluster that has had no fault.

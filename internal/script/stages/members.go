@@ -295,7 +295,8 @@ func newMemberUnknown(sc *scene) {
 func (sc *scene) rejoin() {
 	c := sc.change
 	hasTakenEffect := func() bool { return sc.TookEffect(sc.change.request).IsSeen() }
-	if c == nil || sc.isQuorumUnknown || !c.isRemoval() || c.member != sc.node || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
+	removesNode := c != nil && c.isRemoval() && c.member == sc.node
+	if !removesNode || sc.isQuorumUnknown || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
 		return
 	}
 	sc.change = &memberChange{member: c.member, kind: sc.wayToJoin(), removal: c.request}

@@ -170,7 +170,7 @@ func (m *member) link(other *member) {
 // name returns the name of the member in a trace.
 func (m *member) name() string { return fmt.Sprintf("%s#%d", m.node, m.number) }
 
-// endOf returns the end of a log, or else its snapshot, because hashicorp/raft keeps the entries that conflict with one.
+// endOf returns the end of a log, or else its snapshot, because hashicorp/raft keeps entries that conflict with one.
 func (g *group) endOf(last, snapshot observed.Position) observed.Position {
 	if snapshot.Index <= g.initial.Index || g.contains(last, snapshot) {
 		return last
