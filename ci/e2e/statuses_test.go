@@ -10,7 +10,7 @@ import (
 
 func TestTheStatusesShowACommitWithoutAQuorum(t *testing.T) {
 	testenv.Long(t)
-	commitsAlone := [2]string{"self.match.values()])[-self.quorum]", "self.match.values()])[-1]"}
+	halfCommits := [2]string{"self.match.values()])[-self.quorum]", "self.match.values()])[1 - self.quorum]"}
 	// Such a node seems to lack what its leader has committed, although it has acknowledged that.
 	lastIsApplied := [2]string{`"last": self.log.last(), "commit"`, `"last": self.applied, "commit"`}
 	for name, c := range map[string]struct {
@@ -18,14 +18,14 @@ func TestTheStatusesShowACommitWithoutAQuorum(t *testing.T) {
 		verdict, says string
 	}{
 		"correct":                  {nil, "valid", "statuses show no commit without a quorum"},
-		"a leader commits alone":   {[][2]string{commitsAlone}, "invalid", "no majority of the voters had it"},
-		"last has another meaning": {[][2]string{commitsAlone, lastIsApplied}, "valid", "may mean something else"},
+		"half of the nodes commit": {[][2]string{halfCommits}, "invalid", "no majority of the voters had it"},
+		"last has another meaning": {[][2]string{halfCommits, lastIsApplied}, "valid", "may mean something else"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			faults := filepath.Join(t.TempDir(), "faults.yaml")
-			write(t, faults, "steps: [{at: 1s, duration: 2s, fault: partition, target: leader, params: {kind: isolate}}]")
-			run := newLightRun(t, "--system", tutorialRaft(t, c.edits...), "--nodes=3", "--schedule", faults,
+			write(t, faults, "steps: [{at: 1s, duration: 2s, fault: partition, target: all, params: {kind: halves}}]")
+			run := newLightRun(t, "--system", tutorialRaft(t, c.edits...), "--nodes=4", "--schedule", faults,
 				"--time-limit=5s", "--stop-on-violation=false")
 			run.run(t)
 			for _, result := range readVerdict(t, run.runDir(t)).Results {

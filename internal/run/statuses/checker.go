@@ -78,6 +78,7 @@ func (Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		return skipped
 	case watch.Error != "":
 		skipped.Summary = checkers.NotChecked + Misread(run.History)
+		skipped.Advice = "`last` and `commit` with their meaning in the Raft paper, but " + watch.Error
 		return skipped
 	case suspicion == nil:
 		summary := fmt.Sprintf("%d statuses show no commit without a quorum, no dropped entry and no leader without a vote",
