@@ -301,7 +301,9 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 
 // DelaysGoroutines reports whether the step lets one kind of goroutine fall behind. Such a step often lasts for a whole
 // test, so [Step].AfterRecovery does not wait for its end.
-func (s Step) DelaysGoroutines() bool { return s.Fault == "cpu" && Params(s.Params).Duration("delay") > 0 }
+func (s Step) DelaysGoroutines() bool {
+	return s.Fault == "cpu" && Params(s.Params).Duration("delay") > 0
+}
 
 // Needs reports whether a step needs an ability, or a fault that the random parts may choose.
 func (s Schedule) Needs(ability string) bool {
