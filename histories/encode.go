@@ -186,8 +186,13 @@ func (s *Status) appendFields(b []byte) []byte {
 	b = appendText(b, `,"leader":`, s.Leader)
 	b = appendNumber(b, `,"commit":`, s.Commit)
 	b = appendNumber(b, `,"applied":`, s.Applied)
+	b = appendNumber(b, `,"last":`, s.Last)
+	b = appendNumber(b, `,"snapshot":`, s.Snapshot)
 	if s.Loose {
 		b = append(b, `,"loose":true`...)
+	}
+	if s.AppliedTerm {
+		b = append(b, `,"appliedTerm":true`...)
 	}
 	return appendNumber(b, `,"generation":`, s.Generation)
 }

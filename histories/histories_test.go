@@ -62,6 +62,7 @@ func drawEvent(t *rapid.T) Event {
 		e.Status = &Status{
 			Up: rapid.Bool().Draw(t, "up"), ID: n.Draw(t, "id"), Term: n.Draw(t, "term"), Role: text.Draw(t, "role"),
 			Leader: text.Draw(t, "leader"), Commit: n.Draw(t, "commit"), Applied: n.Draw(t, "applied"), Loose: rapid.Bool().Draw(t, "loose"),
+			Last: n.Draw(t, "last"), Snapshot: n.Draw(t, "snapshot"), AppliedTerm: rapid.Bool().Draw(t, "applied term"),
 		}
 	}
 	if rapid.Bool().Draw(t, "has state") {
