@@ -1,11 +1,12 @@
 known:
   - name: etcd 20426, a snapshot that is behind its database
     kind: crash
-    match: "consistent_index isn't equal to snapshot index"
+    match: "consistent_index isn't equal to snapshot index|execute job failed" # the second is the panic that follows
+    log: "consistent_index isn't equal to snapshot index"
   - name: a member that never starts again after two snapshots
     kind: crash
     match: 'state.commit \d+ is out of range|wal: slice bounds out of range'
   - name: a member that loses a snapshot at a power failure
     kind: any
     fault: power-failure
-    log: 'closed old backend file(.*\n){1,60}.*Skipping snapshot backend'
+    log: 'closed old backend file(.*\n){1,150}.*Skipping snapshot backend'
