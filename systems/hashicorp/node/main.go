@@ -173,5 +173,6 @@ func (s *server) start(c config) error {
 	s.transport = &watchedTransport{NetworkTransport: transport}
 	terms := &watchedTerms{StableStore: logs, isNew: s.isNew}
 	s.raft, err = raft.NewRaft(settings, state, s.logs, terms, s.snapshots, s.transport)
+	s.state.logs.Store(&s.logs)
 	return err
 }

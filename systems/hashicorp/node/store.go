@@ -14,6 +14,7 @@ type machine struct {
 	*store.Store
 	stalls  *store.Stalls
 	members atomic.Pointer[store.Members] // nil before the first entry with members is applied
+	logs    atomic.Pointer[raft.LogStore] // nil until the library has restored the state of its start
 }
 
 // Apply applies an entry.
@@ -67,6 +68,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 		return err
 	}
 	defer m.logRollback(m.Applied())
+	defer m.logLaterMembers()
 	return m.Store.Restore(data)
 }
 

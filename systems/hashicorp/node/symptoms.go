@@ -125,6 +125,22 @@ func (m *machine) logRollback(before uint64) {
 	}
 }
 
+// logLaterMembers logs if the log has a configuration after the snapshot that has just been installed. The library
+// then goes back to the configuration of the snapshot.
+func (m *machine) logLaterMembers() {
+	logs := m.logs.Load()
+	if logs == nil {
+		return
+	}
+	var entry raft.Log
+	for index := m.Applied() + 1; (*logs).GetLog(index, &entry) == nil; index++ {
+		if entry.Type == raft.LogConfiguration {
+			log.Printf("a snapshot is older than the configuration of entry %d", index)
+			return
+		}
+	}
+}
+
 // isNew reports whether the node has neither an entry nor a command from a snapshot.
 func (s *server) isNew() bool {
 	last, err := s.logs.LastIndex()

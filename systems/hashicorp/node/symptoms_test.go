@@ -36,3 +36,22 @@ func TestASymptomIsLoggedOnlyIfItOccurs(t *testing.T) {
 		t.Errorf("with two symptoms: %s", &logged)
 	}
 }
+
+func TestASnapshotIsLoggedOnlyIfTheLogHasALaterConfiguration(t *testing.T) {
+	defer log.SetOutput(os.Stderr)
+	for kind, wantsLine := range map[raft.LogType]bool{raft.LogCommand: false, raft.LogConfiguration: true} {
+		var logged strings.Builder
+		log.SetOutput(&logged)
+		var logs raft.LogStore = raft.NewInmemStore()
+		if err := logs.StoreLogs([]*raft.Log{{Index: 7, Type: raft.LogConfiguration}, {Index: 8, Type: kind}}); err != nil {
+			t.Fatal(err)
+		}
+		state := &machine{Store: store.New()}
+		state.Store.Apply(7, []byte(`{}`))
+		state.logs.Store(&logs)
+		state.logLaterMembers()
+		if hasLine := logged.Len() > 0; hasLine != wantsLine {
+			t.Errorf("after an entry of the type %s: %q", kind, &logged)
+		}
+	}
+}

@@ -17,7 +17,6 @@ known:
     log: '(Installed remote snapshot\n(.*\n){0,3}.*failed to get previous log(.*\n){1,20}.*){10}'
   - name: a replaced entry that a later leader sends as committed
     kind: invariant-I8
-    match: committed another entry
     log: '(?s)Installed remote snapshot.*entering leader state.*failed to get log'
   - name: a candidate that keeps its leader
     kind: outage
@@ -40,6 +39,9 @@ known:
   - name: a late snapshot that replaces a newer state
     kind: any
     log: 'a snapshot took the state machine back'
+  - name: a late snapshot that replaces a newer configuration
+    kind: invariant-I15
+    log: 'a snapshot is older than the configuration of entry'
   - name: an unfinished snapshot that blocks its receiver
     kind: outage
     log: 'ignoring installSnapshot request with older term|network transfer progress: .*percent-complete="\d?\d\.'
