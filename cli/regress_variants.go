@@ -22,8 +22,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// The variants of a saved test are counted and not timed, so that a slow machine finds the same bugs. A real run has
-// never repeated exactly, so a new version changes less for it, and it takes a hundred times as long.
+// The variants of a saved test are counted, so that a slow machine finds the same bugs unless their budget ends first.
+// A real run has never repeated exactly, so a new version changes less for it, and it takes a hundred times as long.
 const (
 	virtualVariants = 150
 	realVariants    = 12
