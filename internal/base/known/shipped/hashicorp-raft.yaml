@@ -27,8 +27,8 @@ known:
   - name: a falling term
     kind: invariant-I5
     log: 'the terms \d+ and \d+ are stored in a race'
-  - name: a second vote after a falling term
-    kind: invariant-I2
+  - name: what follows from a falling term, such as a second vote
+    kind: any
     log: 'the terms \d+ and \d+ are stored in a race'
   - name: two leaders after a new member has got an old address
     kind: two-leaders
@@ -48,3 +48,6 @@ known:
   - name: a leader that does not campaign after its uncommitted removal
     kind: outage
     log: '(?s)command=(RemoveServer|DemoteVoter).*not triggering a leader election'
+  - name: a configuration that is used although it could not be stored
+    kind: any
+    log: 'updating configuration: .*\n(.*\n){0,3}.*failed to commit logs'
