@@ -1,7 +1,9 @@
 known:
   - name: etcd 20426, a snapshot that is behind its database
     kind: crash
-    match: "consistent_index isn't equal to snapshot index|execute job failed" # the second is the panic that follows
+    match: "consistent_index isn't equal to snapshot index"
+  - name: etcd 20426, the panic that follows its assertion
+    kind: any
     log: "consistent_index isn't equal to snapshot index"
   - name: a member that never starts again after two snapshots
     kind: crash
