@@ -85,8 +85,11 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 	count(s.reach.sizes, plan.Nodes, true) // it serves, even if this run was too short for a verdict
 	operations := calm.operations()
 	measured := reports.Calibration{
-		Start: max(0, calm.took-lengthOf(calm.run.History)), Latency: operations.P50, LatencyP99: operations.P99,
+		Latency: operations.P50, LatencyP99: operations.P99,
 		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(), Durable: s.described.Durable,
+	}
+	if s.timing.wallClock { // the real time of a simulation says nothing about its timers
+		measured.Start = max(0, calm.took-lengthOf(calm.run.History))
 	}
 	serves(measured.Start)
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
@@ -191,7 +194,7 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 }
 
 // slowElection says why a measured election is suspicious; "" if it is not. The timeouts of a system are known from its
-// settings, or else from its start, which includes an election.
+// settings, or else from its start, which includes an election and is measured only in real time.
 func slowElection(measured reports.Calibration, settings []explore.Setting) string {
 	const factor, least = 5, 3 * time.Second
 	usual, what := measured.Start, "a whole start of the cluster, with its election, took"
@@ -201,7 +204,7 @@ func slowElection(measured reports.Calibration, settings []explore.Setting) stri
 			usual, what = 2*timeout, "twice its "+setting.Name+" is"
 		}
 	}
-	if measured.Election < max(factor*usual, least) {
+	if usual == 0 || measured.Election < max(factor*usual, least) {
 		return ""
 	}
 	return fmt.Sprintf("the system took %s to replace a paused leader, although %s %s. A candidate may wait for the "+

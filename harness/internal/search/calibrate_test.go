@@ -18,6 +18,8 @@ func TestAnElectionIsSlowOnlyIfItFarExceedsTheTimeoutsOfItsSystem(t *testing.T) 
 		{20 * time.Second, 10 * time.Second, "", false},
 		{20 * time.Second, 10 * time.Second, "300ms", true},
 		{20 * time.Second, time.Second, "10s", false},
+		{20 * time.Second, 0, "", false},
+		{20 * time.Second, 0, "300ms", true},
 		{2 * time.Second, 100 * time.Millisecond, "", false},
 	} {
 		settings := []explore.Setting{{Name: "election-timeout", Values: []string{c.timeout}}}
