@@ -11,4 +11,8 @@ known:
   - name: a member that loses a snapshot at a power failure
     kind: any
     fault: power-failure
-    log: 'closed old backend file(.*\n){1,150}.*Skipping snapshot backend'
+    log: 'closed old backend file(.*\n){1,300}.*Skipping snapshot backend'
+  - name: a member that loses a snapshot at a power failure after an fsync
+    kind: any
+    fault: kill-at
+    log: 'closed old backend file(.*\n){1,300}.*Skipping snapshot backend'
