@@ -33,7 +33,7 @@ const (
 	soleProcedure     = 3 // that a varied test has no second procedure
 	hardshipChance    = 3 // of each of [stages.Hardships] in a varied test
 	repetitionChance  = 3 // of a workload in which every repeated entry shows
-	largeValuesChance = 3 // that a snapshot has several chunks even if these are large
+	largeValuesChance = 3 // that a snapshot has several chunks, or that an entry exceeds the limit of a message
 	largeValueSize    = 1 << 10
 	// A stage that this many tests have not observed is probably invisible in the system, or does not occur.
 	unobservedTests = 3
@@ -182,7 +182,7 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 	if len(repeating) > 0 && oneIn(repetitionChance) {
 		t.plan.Workload = repeating[random.IntN(len(repeating))]
 	} else {
-		s.varyRegisters(&t.plan, rule.Cell.Snapshots && oneIn(largeValuesChance))
+		s.varyRegisters(&t.plan, (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance))
 	}
 	if t.options().Validate(t.plan) != nil { // the system or the user rules out one of these choices
 		t, _ = s.scriptTest(plain, seed)

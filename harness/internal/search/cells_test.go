@@ -127,6 +127,27 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 	}
 }
 
+func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
+	s := withCells(t, true)
+	s.system.MaxValueSize = 1 << 20
+	s.system.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
+	rule, _ := rules.Named("transfer.elected.new-leader")
+	large := 0
+	for seed := range uint64(40) {
+		plan := s.cellTest(rule, seed, true).plan
+		if plan.ValueSize == 0 {
+			continue
+		}
+		large++
+		if !slices.Contains(plan.Settings, "message-bytes=256") {
+			t.Errorf("the seed %d has large values without a snapshot or a low limit", seed)
+		}
+	}
+	if large == 0 {
+		t.Error("no test has large values")
+	}
+}
+
 func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 	s := withCells(t, true)
 	rule, _ := rules.Named("send-snapshot.sending.new-leader")
