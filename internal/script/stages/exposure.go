@@ -24,6 +24,8 @@ func (sc *scene) exposeInvolved() {
 	votes := !slices.Contains(sc.nonvoters, sc.change.member)
 	if sc.change.removal != nil && votes { // a new voter may need a cluster that serves in order to join
 		sc.restoreMembers()
+		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
+		sc.Watch(0.5, func() bool { return sc.Status(sc.change.member).Commit > 0 })
 	}
 	isLearner := sc.change.leavesLearner() && sc.TookEffect(sc.change.request).IsSeen()
 	if isLearner && sc.TryServe(serveLimit, sc.voters()...) != "" {
