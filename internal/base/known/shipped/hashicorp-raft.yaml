@@ -42,6 +42,9 @@ known:
   - name: a late snapshot that replaces a newer configuration
     kind: invariant-I15
     log: 'a snapshot is older than the configuration of entry'
+  - name: a late snapshot that removes later entries from a monotonic log
+    kind: any
+    log: 'removing all old logs from log store\n(.*\n){0,20}panic: log not found'
   - name: an unfinished snapshot that blocks its receiver
     kind: outage
     log: 'ignoring installSnapshot request with older term|network transfer progress: .*percent-complete="\d?\d\.'
