@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/capsize-raft/capsize/systems/library/store"
 
@@ -15,6 +16,8 @@ type machine struct {
 	stalls  *store.Stalls
 	members atomic.Pointer[store.Members] // nil before the first entry with members is applied
 	logs    atomic.Pointer[raft.LogStore] // nil until the library has restored the state of its start
+
+	taken, restored repetitions
 }
 
 // Apply applies an entry.
@@ -57,7 +60,8 @@ func membersOf(index uint64, c raft.Configuration) *store.Members {
 // Snapshot copies the store.
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	data, err := m.Store.Snapshot()
-	return snapshot{data, m.stalls}, err
+	applied := m.Applied()
+	return snapshot{machine: m, data: data, applied: applied, pause: m.taken.pauseFor(applied)}, err
 }
 
 // Restore replaces the store by a snapshot.
@@ -67,19 +71,24 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	defer m.logRollback(m.Applied())
-	defer m.logLaterMembers()
-	return m.Store.Restore(data)
+	before := m.Applied()
+	err = m.Store.Restore(data)
+	m.logLaterMembers()
+	m.logRollback(before)
+	time.Sleep(m.restored.pauseFor(m.Applied()))
+	return err
 }
 
 type snapshot struct {
-	data   []byte
-	stalls *store.Stalls
+	machine *machine
+	data    []byte
+	applied uint64        // the index of its last command
+	pause   time.Duration // see repetitions
 }
 
 // Persist writes a snapshot.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
-	s.stalls.Wait()
+	s.machine.stalls.Wait()
 	if _, err := sink.Write(s.data); err != nil {
 		_ = sink.Cancel() // the first error is returned
 		return err
@@ -87,5 +96,5 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// Release does nothing: a snapshot is a copy.
-func (snapshot) Release() {}
+// Release has nothing to free, because a snapshot is a copy. It delays the next one while that would be the same.
+func (s snapshot) Release() { s.machine.awaitCommand(s.applied, s.pause) }
