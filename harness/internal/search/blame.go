@@ -84,6 +84,7 @@ func (s *search) blame(f reports.Failure, script scriptFailure) *reports.Rule {
 	line := &s.result.Rules[i]
 	reach := script.reach
 	observeSituation(line, reach)
+	line.Story = nil // it may have held before a repetition failed
 	line.Report = f.Report
 	line.Result = reports.RuleViolated
 	line.Why = f.Title

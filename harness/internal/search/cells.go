@@ -128,9 +128,8 @@ func (s *search) startCell(ctx context.Context) bool {
 		return false
 	}
 	c.begun++
-	s.cellTests++
 	isVaried := c.begun > 1 || !c.Cell.IsLikely // the public bugs of a likely cell need nothing more
-	t := s.cellTest(c.Rule, s.Plan.Seed+firstCellSeed+s.cellTests*uint64(s.Shards)+uint64(s.Shard), isVaried)
+	t := s.cellTest(c.Rule, s.nextScriptSeed(), isVaried)
 	s.start(func() error {
 		o, err := s.runWithRetry(ctx, t)
 		if err == nil {
@@ -302,11 +301,7 @@ func (s *search) recordCell(c *cell, o *outcome) {
 		c.line.Add(reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.title()))})
 	}
 	s.mu.Unlock()
-	if o.decided() || o.hasFindings() {
-		s.record(o)
-	} else {
-		discard(o.run.Dir)
-	}
+	s.recordIfTested(o)
 }
 
 // leaveOutForwarding ends the tests of the cells whose followers must forward writes. The caller holds s.mu.

@@ -297,6 +297,7 @@ func (s *search) recordRule(it item, o *outcome) {
 		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
 	}
 	s.learnFrom(o, reach)
+	s.repeatIfHeld(it.Rule, line.Result)
 	switch {
 	case reach.Why == "" || o.hasFindings():
 		s.record(o)

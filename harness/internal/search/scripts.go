@@ -58,6 +58,21 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	return t, support
 }
 
+// nextScriptSeed returns the seed for the test of a cell or of a repeated rule. The caller holds s.mu.
+func (s *search) nextScriptSeed() uint64 {
+	s.scriptSeeds++
+	return s.Plan.Seed + firstCellSeed + s.scriptSeeds*uint64(s.Shards) + uint64(s.Shard)
+}
+
+// recordIfTested records the run of a script, unless it has neither a verdict nor a finding.
+func (s *search) recordIfTested(o *outcome) {
+	if o.decided() || o.hasFindings() {
+		s.record(o)
+	} else {
+		discard(o.run.Dir)
+	}
+}
+
 // scriptSettings returns the settings that suit a script, and the time of an election with them.
 func scriptSettings(rule rules.Rule, system explore.System) (settings []string, election time.Duration) {
 	election = system.Election

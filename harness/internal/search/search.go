@@ -94,8 +94,9 @@ type search struct {
 	outside  time.Duration   // the rest of their time: starting, stopping and judging
 	lastRun  string          // directory of the last run that was kept
 
-	cells     []*cell // that the search can test
-	cellTests uint64  // the number of their tests that have begun
+	cells       []*cell      // that the search can test
+	heldRules   []rules.Rule // in the order in which they are to be repeated
+	scriptSeeds uint64       // the number of seeds that the tests of both have used
 
 	withManyGroups time.Duration // the real time of the tests with more than fewGroups
 	hasExample     bool          // a valid test with drawn faults was kept
@@ -292,7 +293,7 @@ func (s *search) search(ctx context.Context) error {
 }
 
 // startDrawnTests starts one test after the other, until none is left or the next one could not end within the budget.
-// Every second one is that of a cell, if the search has any.
+// Every second one is that of a cell, if the search has any. Rules are repeated between them.
 func (s *search) startDrawnTests(ctx, budget context.Context) {
 	for begun := 0; s.Tests == 0 || begun < s.Tests; begun++ {
 		if !s.testers.await(budget) || s.left() <= s.meanOutside()+time.Second {
@@ -300,6 +301,9 @@ func (s *search) startDrawnTests(ctx, budget context.Context) {
 		}
 		if begun%2 == 0 || !s.startCell(budget) {
 			s.start(func() error { return s.testNext(ctx, budget) })
+		}
+		if (begun+1)%s.timing.testsPerRepetition == 0 && s.testers.await(budget) {
+			s.startRepetition(budget)
 		}
 	}
 }

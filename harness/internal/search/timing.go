@@ -17,6 +17,8 @@ type timing struct {
 	testsPowerAlone bool          // some tests have only power failures
 	movesEvery      uint64        // the number of drawn tests for each one with random moves
 	absencesAt      []uint64      // the positions of the tests with absences among each [basicEvery] tests
+
+	testsPerRepetition int // the number of other tests for each rule that is repeated
 }
 
 var realTime = timing{
@@ -28,6 +30,8 @@ var realTime = timing{
 	movesEvery: 2,
 	// The scripts leave a short search the time for only a few drawn tests.
 	absencesAt: []uint64{2, 5},
+	// A rule takes about as long as another test.
+	testsPerRepetition: 8,
 }
 
 var virtualTime = timing{
@@ -44,6 +48,8 @@ var virtualTime = timing{
 	testsPowerAlone: true,
 	movesEvery:      basicEvery,
 	absencesAt:      []uint64{5, 6},
+	// A rule has few requests, so it takes less than half of the time of another test.
+	testsPerRepetition: 3,
 }
 
 func timingOf(cluster string) timing {
