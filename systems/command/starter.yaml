@@ -82,7 +82,7 @@ client:
 status:
   method: GET
   path: /status
-  leader: '{{eq .Answer.role "leader"}}'
+  leader: '{{match "(?i)^leader$" .Answer.role}}' # in any letter case
   term: term # of an answer in text: "match: 'term=(\d+)'" and "term: $1"
 
 # How a node reports what it has applied: the replicas are then compared at the end.

@@ -130,7 +130,7 @@ func (s *Player) invisible() Observation {
 	if s.cluster.StatusAdvice != "" {
 		return Hidden("no key is visible in the files of the nodes, so nothing shows who has a write")
 	}
-	return Hidden("no key is visible in the files of `data`; `last` in `status` would show who has a write")
+	return Hidden("no key is visible in the files of the nodes; `last` in `status` would show who has a write")
 }
 
 // Where a node can show its writes.
