@@ -58,7 +58,7 @@ func (s *search) state() string {
 	if s.left() < 0 {
 		return line + "waiting for the last tests"
 	}
-	if r.Calibration == nil {
+	if r.Calibration == nil && !s.Near {
 		return line + "calibrating"
 	}
 	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(s.tally.Tests(), "test"),

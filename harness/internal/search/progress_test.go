@@ -1,0 +1,19 @@
+package search
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+)
+
+func TestOnlyASearchWithACalibrationSaysThatItCalibrates(t *testing.T) {
+	for isNear, want := range map[bool]string{false: "calibrating", true: "0 tests"} {
+		s := newSearch(Options{Plan: harness.DefaultPlan(), Budget: time.Hour, Near: isNear})
+		s.started = time.Now()
+		if got := s.state(); !strings.Contains(got, want) {
+			t.Errorf("the progress is %q, want %q", got, want)
+		}
+	}
+}
