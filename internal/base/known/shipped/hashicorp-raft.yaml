@@ -15,6 +15,9 @@ known:
   - name: hashicorp/raft 697, the same snapshot for ever
     kind: outage
     log: '(Installed remote snapshot\n(.*\n){0,3}.*failed to get previous log(.*\n){1,20}.*){10}'
+  - name: a follower that rejects the entries after its own snapshot
+    kind: outage
+    log: 'failed to get previous log(?s:.*)reaping snapshot.*\n.*copied to local snapshot.*\n.*failed to get meta data'
   - name: a replaced entry that a later leader sends as committed
     kind: invariant-I8
     log: '(?s)Installed remote snapshot.*entering leader state.*failed to get log'
