@@ -18,7 +18,7 @@ var (
 
 	path          = lazy.Compile(`\S*/(\S*)`)
 	namesError    = lazy.Compile(`(?i)\b(error|panic|fatal|corrupt\w*|no such file)\b`)
-	namesSender   = lazy.Compile(`(?i)\bsen(d|ds|ding|t)\b`)
+	namesSender   = lazy.Compile(`(?i)\bsen(d|ds|ding|t)\b|snapshot (on|to):? peer\b`)
 	namesAnswer   = lazy.Compile(`(?i)repl(y|ies|ied)|respon(se|d)|resp\b|\back(s|ed|nowledg\w*)?\b`)
 	dropsSnapshot = lazy.Compile(`(?i)\b(ignor|reject|refus|delet|remov|reap|purg)\w*[^/]{0,30}snapshot`)
 	takesSnapshot = lazy.Compile(`(?i)\b(took|tak(e|es|ing)|creat|sav(e|ing)|wr[io]t|compact|trigger|persist)` +

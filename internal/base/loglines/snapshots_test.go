@@ -8,6 +8,7 @@ func TestALineSaysWhatItsNodeDoesWithASnapshot(t *testing.T) {
 		"Installed remote snapshot":                           Installs,
 		"received the snapshot at 374 from n2":                Installs,
 		"sending InstallSnapshot to n2":                       Sends,
+		"installing snapshot on: peer=3 size=116":             Sends,
 		"took snapshot 167":                                   Takes,
 		"snapshot complete up to: index=8":                    Takes,
 		"restored snapshot at index 5":                        Loads,
