@@ -83,3 +83,22 @@ func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
 		}
 	}
 }
+
+func TestMembersAreUnchangedOnlyIfANodeHasListedThemBothTimes(t *testing.T) {
+	for answers, want := range map[[2]string]follow.Answer{
+		{"n1, n2", "n1, n2"}: follow.No,
+		{"n1, n2", "n1"}:     follow.Yes,
+		{"", "n1"}:           follow.Unknown,
+		{"n1, n2", ""}:       follow.Unknown,
+		{"", ""}:             follow.Unknown,
+	} {
+		listed := answers[0]
+		withPlayer(t, Cluster{Members: func(context.Context, string) string { return listed }}, func(s *Player) {
+			changed := s.MembersChange("n1")
+			listed = answers[1]
+			if got := changed(); got != want {
+				t.Errorf("%q: %v, want %v", answers, got, want)
+			}
+		})
+	}
+}

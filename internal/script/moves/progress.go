@@ -158,6 +158,22 @@ func (s *Player) ListsOthers(nodes ...string) func() Observation {
 	}
 }
 
+// MembersChange returns a function that says whether a node lists other members than it did at this call. That is
+// unknown if the node has not answered both times.
+func (s *Player) MembersChange(node string) func() follow.Answer {
+	before := s.listAt(node)
+	return func() follow.Answer {
+		now := s.listAt(node)
+		switch {
+		case before == "" || now == "":
+			return follow.Unknown
+		case now == before:
+			return follow.No
+		}
+		return follow.Yes
+	}
+}
+
 // listAt returns the members that a node lists; "" if it does not answer.
 func (s *Player) listAt(node string) string {
 	if s.cluster.Members == nil || !s.isActive() {

@@ -72,9 +72,9 @@ type memberChange struct {
 	member  string
 	kind    moves.Kind
 	request *moves.Fault
-	changed func() moves.Observation // a node that has no part in it lists other members than before the request
-	removal *moves.Fault             // that keeps the member out before it is added, or nil
-	missed  moves.Writes             // while it was out
+	changed func() follow.Answer // a node that has no part in it lists other members than before the request
+	removal *moves.Fault         // that keeps the member out before it is added, or nil
+	missed  moves.Writes         // while it was out
 }
 
 func (c *memberChange) isRemoval() bool {
@@ -141,7 +141,7 @@ func (sc *scene) prepareChange(prepare func(*scene) *memberChange) {
 }
 
 func (sc *scene) requestChange(elections float64) {
-	sc.change.changed = sc.ListsOthers(sc.bystander())
+	sc.change.changed = sc.MembersChange(sc.bystander())
 	sc.change.request = sc.Request(sc.change.kind, sc.change.member, elections)
 }
 
@@ -308,21 +308,29 @@ func (sc *scene) rejoin() {
 func (sc *scene) settle() {
 	c := sc.change
 	tookEffect := sc.Settle(c.request)
-	if !tookEffect && sc.changesLate(c.changed) {
+	if !tookEffect && sc.mayHaveChanged() {
 		sc.requestChange(repeated)
 		tookEffect = sc.Settle(c.request)
-		sc.Expect(tookEffect, "the members have changed after the change of %s was given up", c.member)
+		sc.Expect(tookEffect, "the members may have changed after the change of %s was given up", c.member)
 	}
 	if !c.leavesVoter(tookEffect) {
 		sc.nonvoters = append(sc.nonvoters, c.member)
 	}
 }
 
-// changesLate reports whether a change that was given up takes effect when all nodes are connected again. A former
-// leader may forward the request then, and no quorum would be as the script expects it.
-func (sc *scene) changesLate(changed func() moves.Observation) bool {
+// mayHaveChanged reports whether a change that was given up may be in effect when all nodes are connected again. A
+// former leader may forward the request then, and the nemesis does not undo a promotion. No quorum would be as the
+// script expects it, so only a list with the earlier members rules that out.
+func (sc *scene) mayHaveChanged() bool {
 	sc.TryServe(serveLimit, sc.Others(sc.change.member)...)
-	return sc.AwaitSeen(1, changed).IsSeen()
+	latest := follow.Unknown
+	sc.Watch(1, func() bool {
+		if answer := sc.change.changed(); answer != follow.Unknown {
+			latest = answer
+		}
+		return latest == follow.Yes
+	})
+	return latest != follow.No
 }
 
 // restoreMembers makes voters of all nodes again. The removal of the member ends first, or the end of its addition
