@@ -72,3 +72,15 @@ func TestClocksAreGathered(t *testing.T) {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
 }
+
+func TestADialThatItsCallerHasCanceledIsNoUnexpectedError(t *testing.T) {
+	checker := &Errors{Documented: func(string) bool { return false }}
+	for text, isExpected := range map[string]bool{
+		"not sent: dial tcp 127.0.0.1:6641: operation was canceled": true,
+		"the operation was corrupted":                               false,
+	} {
+		if r := checker.Check(t.Context(), failing(text)); (r.Verdict == Valid) != isExpected {
+			t.Errorf("%q is %s: %s", text, r.Verdict, r.Summary)
+		}
+	}
+}
