@@ -29,8 +29,8 @@ func (s *search) startRepetition(ctx context.Context) {
 	})
 }
 
-// nextRepetition draws a test of the next rule that has held in the checklist. Any other rule does not suit the
-// system, or has shown its finding already.
+// nextRepetition draws a test of the next rule that has held in the checklist. Any other rule has shown its
+// finding already, or was not reached and probably does not suit the system.
 func (s *search) nextRepetition() (t test, exists bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
