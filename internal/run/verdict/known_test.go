@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/known/shipped"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -55,7 +56,8 @@ func (s *script) judge(t *testing.T, list known.List, others ...checkers.Checker
 		s.History[len(s.History)-2].Key = "other"
 	}
 	s.Known = list.Has
-	o := Options{Known: list, Workload: []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}}}
+	workload := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(checkers.Revisions)}
+	o := Options{Known: list, Workload: workload}
 	results := checkers.JudgeAll(t.Context(), &s.Run, slices.Concat(o.Workload, others))
 	total := 0
 	for _, c := range separateKnown(t.Context(), results, withTimeline(&s.Run, nil), o).counts {
@@ -283,6 +285,23 @@ func TestAnEntryWithALogNeedsItsLineAndItsClass(t *testing.T) {
 		verdict, _, count := s.judge(t, known.List{{Kind: c.kind, Log: "is stuck"}}, stuck(c.class))
 		if verdict != c.want || (count == 1) != (c.want == checkers.Valid) {
 			t.Errorf("%+v: %s, %d known", c, verdict, count)
+		}
+	}
+}
+
+func TestTheShippedFindingsOfNATSCoverASecondRevisionOnlyAfterAPartition(t *testing.T) {
+	var nats struct{ Known known.List }
+	if err := yaml.Unmarshal(shipped.Of("nats"), &nats); err != nil {
+		t.Fatal(err)
+	}
+	for fault, want := range map[string]checkers.Verdict{"partition": checkers.Valid, "kill": checkers.Invalid} {
+		s := new(script)
+		s.do("write", "n2", 1)
+		s.History[len(s.History)-1].Revision = 36
+		s.do("read", "n2", 1)
+		s.History[len(s.History)-1].Revision = 43
+		if verdict, _, _ := s.judge(t, nats.Known.In("", []string{fault})); verdict != want {
+			t.Errorf("after a %s: %s, want %s", fault, verdict, want)
 		}
 	}
 }
