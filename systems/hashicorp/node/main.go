@@ -162,7 +162,7 @@ func (s *server) start(c config) error {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
-	s.logs, err = c.habits.wrap(logs)
+	s.logs, err = c.habits.wrap(&watchedLog{LogStore: logs, restoredAt: &s.state.restoredAt})
 	if err != nil {
 		return fmt.Errorf("-log-cache: %w", err)
 	}

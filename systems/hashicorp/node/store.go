@@ -18,6 +18,7 @@ type machine struct {
 	logs    atomic.Pointer[raft.LogStore] // nil until the library has restored the state of its start
 
 	taken, restored repetitions
+	restoredAt      atomic.Uint64 // the last command of the snapshot that was restored last
 }
 
 // Apply applies an entry.
@@ -73,6 +74,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	}
 	before := m.Applied()
 	err = m.Store.Restore(data)
+	m.restoredAt.Store(m.Applied())
 	m.logLaterMembers()
 	m.logRollback(before)
 	time.Sleep(m.restored.pauseFor(m.Applied()))

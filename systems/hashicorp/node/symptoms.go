@@ -102,6 +102,32 @@ func (w *watchedTerms) SetUint64(key []byte, value uint64) error {
 	return w.StableStore.SetUint64(key, value)
 }
 
+// watchedLog logs if the entries after a snapshot are deleted because of a conflict before it. The library keeps the
+// entries that a snapshot has replaced, so a late request of the leader can conflict with one of them.
+type watchedLog struct {
+	raft.LogStore
+	restoredAt   *atomic.Uint64
+	firstDeleted atomic.Pointer[raft.Log] // of a range that includes the snapshot; nil once entries have been stored
+}
+
+// DeleteRange deletes entries. Only the next entries show whether that is a compaction or the result of a conflict.
+func (w *watchedLog) DeleteRange(from, to uint64) error {
+	var first raft.Log
+	if at := w.restoredAt.Load(); from <= at && at < to && w.GetLog(from, &first) == nil {
+		w.firstDeleted.Store(&first)
+	}
+	return w.LogStore.DeleteRange(from, to)
+}
+
+// StoreLogs stores entries.
+func (w *watchedLog) StoreLogs(entries []*raft.Log) error {
+	old := w.firstDeleted.Swap(nil)
+	if old != nil && len(entries) > 0 && entries[0].Index == old.Index && entries[0].Term != old.Term {
+		log.Printf("a conflict at entry %d has deleted the entries after a later snapshot", old.Index)
+	}
+	return w.LogStore.StoreLogs(entries)
+}
+
 // logForeignTerm logs if the node has appended an entry in a term that another member leads, as in bug 695. future is
 // that of the entry, and has ended.
 func (s *server) logForeignTerm(future raft.Future, kind raft.LogType, data []byte) {

@@ -21,6 +21,9 @@ known:
   - name: a replaced entry that a later leader sends as committed
     kind: invariant-I8
     log: '(?s)Installed remote snapshot.*entering leader state.*failed to get log'
+  - name: a late request that deletes acknowledged entries after a snapshot
+    kind: any
+    log: 'a conflict at entry \d+ has deleted the entries after a later snapshot'
   - name: a candidate that keeps its leader
     kind: outage
     log: '(since we have a leader(.*\n){1,40}.*Election timeout reached(.*\n){1,40}.*){5}'
