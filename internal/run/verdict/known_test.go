@@ -289,18 +289,43 @@ func TestAnEntryWithALogNeedsItsLineAndItsClass(t *testing.T) {
 	}
 }
 
-func TestTheShippedFindingsOfNATSCoverASecondRevisionOnlyAfterAPartition(t *testing.T) {
-	var nats struct{ Known known.List }
-	if err := yaml.Unmarshal(shipped.Of("nats"), &nats); err != nil {
+func shippedFindings(t *testing.T, system string) known.List {
+	t.Helper()
+	var file struct{ Known known.List }
+	if err := yaml.Unmarshal(shipped.Of(system), &file); err != nil {
 		t.Fatal(err)
 	}
+	return file.Known
+}
+
+func TestTheShippedFindingsOfHashicorpCoverOnlyALoopOfSnapshotsAndRejections(t *testing.T) {
+	const installed, rejected = "raft: Installed remote snapshot\n", "raft: failed to get previous log\n"
+	ownSnapshot := strings.Repeat("raft: a line about a snapshot of the follower\n", 5)
+	for name, c := range map[string]struct {
+		log     string
+		isKnown bool
+	}{
+		"a loop with snapshots of the follower": {strings.Repeat(installed+ownSnapshot+rejected, 10), true},
+		"a loop with many rejections":           {strings.Repeat(installed+strings.Repeat(rejected, 100), 10), true},
+		"a loop without rejections":             {strings.Repeat(installed+ownSnapshot, 100), false},
+		"a few snapshots":                       {strings.Repeat(installed+rejected, 3), false},
+	} {
+		list := shippedFindings(t, "hashicorp-raft").Logged(slices.Values([][]byte{[]byte(c.log)}))
+		if isKnown := list.Find(known.Outage, "") >= 0; isKnown != c.isKnown {
+			t.Errorf("%s is known: %t", name, isKnown)
+		}
+	}
+}
+
+func TestTheShippedFindingsOfNATSCoverASecondRevisionOnlyAfterAPartition(t *testing.T) {
+	list := shippedFindings(t, "nats")
 	for fault, want := range map[string]checkers.Verdict{"partition": checkers.Valid, "kill": checkers.Invalid} {
 		s := new(script)
 		s.do("write", "n2", 1)
 		s.History[len(s.History)-1].Revision = 36
 		s.do("read", "n2", 1)
 		s.History[len(s.History)-1].Revision = 43
-		if verdict, _, _ := s.judge(t, nats.Known.In("", []string{fault})); verdict != want {
+		if verdict, _, _ := s.judge(t, list.In("", []string{fault})); verdict != want {
 			t.Errorf("after a %s: %s, want %s", fault, verdict, want)
 		}
 	}

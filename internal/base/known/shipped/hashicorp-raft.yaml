@@ -14,7 +14,7 @@ known:
     log: 'entering leader state.*\n(.*\n){0,40}(.*leadership transfer in progress\n(.*\n){0,5}){100}'
   - name: hashicorp/raft 697, the same snapshot for ever
     kind: outage
-    log: '(Installed remote snapshot\n(.*\n){0,3}.*failed to get previous log(.*\n){1,20}.*){10}'
+    log: '(Installed remote snapshot\n(.*\n){0,10}.*failed to get previous log(?s:.*)){10}'
   - name: a follower that rejects the entries after its own snapshot
     kind: outage
     log: 'failed to get previous log(?s:.*)reaping snapshot.*\n.*copied to local snapshot.*\n.*failed to get meta data'
