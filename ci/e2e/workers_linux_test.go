@@ -248,13 +248,18 @@ func (u *workerUser) writeStore(reads string) {
 	u.env = append(u.env, "STORE_TOKEN="+workerToken)
 }
 
-// checkRuns fails if the results have a secret, or a plan or a report has a path of a worker.
+// checkRuns fails if the results have a secret or a path of a worker. Logs and histories may have such paths, because
+// they record what happened there, such as the data directory that a disk fault reached.
 func (u workerUser) checkRuns() {
+	secret := regexp.MustCompile(workerToken)
+	secretOrPath := regexp.MustCompile(workerToken + `|.{0,60}(/pod-\d|/capsize/(runs|mirror)).{0,60}`)
 	_ = filepath.WalkDir(filepath.Join(u.dir, "runs"), func(path string, _ fs.DirEntry, _ error) error {
+		forbidden := secretOrPath
+		if strings.Contains(path, "/nodes/") || filepath.Base(path) == "history.jsonl" {
+			forbidden = secret
+		}
 		text, _ := os.ReadFile(path)
-		isLog := strings.Contains(path, "/nodes/")
-		if found := regexp.MustCompile(workerToken + `|.{0,60}(/pod-\d|/capsize/(runs|mirror)).{0,60}`).Find(text); found != nil &&
-			(!isLog || bytes.Contains(text, []byte(workerToken))) || strings.Contains(path, ".workers-") {
+		if found := forbidden.Find(text); found != nil || strings.Contains(path, ".workers-") {
 			u.t.Errorf("%s has %q", path, found)
 		}
 		return nil
