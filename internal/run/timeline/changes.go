@@ -97,7 +97,7 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 			rest := strings.TrimPrefix(deeds[0].did, "was ")
 			add(MemberChange, f.Inject, deed{"is to be " + rest, "was to be " + rest})
 		}
-		if f.HasEffect && f.HasHeal && deeds[1] != (deed{}) {
+		if f.HasEffect && f.HasHeal && deeds[1] != (deed{}) && !t.isHealedOutOfOrder(f, node) {
 			add(MemberChange, f.Heal, deeds[1])
 		}
 		return changes
@@ -116,6 +116,22 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		add(Restart, t.lastReturn(node, f.TookEffect+1, running), restartAfter(f))
 	}
 	return changes
+}
+
+// isHealedOutOfOrder reports whether a change of a member overlaps with another one, and the earlier of the two is
+// healed first. The latest active change decides what the node is, so neither healing then undoes its own change.
+func (t *Timeline) isHealedOutOfOrder(f *Fault, node string) bool {
+	endsDuring := func(earlier, later *Fault) bool {
+		return earlier.Inject < later.Inject && later.IsActive(earlier.activeUntil())
+	}
+	for i := range t.Faults {
+		other := &t.Faults[i]
+		changesNode := other.HasEffect && other.ChangesMembers() && slices.Contains(other.Nodes, node)
+		if changesNode && (endsDuring(f, other) || endsDuring(other, f)) {
+			return true
+		}
+	}
+	return false
 }
 
 // lastReturn returns when the polls last saw a node come up in a period; its beginning if they did not.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 var five = []string{"n1", "n2", "n3", "n4", "n5"}
@@ -52,6 +53,26 @@ func TestAnElectionThatAPollShowsLateIsBeforeTheCut(t *testing.T) {
 		}, five, nil, nil)
 		if got := c.Elections[0].At; got != want {
 			t.Errorf("with a cut at %d ms it is at %s, want %s", cutAt, got, want)
+		}
+	}
+}
+
+func TestAHealingUndoesAChangeOfAMemberOnlyInReverseOrder(t *testing.T) {
+	ids := map[string]int{"remove": 1, "add": 2}
+	change := func(name string, phase histories.Phase, at time.Duration) histories.Event {
+		fault := &histories.Fault{ID: ids[name], Name: name, Phase: phase, Nodes: []string{"n3"}}
+		return histories.Event{Time: at, Process: histories.Nemesis, Fault: fault}
+	}
+	for healed, want := range map[[2]string]string{
+		{"add", "remove"}: "was removed, was added, was removed, was added again",
+		{"remove", "add"}: "was removed, was added",
+	} {
+		c := New([]histories.Event{
+			change("remove", histories.TookEffect, 1), change("add", histories.TookEffect, 2),
+			change(healed[0], histories.Heal, 3), change(healed[1], histories.Heal, 4),
+		}, five, nil, nil)
+		if got := strings.Join(lists.Map(c.ChangesOf("n3", time.Second), Change.Did), ", "); got != want {
+			t.Errorf("if %s is healed first, n3 %s", healed[0], got)
 		}
 	}
 }
