@@ -8,6 +8,7 @@ by: [linearizability, revisions, state-agreement]
 signs:
   - {files: plan.yaml, lacks: '(?m)^nodes: 1$'} # or it may be 14370
   - {files: history.jsonl, lacks: '"f":"(maintain|restore|rebuild)"'} # or it may be 14685
+  - {files: nodes/*/db.log, lacks: 'non-snap file.*\.snap\.db'} # or it may be etcd-snapshot-rename
 budget: 20m
 control: {system-version: v3.5.3}
 plan:

@@ -7,6 +7,7 @@ by: [revisions, linearizability, sessions, state-agreement]
 signs:
   - {files: plan.yaml, lacks: '(?m)^nodes: 1$'} # or it may be 14370
   - {files: history.jsonl, has: '"f":"maintain"'}
+  - {files: nodes/*/db.log, lacks: 'non-snap file.*\.snap\.db'} # or it may be etcd-snapshot-rename
 budget: 5m
 control: {system-version: v3.5.7}
 plan:

@@ -11,8 +11,8 @@ link: https://github.com/etcd-io/etcd/blob/v3.7.5/server/storage/backend.go
 found: "in the first run, 31 s, on two busy cores"
 by: [linearizability, revisions, state-agreement]
 signs:
-  - {files: nodes/*/db.log, has: closed old backend file}
-  - {files: history.jsonl, has: changes of names}
+  - {files: nodes/*/db.log, has: 'closed old backend file(.*\n){1,300}.*Skipping snapshot backend'}
+  - {files: history.jsonl, has: '"f":"(power-failure|kill-at)"'}
 budget: 5m
 plan:
   system: etcd
