@@ -281,12 +281,10 @@ func (c *Clock) change(next func(realtime, monotonic line) (line, line, error)) 
 	if _, _, _, err := c.lines(); err != nil {
 		return err // else a process that executed another program would be stopped for nothing
 	}
-	// The slot that is not in use may still be read by a thread that looked at the index
-	// before the last change: it is written when no thread is in that code.
-	to := c.machine.offsets()
-	late := span{uint64(c.base) + to.late, uint64(c.base) + to.end}
+	// The new lines begin at the present time, so the threads must not go on reading the old ones. A thread may stop
+	// anywhere in the hook, which starts again when the index has changed.
 	var fast bool
-	err := halted(c.pid, []span{late}, func() error {
+	err := halted(c.pid, nil, func() error {
 		index, realtime, monotonic, err := c.lines()
 		if err != nil {
 			return err

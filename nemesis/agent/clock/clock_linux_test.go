@@ -141,6 +141,19 @@ func TestThreadsThatSpinNeverSeeTheClockStepBack(t *testing.T) {
 	}
 }
 
+// The second change overwrites the slot that the thread has chosen. If the thread applied the fast rate to its earlier
+// reading of the kernel's clock, the result would lie in the past, and the program would abort.
+func TestAThreadThatIsInterruptedDuringTwoChangesSeesNoStepBack(t *testing.T) {
+	p := newProgram(t, compileC(t), "spin")
+	c := p.run(native(), false)
+	for range 200 { // each signal interrupts the thread at a random instruction
+		p.ask("hold")
+		set(t, c, Change{Monotonic: Adjust{Rate: new(0.0)}})
+		set(t, c, Change{Monotonic: Adjust{Rate: new(10.0)}})
+		p.ask("release")
+	}
+}
+
 func TestACProgramReadsAllItsClocksChanged(t *testing.T) {
 	p := newProgram(t, compileC(t))
 	c := p.run(native(), false)
@@ -220,6 +233,27 @@ func TestAttachHooksARunningProgramAndOpensTheHookThatItHas(t *testing.T) {
 	p.reads(2*time.Hour, 0)
 	if err := c.Set(Change{}); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("a closed clock was set: %v", err)
+	}
+}
+
+func TestAttachOpensTheHookOfAnotherBuildOnlyIfItHasTheSameLayout(t *testing.T) {
+	p := goProgram(t)
+	p.run(native(), false)
+	other := native()
+	other.hook = bytes.Clone(other.hook)
+	other.hook[other.offsets().hook]++
+	c, err := attach(p.Process.Pid, other, false)
+	if err != nil {
+		t.Fatalf("with other code: %v", err)
+	}
+	defer func() { _ = c.Close() }()
+	p.ask("read")
+	set(t, c, Change{Realtime: Adjust{Jump: time.Hour}})
+	p.reads(time.Hour, 0)
+
+	other.table()[0]++
+	if _, err := attach(p.Process.Pid, other, false); !errors.Is(err, ErrForeign) {
+		t.Errorf("with another table: %v", err)
 	}
 }
 

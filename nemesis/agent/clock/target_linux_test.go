@@ -168,6 +168,8 @@ func native() machine { return machines[runtime.GOARCH] }
 const programC = `
 #define _GNU_SOURCE
 #include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -186,6 +188,12 @@ static long long ahead(int id) { // reads again after a preemption, like readTog
 	}
 }
 static atomic_int spinning;
+static atomic_llong readings;
+static sem_t held, released;
+static void hold(int number) { // keeps a thread at the instruction at which the signal has interrupted it
+	sem_post(&held);
+	while (sem_wait(&released)) {}
+}
 static void *spin(void *p) {
 	long long last = own(1);
 	spinning++;
@@ -193,12 +201,17 @@ static void *spin(void *p) {
 		long long now = own(1);
 		if (now < last) abort();
 		last = now;
+		readings++;
 	}
 }
 int main(int argc, char **argv) {
 	char line[64];
 	struct timeval tv;
-	for (int i = 1; i < argc; i++) { pthread_t t; pthread_create(&t, 0, spin, 0); }
+	pthread_t spinner;
+	sem_init(&held, 0, 0);
+	sem_init(&released, 0, 0);
+	signal(SIGUSR1, hold);
+	for (int i = 1; i < argc; i++) pthread_create(&spinner, 0, spin, 0);
 	while (spinning < argc - 1) usleep(100); // who has not read yet would see no step
 	while (fgets(line, sizeof line, stdin)) {
 		int a = 0, b = 1;
@@ -206,6 +219,15 @@ int main(int argc, char **argv) {
 			long long now = kern(0);
 			gettimeofday(&tv, 0);
 			printf("%lld %lld\n", tv.tv_sec * 1000000000LL + tv.tv_usec * 1000 - now, time(0) * 1000000000LL - now / 1000000000 * 1000000000);
+		} else if (!strncmp(line, "hold", 4)) {
+			pthread_kill(spinner, SIGUSR1);
+			while (sem_wait(&held)) {}
+			puts("0 0");
+		} else if (!strncmp(line, "release", 7)) {
+			long long before = readings;
+			sem_post(&released);
+			while (readings < before + 2) usleep(100);
+			puts("0 0");
 		} else {
 			sscanf(line, "read %d %d", &a, &b);
 			printf("%lld %lld\n", ahead(a), ahead(b));

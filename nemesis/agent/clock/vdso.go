@@ -26,7 +26,7 @@ const (
 	atSlots   = 16
 	slotSize  = 48
 	origSize  = 32
-	tableSize = 24
+	tableSize = 16
 	maxVDSO   = 1 << 20
 	maxEntry  = 16 // bytes of a function that an entry may displace
 )
@@ -64,12 +64,14 @@ var machines = map[string]machine{
 }
 
 // offsets is the table at the end of a hook.
-type offsets struct{ orig, hook, gettimeofday, time, late, end uint64 }
+type offsets struct{ orig, hook, gettimeofday, time uint64 }
+
+func (m machine) table() []byte { return m.hook[len(m.hook)-tableSize:] }
 
 func (m machine) offsets() offsets {
-	table := m.hook[len(m.hook)-tableSize:]
+	table := m.table()
 	at := func(i int) uint64 { return uint64(binary.LittleEndian.Uint32(table[4*i:])) }
-	return offsets{at(0), at(1), at(2), at(3), at(4), at(5)}
+	return offsets{at(0), at(1), at(2), at(3)}
 }
 
 // patch is one write into the image.
@@ -163,6 +165,8 @@ func (m machine) plan(image []byte, viaSyscall bool) (plan, error) {
 
 // find looks for a hook in an image: where it is, or -1. One whose entries were not all
 // written, because its maker was killed, does not count, and neither harms.
+//
+// A process can outlive an upgrade of Capsize, so a hook with other code is accepted if it has the same layout.
 func (m machine) find(image []byte) (at int64, how string, err error) {
 	i := bytes.Index(image, []byte(magic))
 	if i < 0 {
@@ -170,7 +174,7 @@ func (m machine) find(image []byte) (at int64, how string, err error) {
 	}
 	to := m.offsets()
 	found := image[i:]
-	if len(found) < len(m.hook) || !bytes.Equal(found[to.hook:len(m.hook)], m.hook[to.hook:]) {
+	if len(found) < len(m.hook) || !bytes.HasSuffix(found[:len(m.hook)], m.table()) {
 		return -1, "", ErrForeign
 	}
 	functions, err := m.survey(image)

@@ -40,15 +40,15 @@ func TestTheHooksAreWhatTheirSourcesMake(t *testing.T) {
 func TestTheHooksAreLaidOutAsTheirTableSays(t *testing.T) {
 	for name, m := range machines {
 		to := m.offsets()
-		if to.orig != atSlots+2*slotSize || to.hook != to.orig+origSize || to.late <= to.hook || to.end <= to.late || to.gettimeofday < to.end || to.end > uint64(len(m.hook)) {
+		if to.orig != atSlots+2*slotSize || to.hook != to.orig+origSize || to.gettimeofday <= to.hook || to.gettimeofday > uint64(len(m.hook)) {
 			t.Fatalf("%s: %+v", name, to)
 		}
 		if string(m.hook[:len(magic)]) != magic || readLine(m.hook[atSlots:]) != identity || readLine(m.hook[atSlots+slotSize+slotSize/2:]) != identity {
 			t.Errorf("%s does not begin as the kernel's clock", name)
 		}
-		// Every instruction of the hook decodes, and the last one returns.
+		// Every instruction of the hook decodes, up to a return.
 		var returns bool
-		for at := to.hook; at < to.end; {
+		for at := to.hook; at < to.gettimeofday && !returns; {
 			if name == "amd64" {
 				in, err := x86asm.Decode(m.hook[at:], 64)
 				if err != nil {
@@ -65,6 +65,20 @@ func TestTheHooksAreLaidOutAsTheirTableSays(t *testing.T) {
 		}
 		if !returns {
 			t.Errorf("%s: the hook does not end with a return", name)
+		}
+	}
+}
+
+func TestTheHooksKeepTheLayoutOfEarlierReleases(t *testing.T) {
+	for name, want := range map[string]struct {
+		offsets offsets
+		size    int
+	}{
+		"amd64": {offsets{0x70, 0x90, 0x130, 0x180}, 448},
+		"arm64": {offsets{0x70, 0x90, 0x170, 0}, 464},
+	} {
+		if m := machines[name]; m.offsets() != want.offsets || len(m.hook) != want.size {
+			t.Errorf("%s: %+v in %d bytes, want %+v", name, m.offsets(), len(m.hook), want)
 		}
 	}
 }

@@ -3,6 +3,9 @@
 # It is placed behind the code of the vDSO; the entries of the vDSO jump to hook, gtod and
 # timef. No register that the System V ABI preserves is changed, and at each call the stack
 # is aligned as the ABI asks.
+#
+# hook checks idx only after its last use of a slot, because a thread can be held at any
+# instruction, as by a signal handler, until a second change has overwritten that slot.
 .intel_syntax noprefix
 .text
 blob:	.ascii "CAPCLK01"
@@ -14,15 +17,10 @@ slots:	.rept 2			# per slot: REAL{base_real,base_fake,mult} MONO{...}; mult is 3
 orig:	.fill 32, 1, 0x90	# displaced prologue + jmp back, or "mov eax,228; syscall; ret"
 hook:	push	rdi		# 0x90; int clock_gettime(id, ts)
 	push	rsi
-0:	mov	ecx, [rip+idx]	# version before the clock is read
+	mov	ecx, [rip+idx]	# version before the clock is read
 	push	rcx
 	call	orig
 	pop	r10
-	mov	rsi, [rsp]
-	mov	rdi, [rsp+8]
-	cmp	r10d, [rip+idx]	# parameters changed meanwhile: read the clock again
-	jne	0b
-late:				# from here to the end of hook a slot is in use
 	pop	rsi
 	pop	rdi
 	test	eax, eax
@@ -50,6 +48,8 @@ late:				# from here to the end of hook a slot is in use
 	imul	qword ptr [r9+16]
 	shrd	rax, rdx, 32
 	add	rax, [r9+8]
+	cmp	r10d, [rip+idx]	# parameters changed meanwhile: read the clock again
+	jne	hook
 	cqo
 	mov	ecx, 1000000000
 	idiv	rcx
@@ -61,7 +61,6 @@ late:				# from here to the end of hook a slot is in use
 	mov	[rsi+8], rdx
 	xor	eax, eax
 9:	ret
-end:
 	.balign 16
 gtod:	push	rdi		# gettimeofday(tv, tz)
 	push	rsi
@@ -100,4 +99,4 @@ timef:	push	rdi		# time(t)
 	mov	[rdi], rax
 1:	ret
 	.balign 16
-tab:	.long orig-blob, hook-blob, gtod-blob, timef-blob, late-blob, end-blob	# last 24 bytes: offsets
+tab:	.long orig-blob, hook-blob, gtod-blob, timef-blob	# last 16 bytes: offsets

@@ -13,18 +13,13 @@ orig:	.rept 8			// displaced instruction(s) + b back, or mov x8,#113; svc #0; re
 hook:	stp	x29, x30, [sp, #-48]!	// int clock_gettime(id, ts)
 	mov	x29, sp
 	stp	x0, x1, [sp, #16]
-0:	adr	x2, idx
+	adr	x2, idx
 	ldar	w3, [x2]
 	str	w3, [sp, #32]
 	bl	orig
 	mov	w4, w0
 	ldp	x0, x1, [sp, #16]
 	ldr	w3, [sp, #32]
-	adr	x2, idx
-	ldar	w5, [x2]
-	cmp	w3, w5
-	b.ne	0b
-late:				// from here to the end of hook a slot is in use
 	ldp	x29, x30, [sp], #48
 	cbnz	w4, 8f
 	cmp	w0, #11
@@ -39,11 +34,11 @@ late:				// from here to the end of hook a slot is in use
 	mov	x8, #24
 	tst	w6, w7
 	b.eq	7f
-1:	and	w3, w3, #1
+1:	and	w6, w3, #1
 	mov	w5, #48
-	umull	x3, w3, w5
+	umull	x6, w6, w5
 	adr	x9, slots
-	add	x9, x9, x3
+	add	x9, x9, x6
 	add	x9, x9, x8
 	ldp	x10, x11, [x9]		// base_real, base_fake
 	ldr	x12, [x9, #16]		// mult
@@ -55,6 +50,10 @@ late:				// from here to the end of hook a slot is in use
 	smulh	x16, x13, x12		// mult < 2^63
 	extr	x13, x16, x14, #32
 	add	x13, x13, x11
+	adr	x2, idx
+	ldar	w5, [x2]
+	cmp	w3, w5			// parameters changed meanwhile: read the clock again
+	b.ne	hook
 	sdiv	x14, x13, x15
 	msub	x16, x14, x15, x13
 	cmp	x16, #0
@@ -66,7 +65,6 @@ late:				// from here to the end of hook a slot is in use
 	ret
 8:	mov	w0, w4
 	ret
-end:
 	.balign 16
 gtod:	stp	x29, x30, [sp, #-48]!	// gettimeofday(tv, tz)
 	mov	x29, sp
@@ -88,4 +86,4 @@ gtod:	stp	x29, x30, [sp, #-48]!	// gettimeofday(tv, tz)
 	.balign 8
 	.ltorg
 	.balign 16
-tab:	.word orig-blob, hook-blob, gtod-blob, 0, late-blob, end-blob	// last 24 bytes: offsets
+tab:	.word orig-blob, hook-blob, gtod-blob, 0	// last 16 bytes: offsets
