@@ -3,8 +3,10 @@
 package announce
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"sync"
 )
 
@@ -23,11 +25,29 @@ func To(ctx context.Context, say func(line string)) context.Context {
 
 // Build announces that something is being built, unless it has done so before or ctx is not from [To].
 func Build(ctx context.Context, format string, args ...any) {
+	sayOnce(ctx, "building "+fmt.Sprintf(format, args...))
+}
+
+// Downloads returns a writer for the standard error of a go command. It passes everything on to stderr, and announces
+// the first download of a module.
+func Downloads(ctx context.Context, stderr io.Writer) io.Writer {
+	return writerFunc(func(text []byte) (int, error) {
+		if bytes.Contains(text, []byte("go: downloading ")) { // the go command writes each line at once
+			sayOnce(ctx, "downloading Go modules, which is needed once and may take minutes")
+		}
+		return stderr.Write(text)
+	})
+}
+
+type writerFunc func(text []byte) (int, error)
+
+func (f writerFunc) Write(text []byte) (int, error) { return f(text) }
+
+func sayOnce(ctx context.Context, line string) {
 	l, listens := ctx.Value(key{}).(*listener)
 	if !listens {
 		return
 	}
-	line := "building " + fmt.Sprintf(format, args...)
 	_, before := l.said.LoadOrStore(line, true)
 	if !before {
 		l.say(line)

@@ -1,7 +1,9 @@
 package announce
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -14,5 +16,22 @@ func TestEachBuildIsAnnouncedOnce(t *testing.T) {
 	}
 	if want := []string{"building etcd v1", "building nats v1"}; !slices.Equal(said, want) {
 		t.Errorf("%q, want %q", said, want)
+	}
+}
+
+func TestOnlyTheFirstDownloadIsAnnounced(t *testing.T) {
+	for output, want := range map[string]int{
+		"go: added example.org/a v1.0.0\n":                                             0,
+		"go: downloading example.org/a v1.0.0\ngo: downloading example.org/b v1.0.0\n": 1,
+	} {
+		announced := 0
+		var stderr strings.Builder
+		w := Downloads(To(t.Context(), func(string) { announced++ }), &stderr)
+		for line := range strings.Lines(output) {
+			fmt.Fprint(w, line)
+		}
+		if announced != want || stderr.String() != output {
+			t.Errorf("%q: announced %d times, want %d; passed on %q", output, announced, want, stderr.String())
+		}
 	}
 }

@@ -25,6 +25,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/announce"
 )
 
 // Prefix precedes the import paths of the copies. It is below Capsize's module, so that the main package may import the
@@ -118,7 +120,7 @@ func list(ctx context.Context, dir, pattern, cgo string, how Listing, flags ...s
 	command.Dir = dir
 	command.Env = slices.Concat(os.Environ(), how.Env, []string{"CGO_ENABLED=" + cgo, "GOFLAGS=" + readOnly, "PWD=" + dir})
 	var stderr bytes.Buffer
-	command.Stderr = &stderr
+	command.Stderr = announce.Downloads(ctx, &stderr)
 	out, err := command.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list in %s: %w: %s", dir, err, bytes.TrimSpace(stderr.Bytes()))

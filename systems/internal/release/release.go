@@ -329,7 +329,7 @@ func goSteps(ctx context.Context, work *scratch.Dir, dir string, steps [][]strin
 		cmd := goCommand(ctx, dir, args, env...)
 		work.Lend(cmd)
 		var problems strings.Builder
-		cmd.Stderr = &problems
+		cmd.Stderr = announce.Downloads(ctx, &problems)
 		if err := cmd.Run(); err != nil {
 			return fmt.Errorf("go %s: %w\n%s", args[0], err, last(problems.String(), 1000))
 		}
