@@ -15,17 +15,18 @@ import (
 // often answers its first operation before the next poll.
 func addAnsweringLeaders(results []checkers.Result, history []histories.Event) {
 	known := checkers.Find[*checkers.LeadersEvidence](results...)
-	if known == nil {
+	violations := evidence.Violations(results)
+	if known == nil || len(violations) == 0 {
 		return
 	}
+	claims := withLooseClaims(known.Terms, history)
 	const explained = 20 // violations; each takes a few passes over the history
-	violations := evidence.Violations(results)
 	for _, v := range violations[:min(len(violations), explained)] {
 		if v.Situation == nil {
 			continue
 		}
 		for _, op := range v.Core {
-			for _, claim := range unpolledTerms(op, v.Situation.To, known.Terms, history) {
+			for _, claim := range unpolledTerms(op, v.Situation.To, claims, history) {
 				leader := fmt.Sprintf("%s in term %d (%s)", claim.Node, claim.Term, claim.Source)
 				if !slices.Contains(v.Situation.Leaders, leader) {
 					v.Situation.Leaders = append(v.Situation.Leaders, leader)
@@ -33,6 +34,30 @@ func addAnsweringLeaders(results []checkers.Result, history []histories.Event) {
 			}
 		}
 	}
+}
+
+// withLooseClaims adds the leaders that only a status with a role and a term of different times has shown. The checker
+// leaves them out because they cannot prove a violation, but a reader needs them.
+func withLooseClaims(known []checkers.Leadership, history []histories.Event) []checkers.Leadership {
+	claims := slices.Clone(known)
+	listed := make(map[checkers.Leadership]bool) // without their sources
+	for _, claim := range known {
+		claim.Source = ""
+		listed[claim] = true
+	}
+	for i := range history {
+		e := &history[i]
+		if e.Status == nil || !e.Status.Loose || e.Status.Role != "leader" || e.Status.Term == 0 {
+			continue
+		}
+		claim := checkers.Leadership{Term: e.Status.Term, Node: e.Node}
+		if !listed[claim] {
+			listed[claim] = true
+			claim.Source = "its status at " + checkers.Clock(e.Time)
+			claims = append(claims, claim)
+		}
+	}
+	return claims
 }
 
 // pollDelay is how long the polls may take to notice that a node has become the leader.

@@ -14,6 +14,11 @@ func TestALeaderThatAnsweredBeforeAPollShowedItIsListed(t *testing.T) {
 	status := func(at time.Duration, role string, term uint64) histories.Event {
 		return histories.Event{Time: at, Node: "n3", Status: &histories.Status{Up: role != "", Role: role, Term: term}}
 	}
+	looseLeader := func(at time.Duration, term uint64) histories.Event {
+		e := status(at, "leader", term)
+		e.Status.Loose = true
+		return e
+	}
 	following := status(time.Second, "follower", 2)
 	for name, c := range map[string]struct {
 		history []histories.Event
@@ -25,6 +30,14 @@ func TestALeaderThatAnsweredBeforeAPollShowedItIsListed(t *testing.T) {
 		"a poll had shown it":      {[]histories.Event{following, status(at/2, "leader", 3), status(at+1, "follower", 4)}, ""},
 		"it led much later":        {[]histories.Event{following, status(2*at, "leader", 3)}, ""},
 		"it remained a follower":   {[]histories.Event{following}, ""},
+		"only a loose status shows it": {
+			[]histories.Event{status(time.Second, "follower", 4), looseLeader(at+time.Second, 5)},
+			"n3 in term 5 (its status at " + checkers.Clock(at+time.Second) + ")",
+		},
+		"a loose status and the log show it": {
+			[]histories.Event{following, looseLeader(at+time.Second, 3)}, "n3 in term 3 (n3/db.log:9)",
+		},
+		"a loose status shows it much later": {[]histories.Event{following, looseLeader(2*at, 5)}, ""},
 		"a poll shows it after its candidacy, but before the proof ends": {
 			[]histories.Event{following, status(at+1, "candidate", 3), status(at+2, "leader", 3)}, "",
 		},
