@@ -16,7 +16,8 @@ import (
 // This file finds the fields of a status that the keys last, commit and snapshot could select. Only their names say
 // what they are, so the result is a proposal, which checker conform tests once it is in the file.
 
-// indexNames has the usual names of each index, in lower case and without separators.
+// indexNames has the usual names of each index, in lower case and without separators. A length of the log is not among
+// them: if it shrinks at a compaction, which the calibration does not see, the node seems to drop committed entries.
 var indexNames = map[string]*lazy.Regexp{
 	"last":     lazy.Compile(`^(raft)?(last(log|entry)?(id)?|log(last)?)(index|idx)$|^(log)?last(log)?$`),
 	"commit":   lazy.Compile(`^(raft)?(last)?commit(t?ed)?(log)?(index|idx)?$`),
