@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func TestTheCorpusCanBeRead(t *testing.T) {
@@ -91,6 +92,46 @@ func TestOnlyARunWithAllSignsShowsTheBug(t *testing.T) {
 	} {
 		if got := (Case{Signs: c.signs}).hasSigns(dir); got != c.want {
 			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestALostSnapshotOfEtcdCountsForNoOtherBug(t *testing.T) {
+	cases, err := Load("../../ci/regress", []string{"etcd-13766", "etcd-14685", "etcd-snapshot-rename"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const (
+		installed = "closed old backend file\nstarting an etcd server\n"
+		leftOver  = installed + "found unexpected non-snap file; skipping 0000000000000065.snap.db\n"
+		skipped   = leftOver + "Skipping snapshot backend\n"
+		crash     = `{"f":"power-failure"}`
+		maintain  = `{"f":"maintain"}`
+	)
+	for _, run := range []struct{ log, history, want string }{
+		{installed, crash, "etcd-13766"},
+		{installed, maintain, "etcd-14685"},
+		{skipped, crash, "etcd-snapshot-rename"},
+		{leftOver, crash, ""},
+		{leftOver, maintain, ""},
+	} {
+		dir := t.TempDir()
+		err := os.CopyFS(dir, fstest.MapFS{
+			"plan.yaml":       {Data: []byte("nodes: 3\n")},
+			"history.jsonl":   {Data: []byte(run.history)},
+			"nodes/n1/db.log": {Data: []byte(run.log)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var counted []string
+		for _, c := range cases {
+			if c.hasSigns(dir) {
+				counted = append(counted, c.Name)
+			}
+		}
+		if got := strings.Join(counted, " "); got != run.want {
+			t.Errorf("%q after %s counts for %q, want %q", run.log, run.history, got, run.want)
 		}
 	}
 }
