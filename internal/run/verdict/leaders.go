@@ -37,25 +37,22 @@ func addAnsweringLeaders(results []checkers.Result, history []histories.Event) {
 }
 
 // withLooseClaims adds the leaders that only a status with a role and a term of different times has shown. The checker
-// leaves them out because they cannot prove a violation, but a reader needs them.
+// leaves them out because they cannot prove a violation, but a reader needs them. Only the first claim of a term is
+// added, because a deposed leader can report its old role with the term of its successor.
 func withLooseClaims(known []checkers.Leadership, history []histories.Event) []checkers.Leadership {
 	claims := slices.Clone(known)
-	listed := make(map[checkers.Leadership]bool) // without their sources
+	hasLeader := make(map[uint64]bool) // by term
 	for _, claim := range known {
-		claim.Source = ""
-		listed[claim] = true
+		hasLeader[claim.Term] = true
 	}
 	for i := range history {
 		e := &history[i]
-		if e.Status == nil || !e.Status.Loose || e.Status.Role != "leader" || e.Status.Term == 0 {
+		if e.Status == nil || e.Status.Role != "leader" || e.Status.Term == 0 || hasLeader[e.Status.Term] {
 			continue
 		}
-		claim := checkers.Leadership{Term: e.Status.Term, Node: e.Node}
-		if !listed[claim] {
-			listed[claim] = true
-			claim.Source = "its status at " + checkers.Clock(e.Time)
-			claims = append(claims, claim)
-		}
+		hasLeader[e.Status.Term] = true
+		source := "its status at " + checkers.Clock(e.Time)
+		claims = append(claims, checkers.Leadership{Term: e.Status.Term, Node: e.Node, Source: source})
 	}
 	return claims
 }

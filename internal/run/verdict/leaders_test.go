@@ -37,7 +37,8 @@ func TestALeaderThatAnsweredBeforeAPollShowedItIsListed(t *testing.T) {
 		"a loose status and the log show it": {
 			[]histories.Event{following, looseLeader(at+time.Second, 3)}, "n3 in term 3 (n3/db.log:9)",
 		},
-		"a loose status shows it much later": {[]histories.Event{following, looseLeader(2*at, 5)}, ""},
+		"a loose status shows it much later":            {[]histories.Event{following, looseLeader(2*at, 5)}, ""},
+		"a loose status has the term of another leader": {[]histories.Event{following, looseLeader(at+time.Second, 2)}, ""},
 		"a poll shows it after its candidacy, but before the proof ends": {
 			[]histories.Event{following, status(at+1, "candidate", 3), status(at+2, "leader", 3)}, "",
 		},
