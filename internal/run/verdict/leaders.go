@@ -36,7 +36,7 @@ func addAnsweringLeaders(results []checkers.Result, history []histories.Event) {
 	}
 }
 
-// withLooseClaims adds the leaders that only a status with a role and a term of different times has shown. The checker
+// withLooseClaims adds the leaders from loose statuses, whose role and term may be from different times. The checker
 // leaves them out because they cannot prove a violation, but a reader needs them. Only the first claim of a term is
 // added, because a deposed leader can report its old role with the term of its successor.
 func withLooseClaims(known []checkers.Leadership, history []histories.Event) []checkers.Leadership {
@@ -70,6 +70,7 @@ func unpolledTerms(
 	}
 	least, most := uint64(0), uint64(math.MaxUint64)
 	unchanged := false // the polls went on, and show the node as it was before the operation
+	wasLeader := false // by its last poll before the answer, so it is listed already
 	for i := range history {
 		e := &history[i]
 		if e.Status == nil || e.Node != op.Node {
@@ -78,6 +79,7 @@ func unpolledTerms(
 		if e.Time <= op.Return {
 			least = max(least, e.Status.Term)
 			unchanged = e.Status.Up
+			wasLeader = e.Status.Role == "leader"
 			continue
 		}
 		unchanged = unchanged && e.Time > op.Return+pollDelay
@@ -86,7 +88,7 @@ func unpolledTerms(
 			break
 		}
 	}
-	if unchanged {
+	if unchanged || wasLeader {
 		return nil
 	}
 	polled := polledTerms(op.Node, end, history)

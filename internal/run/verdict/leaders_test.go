@@ -39,6 +39,9 @@ func TestALeaderThatAnsweredBeforeAPollShowedItIsListed(t *testing.T) {
 		},
 		"a loose status shows it much later":            {[]histories.Event{following, looseLeader(2*at, 5)}, ""},
 		"a loose status has the term of another leader": {[]histories.Event{following, looseLeader(at+time.Second, 2)}, ""},
+		"it led already, and has a later term afterwards": {
+			[]histories.Event{looseLeader(at/2, 3), looseLeader(at+time.Second, 4)}, "",
+		},
 		"a poll shows it after its candidacy, but before the proof ends": {
 			[]histories.Event{following, status(at+1, "candidate", 3), status(at+2, "leader", 3)}, "",
 		},
