@@ -281,8 +281,8 @@ func (c *Clock) change(next func(realtime, monotonic line) (line, line, error)) 
 	if _, _, _, err := c.lines(); err != nil {
 		return err // else a process that executed another program would be stopped for nothing
 	}
-	// The new lines begin at the present time, so the threads must not go on reading the old ones. A thread may stop
-	// anywhere in the hook, which starts again when the index has changed.
+	// The threads are stopped, because one that went on with a faster old rate would see a step back afterwards. They
+	// may stop anywhere in the hook, which starts again when the index has changed.
 	var fast bool
 	err := halted(c.pid, nil, func() error {
 		index, realtime, monotonic, err := c.lines()
