@@ -25,7 +25,10 @@ func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
 
 		"etcd's watches": {"--system=etcd", "--workload=watch", "--time-limit=10s"},
 		"etcd's locks":   {"--system=etcd", "--workload=lock"},
-		"etcd's members": {"--system=etcd", "--workload=members-register", "--nemesis=remove,transfer", "--time-limit=15s"},
+		"etcd's members": {
+			"--system=etcd", "--workload=members-register", "--nemesis=remove,transfer", "--time-limit=15s",
+			"--known=shipped", // any request can make a member panic during its removal: etcd issue 21966
+		},
 
 		"hashicorp-raft in containers": {"--system=hashicorp-raft", "--cluster=docker"},
 

@@ -16,3 +16,6 @@ known:
     kind: any
     fault: kill-at
     log: 'closed old backend file(.*\n){1,300}.*Skipping snapshot backend'
+  - name: etcd 21966, a member that panics at a request during its removal
+    kind: crash
+    match: failed to find local ID in cluster members
