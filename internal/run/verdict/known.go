@@ -56,7 +56,8 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	if len(k.list) == 0 {
 		return k
 	}
-	if checkers.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
+	hasKnown := len(knownEnds(results)) > 0 || len(knownLines(results)) > 0
+	if hasKnown || checkers.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
 		k.list = k.list.Logged(logsOf(run))
 		run.Known = func(kind, text string) bool { return k.list.Find(kind, text) >= 0 }
 	}
@@ -120,11 +121,17 @@ func (k *knownFindings) countProcesses(results []checkers.Result) {
 		title := fmt.Sprintf("%s exited at %s", end.Node, checkers.Clock(end.Time))
 		k.count(k.list.Find(known.Crash, checkers.ExitText(end.Exit)), title)
 	}
-	if logs := checkers.Find[*checkers.LogsEvidence](results...); logs != nil {
-		for _, line := range lists.Filter(logs.Found, func(line checkers.LogLine) bool { return line.Known }) {
-			k.count(k.list.Find(line.Finding()), fmt.Sprintf("line %d of the log of %s", line.Number, line.Node))
-		}
+	for _, line := range knownLines(results) {
+		k.count(k.list.Find(line.Finding()), fmt.Sprintf("line %d of the log of %s", line.Number, line.Node))
 	}
+}
+
+func knownLines(results []checkers.Result) []checkers.LogLine {
+	logs := checkers.Find[*checkers.LogsEvidence](results...)
+	if logs == nil {
+		return nil
+	}
+	return lists.Filter(logs.Found, func(line checkers.LogLine) bool { return line.Known })
 }
 
 func knownEnds(results []checkers.Result) []checkers.ProcessEnd {

@@ -330,3 +330,15 @@ func TestTheShippedFindingsOfNATSCoverASecondRevisionOnlyAfterAPartition(t *test
 		}
 	}
 }
+
+func TestAKnownCrashDoesNotCountForAnEntryWhoseLogDoesNotMatch(t *testing.T) {
+	list := shippedFindings(t, "etcd") // an entry of the kind any precedes that of this crash
+	s := new(script)
+	s.Known = list.Has
+	s.exit("n1", "panic: failed to find local ID in cluster members")
+	results := checkers.JudgeAll(t.Context(), &s.Run, []checkers.Checker{new(checkers.Exits)})
+	k := separateKnown(t.Context(), results, withTimeline(&s.Run, nil), Options{Known: list})
+	if got := known.Occurred(k.counts); len(got) != 1 || !strings.Contains(got[0].Name, "21966") {
+		t.Errorf("counted %v, want only etcd 21966", got)
+	}
+}
