@@ -46,22 +46,24 @@ func TestTheHooksAreLaidOutAsTheirTableSays(t *testing.T) {
 		if string(m.hook[:len(magic)]) != magic || readLine(m.hook[atSlots:]) != identity || readLine(m.hook[atSlots+slotSize+slotSize/2:]) != identity {
 			t.Errorf("%s does not begin as the kernel's clock", name)
 		}
-		// Every instruction of the hook decodes, up to a return.
+		// Every instruction of the hook decodes, and the last one before the padding returns.
 		var returns bool
-		for at := to.hook; at < to.gettimeofday && !returns; {
+		for at := to.hook; at < to.gettimeofday; {
 			if name == "amd64" {
 				in, err := x86asm.Decode(m.hook[at:], 64)
 				if err != nil {
 					t.Fatalf("%s at %d: %v", name, at, err)
 				}
-				at, returns = at+uint64(in.Len), in.Op == x86asm.RET
+				at += uint64(in.Len)
+				returns = in.Op == x86asm.RET || returns && in.Op == x86asm.NOP
 				continue
 			}
 			in, err := arm64asm.Decode(m.hook[at:])
 			if err != nil {
 				t.Fatalf("%s at %d: %v", name, at, err)
 			}
-			at, returns = at+4, in.Op == arm64asm.RET
+			at += 4
+			returns = in.Op == arm64asm.RET || returns && in.Op == arm64asm.NOP
 		}
 		if !returns {
 			t.Errorf("%s: the hook does not end with a return", name)
