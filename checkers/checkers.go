@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/traits"
 )
 
@@ -62,6 +63,8 @@ type Run struct {
 	LinksUnused bool
 	// SetupFailed: every node that was started exited in the same way before the cluster had served.
 	SetupFailed bool
+	// Doubts are what else may explain a violation. The table of excuses has a row for each kind.
+	Doubts []doubts.Doubt
 }
 
 // Limits bound the resources of a checker, and name the directory of its pictures.

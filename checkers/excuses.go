@@ -126,6 +126,19 @@ var excuseRules = []excuseRule{
 	},
 }
 
+// doubtRule returns the row for the doubts of a run that name it.
+func doubtRule(name string, classes []Class, what string) excuseRule {
+	reason := func(x *excuser, f *Finding) string {
+		for _, doubt := range x.run.Doubts {
+			if doubt.Rule == name && doubt.Covers(x.checker, f.Nodes, f.From, f.To) {
+				return doubt.Reason
+			}
+		}
+		return ""
+	}
+	return excuseRule{name: name, classes: classes, verdict: Unknown, reason: reason, what: what}
+}
+
 // ApplyExcuses gives each finding of an invalid result its excuse, if it has one, and returns the result that the most
 // severe findings make. [JudgeAll] calls it for every checker. A further call looks only at findings that still count.
 func ApplyExcuses(run *Run, r Result) Result {
@@ -134,6 +147,7 @@ func ApplyExcuses(run *Run, r Result) Result {
 	}
 	findings := findingsOf(run, r)
 	x := newExcuser(run)
+	x.checker = r.Checker
 	changed := false
 	for i := range findings {
 		if f := &findings[i]; f.Excuse == nil {
@@ -185,6 +199,8 @@ type excuser struct {
 	joins  []joinWindow
 	losses []Loss
 	exits  []Finding // with their excuses, because a node that has exited cannot serve
+
+	checker string // whose findings are judged
 }
 
 func newExcuser(run *Run) *excuser {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -65,6 +66,13 @@ func stalledEvent(seconds float64, name string, pending ...string) histories.Eve
 	e.Fault.Stalled = true
 	e.Fault.Pending = pending
 	return e
+}
+
+// doubting returns the setup of a case for a row of doubts.
+func doubting(rule string) func(*Run) {
+	return func(r *Run) {
+		r.Doubts = []doubts.Doubt{{Rule: rule, Nodes: []string{"n1"}, From: second(10), To: second(20), Reason: "it may be"}}
+	}
 }
 
 func excusingCases() []excusingCase {
