@@ -37,6 +37,9 @@ func (*Liveness) Timed() bool { return true }
 // final reads. A node must also answer the final reads of each Raft group of which it is a member.
 func (l *Liveness) Check(_ context.Context, run *Run) Result {
 	whole := l.check(run)
+	if keys := keysOfFinalReads(run.History); keys > 1 && whole.Verdict == Valid {
+		whole.Summary += ", and the final reads covered " + plural(keys, "key")
+	}
 	if !slices.ContainsFunc(run.History, func(e histories.Event) bool {
 		return e.F == histories.Probed && e.Group != "" && e.Key == histories.WriteHealed && e.Error == ""
 	}) {
@@ -196,6 +199,22 @@ func firstFinal(events []histories.Event) time.Duration {
 		}
 	}
 	return histories.Forever
+}
+
+// keysOfFinalReads returns the number of keys that a final read has returned.
+func keysOfFinalReads(events []histories.Event) int {
+	keys := make(map[string]bool)
+	for i := range events {
+		if e := &events[i]; e.Final && e.Type == histories.OK {
+			keys[e.Key] = true
+			steps, _ := e.Value.Micros()
+			for _, step := range steps {
+				keys[cmp.Or(e.Key, step.Key)] = true
+			}
+		}
+	}
+	delete(keys, "")
+	return len(keys)
 }
 
 // recovery has the operations of a node after everything was healed.

@@ -18,6 +18,12 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.WriteStopped: {writesChecker, "with NODE stopped in turn", "no write was accepted while NODE was stopped"},
 	histories.WriteKept:    {writesChecker, "", "a write from before the faults was lost"},
 	histories.GroupLed:     {writesChecker, "a leader was found", "no leader was found after healing"},
+	histories.KeyWritable: {
+		writesChecker, "each key whose last updates had failed accepted one", "a key accepts no write after healing",
+	},
+	histories.KeyReadable: {
+		progressChecker, "each key whose final reads had failed answered", "a key cannot be read after healing",
+	},
 	histories.MembersChanged: {
 		membersChecker, "each change of NODE had the requested result", "a change of NODE had the wrong result",
 	},

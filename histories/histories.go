@@ -97,6 +97,8 @@ const (
 	WriteLeading    = "write-leading"    // likewise after Node became the leader
 	WriteStopped    = "write-stopped"    // likewise while Node is stopped
 	WriteKept       = "write-kept"       // Group still has the value that was written before the faults
+	KeyWritable     = "key-writable"     // the keys whose last updates have failed accept one after healing
+	KeyReadable     = "key-readable"     // the keys whose final reads have failed can be read
 	GroupLed        = "group-led"        // Group, of which no key is known, has a leader after healing
 	MembersChanged  = "members-changed"  // some node lists the requested members after a change of Node
 	MembersHealed   = "members-healed"   // Node lists them after healing

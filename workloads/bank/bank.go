@@ -155,6 +155,16 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	}
 }
 
+// FinalReadsOf implements [rolling.Workload].
+func (*Workload) FinalReadsOf(key string) []workloads.Op {
+	return []workloads.Op{{F: Read, Key: key, Final: true}}
+}
+
+// UpdateOf implements [rolling.Workload].
+func (*Workload) UpdateOf(key string, value int64) workloads.Op {
+	return workloads.Op{F: Transfer, Key: key, Value: histories.Ints(value%accounts, (value+1)%accounts, 1)}
+}
+
 // NewGenerator returns the generator of a run, with as many reads as transfers.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	return &generator{dice: rolling.NewDice(seed, threads), keys: rolling.New("bank-", w.limits)}

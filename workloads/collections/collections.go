@@ -201,6 +201,19 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	return list
 }
 
+// FinalReadsOf implements [rolling.Workload].
+func (*Workload) FinalReadsOf(key string) []workloads.Op {
+	return []workloads.Op{{F: Read, Key: key, Final: true}}
+}
+
+// UpdateOf implements [rolling.Workload].
+func (w *Workload) UpdateOf(key string, value int64) workloads.Op {
+	if w.kind.object == linearizability.Counter {
+		value = 1
+	}
+	return workloads.Op{F: w.kind.writes[0], Key: key, Value: histories.Int(value)}
+}
+
 // NewGenerator returns the generator of a run.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	return &generator{

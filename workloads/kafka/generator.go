@@ -15,6 +15,18 @@ const (
 	finalPolls  = 10
 )
 
+// FinalReadsOf implements [rolling.Workload].
+func (*Workload) FinalReadsOf(key string) []workloads.Op {
+	fromBeginning := histories.Micro{F: kafka.Poll, Key: key, Value: histories.Int(0)}
+	return []workloads.Op{{F: kafka.Poll, Value: histories.Micros(fromBeginning), Final: true}}
+}
+
+// UpdateOf implements [rolling.Workload].
+func (*Workload) UpdateOf(key string, value int64) workloads.Op {
+	send := histories.Micro{F: kafka.Send, Key: key, Value: histories.Int(value)}
+	return workloads.Op{F: kafka.Send, Value: histories.Micros(send)}
+}
+
 // NewGenerator returns the generator of a run. Each thread is a consumer, too: it assigns itself the keys in use, polls
 // them from their committed offsets, and commits what it polled. As many operations send messages.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {

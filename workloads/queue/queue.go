@@ -124,6 +124,19 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	return list
 }
 
+// FinalReadsOf implements [rolling.Workload].
+func (w *Workload) FinalReadsOf(key string) []workloads.Op {
+	if w.options.Drained {
+		return []workloads.Op{{F: Dequeue, Key: key, Final: true, Drains: true}}
+	}
+	return []workloads.Op{{F: Read, Key: key, Final: true}}
+}
+
+// UpdateOf implements [rolling.Workload].
+func (*Workload) UpdateOf(key string, value int64) workloads.Op {
+	return workloads.Op{F: Enqueue, Key: key, Value: histories.Int(value)}
+}
+
 // NewGenerator returns the generator of a run, with as many dequeues as enqueues.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	return &generator{

@@ -151,6 +151,24 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{&linearizability.Checker{Model: Model(), Reads: reads, Limits: limits}}
 }
 
+// FinalReadsOf implements [rolling.Workload].
+func (w *Workload) FinalReadsOf(key string) []workloads.Op {
+	width := int64(Items)
+	if w.options.SingleItems {
+		width = 1
+	}
+	var reads []workloads.Op
+	for from := int64(0); from < Items; from += width {
+		reads = append(reads, workloads.Op{F: Range, Key: key, Value: histories.Ints(from, from+width), Final: true})
+	}
+	return reads
+}
+
+// UpdateOf implements [rolling.Workload].
+func (*Workload) UpdateOf(key string, value int64) workloads.Op {
+	return workloads.Op{F: Put, Key: key, Value: histories.Ints(value%Items, value)}
+}
+
 // NewGenerator returns the generator of a run.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	spaces := &generator{

@@ -7,6 +7,16 @@ import (
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 
+// FinalReadsOf implements [rolling.Workload].
+func (*Workload) FinalReadsOf(key string) []workloads.Op {
+	return []workloads.Op{{F: Read, Key: key, Final: true}}
+}
+
+// UpdateOf implements [rolling.Workload].
+func (*Workload) UpdateOf(key string, value int64) workloads.Op {
+	return workloads.Op{F: Write, Key: key, Value: histories.Int(value)}
+}
+
 // NewGenerator returns the generator of a run.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	g := &generator{options: w.options, dice: rolling.NewDice(seed, threads), keys: rolling.New("k", w.options.limits())}

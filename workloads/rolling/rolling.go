@@ -13,6 +13,16 @@ import (
 	"github.com/capsize-raft/capsize/workloads"
 )
 
+// Workload is a workload to whose replaced keys the end of a run can return. The run then reads each key with an
+// update that was acknowledged, as [histories.IsUpdate] defines one, and writes those whose last updates have failed.
+type Workload interface {
+	// FinalReadsOf returns at least one final read. Together they return all that a key has.
+	FinalReadsOf(key string) []workloads.Op
+	// UpdateOf returns an update that a correct system accepts, or refuses for its condition. The key has never had the
+	// value.
+	UpdateOf(key string, value int64) workloads.Op
+}
+
 // Limits are the number of keys in use and their lifetime. Zero fields get the defaults of the workload.
 type Limits struct {
 	Keys    int // in use at a time

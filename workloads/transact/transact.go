@@ -123,6 +123,17 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{&checkers.Transactions{Model: w.model, Limits: limits}}
 }
 
+// FinalReadsOf implements [rolling.Workload].
+func (*Workload) FinalReadsOf(key string) []workloads.Op {
+	return []workloads.Op{{F: checkers.Txn, Value: histories.Micros(histories.Micro{F: Read, Key: key}), Final: true}}
+}
+
+// UpdateOf implements [rolling.Workload].
+func (w *Workload) UpdateOf(key string, value int64) workloads.Op {
+	write := histories.Micro{F: w.write, Key: key, Value: histories.Int(value)}
+	return workloads.Op{F: checkers.Txn, Value: histories.Micros(write)}
+}
+
 // NewGenerator returns the generator of a run, with as many reads as writes.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	return &generator{workload: w, dice: rolling.NewDice(seed, threads), keys: rolling.New(w.name+"-", w.limits)}
@@ -168,7 +179,7 @@ func (g *generator) Completed(op histories.Operation) {
 func (g *generator) Final() []workloads.Op {
 	ops := g.keys.Final(Read)
 	for i, op := range ops {
-		ops[i] = workloads.Op{F: checkers.Txn, Value: histories.Micros(histories.Micro{F: Read, Key: op.Key}), Final: true}
+		ops[i] = g.workload.FinalReadsOf(op.Key)[0]
 	}
 	return ops
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -43,6 +44,7 @@ type outcome struct {
 	took        time.Duration
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
+	stuck       bool // it had stalled until then; see [errStuck]
 	ignored     bool // its violations do not count; see [Options].Counts
 	culprit     culprit
 }
@@ -83,6 +85,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	o.took = time.Since(began)
 	o.stalled = s.timing.wallClock && overloaded()
 	o.interrupted = ctx.Err() != nil
+	o.stuck = errors.Is(context.Cause(ctx), errStuck)
 	if t.role == startTest && o.nodeDidNotStart() && !o.interrupted {
 		o.accuseOfNoStart()
 	}

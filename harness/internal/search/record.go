@@ -20,6 +20,10 @@ func (s *search) record(o *outcome) bool {
 	lostForCertain := o.lost() && !s.timing.wallClock
 	test := o.classify()
 	hasResult := violation != nil || o.decided() || test.Obstacle.Status != harness.StatusValid
+	if o.stuck && violation == nil && !o.hasKnown() {
+		s.reportStuck(o)
+		return false
+	}
 	if o.interrupted && !hasResult && !lostForCertain { // it had no chance
 		discard(o.run.Dir)
 		return false
@@ -73,6 +77,9 @@ func (s *search) measure(o *outcome, seen observation) {
 	s.coverage.add(o, seen, time.Since(s.started))
 	if o.plan.Groups > fewGroups {
 		s.withManyGroups += o.took
+	}
+	if s.left() > 0 {
+		s.longest = max(s.longest, o.took)
 	}
 	s.testing += seen.length
 	s.outside += max(0, o.took-seen.length)

@@ -355,7 +355,7 @@ const firstRuleSeed = 100
 // hasFindings reports whether a run matters to its search even if its script has not reached its situation.
 func (o *outcome) hasFindings() bool {
 	test := tally.Classify(o.judgement)
-	isAlarming := len(test.Warnings) > 0 && !o.interrupted
+	isAlarming := len(test.Warnings) > 0 && !o.interrupted || o.stuck
 	return isAlarming || test.Outcome != tally.Undecided || test.Obstacle.Status != harness.StatusValid || o.hasKnown()
 }
 
@@ -371,6 +371,8 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 		return reports.RuleNotReached, "its run failed like an earlier test: " + o.title()
 	case o.hasKnown():
 		return reports.RuleNotReached, "a known finding occurred"
+	case o.stuck:
+		return reports.RuleNotReached, errStuck.Error()
 	case o.interrupted && !o.decided():
 		return reports.RuleNotReached, "the search ended first"
 	case o.nodeDidNotStart() && o.plan.Nodes != calibrationNodes:

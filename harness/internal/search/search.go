@@ -92,6 +92,7 @@ type search struct {
 	timed    map[string]bool // the checkers of failures that depend on time
 	testing  time.Duration   // of all tests: from the first operation to the last final read
 	outside  time.Duration   // the rest of their time: starting, stopping and judging
+	longest  time.Duration   // of the tests that have ended within the budget
 	lastRun  string          // directory of the last run that was kept
 
 	cells       []*cell      // that the search can test

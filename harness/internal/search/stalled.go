@@ -2,11 +2,17 @@ package search
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/run/activity"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -15,36 +21,44 @@ const (
 	stallElections = 8
 	minStall       = 3 * time.Second
 	stallPoll      = 250 * time.Millisecond
+	// A test in virtual time has stalled if it has taken twice as long as any other, and minVirtualStall at least. Its
+	// time hardly advances while the nodes exchange messages in an endless loop.
+	minVirtualStall = 10 * time.Second
 	// maxProof is how long a test that has stalled may continue after the budget. It is enough for the default of
 	// --serve-within, and for the recovery after it.
 	maxProof = 45 * time.Second
 )
 
-// watchStall returns the context for a test in real time, and a function to call after the test. It takes half a minute
-// to prove that a cluster is stuck. So a test that has stalled leaves its place to another one, and does not end with
-// the budget, which would discard every such bug of the last half minute.
+// errStuck ends a test that has stalled, and has used up its time after the budget too.
+var errStuck = errors.New("the test was still stuck when the search ended")
+
+// watchStall returns the context for a test, and a function to call after the test. It takes half a minute to prove
+// that a cluster is stuck. So a test that has stalled does not end with the budget, which would discard every such bug
+// of the last half minute. In real time it only waits, and leaves its place to another one.
 func (s *search) watchStall(ctx context.Context) (running context.Context, done func()) {
-	s.mu.Lock()
-	limit := max(minStall, stallElections*s.system.Election)
-	s.mu.Unlock()
-	if !s.timing.wallClock || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return ctx, func() {}
 	}
-	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	running, meter := activity.With(running)
+	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	running, hasStalled := s.meterStall(running)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		defer cancel()
-		stalled := false
-		defer func() { s.testers.noteStall(stalled, false) }()
+		defer cancel(nil)
+		waits := false
+		defer func() { s.testers.noteStall(waits, false) }()
 		for running.Err() == nil {
 			ended := ctx.Done()
-			before := stalled
-			stalled = meter.Quiet() > limit
-			s.testers.noteStall(before, stalled)
+			stalled := hasStalled()
+			if s.timing.wallClock {
+				s.testers.noteStall(waits, stalled)
+				waits = stalled
+			}
 			if ctx.Err() != nil {
-				if left := s.left(); !stalled || left > 0 || left < -maxProof || wait.Closed(s.stopped) {
+				if !stalled || s.left() > 0 || wait.Closed(s.stopped) {
 					return
+				}
+				if s.left() < -maxProof {
+					cancel(errStuck)
 				}
 				ended = s.stopped
 			}
@@ -56,7 +70,41 @@ func (s *search) watchStall(ctx context.Context) (running context.Context, done 
 		}
 	})
 	return running, func() {
-		cancel()
+		cancel(nil)
 		watching.Wait()
 	}
+}
+
+// meterStall returns the context for a test that begins now, and a function that reports whether it has stalled.
+func (s *search) meterStall(ctx context.Context) (metered context.Context, hasStalled func() bool) {
+	if !s.timing.wallClock {
+		began := time.Now()
+		return ctx, func() bool {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.longest > 0 && time.Since(began) > max(minVirtualStall, 2*s.longest)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	limit := max(minStall, stallElections*s.system.Election)
+	metered, meter := activity.With(ctx)
+	return metered, func() bool { return meter.Quiet() > limit }
+}
+
+// reportStuck keeps the search from being valid, because a test that was stuck may have been about to prove a bug.
+func (s *search) reportStuck(o *outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	name := fmt.Sprintf("the test with the seed %d", o.plan.Seed)
+	if rule := o.rule(); rule != "" {
+		name = "the test of " + rule
+	}
+	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: checker rerun %s", name, inSeconds(o.took),
+		o.run.Dir)
+	s.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
+	s.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended, and may have met a bug")
+	s.tally.Add(tally.Undecided, 1)
+	tally.CollectUndecided(&s.result, reports.Undecided{Reason: "still stuck", Tests: 1, Example: name, Report: o.report()})
+	s.keep(o)
 }

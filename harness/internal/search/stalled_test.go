@@ -2,10 +2,13 @@ package search
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/activity"
 )
 
@@ -37,6 +40,9 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				counted = max(counted, s.testers.stalled.Load())
 			}
 			done()
+			if stuck := errors.Is(context.Cause(running), errStuck); stuck != (name == "it stays stuck") {
+				t.Errorf("%s: stuck is %t", name, stuck)
+			}
 			if took := time.Since(s.started); took < c.want || took > c.want+2*stallPoll {
 				t.Errorf("%s: the test ended after %s, want %s", name, took, c.want)
 			}
@@ -44,5 +50,41 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				t.Errorf("%s: %d had stalled, and %d remain", name, counted, s.testers.stalled.Load())
 			}
 		})
+	}
+}
+
+func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) {
+	for longest, want := range map[time.Duration]bool{0: false, time.Second: true, 40 * time.Second: false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &search{
+				Options: Options{Budget: time.Minute}, timing: virtualTime, started: time.Now(), testers: newTesters(1),
+				longest: longest,
+			}
+			ctx, expire := context.WithTimeout(t.Context(), s.Budget)
+			defer expire()
+			running, done := s.watchStall(ctx)
+			<-running.Done()
+			done()
+			if stuck := errors.Is(context.Cause(running), errStuck); stuck != want || (s.left() < 0) != want {
+				t.Errorf("after tests of up to %s: stuck is %t, with %s left", longest, stuck, s.left())
+			}
+		})
+	}
+}
+
+func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
+	for stuck, want := range map[bool]harness.Status{false: harness.StatusValid, true: harness.StatusUnknown} {
+		s := calibrated(t, harness.DefaultPlan())
+		for range 5 {
+			s.record(ran(t, ""))
+		}
+		last := ran(t, "")
+		last.interrupted = true
+		last.stuck = stuck
+		s.record(last)
+		isNamed := strings.Contains(strings.Join(s.tally.Warnings(), ""), last.run.Dir)
+		if got := s.tally.Verdict(); got.Status != want || isNamed != stuck {
+			t.Errorf("stuck is %t: %v, with the warnings %q", stuck, got, s.tally.Warnings())
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -117,6 +118,17 @@ func (l *Loop) StartReadsOn(ctx context.Context, nodes []string, ops []workloads
 	return readers
 }
 
+// StartUnorderedReads is like [Loop.StartReads] with other reads for each node. One without an answer is repeated after
+// the others, so that a key which cannot be read does not keep them from being read.
+func (l *Loop) StartUnorderedReads(ctx context.Context, byNode map[string][]workloads.Op) *clock.Group {
+	readers := clock.NewGroup(ctx, l.Clock)
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		t := &thread{Loop: l, home: node, pinned: true, unordered: true, process: l.newProcess()}
+		readers.Go(func(ctx context.Context) error { return t.readAll(ctx, byNode[node]) })
+	}
+	return readers
+}
+
 // readAll performs reads until each is answered or ctx ends. A read without an answer is repeated as a new operation.
 // The liveness checker uses the first answer of each node.
 func (t *thread) readAll(ctx context.Context, ops []workloads.Op) error {
@@ -133,6 +145,8 @@ func (t *thread) readAll(ctx context.Context, ops []workloads.Op) error {
 		}
 		if answered {
 			ops = ops[1:]
+		} else if t.unordered && done.Type != histories.OK {
+			ops = append(ops[1:], ops[0])
 		}
 	})
 }
@@ -170,9 +184,10 @@ func (l *Loop) newProcess() int {
 // thread performs one operation after the other.
 type thread struct {
 	*Loop
-	home    string
-	pinned  bool
-	process int
+	home      string
+	pinned    bool
+	unordered bool // see [Loop.StartUnorderedReads]
+	process   int
 
 	watched    bool  // it has performed a watch
 	lastPauses int64 // Loop.pauses before its last operation

@@ -32,6 +32,7 @@ func (r *Run) newLoop() *clientloop.Loop {
 // Any operation counts as long as none was a known update, or such a step would wait forever in other workloads.
 func (r *Run) completed(op histories.Operation) {
 	r.outdated.observe(op)
+	r.used.Observe(&op)
 	update := histories.IsUpdate(op.F, op.Input)
 	if update {
 		r.hasUpdates.Store(true)
@@ -117,9 +118,11 @@ const rereadPause = consistency.Convergence / 5
 
 // rereadOutdated repeats the final reads that missed an acknowledged write, until the nodes have caught up or had the
 // time to converge. Only then does the history show whether a replica lags, or has lost the write.
-func (r *Run) rereadOutdated(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
+func (r *Run) rereadOutdated(
+	ctx context.Context, loop *clientloop.Loop, reads []workloads.Op, limit time.Duration,
+) (readsOutcome, error) {
 	keys := r.outdated.take()
-	if len(keys) == 0 || r.Convergence > 0 || r.Cluster.Condition() == Broken {
+	if len(keys) == 0 || r.Cluster.Condition() == Broken {
 		return answered, nil
 	}
 	r.Say("final reads have missed a write; reading again for up to %s", consistency.Convergence)
@@ -134,7 +137,7 @@ func (r *Run) rereadOutdated(ctx context.Context, loop *clientloop.Loop, limit t
 			break
 		}
 		last = r.Clock.Now() >= converged
-		ops := lists.Filter(loop.FinalReads(), func(op workloads.Op) bool {
+		ops := lists.Filter(reads, func(op workloads.Op) bool {
 			return op.F == "read" && slices.Contains(keys, op.Key)
 		})
 		returned, err := loop.StartReads(limited, ops).Await(reading)

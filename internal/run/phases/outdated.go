@@ -14,7 +14,7 @@ import (
 // title. It is safe for concurrent use.
 type outdatedReads struct {
 	mu sync.Mutex // is never held while time passes
-	// When recent has maxFollowedKeys it replaces older. The final reads are of keys that were used recently.
+	// When recent has maxFollowedKeys it replaces older. Most final reads are of keys that were used recently.
 	recent, older map[string]*followedKey
 	found         map[string]bool
 }

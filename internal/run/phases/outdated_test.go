@@ -83,7 +83,7 @@ func TestOutdatedFinalReadsAreRepeatedUntilTheyShowTheAnomaly(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := r.History.Elapsed()
-			if _, err := r.rereadOutdated(t.Context(), loop, r.RecoveryLimit); err != nil {
+			if _, err := r.rereadOutdated(t.Context(), loop, loop.FinalReads(), r.RecoveryLimit); err != nil {
 				t.Fatal(err)
 			}
 			waited := r.History.Elapsed() - before

@@ -31,6 +31,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/usedkeys"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -46,6 +47,7 @@ type Run struct {
 	generations generations
 	followers   followers
 	outdated    outdatedReads
+	used        usedkeys.Keys
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
@@ -55,6 +57,9 @@ type Run struct {
 	hasUpdates  atomic.Bool   // an operation of the workload was an update
 	hasServed   atomic.Bool   // an update that began after the first fault has succeeded
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
+
+	hasUnmetDemand atomic.Bool // a probe has failed
+	hasRevisited   bool        // see [Run.revisitKeys]
 
 	initialLearners []string // the nodes that did not become voters during the start
 
@@ -111,7 +116,7 @@ type Plan struct {
 	// ProbeEachNode repeats the write after healing while each node in turn leads or is stopped.
 	ProbeEachNode bool
 	// ProbeFaults are the faults with which the healed cluster is searched for latent damage: see
-	// [faultspec.ProbeFaults]. ProbeSeed determines their order and their nodes.
+	// [faultspec.ProbeFaults]. ProbeSeed determines their order and their nodes, and the sample of old keys.
 	ProbeFaults []string
 	ProbeSeed   uint64
 	// MembersMayDiffer is true if the nemesis changes the members in another way than through [Run.Members].
@@ -263,8 +268,8 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	}
 	r.reviewFollowers(ctx, limit/2)
 	reads, err := r.readFinal(ctx, loop, limit)
-	if reads == answered && err == nil {
-		reads, err = r.rereadOutdated(ctx, loop, limit)
+	if reads == answered && err == nil && r.Convergence == 0 {
+		reads, err = r.rereadOutdated(ctx, loop, loop.FinalReads(), limit)
 	}
 	if reads == abandoned {
 		r.Note("the final reads were canceled: some clients did not return")
@@ -288,6 +293,7 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	if r.mayProbe(ctx) {
 		r.probe(ctx, healed, reads == answered, lags)
 	}
+	r.revisitKeys(ctx, healed)
 	return nil
 }
 

@@ -34,6 +34,11 @@ func (r *Run) probe(ctx context.Context, healed, read, lags bool) {
 		met = met && r.demandCatchUp(ctx, learner)
 	}
 	met = met && healed && r.probeMembers(ctx)
+	readsAgain := searchesLatent && r.ReadsAreLatest()
+	if met && !readsAgain { // now, because a new leader may release a key that is stuck
+		r.revisitKeys(ctx, healed)
+		met = !r.hasUnmetDemand.Load()
+	}
 	switch {
 	case !met || len(r.Nodes) == 1:
 	case r.ProbeEachNode:
@@ -140,8 +145,15 @@ func (r *Run) recordProbe(demand histories.Event, err error) bool {
 		return false
 	}
 	Observed(r.History, demand)
-	if err != nil && r.AfterUnmetDemand != nil {
+	if err == nil {
+		r.activity.Note()
+		return true
+	}
+	if demand.Key != histories.GroupLed { // an idle group need not have a leader
+		r.hasUnmetDemand.Store(true)
+	}
+	if r.AfterUnmetDemand != nil {
 		r.AfterUnmetDemand()
 	}
-	return err == nil
+	return false
 }

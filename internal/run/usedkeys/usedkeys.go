@@ -1,0 +1,146 @@
+// Package usedkeys remembers what became of the updates of each key, so that the end of a run can return to the keys
+// that its workload has replaced long ago.
+package usedkeys
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Keys has one small entry for each key that a client has tried to update. The zero value has none. It is safe for
+// concurrent use.
+type Keys struct {
+	mu      sync.Mutex // is never held while time passes
+	all     []*Key     // the oldest first
+	byName  map[string]*Key
+	updates int64
+	readers []string
+}
+
+// Key is what is known of one key.
+type Key struct {
+	Name         string
+	Acknowledged int // updates
+
+	failed       int  // updates that ended with an error or a timeout
+	failedInARow int  // those since the last acknowledged one
+	mayBeMissing bool // something may have been removed from it
+	isAsked      bool // by a final read
+	isRead       bool // by a final read that succeeded
+}
+
+// removals are the operations after which a key may no longer exist.
+var removals = []string{"delete", "delete-range", "dequeue"}
+
+// Observe is called with each operation when it has completed.
+func (k *Keys) Observe(op *histories.Operation) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if op.Final && op.Type == histories.OK && !slices.Contains(k.readers, op.Node) {
+		k.readers = append(k.readers, op.Node)
+	}
+	steps, hasSteps := op.Input.Micros()
+	if !hasSteps {
+		k.observe(op, op.F, op.Key)
+	}
+	for _, step := range steps {
+		k.observe(op, step.F, step.Key)
+	}
+}
+
+func (k *Keys) observe(op *histories.Operation, f, name string) {
+	if op.Final {
+		if key := k.byName[name]; key != nil {
+			key.isAsked = true
+			key.isRead = key.isRead || op.Type == histories.OK
+		}
+		return
+	}
+	removes := slices.Contains(removals, f)
+	if !removes && !histories.IsUpdate(f, histories.Value{}) {
+		return
+	}
+	k.updates++
+	key := k.named(name)
+	key.mayBeMissing = key.mayBeMissing || removes
+	switch {
+	case op.Refused: // the system may have answered that without a write
+	case op.Type != histories.OK:
+		key.failed++
+		key.failedInARow++
+	case !removes: // likewise, if there was nothing to remove
+		key.Acknowledged++
+		key.failedInARow = 0
+	}
+}
+
+func (k *Keys) named(name string) *Key {
+	if key := k.byName[name]; key != nil {
+		return key
+	}
+	if k.byName == nil {
+		k.byName = make(map[string]*Key)
+	}
+	key := &Key{Name: name}
+	k.byName[name] = key
+	k.all = append(k.all, key)
+	return key
+}
+
+// Readers returns those of some nodes that have served a final read themselves.
+func (k *Keys) Readers(nodes []string) []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return lists.Filter(nodes, func(node string) bool { return slices.Contains(k.readers, node) })
+}
+
+// UnusedValue returns a value that no key has had, if the values of each key count from 1.
+func (k *Keys) UnusedValue() int64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.updates++
+	return k.updates
+}
+
+// Acknowledged returns the number of keys with an acknowledged update.
+func (k *Keys) Acknowledged() int {
+	return len(k.where(func(key *Key) bool { return key.Acknowledged > 0 }))
+}
+
+// Unread returns the keys with an acknowledged update that no final read has returned. The seed determines their order,
+// so that any number of the first ones is a sample of all ages.
+func (k *Keys) Unread(seed uint64) []Key {
+	keys := k.where(func(key *Key) bool { return key.Acknowledged > 0 && !key.isRead })
+	random := rand.New(rand.NewPCG(seed, 0))
+	random.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	return keys
+}
+
+// Unreadable returns the keys that must exist, and whose final reads have all failed. Some systems answer a read of a
+// missing key with an error.
+func (k *Keys) Unreadable() []Key {
+	return k.where(func(key *Key) bool { return key.Acknowledged > 0 && !key.mayBeMissing && key.isAsked && !key.isRead })
+}
+
+// Unwritable returns the keys of which several updates have failed, including the last one. The longest series of
+// failures comes first.
+func (k *Keys) Unwritable() []Key {
+	keys := k.where(func(key *Key) bool { return key.failed > 1 && key.failedInARow > 0 })
+	slices.SortStableFunc(keys, func(a, b Key) int { return b.failedInARow - a.failedInARow })
+	return keys
+}
+
+func (k *Keys) where(matches func(*Key) bool) (keys []Key) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, key := range k.all {
+		if matches(key) {
+			keys = append(keys, *key)
+		}
+	}
+	return keys
+}
