@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 )
 
 // The values of [Excuse].Rule on which other packages act.
@@ -124,6 +125,14 @@ var excuseRules = []excuseRule{
 		what: "An earlier fault [breaks an assumption of Raft](#faults-that-explain-a-violation), and its damage can " +
 			"have reached the node.",
 	},
+	doubtRule(doubts.MissingBeginning, everyClass,
+		"A history file [lacks its beginning](histories.md#a-missing-beginning), and an operation of that part may "+
+			"explain the violation."),
+	doubtRule(doubts.UnstatedLease, everyClass,
+		"Two clients hold a lock in a history file that [mentions a lease](histories.md#locks), and `--lease` is not set."),
+	doubtRule(doubts.UncertainMeaning, everyClass,
+		"The violation rests on [a part of a result](histories.md#results) whose meaning a history file does not state, "+
+			"or on a read that may not be final."),
 }
 
 // doubtRule returns the row for the doubts of a run that name it.

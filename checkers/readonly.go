@@ -3,6 +3,7 @@ package checkers
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -22,7 +23,7 @@ type updateCounts struct {
 }
 
 func (u *updateCounts) add(op *histories.Operation) {
-	if !histories.IsUpdate(op.F, op.Input) {
+	if !histories.IsUpdate(op.F, op.Input) || op.IsInitial() {
 		return
 	}
 	switch op.Type {
@@ -57,8 +58,11 @@ func (u *updateCounts) noneSucceeded() string {
 func readOnly(events []histories.Event, operations []histories.Operation) string {
 	quiet := 0 // the position from which no fault is active and no update succeeds
 	for i := range events {
-		if events[i].Fault != nil {
+		switch e := &events[i]; {
+		case e.Fault != nil, e.Process == histories.Nemesis && strings.HasPrefix(e.F, "stop"):
 			quiet = i
+		case e.Process == histories.Nemesis: // of another tool, whose fault may last until its next :stop
+			quiet = len(events)
 		}
 	}
 	var failed []*histories.Operation

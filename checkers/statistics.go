@@ -89,6 +89,9 @@ type tally struct {
 }
 
 func (c counter) add(op *histories.Operation) {
+	if op.IsInitial() {
+		return
+	}
 	n := c[op.F]
 	if n == nil {
 		n = new(tally)

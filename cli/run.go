@@ -123,7 +123,7 @@ back with --mapping.`,
 	cmd.Flags().StringVar(&options.Consistency, "consistency", "",
 		"model that was promised for a history FILE, such as serializable (default: the strictest)")
 	cmd.Flags().StringVar(&options.Initial, "initial", "",
-		"value of each register at the beginning of a history FILE, such as 0")
+		"value of each register or counter at the beginning of a whole history FILE, such as 0; nil for an empty store")
 	cmd.Flags().BoolVar(&options.NegativeBalances, "allow-negative-balances", false,
 		"accept overdrawn accounts in a history FILE")
 	cmd.Flags().StringVar(&options.Total, "total", "",

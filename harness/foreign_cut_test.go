@@ -34,7 +34,7 @@ func TestAHistoryWithoutItsBeginningHasAnUnknownState(t *testing.T) {
 	}
 	unwritten := logOf("0 read nil => 3", "0 write 4", "0 read nil => 4")
 	checkStatuses(t, FileOptions{}, "INFO %\n"+unwritten+"Run complete, writing\n", statuses{"Running test:": StatusInvalid, "": StatusUnknown})
-	checkStatuses(t, FileOptions{}, unwritten+strings.Repeat(logOf("0 read nil => %"), 60), statuses{"4": StatusUnknown, "3": StatusInvalid})
+	checkStatuses(t, FileOptions{}, unwritten+strings.Repeat(logOf("0 read nil => %"), 60), statuses{"4": StatusInvalid, "3": StatusInvalid})
 	checkStatuses(t, FileOptions{}, ednOf("read nil => 3", "write 4")+"%", statuses{"": StatusInvalid, "]": StatusValid})
 }
 
@@ -174,7 +174,7 @@ var historyFormats = []historyFormat{
 	{"EDN", "", "", func(i int, e testEvent, field string) string {
 		return fmt.Sprintf("{:index %d, :process %d, :type :%s, :f :%s, :value %s%s}", i, e.process, e.kind, e.f,
 			jsonToEDN.Replace(jsonOf(e.value)), optional(", :%s 77", field))
-	}, true},
+	}, false},
 	{"JSON", "[\n", "]", func(_ int, e testEvent, field string) string {
 		return fmt.Sprintf(`{"process":%d,"type":%q,"f":%q,"value":%s%s},`, e.process, e.kind, e.f, jsonOf(e.value), optional(`,%q:77`, field))
 	}, true},

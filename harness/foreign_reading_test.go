@@ -2,8 +2,6 @@ package harness
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -50,38 +48,11 @@ func checkStatuses(t *testing.T, o FileOptions, text string, all statuses) {
 func TestMaelstromsSetsAndCountersOnlyHaveToConverge(t *testing.T) {
 	counter := logOf("0 add 4", "1 read nil => 0", "1 add 3", "1 read nil => 3", "0 read nil => %", "1 read nil => 7")
 	set := logOf("0 add 4", "1 read nil => []", "1 add 3", "0 read nil => %", "1 read nil => [3 4]")
-	for _, c := range []struct {
-		workload, text, last string
-		options              FileOptions
-		want                 Status
-	}{
-		{"g-counter", counter, "7", FileOptions{}, StatusValid},
-		{"pn-counter", counter, "4", FileOptions{}, StatusInvalid},
-		{"g-counter", counter, "7", FileOptions{Consistency: "linearizable"}, StatusInvalid},
-		{"g-set", set, "[4 3]", FileOptions{}, StatusValid},
-		{"g-set", set, "[4]", FileOptions{}, StatusInvalid},
-		{"g-set", set, "[4 3 9]", FileOptions{}, StatusInvalid},
-	} {
-		store := t.TempDir()
-		dir := filepath.Join(store, c.workload, "20310203T040506.007Z")
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		file := filepath.Join(dir, "history.txt")
-		if err := os.WriteFile(file, []byte(strings.ReplaceAll(c.text, "%", c.last)), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		link := filepath.Join(store, "current")
-		if err := os.Symlink(dir, link); err != nil {
-			t.Fatal(err)
-		}
-		for _, path := range []string{dir, file, link} {
-			if j, _, err := c.options.Judge(t.Context(), path); err != nil || j.Status != c.want {
-				t.Errorf("%s with %s: %v: %+v, want %s", path, c.last, err, j, c.want)
-			}
-		}
-	}
-	// Without the directory, the user must choose, unless the choice does not matter.
+	checkStatuses(t, FileOptions{Workload: "g-counter"}, counter, statuses{"7": StatusValid})
+	checkStatuses(t, FileOptions{Workload: "pn-counter"}, counter, statuses{"4": StatusInvalid})
+	checkStatuses(t, FileOptions{Consistency: "linearizable"}, counter, statuses{"7": StatusInvalid})
+	checkStatuses(t, FileOptions{Workload: "g-set"}, set, statuses{"[4 3]": StatusValid, "[4]": StatusInvalid, "[4 3 9]": StatusInvalid})
+	// Without a flag, the user must choose, unless the choice does not matter.
 	checkStatuses(t, FileOptions{}, counter, statuses{"7": StatusUsage, "4": StatusInvalid})
 	checkStatuses(t, FileOptions{}, set, statuses{"[4 3]": StatusUsage, "[4]": StatusInvalid})
 	checkStatuses(t, FileOptions{Workload: "set"}, set, statuses{"[4 3]": StatusInvalid})

@@ -26,7 +26,7 @@ import (
 type FileOptions struct {
 	Workload    string // selects the checkers; empty: recognised by what the operations hold
 	Consistency string // the model that was promised; empty: the strictest of the workload
-	Initial     string // the value of each register at the beginning, an integer or a text; empty: none
+	Initial     string // the value of each register or counter at the beginning, or "nil"; empty: not stated
 	// NegativeBalances: the accounts of a bank may be overdrawn.
 	NegativeBalances bool
 	Total            string // the sum of a bank's balances, an integer; empty: that of its first read

@@ -1,8 +1,8 @@
 package histories
 
-// firstProcess performs the writes of [Beginning]. It is below the numbers that readers of histories choose, and above
-// those of clients.
-const firstProcess = 1<<30 - 1
+// InitialProcess performs the writes of [Beginning]. It is below the numbers that readers of histories choose, and
+// above those of clients.
+const InitialProcess = 1<<30 - 1
 
 // Beginning returns a function that passes events on to yield, with a write of value in front of the first operation on
 // each register: so a history of registers that were not empty becomes one of empty registers. It numbers the events. A
@@ -17,14 +17,14 @@ func Beginning(value int64, yield func(*Event) error) func(*Event) error {
 	}
 	write := func(at *Event, f, key string, v Value) error {
 		for _, kind := range []Type{Invoke, OK} {
-			if err := next(&Event{Time: at.Time, Process: firstProcess, Type: kind, F: f, Key: key, Value: v}); err != nil {
+			if err := next(&Event{Time: at.Time, Process: InitialProcess, Type: kind, F: f, Key: key, Value: v}); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	return func(e *Event) error {
-		if e.Type == Invoke && e.Process >= 0 && e.Process != firstProcess { // the last of several beginnings counts
+		if e.Type == Invoke && e.Process >= 0 && e.Process != InitialProcess { // the last of several beginnings counts
 			micros, several := e.Value.Micros()
 			switch {
 			case several && e.F == "txn":
@@ -52,14 +52,14 @@ func Beginning(value int64, yield func(*Event) error) func(*Event) error {
 }
 
 // IsInitial reports whether the operation is a write that [Beginning] added, which no client has performed.
-func (o Operation) IsInitial() bool { return o.Process == firstProcess }
+func (o Operation) IsInitial() bool { return o.Process == InitialProcess }
 
 // Recorded returns the position that each event had before [Beginning] added writes; -1 for an event of such a write.
 func Recorded(events []Event) []int {
 	positions := make([]int, len(events))
 	added := 0
 	for i := range events {
-		if positions[i] = i - added; events[i].Process == firstProcess {
+		if positions[i] = i - added; events[i].Process == InitialProcess {
 			positions[i] = -1
 			added++
 		}
@@ -74,7 +74,7 @@ func Recorded(events []Event) []int {
 func Emptied(events []Event) []Event {
 	initial := make(map[string]Value)
 	for i := range events {
-		if micros, is := events[i].Value.Micros(); is && events[i].Process == firstProcess {
+		if micros, is := events[i].Value.Micros(); is && events[i].Process == InitialProcess {
 			for _, m := range micros {
 				initial[m.Key] = m.Value
 			}
@@ -85,7 +85,7 @@ func Emptied(events []Event) []Event {
 	}
 	for i := range events {
 		micros, is := events[i].Value.Micros()
-		if !is || events[i].Process == firstProcess {
+		if !is || events[i].Process == InitialProcess {
 			continue
 		}
 		for _, m := range micros {
@@ -100,14 +100,14 @@ func Emptied(events []Event) []Event {
 		if micros, is := e.Value.Micros(); is {
 			var kept []Micro
 			for _, m := range micros {
-				if value, known := initial[m.Key]; known && e.Process == firstProcess {
+				if value, known := initial[m.Key]; known && e.Process == InitialProcess {
 					continue
 				} else if known && m.F == "r" && m.Value.Equal(value) {
 					m.Value = Nil
 				}
 				kept = append(kept, m)
 			}
-			if e.Value = Micros(kept...); len(kept) == 0 && e.Process == firstProcess {
+			if e.Value = Micros(kept...); len(kept) == 0 && e.Process == InitialProcess {
 				continue
 			}
 		}

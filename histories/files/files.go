@@ -160,21 +160,35 @@ func inStore(path string) ([]string, error) {
 	}
 	if !info.IsDir() {
 		// A client of etcd changes its number after an error, so its file can look like a whole history.
-		if all, _ := filepath.Glob(filepath.Join(path, "..", "..", etcdClients)); len(all) > 1 && slices.Contains(all, path) {
-			return nil, fmt.Errorf("these are the operations of one client of etcd: name the directory %s",
-				filepath.Join(path, "..", ".."))
+		file, err := filepath.Abs(path)
+		if err != nil {
+			return nil, err
+		}
+		test := filepath.Join(file, "..", "..")
+		if all := matching(test, etcdClients); len(all) > 1 && slices.Contains(all, file) {
+			return nil, fmt.Errorf("these are the operations of one client of etcd: name the directory %s", test)
 		}
 		return []string{path}, nil
 	}
-	if found, _ := filepath.Glob(filepath.Join(path, etcdClients)); len(found) > 0 {
+	if found := matching(path, etcdClients); len(found) > 0 {
 		return found, nil
 	}
 	for _, name := range kept {
-		if found, _ := filepath.Glob(filepath.Join(path, name) + "*"); len(found) > 0 { // also compressed
+		if found := matching(path, name+"*"); len(found) > 0 { // also compressed
 			return []string{slices.Min(found)}, nil
 		}
 	}
 	return nil, fmt.Errorf("the directory has no history: want %s, as a Jepsen test writes them", strings.Join(kept, ", "))
+}
+
+// matching returns the files in a directory that match a pattern. The name of the directory is no part of the pattern,
+// because Jepsen names it after the options of the test, which may have brackets.
+func matching(dir, pattern string) []string {
+	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+	for i, name := range names {
+		names[i] = filepath.Join(dir, name)
+	}
+	return names
 }
 
 // IsStore reports whether path is a directory with the history of a test by Jepsen or etcd.

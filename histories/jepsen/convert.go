@@ -40,6 +40,7 @@ type converter struct {
 
 	skippedLines int    // of a log, before the text of this test
 	unordered    string // see [reading.Report]
+	lacksTimes   bool   // likewise
 	hasSet       bool   // the value of the current operation has a set with several elements
 }
 
@@ -90,9 +91,7 @@ func (c *converter) add(o *op) error {
 		return c.noteOperation(o.name, o.F)
 	}
 	if c.isOrphan(o) {
-		if o.Process >= 0 {
-			c.addOrphan(o)
-		}
+		c.addOrphan(o)
 		return nil
 	}
 	c.event = o.Event
@@ -105,6 +104,10 @@ func (c *converter) add(o *op) error {
 			return fmt.Errorf("read a Jepsen history: line %d: %w", o.line, err)
 		}
 		c.watchSets(o, e)
+		c.lacksTimes = c.lacksTimes || !o.timed && o.Type != histories.Info && !c.uninvoked
+		if o.subtracts {
+			forms.Negate(e)
+		}
 	}
 	c.count, c.last = c.count+1, e.Time
 	return c.yield(e)
@@ -143,6 +146,7 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	value, err := c.convert(o, e, begun)
 	if e.Type == histories.OK && err == nil && (e.F == checkTxn) == (begun.f == checkTxn) {
 		c.readResult(o, e, value, begun)
+		err = c.conflict
 	}
 	if e.Type == histories.OK || e.Refused {
 		if err == nil && e.Key != begun.key && e.F == begun.f {
@@ -297,10 +301,10 @@ func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun 
 		}
 	case o.F == "echo":
 		e.Value = c.echoed(value, begun)
-	case o.F == "dequeue" && e.Type == histories.OK && value.Kind == edn.Map && c.hasEnvelope(o.F):
-		var element edn.Value
-		element, err = c.resultOf(value)
-		e.Value = c.value(&element)
+	case (o.F == "dequeue" || o.F == "add-and-get") && e.Type == histories.OK && value.Kind == edn.Map && c.hasEnvelope(o.F):
+		err = c.askForValue(value)
+	case o.F == "add-and-get" && begun != nil && pair(value) && c.single(&value.Items[0]).Equal(begun.value):
+		e.Value = c.value(&value.Items[1]) // the result repeats the addend in front of the sum
 	case o.F == "transfer" && (begun == nil || hasAmount(value)):
 		e.Value, err = c.transfer(value)
 	case o.F == "insert" && pair(value): // of jepsen.tests.adya: only one for each key may find nothing
@@ -357,8 +361,7 @@ func (c *converter) read(v *edn.Value) (histories.Value, error) {
 	case !c.hasEnvelope("read"):
 		return c.balances(v)
 	}
-	field, err := c.resultOf(v)
-	return c.value(&field), err
+	return c.single(&edn.Value{}), c.askForValue(v) // if the field is missing, the register is empty
 }
 
 // echoed converts the answer to an echo. Maelstrom records the whole body of the reply.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/histories/reading"
 )
@@ -14,14 +15,12 @@ type beginning struct {
 	operations int   // so far, including those of the nemesis
 	firstIndex int64 // or noIndex
 	unopened   bool  // the file ends a vector that it has not begun
-	hasGaps    bool  // the indexes are not consecutive, as in the history of one key of jepsen.independent
 }
 
 func (b *beginning) add(o *op) {
 	if b.operations == 0 {
 		b.firstIndex = o.index
 	}
-	b.hasGaps = b.hasGaps || o.index != b.firstIndex+int64(b.operations)
 	b.operations++
 }
 
@@ -38,17 +37,14 @@ func (b *beginning) addUninvoked(all []op) {
 	}
 }
 
-// evidence returns what the operations show about the beginning.
+// evidence returns what the operations show about the beginning. A high first :index shows nothing, because the
+// history of one key has one too, and so does a history from which the nemesis was removed.
 func (b *beginning) evidence() reading.Cut {
 	switch {
 	case b.cut.Likelihood != reading.NotCut:
 		return b.cut
 	case b.unopened && b.firstIndex != 0:
 		return reading.Cut{Likelihood: reading.CutProven, Evidence: "the file ends a vector that it has not begun"}
-	case b.firstIndex == noIndex:
-		return reading.Cut{Likelihood: reading.CutPossible}
-	case b.firstIndex > 1 && !b.hasGaps:
-		return reading.Cut{Likelihood: reading.CutLikely, Evidence: fmt.Sprintf("the first :index is %d", b.firstIndex)}
 	}
 	return reading.Cut{}
 }
@@ -56,10 +52,10 @@ func (b *beginning) evidence() reading.Cut {
 // isOrphan reports whether an operation is a completion whose invocation may be in a missing part of the file. A log
 // may lack any line, but in other formats that can only be the first operation of a process.
 func (c *converter) isOrphan(o *op) bool {
-	if o.Type == histories.Invoke || o.anonymous || o.Process >= 0 && c.open[o.Process] != nil {
+	if o.Type == histories.Invoke || o.anonymous || o.Process < 0 || c.open[o.Process] != nil {
 		return false
 	}
-	return o.logged || o.Process >= 0 && c.reader.MayBeCut && c.beginning.firstIndex != 0 && !c.hasBegun(o.Process)
+	return o.logged || c.reader.MayBeCut && c.beginning.firstIndex != 0 && !c.hasBegun(o.Process)
 }
 
 // maxTracked is the number of processes that may begin with a completion. Nearly all tests have fewer clients.
@@ -88,6 +84,9 @@ func (c *converter) addOrphan(o *op) {
 		e = histories.Event{Process: o.Process}
 	}
 	e.Revision = 0
+	if o.subtracts {
+		forms.Negate(&e)
+	}
 	cut.Orphans = append(cut.Orphans, e)
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -23,15 +22,36 @@ type field struct {
 
 // readFields reads the names and values of a map.
 func (c *converter) readFields(items []edn.Value, prefix string, inValue bool) {
+	var others []field // they come last, because what they may mean depends on whether a read has a value
 	for i := 0; i+1 < len(items); i += 2 {
 		name := forms.Name(&items[i])
 		f := field{name: prefix + name, value: &items[i+1], role: c.roleOf(name), inValue: inValue}
 		meaning := c.reader.Mapping.Output[f.name]
 		if meaning == "" || meaning == "value" && isChange(c.current.F) {
-			meaning = c.meaningOf(&f)
+			others = append(others, f)
+		} else {
+			c.useMappedField(&f, meaning)
 		}
-		c.useField(&f, meaning)
 	}
+	for i := range others {
+		meaning := c.meaningOf(&others[i])
+		if _, isMapped := c.current.mapped[meaning]; isMapped {
+			meaning = reading.Ignore
+		}
+		c.useField(&others[i], meaning)
+	}
+}
+
+// useMappedField gives a field the meaning that the user has chosen, or notes why it cannot be judged.
+func (c *converter) useMappedField(f *field, meaning string) {
+	switch meaning {
+	case "value", reading.Token, reading.Owner:
+		c.conflict = cmp.Or(c.conflict, c.current.mapped.add(meaning, *f))
+	}
+	if meaning == reading.Token && f.value.Text != "" && !isNumeral(f.value) {
+		c.leaveOpen(c.output, f.name)
+	}
+	c.useField(f, meaning)
 }
 
 // nested is the meaning of a map whose fields have meanings of their own.
@@ -44,7 +64,11 @@ func (c *converter) useField(f *field, meaning string) {
 		return
 	case reading.Open:
 		c.current.mayBeData = append(c.current.mayBeData, f.name)
+		c.current.mayBeCode = c.current.mayBeCode || f.role == unknownRole
 		meaning = reading.Ignore
+	case "error":
+		f.role = objectionRole
+		fallthrough
 	case "outcome":
 		c.applyOutcome(f.name, f.value, c.usualOutcome(f))
 	case "refused":
@@ -68,12 +92,13 @@ func (c *converter) usualOutcome(f *field) string {
 	case !isMapped && !c.isCertainOutcome(f) && !c.fieldMayRefuse(f):
 		return "ok"
 	case f.role == objectionRole:
-		if isFalse(f.value) || f.value.Kind == edn.Nil {
+		if isFalse(f.value) || f.value.Kind == edn.Nil || f.value.Kind == edn.String && f.value.Text == "" {
 			return "ok"
 		}
+	case !isMapped && !c.isCertainOutcome(f): // even true may be a refusal, as in {:overloaded true}
 	case acknowledges(f.value) && f.value.Kind != edn.Nil:
 		return "ok"
-	case !isFalse(f.value) || !isMapped && !c.isCertainOutcome(f):
+	case !isFalse(f.value):
 	case c.current.F == "cas" && strings.HasPrefix(f.name, "swapped"):
 		return "refused"
 	default:
@@ -100,11 +125,11 @@ func (c *converter) meaningOf(f *field) string {
 		return reading.Owner
 	case r.F == "echo" && f.name == "echo":
 		return "value"
-	case f.role == harmlessRole, c.requested[[2]string{r.F, f.name}]:
+	case c.requested[[2]string{r.F, f.name}]:
 		return reading.Ignore
 	case c.fieldMayRefuse(f):
 		return "outcome"
-	case !isChange(r.F):
+	case f.role == harmlessRole, !isChange(r.F):
 		return reading.Ignore
 	}
 	if meaning := c.stateIn(f); meaning != "" {
@@ -132,11 +157,8 @@ func (c *converter) hasOutcomes(name string) bool {
 }
 
 func isNumeral(v *edn.Value) bool {
-	if v.Kind != edn.String {
-		return v.Kind == edn.Int
-	}
-	_, err := strconv.ParseInt(v.Text, 10, 64)
-	return err == nil
+	_, is := forms.Numeral(v)
+	return is
 }
 
 // notFound is the status of HTTP with which a read finds nothing.
@@ -167,9 +189,14 @@ func (c *converter) fieldMayRefuse(f *field) bool {
 	case likeNewRole:
 		values, _ := r.begun.value.Ints()
 		return r.F == "cas" && len(values) == 2 && v.Kind == edn.Int && v.Int != values[1]
+	case harmlessRole:
+		return f.inValue && objectsDespiteName(f.name, v) && !c.repeatsField(v)
 	case unknownRole:
-		isConditional := r.F == "cas" || r.F == "acquire"
-		return isChange(r.F) && objects(v) && (f.inValue || isConditional && isFalse(v)) && !c.repeatsField(v)
+		if !f.inValue { // tests put their own notes there
+			return (r.F == "cas" || r.F == "acquire") && isFalse(v)
+		}
+		isWord := v.Kind == edn.Bool || objects(v) || isText(v) && !acknowledges(v)
+		return isWord && !c.repeatsField(v)
 	}
 	return false
 }
@@ -225,28 +252,37 @@ func (c *converter) mayBeData(f *field) bool {
 	return f.inValue && isValue && !acknowledges(v) && !c.repeatsField(v)
 }
 
-// resultOf returns the value in a map that a read or a dequeue returned although no map was written. Only the user
-// knows which field that is.
-func (m *meanings) resultOf(result *edn.Value) (edn.Value, error) {
-	var value edn.Value // if the field is missing, the register is empty
-	open := make(map[string]string)
-	for i := 0; i+1 < len(result.Items); i += 2 {
-		field := forms.Name(&result.Items[i])
-		if m.reader.Mapping.Output[field] == "value" {
-			m.output[field] = "value"
-			value = result.Items[i+1]
-		}
-		if len(open) < reading.MaxNames {
-			open[field] = cmp.Or(m.reader.Mapping.Output[field], reading.Open)
-		}
-	}
+// askForValue returns an error unless the mapping says which field has the value, in a map that a read returned
+// although no map was written. [converter.take] then reads that field.
+func (m *meanings) askForValue(result *edn.Value) error {
 	for _, meaning := range m.reader.Mapping.Output {
 		if meaning == "value" {
-			return value, nil
+			return nil
 		}
 	}
-	if len(open) == 0 {
-		return value, nil
+	open := make(map[string]string)
+	for i := 0; i+1 < len(result.Items) && len(open) < reading.MaxNames; i += 2 {
+		field := forms.Name(&result.Items[i])
+		open[field] = cmp.Or(m.reader.Mapping.Output[field], reading.Open)
 	}
-	return edn.Value{}, &reading.Uncertain{Mapping: reading.Mapping{Operations: m.operations, Output: open}}
+	if len(open) == 0 {
+		return nil
+	}
+	return &reading.Uncertain{Mapping: reading.Mapping{Operations: m.operations, Output: open}}
+}
+
+// claims has the field of one operation for each meaning that only one value can have.
+type claims map[string]field
+
+// add returns an error if another field has the meaning and a different value, because one would not be judged.
+func (c *claims) add(meaning string, f field) error {
+	if other, has := (*c)[meaning]; has && other.value.Canonical().String() != f.value.Canonical().String() {
+		return fmt.Errorf("%q and %q both mean %s, but differ (%.100s and %.100s): check the history once for each, with "+
+			"a mapping that ignores the other", other.name, f.name, meaning, other.value, f.value)
+	}
+	if *c == nil {
+		*c = make(claims)
+	}
+	(*c)[meaning] = f
+	return nil
 }

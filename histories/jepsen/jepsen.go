@@ -14,7 +14,6 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/internal/forms"
@@ -134,6 +133,7 @@ type op struct {
 	index       int64       // its :index in the file
 	timed       bool        // it has a :time
 	mismatch    bool        // the mapping says that it is a compare-and-swap that found another value
+	subtracts   bool        // the mapping says that it is an addition of the negative argument
 	line        int
 	size        int // forms within it
 }
@@ -163,13 +163,10 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 			o.anonymous = false
 			err = o.setProcess(value)
 		case "time":
-			if value.Kind == edn.Int {
-				o.Time = time.Duration(value.Int)
-				o.timed = true
-			}
+			o.Time, o.timed = forms.Time(value)
 		case "index":
-			if value.Kind == edn.Int {
-				o.index = value.Int
+			if index, is := forms.Numeral(value); is {
+				o.index = index
 			}
 		case "error":
 			o.setError(value)
@@ -184,7 +181,7 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		case "refused":
 			o.Refused = value.Kind == edn.Bool && value.Int == 1
 		case "revision":
-			o.Revision = value.Int
+			o.Revision, _ = forms.Numeral(value)
 		case "value":
 			o.value = *value
 		case "offsets": // see logsOf
@@ -209,8 +206,9 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 	}
 	if o.Process == histories.Nemesis {
 		o.Type = histories.Info
+		return nil
 	}
-	return nil
+	return c.checkMappedInput(form.Items)
 }
 
 func (o *op) setType(v *edn.Value) (err error) {

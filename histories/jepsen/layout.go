@@ -45,7 +45,7 @@ func layoutOf(ops iter.Seq[*op]) layout {
 	versions, transfers := 0, false
 	for o := range ops {
 		l.nothing = l.nothing || o.F == "insert"
-		l.grows = l.grows || o.F == "add" || o.F == "append" || o.F == "enqueue" || o.F == "broadcast"
+		l.grows = l.grows || slices.Contains([]string{"add", "add-and-get", "append", "enqueue", "broadcast"}, o.F)
 		transfers = transfers || o.F == "transfer"
 		if o.Type != histories.Invoke || o.Process < 0 || !ofRegister(o.F) || transaction(o.F, &o.value) {
 			continue
@@ -131,7 +131,8 @@ func hasKey(o *op) (is, decides bool) {
 		return false, false
 	}
 	switch o.F {
-	case "read", "read-init", "write", "append", "add", "enqueue", "dequeue", "drain", "acquire", "release":
+	case "read", "read-init", "write", "append", "add", "add-and-get", "enqueue", "dequeue", "drain", "acquire",
+		"release":
 		return two, true
 	case "delete": // its value may also be the key alone
 		return o.value.Kind != edn.Nil, true

@@ -2,11 +2,13 @@ package jepsen
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/histories/reading"
 )
@@ -38,7 +40,7 @@ func (m *meanings) function(o *op) string {
 	switch given := m.reader.Mapping.Operations[o.F]; {
 	case o.Process < 0:
 	case given != "":
-		return given
+		return cmp.Or(forms.Addition(given), given)
 	case m.store && o.F == "get":
 		return "read"
 	case m.store && o.F == "put":
@@ -54,6 +56,7 @@ const maxProcessNames = 10
 func (m *meanings) interpret(o *op) {
 	o.name = o.F
 	o.F = m.function(o)
+	o.subtracts = forms.Addition(m.reader.Mapping.Operations[o.name]) != ""
 	switch {
 	case o.Process < 0:
 		if m.reader.Mapping.Operations[o.name] == reading.Ignore {
@@ -122,6 +125,9 @@ func (m *meanings) noteOperation(name, meaning string) error {
 		if len(m.operations) == reading.MaxNames {
 			return reading.ErrTooManyNames
 		}
+		if given := m.reader.Mapping.Operations[name]; forms.Addition(given) != "" {
+			meaning = given
+		}
 		m.operations[name] = meaning
 	}
 	return nil
@@ -143,6 +149,27 @@ func (m *meanings) field(position int, name string) string {
 		last.meaning = m.meaningOfField(name)
 	}
 	return last.meaning
+}
+
+// checkMappedInput returns an error if the mapping gives a field of an operation a meaning that would not be judged.
+func (m *meanings) checkMappedInput(items []edn.Value) error {
+	if len(m.reader.Mapping.Input) == 0 {
+		return nil
+	}
+	var claimed claims
+	for i := 0; i+1 < len(items); i += 2 {
+		f := field{name: items[i].Text, value: &items[i+1]}
+		switch meaning := m.reader.Mapping.Input[f.name]; meaning {
+		case "", reading.Ignore:
+		case "expected", "version":
+			return fmt.Errorf("the mapping says that %q means %s, which only a struct of Porcupine can have", f.name, meaning)
+		default:
+			if err := claimed.add(meaning, f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // What is known about a field that [converter.fill] does not read itself.
@@ -194,7 +221,7 @@ func (c *converter) report() reading.Report {
 		Format:   [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
 		Mapping:  reading.Mapping{Operations: c.operations, Input: c.fields, Output: c.output, Outcomes: c.outcomes},
 		Disorder: c.order.disorder, Unordered: c.unordered, Jepsen: true, Uninvoked: c.uninvoked,
-		Unread: c.unread, Guessed: c.guessed, Cut: c.beginning.evidence(),
+		Unread: c.unread, Guessed: c.guessed, Cut: c.beginning.evidence(), LacksTimes: c.lacksTimes,
 	}
 	if c.reader.Syntax == Log {
 		r.Notes = append(r.Notes, "an operation is a line that ends with process, type, function, value and error")
@@ -207,6 +234,9 @@ func (c *converter) report() reading.Report {
 			strings.Join(slices.Sorted(maps.Keys(c.processes)), ", ")},
 		{c.uninvoked, "the history has no invocations, so each operation may have begun as soon as the previous one of " +
 			"its process had completed"},
+		{c.lacksTimes && c.fields["time"] == "time", "some operations have no :time in nanoseconds or as in RFC 3339"},
+		{c.beginning.firstIndex > 1 && r.Cut.Evidence == "", "the first :index is not 0, but nothing else shows that the " +
+			"beginning is missing, so the history counts as whole"},
 		{c.layout.keyed, "values are [key value], as in jepsen.independent"},
 		{c.layout.versioned, "the value of a register is [version value]"},
 		{c.layout.records, "a map or a vector is one value of a register"},

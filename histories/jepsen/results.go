@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -29,6 +28,7 @@ type results struct {
 	annotation  *edn.Value         // a fourth element in the current transaction that is no revision
 	unread      string             // see [reading.Report]
 	guessed     string             // likewise
+	conflict    error              // two fields of a result have the same meaning
 	current     completion
 }
 
@@ -42,6 +42,8 @@ type completion struct {
 	token     int64
 	owner     histories.Value
 	mayBeData []string // fields that may be the point of the test, unless the completion has a token
+	mayBeCode bool     // one of them has an unknown name, so it may also be the code of an error
+	mapped    claims
 }
 
 func newResults() results {
@@ -100,7 +102,7 @@ func (c *converter) noteRequest(o *op, argument *edn.Value) {
 }
 
 func (c *converter) noteWritten(v *edn.Value) {
-	if v.Kind != edn.Int && v.Kind != edn.Nil && isNonValue(v) {
+	if v.Kind != edn.Int && v.Kind != edn.Nil && (isNonValue(v) || objects(v)) {
 		c.written[forms.Integer(v)] = true
 	}
 }
@@ -129,7 +131,7 @@ func (c *converter) readResult(o *op, e *histories.Event, value *edn.Value, begu
 	if e.Refused {
 		r.outcome = "refused"
 	}
-	switch isRead := begun.f == "read" || begun.f == "dequeue"; {
+	switch isRead := begun.f == "read" || begun.f == "dequeue" || begun.f == "add-and-get"; {
 	case changes && value.Kind == edn.Map && !begun.isRecord && areNames(value):
 		if !hasAmount(value) || begun.f != "transfer" { // otherwise it may state another transfer
 			e.Value = begun.value
@@ -146,6 +148,9 @@ func (c *converter) readResult(o *op, e *histories.Event, value *edn.Value, begu
 		c.useField(&step, cmp.Or(c.reader.Mapping.Output[step.name], c.meaningOf(&step)))
 	}
 	c.readFields(o.extras, "", false)
+	if _, hasSum := e.Value.Int(); begun.f == "add-and-get" && r.outcome == "" && (!hasSum || value.Kind == edn.Keyword) {
+		c.applyOutcome("value", value, reading.Open)
+	}
 	c.finishResult()
 }
 
@@ -177,6 +182,9 @@ func (c *converter) finishResult() {
 	if r.token <= 0 {
 		for _, name := range r.mayBeData {
 			c.leaveOpen(c.output, name)
+		}
+		if r.mayBeCode && r.outcome == "" {
+			r.outcome = "unknown"
 		}
 	}
 	if r.outcome != "" && r.outcome != "ok" {
@@ -254,14 +262,15 @@ func (c *converter) applyOutcome(field string, v *edn.Value, usual string) {
 	}
 }
 
-// take uses a value as a token, an owner, or the old or the new value.
+// take uses a value as the result, a token, an owner, or the old or the new value.
 func (c *converter) take(meaning string, v *edn.Value) {
 	r := &c.current
 	switch meaning {
 	case reading.Token, "version", "revision":
-		r.token = v.Int
-		if v.Kind == edn.String {
-			r.token, _ = strconv.ParseInt(v.Text, 10, 64) // any other text is no token
+		r.token, _ = forms.Numeral(v)
+	case "value":
+		if r.F == "read" || r.F == "dequeue" || r.F == "add-and-get" || r.F == "generate" {
+			r.event.Value = c.state(v)
 		}
 	case reading.Owner:
 		if v.Kind != edn.Nil && (r.F == "acquire" || r.F == "release") {
@@ -285,11 +294,19 @@ func (c *converter) state(v *edn.Value) histories.Value {
 // readNonValue handles a read that returns a word such as :not-found, although nobody has written it.
 func (c *converter) readNonValue(v *edn.Value) {
 	switch {
-	case isNonValue(v) && !c.written[forms.Integer(v)]:
+	case isNonValue(v) && !c.written[forms.Integer(v)], c.isErrorMessage(v):
 		c.applyOutcome("value", v, reading.Open)
 	case len(c.reader.Mapping.Outcomes) > 0 && !forms.IsCollection(v) && v.Kind != edn.Int:
 		c.applyOutcome("value", v, "ok")
 	}
+}
+
+// isErrorMessage reports whether a result such as "no quorum" or [:error 5] cannot consist of what was written.
+func (c *converter) isErrorMessage(v *edn.Value) bool {
+	if !objects(v) || c.written[forms.Integer(v)] {
+		return false
+	}
+	return !c.layout.grows || len(c.written) == 0
 }
 
 // readWhole reads the :value of a change, if it has no fields.

@@ -33,15 +33,17 @@ const (
 
 // rolesByName has whole names, without their separators.
 var rolesByName = rolesOf(map[role]string{
-	tokenRole:   "fence token fencingtoken fencetoken",
-	ownerRole:   "client owner holder",
-	oldRole:     "old oldvalue oldval prev prevvalue previous previousvalue",
-	newRole:     "new newvalue newval newstate",
-	likeOldRole: "before was prior replaced oldstate",
-	likeNewRole: "after total sum newtotal state current currentvalue observed counter value val list elements",
+	tokenRole:     "fence token fencingtoken fencetoken",
+	ownerRole:     "client owner holder",
+	oldRole:       "old oldvalue oldval prev prevvalue previous previousvalue",
+	newRole:       "new newvalue newval newstate",
+	likeOldRole:   "before was prior replaced oldstate",
+	likeNewRole:   "after total sum newtotal state current currentvalue observed counter value val list elements",
+	statusRole:    "msg reply",
+	objectionRole: "timeout",
 })
 
-// rolesByWord has the words of other names. The role that is declared first wins.
+// rolesByWord has the words of other names. See [roleOf] for a name with several.
 var rolesByWord = rolesOf(map[role]string{
 	harmlessRole: `time timestamp ts latency duration elapsed took wall timeout ms us ns millis nanos node server host
 		leader via peer endpoint debug trace span meta metadata note comment request req msg reply uuid attempt attempts
@@ -49,8 +51,9 @@ var rolesByWord = rolesOf(map[role]string{
 	likeTokenRole: "token fence fencing epoch generation version rev revision seq sequence ticket term zxid czxid stamp",
 	confirmationRole: `ok success successful succeeded applied swapped acquired granted locked released unlocked committed
 		accepted rows affected matched modified updated written changed won done effect`,
-	statusRole:    "status code result outcome type response",
-	objectionRole: "error err errno failed failure refused rejected denied conflict aborted busy timed",
+	statusRole: "status code result outcome type response",
+	objectionRole: `error err errno failed failure refused rejected denied conflict aborted busy timed not
+		errors fail exception`,
 })
 
 func rolesOf(names map[role]string) map[string]role {
@@ -63,6 +66,8 @@ func rolesOf(names map[role]string) map[string]role {
 	return roles
 }
 
+// roleOf prefers any word that objects, as in :error-msg, and then a last word that tells an outcome, as in
+// :request-status. Otherwise the role that is declared first wins.
 func roleOf(name string) role {
 	words := wordsOf(name)
 	found := rolesByName[strings.Join(words, "")]
@@ -72,8 +77,11 @@ func roleOf(name string) role {
 	if slices.Contains(words, "token") || slices.Contains(words, "fence") { // even beside a harmless word
 		return likeTokenRole
 	}
-	for _, word := range words {
-		if r := rolesByWord[word]; r != unknownRole && (found == unknownRole || r < found) {
+	for i, word := range words {
+		switch r := rolesByWord[word]; {
+		case r == objectionRole, i == len(words)-1 && (r == confirmationRole || r == statusRole):
+			return r
+		case r != unknownRole && (found == unknownRole || r < found):
 			found = r
 		}
 	}
@@ -134,6 +142,19 @@ func objects(v *edn.Value) bool {
 		v = &v.Items[0]
 	}
 	return isFalse(v) || hasWord(v, objections)
+}
+
+// objectsDespiteName reports whether a field with a harmless name sounds like a refusal, as {:note "no quorum"},
+// {:leader false} and {:retry true} do.
+func objectsDespiteName(name string, v *edn.Value) bool {
+	if v.Kind != edn.Bool {
+		return objects(v)
+	}
+	words := wordsOf(name)
+	if isFalse(v) {
+		return slices.Contains(words, "leader")
+	}
+	return slices.Contains(words, "retry") || slices.Contains(words, "timeout")
 }
 
 // acknowledges reports whether a value says nothing but that an operation has succeeded.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/reading"
 )
 
@@ -127,9 +128,12 @@ func (m *meanings) interpretOperations() {
 		if f == "write" && m.versioned {
 			f = "versioned-put"
 		}
+		m.report.Operations[r.name] = f
+		if addition := forms.Addition(m.given.Operations[r.name]); addition != "" {
+			f = addition
+		}
 		m.collections = m.collections || f == "add" || f == "append" || f == "broadcast" || f == "transfer"
 		m.functions = append(m.functions, f)
-		m.report.Operations[r.name] = f
 	}
 }
 

@@ -61,9 +61,7 @@ func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.R
 	}
 	m.report.Notes = append(m.report.Notes, notes...)
 	m.report.Cut = f.cut
-	if f.cut.Likelihood == reading.NotCut && !f.etcd {
-		m.report.Cut.Likelihood = reading.CutPossible
-	}
+	m.report.LacksTimes = f.lacksTimes
 	return m.report, f.assemble(m, yield)
 }
 
@@ -79,6 +77,7 @@ type file struct {
 	called          map[int64]*operation // events without a return yet, by Id
 	mayBeCut        bool
 	cut             reading.Cut
+	lacksTimes      bool
 	stated          map[*operation][]histories.Micro // the old and the new value, if fields of the response have them
 
 	keyNames  forms.Keys
@@ -211,13 +210,17 @@ func (f *file) element(position int, e *entry) error {
 		return errors.New("events and operations in one array")
 	case isEvent:
 		return f.event(int64(position), e)
-	case e.call.Kind != edn.Int || e.end.Kind != edn.Int:
+	}
+	call, hasCall := forms.Time(&e.call)
+	end, hasEnd := forms.Time(&e.end)
+	switch {
+	case !hasCall || !hasEnd:
 		return errors.New("want an event with Kind, or an operation with the integers Call and Return")
-	case e.end.Int < e.call.Int:
-		return fmt.Errorf("its Return %d is before Call %d", e.end.Int, e.call.Int)
+	case end < call:
+		return fmt.Errorf("its Return %d is before Call %d", end, call)
 	}
 	op := f.add(e.client.Int)
-	op.call, op.end = e.call.Int, e.end.Int
+	op.call, op.end = int64(call), int64(end)
 	op.returned = true
 	if f.etcd {
 		return f.ofEtcd(op, &e.input, &e.output)
@@ -310,6 +313,9 @@ func (f *file) assemble(m *meanings, yield func(*histories.Event) error) error {
 		e.Time = last
 		e.Process = int(op.process)
 		index++
+		if forms.Addition(f.given.Operations[f.requests.all[op.request].name]) != "" {
+			forms.Negate(&e)
+		}
 		return yield(&e)
 	}
 	for _, at := range f.moments(m) {

@@ -114,7 +114,7 @@ func (f fields) meaning(name string, given, known map[string]string) string {
 
 // usedFields has the fields of one input or output that are not the zero value, for the meanings that only one field
 // can have. A struct may have Value for puts and New for compare-and-swaps, but if both are used the user must choose.
-type usedFields struct{ operation, key, value, expected string }
+type usedFields struct{ operation, key, value, expected, token, owner string }
 
 // meaning returns the meaning of a field, or nothing if another field of the object has it.
 func (u *usedFields) meaning(all fields, name, meaning string, v *edn.Value) string {
@@ -128,6 +128,10 @@ func (u *usedFields) meaning(all fields, name, meaning string, v *edn.Value) str
 		first = &u.value
 	case "expected":
 		first = &u.expected
+	case reading.Token:
+		first = &u.token
+	case reading.Owner:
+		first = &u.owner
 	default:
 		return meaning
 	}
@@ -169,7 +173,7 @@ func (f *file) input(op *operation, input *edn.Value) (err error) {
 		case "node":
 			r.node = forms.Text(value)
 		case "time":
-			op.called = time.Duration(value.Int)
+			op.called = f.timeOf(value)
 		case "stale":
 			r.stale = value.Int == 1
 		case "final":
@@ -206,7 +210,7 @@ func (f *file) output(op *operation, output *edn.Value, others []edn.Value) (err
 				f.outcomes = append(append(append(append(f.outcomes, name...), '='), forms.Text(value)...), 0)
 			}
 		case "version", "revision", reading.Token:
-			op.revision = value.Int
+			op.revision, _ = forms.Numeral(value)
 		case reading.Old, reading.New, reading.Owner:
 			f.state(op, meaning, value)
 		case "refused":
@@ -216,12 +220,18 @@ func (f *file) output(op *operation, output *edn.Value, others []edn.Value) (err
 		case "attempts":
 			r.attempts = int(value.Int)
 		case "time":
-			op.ended = time.Duration(value.Int)
+			op.ended = f.timeOf(value)
 		}
 	}
 	r.outcomes = string(f.outcomes)
 	op.answer = f.responses.number(r)
 	return err
+}
+
+func (f *file) timeOf(v *edn.Value) time.Duration {
+	at, isTime := forms.Time(v)
+	f.lacksTimes = f.lacksTimes || !isTime
+	return at
 }
 
 // state stores a part of the result of a change.

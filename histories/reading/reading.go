@@ -37,6 +37,8 @@ type Report struct {
 	Line int `json:"-"`
 	// Uninvoked is set if the file has only completions, so that it does not show when operations began.
 	Uninvoked bool `json:"uninvoked,omitempty"`
+	// LacksTimes is set if an operation has no time, or one that could not be read.
+	LacksTimes bool `json:"-"`
 	// Jepsen is set for all of Jepsen's formats, which Maelstrom writes as well.
 	Jepsen bool `json:"-"`
 	// Unread describes the first completion with a part that the verdict may depend on, but whose meaning is [Open].
@@ -63,7 +65,7 @@ type Likelihood uint8
 // The likelihoods, in ascending order.
 const (
 	NotCut      Likelihood = iota
-	CutPossible            // nothing marks the beginning
+	CutPossible            // no reader reports this, because a file without evidence of a cut is whole
 	CutLikely              // a mark is missing that such files usually have
 	CutProven              // a completion has no invocation, or a list has only its end
 )
@@ -109,7 +111,8 @@ type Section struct {
 func (m Mapping) Sections() []Section {
 	return []Section{
 		{"operations", m.Operations, strings.Fields(`read write cas delete append append-returning-old versioned-put add
-			add-and-get enqueue dequeue drain acquire release transfer broadcast echo generate txn ignore`)},
+			add-and-get subtract subtract-and-get enqueue dequeue drain acquire release transfer broadcast echo generate txn
+			ignore`)},
 		{"input", m.Input, strings.Fields("operation key value expected version node time stale final ignore")},
 		{"output", m.Output, strings.Fields(`value outcome token owner old new version revision refused error attempts time
 			ignore`)},

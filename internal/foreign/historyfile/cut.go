@@ -1,17 +1,14 @@
 package historyfile
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads/eventual"
@@ -69,78 +66,52 @@ func (h *History) doubt(p *prelude) string {
 	return "the workload " + h.report.Workload + " needs its initial state"
 }
 
-// independentOfBeginning are the checkers whose violations no earlier operation can explain.
+// independentOfBeginning are the checkers of workloads whose violations no earlier operation can explain.
 var independentOfBeginning = []string{fencingName, "bank-total"}
 
 const missingBeginning = "the beginning of the history is missing, and "
 
-// weighCut turns the violations that the missing beginning may explain into undecided results.
-func (h *History) weighCut(results []checkers.Result) []checkers.Result {
-	for i, r := range results {
-		if r.Verdict == checkers.Invalid && h.cut.doubt != "" && !slices.Contains(independentOfBeginning, r.Checker) {
-			results[i] = conditional(r, missingBeginning+h.cut.doubt+"; if that part explains nothing")
+// doubtBeginning records that a missing beginning may explain what the checkers of the workload find. That cause
+// precedes every operation, and a change from there can take effect at any time and on any node.
+func (h *History) doubtBeginning(reason string) {
+	for _, c := range h.checkers {
+		if !slices.Contains(independentOfBeginning, c.Name()) {
+			h.addDoubt(doubts.MissingBeginning, c.Name(), reason)
 		}
 	}
-	if h.cut.late == "" {
-		return results
-	}
-	summary := histories.Spell(missingBeginning + h.cut.late + ", which only a change from that part can explain")
-	return append(results, checkers.Result{Checker: "beginning", Verdict: checkers.Unknown, Summary: summary})
 }
 
-// Below this number of events, a file may have been written by hand, and then lacks the marks of a beginning although
-// it is whole. Above the other one, it is too long for the end of a log.
-const (
-	minTailEvents = 100
-	maxTailEvents = 100_000
-)
-
-// judgeIfCut is for a history with a violation and without proof that its beginning is missing. If that is likely, the
-// history is judged without it. If it is only possible, the violation stands unless an initial state explains it.
-func (h *History) judgeIfCut(ctx context.Context, whole *rundir.Judgement) (*rundir.Judgement, error) {
-	suspected := h.suspectedCut()
-	isLikely, isLong := suspected.Likelihood == reading.CutLikely, h.count >= minTailEvents
-	isPossible := suspected.Likelihood == reading.CutPossible && isLong && h.count <= maxTailEvents
-	if h.cut != nil || !isLikely && !isPossible {
-		return whole, nil
+// suspectedCut returns what suggests that the beginning is missing without proving it, or nothing. A user who states
+// the initial value says that the file is whole.
+func (h *History) suspectedCut() string {
+	switch {
+	case h.cut != nil || h.options.Initial != "":
+		return ""
+	case h.report.Workload == etcd:
+		return stores.EtcdGap(h.events)
 	}
+	return h.report.Cut.Evidence
+}
+
+// judgeAsTail is for a history with a violation and a suspected cut. It returns a violation that the history has with
+// any beginning. If there is none, the suspicion is a doubt about those of the whole history.
+func (h *History) judgeAsTail(ctx context.Context, whole *rundir.Judgement, why string) (*rundir.Judgement, error) {
 	tail := *h
-	tail.cut = &cut{evidence: cmp.Or(suspected.Evidence, "nothing in the file marks its beginning")}
+	tail.cut = &cut{evidence: why}
 	if err := tail.prepareInMemory(newMemoryLimit(ctx, h.options.Limits.Memory)); err != nil {
 		return nil, err
 	}
-	if isPossible && (!isAssumed(tail.events[0].Process) || tail.cut.late != "") {
-		return whole, nil
-	}
 	j, err := tail.judge(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case isLikely && (isLong || j.Status != rundir.StatusValid):
+	}
+	if j.Status == rundir.StatusInvalid {
 		*h = tail
 		return j, nil
-	case j.Status != rundir.StatusValid:
-		return whole, nil
 	}
-	for i, r := range whole.Results {
-		if r.Verdict == checkers.Invalid {
-			whole.Results[i] = conditional(r, "the history is valid if its beginning is missing, and "+tail.cut.evidence+
-				". It may also be valid with --initial. If it began with an empty store")
-		}
-	}
+	h.doubtBeginning("the beginning of the history may be missing, because " + why + "; if the file is whole, pass " +
+		"--initial " + emptyStore + ", or --initial with the value that the store began with")
 	return h.conclude(whole.Results, &checkers.Run{History: h.events}), nil
-}
-
-func (h *History) suspectedCut() reading.Cut {
-	switch {
-	case h.report.Workload == etcd:
-		if gap := stores.EtcdGap(h.events); gap != "" {
-			return reading.Cut{Likelihood: reading.CutLikely, Evidence: gap}
-		}
-	case strings.Contains(filepath.ToSlash(h.source), "independent/"): // Jepsen keeps the history of each key there
-		return reading.Cut{}
-	}
-	return h.report.Cut
 }
 
 // withoutPrelude is a checker that sees only the operations of the file.

@@ -79,7 +79,7 @@ func (f *File) read(path string, o Options, sorted bool, limit *memoryLimit) err
 		begin()
 		return limit.check()
 	}
-	if o.Initial != "" {
+	if o.hasInitialValue() {
 		reader.Mapping.Outcomes = map[string]string{reading.ZeroRead: "ok"} // the user has said what 0 is
 		maps.Copy(reader.Mapping.Outcomes, o.Mapping.Outcomes)
 	}
@@ -145,6 +145,15 @@ func outcomeOf(j *rundir.Judgement) outcome {
 func (f *File) Judge(ctx context.Context) (*rundir.Judgement, error) {
 	collector := memory.Begin(f.options.Limits.Memory) // some checkers have no limits of their own
 	defer collector.End()
+	j, err := f.judgeTests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.adviseInitial(ctx, j)
+	return j, nil
+}
+
+func (f *File) judgeTests(ctx context.Context) (*rundir.Judgement, error) {
 	if len(f.tests) == 1 {
 		return f.decide(ctx)
 	}

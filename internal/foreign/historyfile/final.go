@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -79,7 +80,7 @@ func (h *History) ending() ending {
 func (h *History) hasTimes() bool {
 	for _, meaning := range h.report.Input {
 		if meaning == "time" {
-			return true
+			return !h.report.LacksTimes
 		}
 	}
 	return !h.foreign
@@ -122,12 +123,13 @@ func (h *History) markFinalReads() {
 	certain, possible := end.afterConvergence()
 	setFinal(h.events, certain, true)
 	if len(possible) > 0 {
-		h.checkers = append(h.checkers, &possiblyFinal{reads: possible, checkers: h.checkers})
+		h.checkers = append(h.checkers, &possiblyFinal{history: h, reads: possible, checkers: h.checkers})
 	}
 }
 
-// possiblyFinal is undecided if a read is wrong that may be final or not.
+// possiblyFinal checks the reads that may be final or not.
 type possiblyFinal struct {
+	history  *History
 	reads    []endingRead
 	checkers []checkers.Checker
 }
@@ -142,8 +144,9 @@ func (p *possiblyFinal) Check(ctx context.Context, run *checkers.Run) checkers.R
 	setFinal(marked.History, p.reads, true)
 	for _, result := range checkers.JudgeAll(ctx, &marked, p.checkers) {
 		if result.Verdict == checkers.Invalid {
-			return checkers.Result{Verdict: checkers.Unknown, Summary: "the final reads are not marked with :final?, and " +
-				"if the last read of each process is one, then " + result.Summary}
+			p.history.addDoubt(doubts.UncertainMeaning, p.Name(),
+				"the final reads are not marked with :final?, so that read may have come too early")
+			return result
 		}
 	}
 	return checkers.Result{Verdict: checkers.Valid, Summary: "the reads that may be final are right as well"}

@@ -7,10 +7,10 @@ package historyfile
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/histories/jepsen"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/eventual"
@@ -30,7 +31,7 @@ import (
 type Options struct {
 	Workload         string // empty: the operations decide
 	Consistency      string // empty: the strictest model of the workload
-	Initial          string // the value of each register at the beginning; empty: none
+	Initial          string // the value of each register or counter at the beginning, or "nil"; empty: not stated
 	NegativeBalances bool
 	Total            *int64 // of a bank; nil: that of its first read
 	Lease            string // of a lock: a duration, or [UnknownLease]; empty: none
@@ -72,6 +73,7 @@ type History struct {
 	statements  []statement
 	cut         *cut // nil: the history is taken for whole
 	checkers    []checkers.Checker
+	doubts      []doubts.Doubt // about the findings of the latest check
 }
 
 // largeFile is the size from which a history moves to the temporary file at once, because it would do so anyway.
@@ -85,7 +87,7 @@ func newHistory(path string, o Options) (*History, func(*histories.Event) error)
 		h.max = min(h.max, keptEvents)
 	}
 	keep := h.add
-	if o.Initial != "" {
+	if o.hasInitialValue() {
 		keep = histories.Beginning(valueOf(o.Initial), keep)
 	}
 	return h, func(e *histories.Event) error {
@@ -103,6 +105,7 @@ func newHistory(path string, o Options) (*History, func(*histories.Event) error)
 func (h *History) finish(report reading.Report) error {
 	h.report = report
 	h.content.written = nil
+	h.content.empties = h.content.empties || h.content.spellsNil && h.options.Initial == emptyStore
 	h.foreign = report.Format != files.OwnFormat
 	if report.Cut.Likelihood == reading.CutProven {
 		h.cut = &cut{evidence: report.Cut.Evidence}
@@ -120,14 +123,6 @@ func (h *History) note(text string) {
 	if !slices.Contains(h.report.Notes, text) { // a history may be judged twice
 		h.report.Notes = append(slices.Clip(h.report.Notes), text)
 	}
-}
-
-// valueOf returns the value that a user means: an integer, or a text.
-func valueOf(text string) int64 {
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return n
-	}
-	return histories.Word(text)
 }
 
 func (h *History) chooseWorkload() (err error) {
@@ -155,6 +150,10 @@ func (h *History) chooseWorkload() (err error) {
 		return &Refusal{Reason: h.source + ": its watches return no list of changes with a key and a revision each, so " +
 			"they cannot be checked; a --mapping that gives them the meaning ignore checks the other operations"}
 	}
+	subtracts := slices.Contains(slices.Collect(maps.Values(h.report.Operations)), "subtract")
+	if subtracts && slices.Contains(withoutOrder, h.report.Workload) {
+		return &Refusal{Reason: h.source + ": only a counter can subtract, and not the workload " + h.report.Workload}
+	}
 	if n := h.content.noInteger; n != "" && isCounter(h.report.Workload) {
 		return &Refusal{Reason: fmt.Sprintf("%s: %s: want integers of 64 bits for the workload %s", h.source, n,
 			h.report.Workload)}
@@ -174,8 +173,8 @@ func (h *History) prepare(limit *memoryLimit) (err error) {
 		return err
 	}
 	workload := h.report.Workload
-	if h.options.Initial != "" {
-		h.note("registers begin with " + h.options.Initial)
+	if err := h.applyInitial(); err != nil {
+		return err
 	}
 	if h.content.empties && slices.Contains(strings.Fields(knownOperations[workload]), "delete") {
 		h.note("a delete writes the value nil, which a key also has before its first write")
@@ -225,7 +224,7 @@ func (h *History) prepareInMemory(limit *memoryLimit) (err error) {
 
 // streams reports whether the checkers can read the history from a file and gain by that.
 func (h *History) streams() bool {
-	return len(h.checkers) > 0 && !(h.options.Initial != "" && h.content.has("txn")) &&
+	return len(h.checkers) > 0 && !(h.options.hasInitialValue() && h.content.has("txn")) &&
 		!slices.ContainsFunc(h.checkers, func(c checkers.Checker) bool {
 			if l, is := c.(*linearizability.Checker); is {
 				return l.Object != linearizability.Register || l.Keys != nil ||

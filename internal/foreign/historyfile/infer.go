@@ -42,6 +42,7 @@ type content struct {
 
 	repeats    bool // a value was added twice, or transactions wrote a value of a register twice
 	empties    bool // an operation removes the value of a register, or expects that it has none
+	spellsNil  bool // a read returns the text nil
 	revised    bool // an event has a revision
 	states     bool // a change returns the old or the new value
 	final      bool // an event is marked as final
@@ -119,6 +120,7 @@ func (c *content) succeeded(op *operation, e *histories.Event) {
 		c.states = true
 		now = kindOf(statedParts(e)[0].Value)
 	}
+	c.spellsNil = c.spellsNil || now == text && e.F == "read" && e.Value.Equal(histories.Int(noValue))
 	op.listed = op.listed || now == list
 	if op.returned == nothing || now == nothing {
 		op.returned = max(op.returned, now)
@@ -255,10 +257,7 @@ func (h *History) infer() (string, error) {
 	c := h.content
 	_, maelstrom := h.report.Input["final?"]
 	workload := c.workload()
-	switch named := h.maelstromWorkload(workload); {
-	case named != "":
-		h.note("the directory is named after Maelstrom's workload " + named + ", whose copies only have to converge")
-		return named, nil
+	switch {
 	case workload == "counter" && maelstrom && !c.keyed && !c.has("add-and-get") && h.options.Consistency == "":
 		h.note("final reads are marked as Maelstrom marks them, whose counters only converge; --workload counter checks " +
 			"linearizability")

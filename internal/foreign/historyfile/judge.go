@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -33,8 +34,8 @@ func (h *History) decide(ctx context.Context) (*rundir.Judgement, error) {
 			return nil, err
 		}
 	}
-	if j.Status == rundir.StatusInvalid {
-		if j, err = h.judgeIfCut(ctx, j); err != nil {
+	if why := h.suspectedCut(); why != "" && j.Status == rundir.StatusInvalid {
+		if j, err = h.judgeAsTail(ctx, j, why); err != nil {
 			return nil, err
 		}
 	}
@@ -54,7 +55,7 @@ func (h *History) refuseIfOrderMatters(ctx context.Context, byLines rundir.Statu
 		return &Refusal{Reason: fmt.Sprintf("%s: %s, and %s: sort the lines, or if their order is right, pass a --mapping "+
 			"whose input ignores the fields that contradict it", h.source, h.report.Disorder, consequence)}
 	}
-	if info, err := os.Stat(h.source); err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+	if !h.canReread() {
 		return refusal("it cannot be read a second time to compare both orders")
 	}
 	sorted, err := open(ctx, h.source, h.options, true)
@@ -75,7 +76,14 @@ func (h *History) refuseIfOrderMatters(ctx context.Context, byLines rundir.Statu
 	return nil
 }
 
+// canReread is false for a pipe.
+func (h *History) canReread() bool {
+	info, err := os.Stat(h.source)
+	return err == nil && (info.IsDir() || info.Mode().IsRegular())
+}
+
 func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
+	h.doubts = nil
 	run := &checkers.Run{History: h.events, Faults: schedule.FaultEffects()}
 	if h.path != "" {
 		run.History = h.others
@@ -91,20 +99,31 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 	if failed != nil {
 		return nil, failed
 	}
-	h.weighLease(results)
-	if h.cut != nil {
-		results = h.weighCut(results)
+	h.doubtOverlaps(results)
+	if h.cut != nil && h.cut.doubt != "" {
+		h.doubtBeginning(missingBeginning + h.cut.doubt)
 	}
 	return h.conclude(results, run), nil
 }
 
-// conclude makes the judgement from the results of the checkers.
+// addDoubt records a reason that may explain each finding of one checker.
+func (h *History) addDoubt(rule, checker, reason string) {
+	h.doubts = append(h.doubts, doubts.Doubt{Rule: rule, Checkers: []string{checker}, Reason: reason})
+}
+
+// conclude makes the judgement from the results of the checkers, and from the doubts that have arisen meanwhile.
 func (h *History) conclude(results []checkers.Result, run *checkers.Run) *rundir.Judgement {
+	run.Doubts = h.doubts
+	for i := range results {
+		results[i] = checkers.ApplyExcuses(run, results[i])
+	}
 	j := &rundir.Judgement{Notes: h.describe(), Reading: &h.report, Results: results}
 	if !slices.ContainsFunc(h.events, func(e histories.Event) bool { return e.Final }) {
 		// Tests of other tools may have no final reads. The other checkers then decide.
 		name := new(elements.Checker).Name()
-		isUndecided := func(r checkers.Result) bool { return r.Checker == name && r.Verdict == checkers.Unknown }
+		isUndecided := func(r checkers.Result) bool {
+			return r.Checker == name && r.Verdict == checkers.Unknown && !r.HasUndecidedFinding()
+		}
 		if slices.ContainsFunc(j.Results, isUndecided) {
 			j.Results = slices.DeleteFunc(j.Results, isUndecided)
 			j.Notes = append(j.Notes, "the history has no final reads, so the checker "+name+" was skipped")
@@ -174,6 +193,10 @@ func (h *History) applicable() []checkers.Checker {
 	}
 	if h.report.Unread != "" {
 		all = slices.Insert(all, 0, checkers.Checker(undecidable{name: "mapping", why: h.askForMeanings()}))
+	}
+	if h.cut != nil && h.cut.late != "" {
+		why := missingBeginning + h.cut.late + ", which only a change from that part can explain"
+		all = append(all, undecidable{name: "beginning", why: why})
 	}
 	if slices.ContainsFunc(h.others, reportsTerm) {
 		all = append(all, &checkers.Leaders{}, &checkers.Invariants{})

@@ -11,7 +11,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads/locks"
@@ -81,26 +83,27 @@ func (h *History) lockCheckers() ([]checkers.Checker, error) {
 		[]checkers.Checker{all.FencingChecker()}), nil
 }
 
-// weighLease turns a second holder into an undecided result if the lock may have a lease that the user has not stated.
-func (h *History) weighLease(results []checkers.Result) {
-	isOverlap := func(r checkers.Result) bool {
-		e := checkers.Find[*checkers.LinearizabilityEvidence](r)
-		return e != nil && slices.ContainsFunc(e.Violations, func(v checkers.Violation) bool {
-			return v.Method != string(linearizability.ByRevisions)
-		})
-	}
-	at := slices.IndexFunc(results, isOverlap)
-	if at < 0 || !isLock(h.report.Workload) {
+// doubtOverlaps records a doubt about each second holder if the lock may have a lease that the user has not stated.
+func (h *History) doubtOverlaps(results []checkers.Result) {
+	evidence := checkers.Find[*checkers.LinearizabilityEvidence](results...)
+	if evidence == nil || !isLock(h.report.Workload) {
 		return
 	}
 	const advice = "pass its length, as in --lease 2s, or --lease " + UnknownLease + " to check only that the tokens rise"
 	mention := h.leaseMention()
-	if mention == "" {
-		h.note("the lock is taken to be held until it is released; if it has a lease, " + advice)
-		return
+	for _, v := range evidence.Violations {
+		switch {
+		case v.Method == string(linearizability.ByRevisions): // tokens must rise with any lease
+		case mention == "":
+			h.note("the lock is taken to be held until it is released; if it has a lease, " + advice)
+		default:
+			h.doubts = append(h.doubts, doubts.Doubt{
+				Rule: doubts.UnstatedLease, Checkers: []string{new(linearizability.Checker).Name()}, From: v.At, To: v.At,
+				Nodes:  lists.Map(v.Core, func(op histories.Operation) string { return op.Node }),
+				Reason: fmt.Sprintf("the operations mention a lease (%.60q), so %s", mention, advice),
+			})
+		}
 	}
-	results[at] = conditional(results[at],
-		fmt.Sprintf("the operations mention a lease (%.60q), so %s. If the lease never ends", mention, advice))
 }
 
 func isLock(workload string) bool { return workload == mutex || workload == reentrantMutex }

@@ -3,8 +3,6 @@ package historyfile
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -14,12 +12,8 @@ import (
 // Maelstrom's sets and counters have the same operations as linearizable ones, but only have to converge. This file
 // keeps them from being held to linearizability.
 
-// convergentForms has Maelstrom's workloads by the one that their operations imply, the most general first.
-var convergentForms = map[string][]string{
-	"set":     {eventual.GSet},
-	"counter": {eventual.PNCounter, eventual.GCounter},
-	"":        {eventual.GSet, eventual.PNCounter, eventual.GCounter}, // no read has returned anything
-}
+// convergentForms has Maelstrom's most general workload for the one that the operations imply.
+var convergentForms = map[string]string{"set": eventual.GSet, "counter": eventual.PNCounter}
 
 // mayBeOfMaelstrom reports whether the history can be one of these, and the user has not said what was promised.
 func (h *History) mayBeOfMaelstrom() bool {
@@ -28,42 +22,18 @@ func (h *History) mayBeOfMaelstrom() bool {
 		len(h.content.operations) > 0 && !slices.ContainsFunc(h.content.operations, isOther)
 }
 
-// maelstromWorkload returns the form of a workload after which the directory is named, or nothing. Maelstrom keeps each
-// test in store/WORKLOAD/TIME, to which store/current links.
-func (h *History) maelstromWorkload(implied string) string {
-	if !h.mayBeOfMaelstrom() {
-		return ""
-	}
-	dir, err := filepath.Abs(h.source)
-	if err != nil {
-		return ""
-	}
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = resolved
-	}
-	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		dir = filepath.Dir(dir)
-	}
-	for _, name := range []string{filepath.Base(dir), filepath.Base(filepath.Dir(dir))} {
-		if slices.Contains(convergentForms[implied], name) {
-			return name
-		}
-	}
-	return ""
-}
-
 // refuseIfConvergent is for a history that is not linearizable. It returns a refusal if the history ends like one of
 // Maelstrom, with a pause and then a read by each process, and violates nothing that Maelstrom demands.
 func (h *History) refuseIfConvergent(ctx context.Context) error {
-	forms := convergentForms[h.report.Workload]
-	if len(forms) == 0 || !h.mayBeOfMaelstrom() {
+	form := convergentForms[h.report.Workload]
+	if form == "" || !h.mayBeOfMaelstrom() {
 		return nil
 	}
 	end := h.ending()
 	if !end.everyProcess || end.timed && !end.paused {
 		return nil
 	}
-	all, err := h.checkersOf(forms[0])
+	all, err := h.checkersOf(form)
 	if err != nil {
 		return err
 	}
@@ -77,6 +47,6 @@ func (h *History) refuseIfConvergent(ctx context.Context) error {
 		return nil
 	}
 	return &Refusal{Reason: fmt.Sprintf("%s: the history is not linearizable, but it looks like one of Maelstrom, which "+
-		"only has to converge; pass --workload %s for that, or --workload %s for linearizability", h.source, forms[0],
+		"only has to converge; pass --workload %s for that, or --workload %s for linearizability", h.source, form,
 		h.report.Workload)}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 )
 
@@ -128,13 +129,13 @@ func (s *statedResults) Check(ctx context.Context, run *checkers.Run) checkers.R
 		return plain
 	case result.Verdict == checkers.Unknown:
 	case h.report.Guessed != "":
-		return conditional(result, "the meaning of a part of the results is not certain, so a --mapping must confirm or "+
-			"ignore it; if it is "+h.report.Guessed)
+		h.addDoubt(doubts.UncertainMeaning, s.Name(), "that assumes "+h.report.Guessed+
+			", so a --mapping must confirm this meaning, or ignore that part of the results")
 	case h.cut != nil:
-		return conditional(result, missingBeginning+"the values that changes return may stem from it; if they do not")
+		h.addDoubt(doubts.MissingBeginning, s.Name(), missingBeginning+"the values that changes return may stem from it")
 	case !slices.ContainsFunc(h.statements, hasValue):
-		return conditional(result, "no change has returned a value, so they may report none, which a --mapping can "+
-			"ignore; if they do report it")
+		h.addDoubt(doubts.UncertainMeaning, s.Name(), "no change has returned a value, so they may report none, which a "+
+			"--mapping can ignore")
 	}
 	return result
 }
@@ -168,14 +169,6 @@ func (s *statedResults) withStatements(run *checkers.Run) (*checkers.Run, error)
 		s.state(stated.History, e, statement.parts)
 	}
 	return &stated, nil
-}
-
-// conditional returns a violation that holds only under a condition as an undecided result.
-func conditional(violation checkers.Result, condition string) checkers.Result {
-	return checkers.Result{
-		Checker: violation.Checker, Verdict: checkers.Unknown, Summary: condition + ", then " + violation.Summary,
-		Took: violation.Took,
-	}
 }
 
 // fits reports whether a value has the form of the whole object.

@@ -1,0 +1,8 @@
+package doubts
+
+// The rules for what the history file of another tool leaves open.
+const (
+	MissingBeginning = "missing-beginning"
+	UnstatedLease    = "unstated-lease"
+	UncertainMeaning = "uncertain-meaning"
+)

@@ -1,0 +1,145 @@
+package historyfile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// This file has the option that states how a history begins.
+
+// emptyStore is the value of [Options].Initial for a history that begins without any value.
+const emptyStore = "nil"
+
+func (o *Options) hasInitialValue() bool { return o.Initial != "" && o.Initial != emptyStore }
+
+// valueOf returns the value that a user means: an integer, or a text.
+func valueOf(text string) int64 {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return n
+	}
+	return histories.Word(text)
+}
+
+// lacksRegisters reports whether the reads of a workload return something that no write sets.
+func lacksRegisters(workload string) bool {
+	return isCounter(workload) || converges(workload) ||
+		slices.Contains([]string{"set", "list-append", "queue", accounts}, workload)
+}
+
+// applyInitial corrects the writes of the initial value, which were added before the workload was known.
+func (h *History) applyInitial() error {
+	initial := h.options.Initial
+	value := valueOf(initial)
+	counts := isCounter(h.report.Workload)
+	switch {
+	case !h.options.hasInitialValue():
+		return nil
+	case !lacksRegisters(h.report.Workload):
+		h.note("registers begin with " + initial)
+		return nil
+	case counts && histories.IsWord(value):
+		return invalid("--initial", initial, "an integer for a counter")
+	case counts:
+		h.note("counters begin with " + initial)
+	default:
+		h.note("the value of --initial was not used, because the workload has no registers or counters")
+	}
+	return h.rewrite(func(yield func(*histories.Event) error) func(*histories.Event) error {
+		return withInitialSums(value, counts && value != 0, yield)
+	})
+}
+
+// withInitialSums returns a function that passes events on to yield without the initial writes. If adds is set, an
+// addition of sum precedes the first operation on each key instead.
+func withInitialSums(sum int64, adds bool, yield func(*histories.Event) error) func(*histories.Event) error {
+	begun := make(map[string]bool)
+	count := 0
+	next := func(e *histories.Event) error {
+		e.Index = count
+		count++
+		return yield(e)
+	}
+	return func(e *histories.Event) error {
+		if e.Process == histories.InitialProcess {
+			return nil
+		}
+		if adds && e.Process >= 0 && !begun[e.Key] {
+			begun[e.Key] = true
+			for _, kind := range []histories.Type{histories.Invoke, histories.OK} {
+				addition := histories.Event{
+					Time: e.Time, Process: histories.InitialProcess, Type: kind, F: "add", Key: e.Key, Value: histories.Int(sum),
+				}
+				if err := next(&addition); err != nil {
+					return err
+				}
+			}
+		}
+		return next(e)
+	}
+}
+
+// adviseInitial adds to a violation the initial value with which the file is valid, if there is one. The violation
+// stands, because only the user knows whether the store began with that value.
+func (f *File) adviseInitial(ctx context.Context, j *rundir.Judgement) {
+	if j.Status != rundir.StatusInvalid || f.options.Initial != "" || f.cut != nil || !f.foreign || !f.canReread() {
+		return
+	}
+	value, found := f.firstUnwritten()
+	if !found {
+		return
+	}
+	o := f.options
+	o.Initial = strconv.FormatInt(value, 10)
+	argument := o.Initial
+	if text, isText := histories.TextOf(value); isText {
+		o.Initial = text
+		argument = "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	other, err := open(ctx, f.source, o, false)
+	if err != nil {
+		return // that value is no explanation
+	}
+	defer other.Close()
+	if again, err := other.judgeTests(ctx); err == nil && again.Status == rundir.StatusValid {
+		advice := fmt.Sprintf("the history is valid with --initial %s, so pass that if the store began with this value",
+			argument)
+		j.Notes = slices.Insert(j.Notes, 0, advice)
+	}
+}
+
+// firstUnwritten returns the first value that an operation has found before any other one could have put it there.
+func (h *History) firstUnwritten() (value int64, found bool) {
+	p := newPrelude(h)
+	if h.report.Workload == "counter" && len(p.events) > 0 {
+		sum, _ := p.events[len(p.events)-1].Value.Int()
+		return sum, sum > 0 // lost additions explain a lower one better
+	}
+	if lacksRegisters(h.report.Workload) || p.late != "" {
+		return 0, false
+	}
+	clear(p.written)
+	later := p.operations
+	for i := range p.operations {
+		op := &p.operations[i]
+		if op.Type != histories.OK {
+			continue
+		}
+		for ; len(later) > 0 && later[0].Invoked < op.Returned; later = later[1:] {
+			if later[0].Type != histories.Fail {
+				p.noteWrites(later[0].F, later[0].Key, later[0].Input)
+			}
+		}
+		for _, o := range observations(op) {
+			if value, is := o.value.Int(); is && value != noValue && !p.written[keyedValue{o.key, value}] {
+				return value, true
+			}
+		}
+	}
+	return 0, false
+}
