@@ -1,0 +1,62 @@
+# A regression test for checker regress. It found: Two leaders in term 1: n2 and n3
+# capsize-version: b502238ae035
+name: ""
+seed: 319905420
+time-limit: 7.129s
+overtime: 52.328s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=candidate-votes-again
+    - sync=true
+agent-binary: ""
+ready-limit: 33s
+workload: contention
+concurrency: 16
+rate: 35
+load: steady
+keys: 27
+ops-per-key: 120
+op-timeout: 5.539s
+consistency: ""
+key-distribution: zipfian
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 33s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

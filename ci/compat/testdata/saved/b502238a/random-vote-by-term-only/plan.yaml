@@ -1,0 +1,62 @@
+# A regression test for checker regress. It found: Stale read on n2 after it was partitioned
+# capsize-version: b502238ae035
+name: ""
+seed: 319905419
+time-limit: 5.905s
+overtime: 44.708s
+runs: runs
+cluster: virtual
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 2ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=vote-by-term-only
+    - sync=true
+agent-binary: ""
+ready-limit: 33s
+workload: register
+concurrency: 5
+rate: 17
+load: steady
+keys: 7
+ops-per-key: 120
+op-timeout: 1.729s
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 1.163s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 33s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

@@ -1,0 +1,67 @@
+# A regression test for checker regress. It found: Two leaders in term 12: n2 and n3
+# capsize-version: b502238ae035
+name: ""
+seed: 738173824
+time-limit: 9.367s
+overtime: 46.45s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 8ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=candidate-votes-again
+    - sync=true
+agent-binary: ""
+ready-limit: 36s
+workload: members-register
+concurrency: 4
+rate: 17
+load: steady
+keys: 22
+ops-per-key: 120
+op-timeout: 725ms
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 36s
+probe-each-node: true
+probe-faults:
+    - pause
+    - kill
+    - partition
+    - limits
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

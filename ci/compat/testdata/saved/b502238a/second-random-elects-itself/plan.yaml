@@ -1,0 +1,60 @@
+# A regression test for checker regress. It found: Unexpected exit on n4 after a power failure
+# capsize-version: b502238ae035
+name: ""
+seed: 738173822
+time-limit: 8.885s
+runs: runs
+cluster: virtual
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 15ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=elects-itself
+    - sync=true
+agent-binary: ""
+ready-limit: 36s
+workload: contention
+concurrency: 8
+rate: 5
+load: steady
+keys: 8
+ops-per-key: 120
+op-timeout: 887ms
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 0s
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 36s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

@@ -1,0 +1,62 @@
+# A regression test for checker regress. It found: Diverged state
+# capsize-version: b502238ae035
+name: ""
+seed: 738173827
+time-limit: 619ms
+overtime: 1m0.632s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=previous-term-unchecked
+    - sync=true
+agent-binary: ""
+ready-limit: 36s
+workload: contention
+concurrency: 1
+rate: 5.6000000000000005
+load: steady
+keys: 1
+ops-per-key: 120
+op-timeout: 7.816s
+consistency: ""
+key-distribution: zipfian
+value-size: 0B
+deletes: false
+idle: 981ms
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 36s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false
