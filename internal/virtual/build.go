@@ -3,7 +3,6 @@ package virtual
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"go/version"
@@ -18,7 +17,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/buildcache"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/overlay"
 	"github.com/capsize-raft/capsize/internal/base/self"
@@ -98,9 +97,8 @@ func Build(ctx context.Context, input Input, progress io.Writer) (*Program, erro
 		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
-	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%#v %q", parts, built.delve)))
-	p := &Program{path: filepath.Join(cache, name), delve: built.delve}
-	if err := p.build(ctx, parts, work.Path, cmp.Or(progress, io.Discard)); err != nil {
+	p := &Program{delve: built.delve}
+	if err := p.build(ctx, parts, buildcache.Cache(cache), work.Path, cmp.Or(progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	built.programs[input.Name] = p
@@ -193,7 +191,7 @@ func buildTags(argv []string) string {
 }
 
 // build compiles the simulator, unless the cache has that of the same source and the same checker.
-func (p *Program) build(ctx context.Context, all parts, work string, progress io.Writer) error {
+func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, work string, progress io.Writer) error {
 	node := all.mains[len(all.mains)-1]
 	hooks, err := overlay.Generate(ctx, node.dir)
 	if err != nil {
@@ -208,9 +206,9 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	if err != nil {
 		return fmt.Errorf("identify the source: %w", err)
 	}
-	if notes, current := p.readStamp(stamp); current {
-		p.Limits = append(p.Limits, notes...)
-		return nil
+	key := buildcache.Key{Target: fmt.Sprintf("%#v %q", all, p.delve), Version: stamp}
+	if entry, err := cache.Get(key); err == nil {
+		return p.use(entry)
 	}
 	began := time.Now()
 	fmt.Fprintf(progress, "building %s for virtual time\n", node.describe())
@@ -218,10 +216,13 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	if err != nil {
 		return blameOlderGo(err, hooks.Version)
 	}
+	if again, _ := stampOf(sources, hooks.Version); again != stamp {
+		key.Version = work // the source was edited while it was copied, so no later command may use this build
+	}
 	if err := all.writeWorkspace(ctx, work, hooks.Version); err != nil {
 		return fmt.Errorf("write the workspace of the build: %w", err)
 	}
-	fresh := filepath.Join(work, "capsize.simulator")
+	fresh := filepath.Join(work, "capsize.built", simulatorFile)
 	command := overlay.Command{
 		Dir: work, Progress: progress,
 		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
@@ -234,14 +235,32 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	if all.traced {
 		notes = nil
 	}
-	p.Limits = append(p.Limits, notes...)
 	fmt.Fprintf(progress, "built in %s\n", time.Since(began).Round(time.Second/10))
-	if err := os.Rename(fresh, p.path); err != nil {
+	if err := os.WriteFile(fresh+notesSuffix, []byte(strings.Join(notes, "\n")), 0o644); err != nil {
+		return fmt.Errorf("keep the notes of the build: %w", err)
+	}
+	entry, err := cache.Put(key, filepath.Dir(fresh))
+	if err != nil {
 		return fmt.Errorf("keep the simulator: %w", err)
 	}
-	if err := os.WriteFile(p.path+".stamp", []byte(stamp+strings.Join(notes, "\n")), 0o644); err != nil {
-		return fmt.Errorf("note the source of the simulator: %w", err)
+	return p.use(entry)
+}
+
+// An entry of the cache has a simulator, and beside it the notes of its build.
+const (
+	simulatorFile = "simulator"
+	notesSuffix   = ".notes"
+)
+
+// use makes the simulator in an entry of the cache that of the program.
+func (p *Program) use(entry *buildcache.Entry) error {
+	p.entry = entry
+	p.path = filepath.Join(entry.Dir, simulatorFile)
+	notes, err := os.ReadFile(p.path + notesSuffix)
+	if err != nil {
+		return fmt.Errorf("the cache is damaged, so remove %s: %w", entry.Dir, err)
 	}
+	p.Limits = append(p.Limits, lines(string(notes))...)
 	return nil
 }
 
@@ -327,13 +346,6 @@ func blameOlderGo(err error, toolchain string) error {
 	}
 	return fmt.Errorf("%w; Capsize was built with %s, so build it with %s if the program uses newer syntax",
 		err, own, toolchain)
-}
-
-// readStamp reports whether the cache has the program of a stamp, and returns the notes of its build.
-func (p *Program) readStamp(stamp string) (notes []string, current bool) {
-	before, _ := os.ReadFile(p.path + ".stamp") // without it there is no program either
-	rest, same := strings.CutPrefix(string(before), stamp)
-	return lines(rest), same && files.Exists(p.path)
 }
 
 func lines(text string) []string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/buildcache"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/statements"
@@ -20,7 +21,8 @@ type Program struct {
 	Limits []string
 
 	path  string
-	delve string // the program under which it runs, if any
+	entry *buildcache.Entry // keeps that file in the cache
+	delve string            // the program under which it runs, if any
 	mu    sync.Mutex
 	idle  []*simulator // each exits when this process does, because no more jobs can follow
 }

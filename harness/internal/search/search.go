@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -109,6 +110,8 @@ type search struct {
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	ctx, stopAgent := sharedagent.With(ctx)
 	defer stopAgent()
+	ctx, releaseFiles := build.PinFiles(ctx)
+	defer releaseFiles()
 	for {
 		result, err := runOnce(ctx, o)
 		if !errors.Is(err, errOutdated) {

@@ -32,6 +32,9 @@ func RunLeashed(command *exec.Cmd) error { return command.Run() }
 // TryLock returns an error, as on a file system without locks.
 func TryLock(*os.File) error { return errors.ErrUnsupported }
 
+// LockShared returns an error, as on a file system without locks.
+func LockShared(*os.File) error { return errors.ErrUnsupported }
+
 // Dup returns an error: there are no descriptors.
 func Dup(*os.File) (int, error) { return 0, errors.ErrUnsupported }
 

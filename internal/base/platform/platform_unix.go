@@ -55,6 +55,9 @@ func TryLock(file *os.File) error {
 	return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 }
 
+// LockShared makes [TryLock] fail for others until the file is closed. It waits while one of them has that lock.
+func LockShared(file *os.File) error { return syscall.Flock(int(file.Fd()), syscall.LOCK_SH) }
+
 // Dup returns a second descriptor of a file. Unlike those that Go opens, it stays open in child processes.
 func Dup(file *os.File) (int, error) { return syscall.Dup(int(file.Fd())) }
 

@@ -47,7 +47,11 @@ func (b *Installer) CopyTo(ctx context.Context, host clusters.Host, files []clus
 				continue
 			}
 		}
-		if err := host.Put(ctx, file.Local, file.Name, file.Mode); err != nil {
+		local, err := pinnedPath(ctx, file.Local)
+		if err != nil {
+			return err
+		}
+		if err := host.Put(ctx, local, file.Name, file.Mode); err != nil {
 			return err
 		}
 	}

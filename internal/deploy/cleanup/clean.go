@@ -88,9 +88,9 @@ func Temporary() (removed []string, err error) {
 	for _, dir := range []struct{ parent, prefix string }{
 		{filepath.Join(cache, "bin"), build.DirPrefix}, {filepath.Join(cache, "nodes"), build.DirPrefix},
 		{filepath.Join(cache, "releases"), build.DirPrefix}, {filepath.Join(cache, "source"), build.DirPrefix},
-		{filepath.Join(cache, "files"), "new-"},
+		{filepath.Join(cache, "files"), "new-"}, {filepath.Join(cache, "simulations"), build.DirPrefix},
 		{os.TempDir(), TemporaryRunPrefix}, {os.TempDir(), "capsize-mutant-"}, {os.TempDir(), "capsize-nightly-"},
-		{os.TempDir(), TracesPrefix}, {os.TempDir(), "capsize-volume-"},
+		{os.TempDir(), TracesPrefix}, {os.TempDir(), "capsize-volume-"}, {os.TempDir(), build.PinnedPrefix},
 		// Build directories of earlier versions.
 		{filepath.Join(cache, "bin"), "raftnode-"}, {filepath.Join(cache, "bin"), "agent-"},
 		{filepath.Join(cache, "bin"), "maelstrom-bridge-"},
