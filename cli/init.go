@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,7 +33,8 @@ Capsize from --repository, runs checker rules and checker regress for each pull
 request, and runs checker explore every night.
 
 In the repository of a built-in system, such as hashicorp-raft, pass its name to
---system. Only the workflow is then created, and it tests the checkout.
+--system. Only the workflow is then created, and it tests the checkout. If the
+source is in a directory or a submodule, name that with --system-version.
 
 With --node, send the requests of the file to a running node, and print how the
 file interprets each answer.`
@@ -60,6 +62,11 @@ func newInit(status *harness.Status) *cobra.Command {
 					return &harness.UsageError{Reason: "--client and --node are for a system file, not for a built-in system"}
 				}
 				return createJobs(cmd.OutOrStdout(), path, cmp.Or(version, repositoryRoot()), ci)
+			}
+			if ci.platform != "" && slices.Contains(harness.Systems(), system) && !files.Exists(system) {
+				return &harness.UsageError{Reason: fmt.Sprintf("%[1]s is a built-in system, but the root of this repository "+
+					"does not have its source: name that directory with --system-version, or a new file such as %[1]s.yaml",
+					system)}
 			}
 			client, err := clientIn(language)
 			if err != nil {

@@ -127,13 +127,16 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 		want       []string
 	}{
 		{map[string]string{"go.mod": library}, "--system=etcd-raft --ci=github", ".github/workflows/capsize.yml", []string{
-			`system: "etcd-raft"` + "\n        command: simulate", "arguments: --budget 1h --system-version . --known shipped\n",
+			`system: "etcd-raft"` + "\n        command: simulate", "submodules: recursive",
+			"arguments: --budget 30m --system-version . --known shipped\n        artifact: capsize-simulate",
+			"command: explore\n        arguments: --budget 30m --system-version . --known shipped\n",
 		}},
 		{map[string]string{"store/go.mod": library}, "etcd-raft --system-version=. --ci=gitlab", ".gitlab-ci.yml", []string{
 			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 5m --system-version ./store --known shipped`,
+			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 30m`, "GIT_SUBMODULE_STRATEGY: recursive",
 		}},
 		{map[string]string{"go.mod": server}, "rqlite --system-version=.. --ci=github", ".github/workflows/capsize.yml", []string{
-			"command: rules\n        arguments: --system-version . --known shipped\n        sudo: true",
+			"command: rules\n        arguments: --system-version . --known shipped\n        sudo: true", "--budget 1h",
 		}},
 	} {
 		if err := initIn(t, c.existing, append(strings.Fields("init "+c.line), capsizeAddress)...); err != nil {
@@ -150,6 +153,7 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"--system=etcd-raft":                                "missing --ci",
+		"--system=hashicorp-raft --ci=github":               "name that directory with --system-version",
 		"--system=etcd-raft --client=go":                    "are for a system file",
 		"hashicorp-raft --system-version=.. --ci=github":    "but it has go.etcd.io/raft/v3",
 		"etcd-raft --system-version=v3.6.0 --ci=github":     "a directory",
