@@ -10,9 +10,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 
-	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"golang.org/x/mod/modfile"
 )
 
 // Is reports whether a version names a working copy.
@@ -39,15 +38,10 @@ func Locate(base, dir string) string {
 	return filepath.Clean(dir)
 }
 
-var moduleLine = lazy.Compile(`(?m)^\s*module\s+"?([^\s"]+)`)
-
 // ModuleIn returns the path of the module whose root is a directory; "" if it has no readable go.mod that names one.
 func ModuleIn(dir string) string {
 	text, _ := os.ReadFile(filepath.Join(dir, "go.mod"))
-	if match := moduleLine.FindStringSubmatch(string(text)); match != nil {
-		return match[1]
-	}
-	return ""
+	return modfile.ModulePath(text)
 }
 
 // Check returns an error unless a directory is the root of a module.
@@ -73,9 +67,14 @@ func Check(dir, module string) error {
 // Required returns the version of a module that the go.mod in a directory requires; "" if it requires none.
 func Required(dir, module string) string {
 	text, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // a run is also judged after its working copy is gone
-	line := regexp.MustCompile(`(?m)^\s*(?:require\s+)?` + regexp.QuoteMeta(module) + `\s+(v\S+)\s*(?://.*)?$`)
-	if match := line.FindSubmatch(text); match != nil {
-		return string(match[1])
+	file, err := modfile.ParseLax("go.mod", text, keepVersion)
+	if err != nil {
+		return "" // the build reports it
+	}
+	for _, require := range file.Require {
+		if require.Mod.Path == module {
+			return require.Mod.Version
+		}
 	}
 	return ""
 }

@@ -69,9 +69,20 @@ func TestOnlyChangesOfTrackedFilesAndNewSourceModifyAWorkingCopy(t *testing.T) {
 func TestACopyThatGitDoesNotTrackHasNoCommit(t *testing.T) {
 	for _, dir := range []string{t.TempDir(), filepath.Join(newRepository(t), "copy")} {
 		write(t, dir, "go.mod", "module example.org/raft\n")
-		if state := read(t, dir, false); state.Commit != "" || state.Digest == "" {
+		if state := read(t, dir, false); state.Commit != "" || state.Digest == "" || state.GitError != "" {
 			t.Errorf("%+v", state)
 		}
+	}
+}
+
+func TestACheckoutThatGitRefusesIsNotSaidToHaveNoCommit(t *testing.T) {
+	dir := filepath.Join(newRepository(t), "raft")
+	t.Setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
+	t.Setenv("GIT_CONFIG_COUNT", "0")
+	if text := read(t, dir, false).String(); !strings.Contains(text, "safe.directory") || strings.Contains(text, "no Git") {
+		t.Error(text)
 	}
 }
 

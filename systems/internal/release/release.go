@@ -174,7 +174,7 @@ func (s Source) locate(ctx context.Context, dir string) (source string, flags []
 	if err := goJSON(ctx, dir, &module, "mod", "download", "-json", s.Module+"@"+s.Version); err != nil {
 		return "", nil, err
 	}
-	flags, err = replacements(ctx, "mod", module.GoMod, false)
+	flags, err = replacementsOfRelease(module.GoMod)
 	return module.Dir, flags, err
 }
 
@@ -188,35 +188,22 @@ func firstVersion(module string) string {
 	return "v0.0.0"
 }
 
-// replacements returns flags for "go mod edit" that repeat the replace directives of a go.mod or a go.work, because Go
-// applies only those of the main module. command is "mod" or "work". Directives with directories are for the module's
-// developers, so they count only in a working copy, and only if it has the directory.
-func replacements(ctx context.Context, command, path string, isWorkingCopy bool) ([]string, error) {
-	var file struct {
-		Replace []struct {
-			Old, New struct{ Path, Version string }
-		}
-	}
-	if err := goJSON(ctx, filepath.Dir(path), &file, command, "edit", "-json", path); err != nil {
+// replacementsOfRelease returns flags for "go mod edit" that repeat the replace directives of a go.mod, because Go
+// applies only those of the main module. It leaves out those with directories, which a release does not have.
+func replacementsOfRelease(path string) (flags []string, err error) {
+	file, err := workcopy.ReadModule(path)
+	if err != nil {
 		return nil, err
 	}
-	var flags []string
 	for _, r := range file.Replace {
-		old := r.Old.Path
-		if r.Old.Version != "" {
-			old += "@" + r.Old.Version
-		}
-		switch dir := workcopy.Locate(filepath.Dir(path), r.New.Path); {
-		case r.New.Version != "":
-			flags = append(flags, fmt.Sprintf("-replace=%s=%s@%s", old, r.New.Path, r.New.Version))
-		case isWorkingCopy && files.Exists(dir):
-			flags = append(flags, fmt.Sprintf("-replace=%s=%s", old, dir))
-		case isWorkingCopy:
-			announce.Build(ctx, "with the release of %s that go.mod requires, because %s does not exist", old, dir)
+		if r.New.Version != "" {
+			flags = append(flags, replaceFlag(workcopy.Replacement{Old: r.Old, New: r.New}))
 		}
 	}
 	return flags, nil
 }
+
+func replaceFlag(r workcopy.Replacement) string { return fmt.Sprintf("-replace=%s=%s", r.Old, r.New) }
 
 // Node is one of Capsize's own nodes on a library under test, a program in a module of its own.
 type Node struct {

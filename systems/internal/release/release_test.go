@@ -18,12 +18,12 @@ func TestReplacedModulesOfAReleaseAreReplacedInItsBuild(t *testing.T) {
 		}
 	}
 	write("module example.org/m\nreplace (\nexample.org/a => example.org/b v1.2.3\nexample.org/c v1.0.0 => example.org/c v1.0.1\nexample.org/d => ../d\n)\n")
-	got, err := replacements(t.Context(), "mod", path, false)
+	got, err := replacementsOfRelease(path)
 	if want := []string{"-replace=example.org/a=example.org/b@v1.2.3", "-replace=example.org/c@v1.0.0=example.org/c@v1.0.1"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}
 	write("modul example.org/m\n")
-	if _, err := replacements(t.Context(), "mod", path, false); err == nil || !strings.Contains(err.Error(), "modul") {
+	if _, err := replacementsOfRelease(path); err == nil || !strings.Contains(err.Error(), "modul") {
 		t.Errorf("an invalid go.mod: %v", err)
 	}
 }

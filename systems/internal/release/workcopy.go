@@ -2,27 +2,20 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
 // useWorkingCopy lets the module files in dir take a module from a working copy, together with the directories that
 // the user's own builds take instead of its dependencies. It returns the flags of "go mod edit" that complete this.
 func useWorkingCopy(ctx context.Context, dir, module, source string) ([]string, error) {
-	flags, err := replacements(ctx, "mod", filepath.Join(source, "go.mod"), true)
-	if err != nil {
-		return nil, err
-	}
-	ofWorkspace, err := workspaceReplacements(ctx, source)
+	replacements, err := workcopy.Replacements(ctx, source)
 	if err != nil {
 		return nil, err
 	}
@@ -32,40 +25,7 @@ func useWorkingCopy(ctx context.Context, dir, module, source string) ([]string, 
 	if err := os.WriteFile(filepath.Join(dir, "go.sum"), slices.Concat(own, []byte("\n"), added), 0o644); err != nil {
 		return nil, err
 	}
-	return slices.Concat(flags, ofWorkspace, []string{"-replace=" + module + "=" + source}), nil
-}
-
-// workspaceReplacements returns flags of "go mod edit" with the effect of the go.work that uses a directory, if any.
-func workspaceReplacements(ctx context.Context, source string) ([]string, error) {
-	ask := exec.CommandContext(ctx, "go", "env", "GOWORK")
-	ask.Dir = source
-	ask.Env = append(ask.Environ(), "GOTOOLCHAIN=local")
-	out, err := ask.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go env GOWORK in %s: %w", source, err)
-	}
-	path := strings.TrimSpace(string(out))
-	if path == "" || path == "off" {
-		return nil, nil
-	}
-	var workspace struct{ Use []struct{ DiskPath string } }
-	if err := goJSON(ctx, source, &workspace, "work", "edit", "-json", path); err != nil {
-		return nil, err
-	}
-	var flags []string
-	usesSource := false
-	for _, use := range workspace.Use {
-		dir := workcopy.Locate(filepath.Dir(path), use.DiskPath)
-		usesSource = usesSource || files.Same(dir, source)
-		if module := workcopy.ModuleIn(dir); module != "" {
-			flags = append(flags, "-replace="+module+"="+dir)
-		}
-	}
-	if !usesSource {
-		return nil, nil
-	}
-	replaced, err := replacements(ctx, "work", path, true)
-	return append(flags, replaced...), err
+	return append(lists.Map(replacements, replaceFlag), "-replace="+module+"="+source), nil
 }
 
 // ownPrograms has the programs that this process has built from working copies. Other checkers may test other states of

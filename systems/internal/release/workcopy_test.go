@@ -11,12 +11,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
-// The program prints a word of its own module, of one that its go.mod replaces, and of one that its go.work uses.
+// The program prints a word of its own module, of one that its go.mod replaces, and of one that its go.work uses. The
+// node requires a later version than the one that is replaced.
 var projects = fstest.MapFS{
 	"go.work": {Data: []byte("go 1.22\nuse (\n./server@1\n./used\n)\n")},
 	"server@1/go.mod": {Data: []byte("module example.org/server/v2\ngo 1.22\n" +
 		"require (\nexample.org/replaced v1.0.0\nexample.org/used v1.0.0\n)\n" +
-		"replace example.org/replaced => \"../re placed\"\nreplace example.org/unused => ../gone\n")},
+		"replace example.org/replaced v1.0.0 => \"../re placed\"\nreplace example.org/unused => ../gone\n")},
 	"server@1/server.go": {Data: []byte("package server\nconst Word = \"first\"\n")},
 	"server@1/cmd/main.go": {Data: []byte(`package main
 import ("example.org/replaced"; "example.org/server/v2"; "example.org/used")
@@ -25,9 +26,12 @@ func main() { print(server.Word, " ", replaced.Word, " ", used.Word) }`)},
 	"re placed/word.go": {Data: []byte("package replaced\nconst Word = \"replaced\"\n")},
 	"used/go.mod":       {Data: []byte("module example.org/used\n")},
 	"used/word.go":      {Data: []byte("package used\nconst Word = \"used\"\n")},
-	"node/go.mod":       {Data: []byte("module example.org/node\ngo 1.22\nrequire example.org/server/v2 v2.5.0\n")},
-	"node/go.sum":       {},
-	"node/main.go":      {Data: []byte("package main\nimport \"example.org/server/v2\"\nfunc main() { print(server.Word) }")},
+	"node/go.mod": {Data: []byte("module example.org/node\ngo 1.22\nrequire example.org/server/v2 v2.5.0\n" +
+		"require example.org/replaced v1.1.0\n")},
+	"node/go.sum": {},
+	"node/main.go": {Data: []byte(`package main
+import ("example.org/replaced"; "example.org/server/v2")
+func main() { print(server.Word, " ", replaced.Word) }`)},
 }
 
 func TestAWorkingCopyIsBuiltAsItIsNow(t *testing.T) {
@@ -61,8 +65,8 @@ func TestAWorkingCopyIsBuiltAsItIsNow(t *testing.T) {
 			t.Errorf("the server prints %q, want %q", got, want)
 		}
 		node := Node{Name: "node", Dir: filepath.Join(root, "node"), Module: module, WorkingCopy: dir}
-		if got := output(BuildNode(t.Context(), node, true)); got != word {
-			t.Errorf("the node prints %q, want %q", got, word)
+		if got, want := output(BuildNode(t.Context(), node, true)), word+" replaced"; got != want {
+			t.Errorf("the node prints %q, want %q", got, want)
 		}
 	}
 	if entries, _ := os.ReadDir(dir); len(entries) != 3 {
