@@ -207,7 +207,7 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 			return c
 		}
 	}
-	if r.isolated(op) && !r.Timeline.ChangesMembers() {
+	if r.isolated(op) {
 		c.Text = op.Node + " answered a read from its own state while it was cut off from most nodes."
 		c.Certainty = "likely: the partition was active for the whole operation"
 	}

@@ -145,7 +145,7 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 	case leader == "":
 		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes"),
 			evidence.StalledElection
-	case !r.Timeline.ChangesMembers() && r.Timeline.IsIsolated(leader, from, to):
+	case r.Timeline.IsIsolated(leader, from, to):
 		return leader + " remained the leader while it was cut off from most nodes, and they elected no other" + who,
 			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),
 			evidence.StalledElection

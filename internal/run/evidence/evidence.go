@@ -86,3 +86,14 @@ const SnapshotEvent = "snapshot"
 // MembersDiffer is F in the events of the observer that say that two nodes, each of which counts the other as a member,
 // have listed different members from Since on. Error has their lists.
 const MembersDiffer = "members-differ"
+
+// The values of F in the events of the observer that say why the voters may not be the requested ones.
+const (
+	// MembersManaged says that the system is declared to change its members by itself.
+	MembersManaged = "members-managed"
+	// MembersUnasked says that a member has changed without a request, at some time after Since. Error says how.
+	MembersUnasked = "members-unasked"
+	// MembersUnlisted says that Node could not list its members, after it had committed at Since without the nodes in
+	// Key, which spaces separate.
+	MembersUnlisted = "members-unlisted"
+)

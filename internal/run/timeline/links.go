@@ -29,10 +29,22 @@ func (t *Timeline) cutDuring(from, to time.Duration) []string {
 	return links
 }
 
-// IsIsolated reports whether a node was in a minority for all of a period.
+// IsIsolated reports whether a node was in a minority of the voters for all of a period.
 func (t *Timeline) IsIsolated(node string, from, to time.Duration) bool {
 	links := t.cutDuring(from, to)
-	return len(links) > 0 && Isolates(links, t.Nodes, node)
+	return len(links) > 0 && t.LeavesMinority(links, node, from) && t.LeavesMinority(links, node, to)
+}
+
+// LeavesMinority is like [Isolates] for the voters at a time. A vote that is unsure counts in favour of the node.
+func (t *Timeline) LeavesMinority(cut []string, node string, at time.Duration) bool {
+	reached := reachedFrom(node, cut, t.Nodes)
+	isReached := func(other string) bool { return slices.Contains(reached, other) }
+	voters, unsure := t.VotersAt(at)
+	if len(unsure) == len(t.Nodes) {
+		return len(reached) == 1 && len(t.Nodes) > 1
+	}
+	voters = append(voters, lists.Filter(unsure, isReached)...)
+	return slices.Contains(t.Nodes, node) && 2*len(lists.Filter(voters, isReached)) <= len(voters)
 }
 
 // Reaches reports whether the messages of one node may have arrived at another at some time of a period.
@@ -43,6 +55,11 @@ func (t *Timeline) Reaches(sender, receiver string, from, to time.Duration) bool
 // Isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
 // of the nodes, even through other nodes.
 func Isolates(cut, nodes []string, node string) bool {
+	return slices.Contains(nodes, node) && 2*len(reachedFrom(node, cut, nodes)) <= len(nodes)
+}
+
+// reachedFrom returns a node, and those with which it can exchange messages directly or through others.
+func reachedFrom(node string, cut, nodes []string) []string {
 	reached := []string{node}
 	for i := 0; i < len(reached); i++ {
 		for _, other := range nodes {
@@ -52,5 +69,5 @@ func Isolates(cut, nodes []string, node string) bool {
 			}
 		}
 	}
-	return slices.Contains(nodes, node) && 2*len(reached) <= len(nodes)
+	return reached
 }

@@ -28,6 +28,9 @@ type Timeline struct {
 	faults    []Fault           // that took effect
 	polls     map[string][]poll // by node
 	snapshots []*histories.Event
+
+	learners     []string      // that had no vote when the run began
+	managedSince time.Duration // from when the system may have changed its members by itself
 }
 
 // New reads a history. keys may be nil.
@@ -36,6 +39,7 @@ func New(history []histories.Event, nodes []string, effects histories.FaultEffec
 	t.faults = lists.Filter(t.Faults, func(f Fault) bool { return f.HasEffect })
 	t.readPolls()
 	t.readSnapshots()
+	t.readMembers()
 	return t
 }
 
@@ -47,7 +51,7 @@ func (t *Timeline) End() time.Duration {
 	return t.history[len(t.history)-1].Time
 }
 
-// IsMajority reports whether some nodes are more than half of all.
+// IsMajority reports whether some nodes are more than half of all, so it is for runs whose members stay.
 func (t *Timeline) IsMajority(nodes []string) bool { return 2*len(nodes) > len(t.Nodes) }
 
 // Completed returns the completed operations that match, in the order of their completions. Unlike

@@ -171,7 +171,7 @@ func outsideCluster(r *judged, node string, at time.Duration) string {
 func (f failure) targetOf(r *judged, fault *timeline.Fault) (it, its string) {
 	targets := lists.Filter(f.nodes, func(node string) bool {
 		if len(fault.Cut) > 0 {
-			return timeline.Isolates(fault.Cut, r.Nodes, node)
+			return r.timeline.LeavesMinority(fault.Cut, node, min(f.to, fault.End(f.to)))
 		}
 		return slices.Contains(fault.Nodes, node)
 	})
