@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -30,6 +31,8 @@ type delays struct {
 	salt     uint64
 	kinds    map[hooks.Origin]goroutineKind
 	chosen   goroutineKind
+	chosenAt time.Time
+	former   []string  // the places that were chosen before it, for long enough to matter
 	count    int       // of the delays of the chosen kind
 	delayEnd time.Time // of the present delay
 	workEnd  time.Time // of the work after it
@@ -73,7 +76,11 @@ func (h *Host) DescribeDelays() string {
 	if d.count == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of the goroutines from %s", words.Plural(d.count, "delay"), d.chosen.place)
+	text := fmt.Sprintf("%s of the goroutines from %s", words.Plural(d.count, "delay"), d.chosen.place)
+	if len(d.former) > 0 {
+		text += ", and earlier ones of those from " + lists.And(d.former)
+	}
+	return text
 }
 
 // CapsizeDelay returns how many nanoseconds a goroutine of the process waits before it asks again.
@@ -96,7 +103,11 @@ func (d *delays) waitOf(origin hooks.Origin) time.Duration {
 	}
 	now := time.Now()
 	if kind != d.chosen {
+		if d.count > 0 && now.Sub(d.chosenAt) > longestSleep {
+			d.former = append(d.former, d.chosen.place)
+		}
 		d.chosen = kind
+		d.chosenAt = now
 		d.count = 0
 		d.workEnd = now
 	}

@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"go/types"
 	"go/version"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +34,14 @@ type edit struct {
 }
 
 const renamedMain = "_capsizeMain"
+
+var generatedCaller = regexp.MustCompile(` in \S+ \(capsize\.init\.go:\d+\)`)
+
+// OriginalPlaces removes what the rewriting has added from a text with the places at which goroutines were started.
+func OriginalPlaces(text string) string {
+	text = generatedCaller.ReplaceAllString(text, "")
+	return strings.ReplaceAll(text, renamedMain, "main")
+}
 
 // RestoreNames returns a stack of the copy with the names that packages and main have in the program.
 func RestoreNames(stack string) string {

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -114,7 +115,7 @@ func (t *test) lossesOf(nodes []string) (proof []string) {
 func (t *test) delaysOf(nodes []string) (proof []string) {
 	for _, node := range nodes {
 		if text := t.hosts.nodes[node].host.DescribeDelays(); text != "" {
-			proof = append(proof, node+": "+text)
+			proof = append(proof, node+": "+rewrite.OriginalPlaces(text))
 		}
 	}
 	return proof
