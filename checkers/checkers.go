@@ -65,6 +65,8 @@ type Run struct {
 	SetupFailed bool
 	// Doubts are what else may explain a violation. The table of excuses has a row for each kind.
 	Doubts []doubts.Doubt
+	// RefutedByTraces names the checkers that infer from polls what the complete traces of the run show to be false.
+	RefutedByTraces []string
 }
 
 // Limits bound the resources of a checker, and name the directory of its pictures.

@@ -35,6 +35,7 @@ type excuseRule struct {
 }
 
 var (
+	onlySafety   = []Class{ClassSafety}
 	onlyCrash    = []Class{ClassCrash}
 	onlyLiveness = []Class{ClassLiveness}
 	notSafety    = []Class{ClassLiveness, ClassCrash}
@@ -69,6 +70,10 @@ var excuseRules = []excuseRule{
 		name: "wrong-setup", classes: onlyCrash, verdict: Valid, reason: (*excuser).wrongSetup,
 		what: "Before the first operation, a node logs that it rejects its arguments or its environment, or all nodes " +
 			"exit in the same way.",
+	},
+	{
+		name: "exact-trace", classes: onlySafety, verdict: Valid, reason: (*excuser).exactTrace,
+		what: "Statuses suggest a violation of an invariant that the complete traces of all nodes satisfy.",
 	},
 	{
 		name: "lost-host", classes: notSafety, verdict: Unknown, reason: (*excuser).lostHost,
@@ -133,6 +138,16 @@ var excuseRules = []excuseRule{
 	doubtRule(doubts.UncertainMeaning, everyClass,
 		"The violation rests on [a part of a result](histories.md#results) whose meaning a history file does not state, "+
 			"or on a read that may not be final."),
+	doubtRule(doubts.DisturbedWitness, onlySafety, "A node exited, or lost its host or its data, before its "+
+		"[statuses](checkers.md#statuses) had confirmed a suspicion."),
+	doubtRule(doubts.UncheckedIndexes, onlySafety, "Statuses have confirmed a suspicion, but the run could not test "+
+		"what their indexes mean."),
+	doubtRule(doubts.UnknownVoters, []Class{ClassSafety, ClassLiveness}, "The finding depends on who votes, and the "+
+		"system [may have changed its members](administration.md#a-system-that-manages-its-members) by itself."),
+	doubtRule(doubts.UnknownQuorum, onlyLiveness, "Some nodes do not serve, but they may be no quorum, because the "+
+		"members have changed without a request."),
+	doubtRule(doubts.UnprovenObservation, onlySafety, "A script saw [what its rule forbids](rules.md#results), but a "+
+		"late status, an incomplete cut or another kind of quorum may explain that."),
 }
 
 // doubtRule returns the row for the doubts of a run that name it.

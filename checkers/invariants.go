@@ -41,6 +41,30 @@ func (*Invariants) Name() string { return "raft-invariants" }
 // Check reads the traces. Invariants that depend on the missing part of an incomplete trace are undecided. For a system
 // without traces it checks the terms of the nodes' status, and the summary names the unchecked invariants.
 func (c *Invariants) Check(ctx context.Context, run *Run) Result {
+	result := c.check(ctx, run)
+	evidence := Find[*InvariantsEvidence](result)
+	if !run.Traits.FlexibleQuorums || evidence == nil || len(run.Traces) == 0 {
+		return result
+	}
+	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(countMajorities, i) })
+	result = evidence.judge(ctx)
+	if result.Verdict == Valid {
+		result.Summary += "; not checked with flexible quorums: " + listed(countMajorities)
+	}
+	return result
+}
+
+// countMajorities are the invariants that only a system with ordinary quorums has.
+var countMajorities = []invariants.Invariant{invariants.VoteQuorum, invariants.CommitRule, invariants.LinearizableReads}
+
+func (x *excuser) exactTrace(*Finding) string {
+	if slices.Contains(x.run.RefutedByTraces, x.checker) {
+		return "the traces of all nodes satisfy this invariant"
+	}
+	return ""
+}
+
+func (c *Invariants) check(ctx context.Context, run *Run) Result {
 	if c.Evidence != nil {
 		return c.Evidence.judge(ctx)
 	}

@@ -99,7 +99,7 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *Facts) (o verdict.Opti
 		Workload: workload.Checkers(limitsOf(&p.Plan, dir)), Registered: p.addedCheckers(dir),
 		QuorumServes: promises.QuorumServes(), AppliedTerms: promises.AppliedTerms,
 		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
-		Traits:   p.system.file.Traits,
+		Traits:   p.declaredTraits(),
 		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.hasSystemFile(),
 	}
 	o.RecoveryLimit += p.startAllowance()

@@ -108,6 +108,8 @@ type Plan struct {
 	CheckTimeout time.Duration `yaml:"check-timeout"`
 	CheckMemory  Bytes         `yaml:"check-memory"`
 	Known        KnownFindings `yaml:"known,omitempty"`
+	// IgnoreIndexes keeps the last index and the commit index in the statuses from being used.
+	IgnoreIndexes bool `yaml:"ignore-indexes,omitempty"`
 	// RequireComplete makes a run unknown whose check is incomplete: see [Judgement.Incomplete].
 	RequireComplete bool `yaml:"require-complete"`
 }

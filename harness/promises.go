@@ -3,6 +3,7 @@ package harness
 import (
 	"cmp"
 
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -34,11 +35,28 @@ func (p *resolvedPlan) override(promises rundir.Promises) rundir.Promises {
 		promises.StableLeader = spec.StableLeader
 		promises.AppliedTerms = spec.Status != nil && spec.Status.AppliedTerm
 	}
+	if spec.Traits.IsSelfManaged() {
+		promises.Copies = fewestManagedVoters
+	}
 	switch {
+	case spec.Traits.FlexibleQuorums: // a majority may be too small for an election or for a commit
+		promises.ServeWithin = 0
 	case limit != "":
 		promises.ServeWithin, _ = systems.ParseServeWithin(limit) // Validate has accepted it
 	case promises.ServeWithin > 0: // on a slow machine people raise the other limit
 		promises.ServeWithin = max(promises.ServeWithin, p.RecoveryLimit)
 	}
 	return promises
+}
+
+// fewestManagedVoters is how many voters a system that manages its members is taken to keep, so that it must serve
+// without any one node.
+const fewestManagedVoters = 3
+
+// declaredTraits returns how the Raft of the system behaves. Only a system file can leave open who changes the members.
+func (p *resolvedPlan) declaredTraits() traits.Declared {
+	if p.hasSystemFile() {
+		return p.system.file.Traits
+	}
+	return traits.Declared{ManagesMembers: new(false)}
 }

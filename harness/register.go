@@ -59,6 +59,8 @@ type System struct {
 	// isReference is true for Capsize's own node. It can be simulated without its program, its releases are Git
 	// revisions, its traces have one order, and it promises to work on any POSIX file system.
 	isReference bool
+	// isLibrary is true for Capsize's own store on a Raft library.
+	isLibrary bool
 	// isExercise is true for a program that Maelstrom runs. It implements one workload, may need no quorum, and claims
 	// nothing about its working directory unless a setting says so, because Maelstrom never ends a node.
 	isExercise bool

@@ -310,7 +310,8 @@ func (p *resolvedPlan) phasesPlan() phases.Plan {
 	plan := phases.Plan{
 		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
-		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.system.file.Traits,
+		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.declaredTraits(),
+		OwnNodes: p.system.isReference || p.system.isLibrary, IgnoreIndexes: p.IgnoreIndexes,
 		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed,
 		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
 	}

@@ -307,7 +307,8 @@ func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (
 	for _, script := range scripts {
 		j := script.judge(ctx)
 		lasted += j.lasted
-		if j.Status == StatusInvalid || j.Status == StatusFailed {
+		isObstacle := tally.Classify(j.Judgement).Obstacle.Status != StatusValid
+		if j.Status == StatusInvalid || j.Status == StatusFailed || isObstacle {
 			j.lasted = lasted
 			j.hadScript = true
 			return j, nil

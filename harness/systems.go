@@ -215,7 +215,7 @@ func makeRedis(ctx context.Context, p *Plan) (systems.System, error) {
 func librarySystem(l library.Library, simulated systems.Simulated) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
-		Version: versionOf(l.Module), hasWorkingCopies: true,
+		Version: versionOf(l.Module), hasWorkingCopies: true, isLibrary: true,
 		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),

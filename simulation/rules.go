@@ -119,6 +119,9 @@ func (s *searching) finishRule(failure message) {
 		}
 		s.t.Fatal(s.explain(failure))
 	}
+	if obstacle := s.tally.Obstacle(); obstacle != "" && s.plan.Expect == "" {
+		s.t.Fatal(obstacle)
+	}
 	line, reach := s.ruleLine()
 	list.Add(line)
 	switch {
@@ -133,12 +136,8 @@ func (s *searching) finishRule(failure message) {
 	}
 }
 
-// ruleLine returns the result of a rule without a violation. One seed is enough for it to hold, unless another has
-// seen what it forbids.
+// ruleLine returns the result of a rule without a violation. One seed is enough for it to hold.
 func (s *searching) ruleLine() (checklist.Line, rules.Reach) {
-	if s.forbidden != nil {
-		return checklist.LineOf(*s.forbidden, "", false), *s.forbidden
-	}
 	if s.tally.Count(tally.Passed) > 0 {
 		return checklist.LineOf(*s.passed.Reach, "", false), *s.passed.Reach
 	}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
@@ -79,9 +78,8 @@ type searching struct {
 	mu         sync.Mutex
 	tally      tally.Tally
 	virtual    time.Duration
-	undecided  message      // the first such seed, or one with an obstacle
-	passed     message      // the first such seed
-	forbidden  *rules.Reach // of a seed whose script has seen what its rule forbids
+	undecided  message // the first such seed, or one with an obstacle
+	passed     message // the first such seed
 	unfinished []uint64
 	unchecked  string // the shortest note on the checkers that had no input
 }
@@ -153,9 +151,6 @@ func (s *searching) count(m message) {
 		return
 	}
 	s.virtual += m.Virtual
-	if m.Reach != nil && m.Reach.Forbidden {
-		s.forbidden = m.Reach
-	}
 	test := cmp.Or(m.Test, &tally.Test{Outcome: tally.Failed})
 	isFirst := s.tally.Count(test.Outcome) == 0
 	switch test.Outcome {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -25,7 +26,9 @@ func TestTheStatusesShowACommitWithoutAQuorum(t *testing.T) {
 			t.Parallel()
 			faults := filepath.Join(t.TempDir(), "faults.yaml")
 			write(t, faults, "steps: [{at: 1s, duration: 2s, fault: partition, target: all, params: {kind: halves}}]")
-			run := newLightRun(t, "--system", tutorialRaft(t, c.edits...), "--nodes=4", "--schedule", faults,
+			system := tutorialRaft(t, c.edits...)
+			write(t, system, readRepository(t, "docs/examples/raft/raft.yaml")+"manages-members: false\n")
+			run := newLightRun(t, "--system", system, "--nodes=4", "--schedule", faults,
 				"--time-limit=5s", "--stop-on-violation=false")
 			run.run(t)
 			for _, result := range readVerdict(t, run.runDir(t)).Results {
@@ -35,5 +38,16 @@ func TestTheStatusesShowACommitWithoutAQuorum(t *testing.T) {
 			}
 			t.Errorf("the statuses are not %s with %q:\n%s", c.verdict, c.says, run.out.String())
 		})
+	}
+}
+
+func TestAChecklistThatSawHalfOfTheNodesElectALeaderIsNotValid(t *testing.T) {
+	testenv.Nightly(t)
+	system := tutorialRaft(t, [2]string{"len(self.support) >= self.quorum", "len(self.support) > len(self.peers) // 2"})
+	exactLeaders := regexp.MustCompile(`(?m)^ *(consistent|leader-line):.*\n`)
+	write(t, system, exactLeaders.ReplaceAllString(readRepository(t, "docs/examples/raft/raft.yaml"), ""))
+	rules := newChecker(t, "rules", "--system", system, "commitment")
+	if status := rules.run(t); status != 1 && (status != 2 || !strings.Contains(rules.out.String(), "may have a violation")) {
+		t.Errorf("exit status %d:\n%s", status, rules.out.String())
 	}
 }

@@ -11,6 +11,7 @@ checksums: true
 wal-files: "*.wal"
 any-quorum: true
 serve-within: 15s
+manages-members: false
 max-value-size: 65536
 max-key-size: 512
 max-batch-size: 4194304

@@ -172,8 +172,6 @@ func (m *Members) check(hasData bool) error {
 		return errors.New("members.add: want it with add-learner; it may be the same call")
 	case m.StartFirst && m.Add == nil:
 		return errors.New("members.start-first: it applies only to add; without add a node is always started first")
-	case m.Remove == nil && m.Replace == nil && m.Demote == nil:
-		return errors.New("members: want remove, replace or demote")
 	case !hasData && (m.Remove != nil || m.Replace != nil):
 		return errors.New("data: want it with members, because a node joins without the data that it had")
 	}

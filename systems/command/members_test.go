@@ -143,6 +143,10 @@ func TestAFileHasOnlyTheChangesThatItDescribes(t *testing.T) {
 	if want := (clusters.MemberLimits{NoRemoval: true, NoLearners: true, NoDemotion: true}); can.MemberLimits != want {
 		t.Errorf("with transfer: %+v", can.MemberLimits)
 	}
+	can, _ = membersServer(t, withLeader+"members: {list: {method: GET, path: /members, each: m}}\n")
+	if limits := can.MemberLimits; can.Membership == nil || !limits.NoRemoval || !limits.NoDemotion || !can.SingleChanges {
+		t.Errorf("with only a list: %+v", limits)
+	}
 	if can, _ = membersServer(t, withLeader); can.Membership != nil || can.Maintenance != nil {
 		t.Error("a file without the keys has the capabilities")
 	}
@@ -179,7 +183,6 @@ func TestMembersThatCouldNotBeRestoredAreRejected(t *testing.T) {
 	const call = "{command: [a]}"
 	for keys, want := range map[string]string{
 		"members: {remove: CALL}":                                                             "members.list",
-		"members: {LIST}":                                                                     "want remove, replace or demote",
 		"members: {LIST, add: CALL}":                                                          "members.replace",
 		"members: {LIST, demote: CALL}":                                                       "members.promote",
 		"members: {LIST, demote: CALL, promote: CALL}":                                        "members.list.learner",

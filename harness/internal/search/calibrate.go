@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -78,9 +77,6 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 		return nil
 	}
 	defer time.AfterFunc(s.left(), s.stop).Stop()
-	if why := statuses.Misread(calm.run.History); why != "" {
-		s.warn("indexes", why)
-	}
 	plan := calm.plan
 	count(s.reach.sizes, plan.Nodes, true) // it serves, even if this run was too short for a verdict
 	operations := calm.operations()

@@ -114,7 +114,8 @@ func (s *search) advice() (advice []string) {
 	described := s.Plan.SystemFile != ""
 	add(s.tally.Count(tally.Passed) == 0 || slices.Contains(slices.Collect(maps.Values(r.Named)), false) || r.StillGrows(),
 		"a longer --budget, because the last tests still reached new states")
-	add(described && 2*s.coverage.needs[checkers.NeedIndexes] > r.Tests, "`last` and `commit` in `status`, which reveal "+
+	lacksIndexes := 2*s.coverage.needs[checkers.NeedIndexes] > r.Tests && !s.ignoresIndexes.Load() && !s.Plan.IgnoreIndexes
+	add(described && lacksIndexes, "`last` and `commit` in `status`, which reveal "+
 		"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
 	missing := missingAbility(s.described.Works, s.performs)
 	add(described && missing != "", missing)

@@ -65,6 +65,7 @@ func (t *test) options() harness.RunOptions {
 func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	// With a name of its own, a report does not take other tests for earlier runs of the same one.
 	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
+	t.plan.IgnoreIndexes = t.plan.IgnoreIndexes || s.ignoresIndexes.Load()
 	o = &outcome{test: t}
 	began := time.Now()
 	overloaded := s.stalls.Watch()
@@ -89,6 +90,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	if t.role == startTest && o.nodeDidNotStart() && !o.interrupted {
 		o.accuseOfNoStart()
 	}
+	s.learnIndexes(o)
 	o.ignored = s.Counts != nil && o.violation(nil) != nil && !s.Counts(o.run.Dir)
 	return o, nil
 }

@@ -17,6 +17,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -79,6 +80,9 @@ type search struct {
 	stopped     <-chan struct{}    // is closed by stop, but not by the end of the budget
 	answers     sync.Map           // see [search.worksOnce]
 	startTests  sync.Map           // the values with which one has begun
+
+	ignoresIndexes atomic.Bool // see [search.learnIndexes]
+	indexWarning   sync.Once
 
 	mu       sync.Mutex // guards the fields below
 	result   reports.Exploration

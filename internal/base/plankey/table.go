@@ -131,6 +131,8 @@ var (
 	Known        = add("known", CheckGroup, InProgram,
 		"findings to count and go past, separated by commas: shipped (the open bugs of a built-in system), or a YAML file "+
 			"with a list of entries")
+	IgnoreIndexes = add("ignore-indexes", CheckGroup, InProgram,
+		"do not use last and commit of the statuses; unless it is given, a search sets it when a test has refuted them")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,
 		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven")
 )

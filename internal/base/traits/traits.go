@@ -14,7 +14,16 @@ type Declared struct {
 	// NeverLead names the nodes that vote but never campaign, such as witnesses: n3, or n4 and n5. A quorum that needs
 	// one of them does not have to serve, because only that node may have the newest log.
 	NeverLead []string `yaml:"never-lead,omitempty"`
+	// ManagesMembers is true if the system promotes, demotes or removes nodes by itself, and false if its members change
+	// only on request. Without the key, a finding that such a change may explain is unknown.
+	ManagesMembers *bool `yaml:"manages-members,omitempty"`
+	// FlexibleQuorums is true if a commit or an election needs another quorum than a majority of the voters. Nothing that
+	// counts majorities is checked then.
+	FlexibleQuorums bool `yaml:"flexible-quorums,omitempty"`
 }
+
+// IsSelfManaged reports whether the system is declared to change its members by itself.
+func (d Declared) IsSelfManaged() bool { return d.ManagesMembers != nil && *d.ManagesMembers }
 
 // MayLead returns those of some nodes that campaign.
 func (d Declared) MayLead(nodes []string) []string {

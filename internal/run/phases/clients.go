@@ -192,6 +192,7 @@ func (r *Run) recordOperation(e histories.Event) histories.Event {
 		r.counts.ok.Add(1)
 		if e.F != "read" { // some systems answer reads without a leader
 			r.activity.Note()
+			r.lastUpdate.Store(int64(r.History.Elapsed()))
 		}
 	case histories.Fail:
 		r.counts.fail.Add(1)

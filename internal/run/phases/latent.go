@@ -171,7 +171,7 @@ func (p *prober) demand(ctx context.Context, key, node, after string, check func
 	if err != nil {
 		err = fmt.Errorf("%s: %w", after, err)
 	}
-	return p.recordProbe(event, err)
+	return p.recordDemand(ctx, event, err)
 }
 
 // demandService demands that one of the nodes that are present accepts a write.

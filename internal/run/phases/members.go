@@ -46,12 +46,14 @@ func (m Members) Change(ctx context.Context, changes ...clusters.MemberChange) e
 	for _, change := range changes {
 		r.watch.tell(func(w *statuses.Watcher) { w.BeginChange(change.Node) })
 	}
+	end := r.requested.begin(changes)
 	err := r.Can.Membership.Change(watched, r.Hosts, changes...)
 	r.requested.note(changes, err, unanswered() || r.Clock.Now()-began > slowChange)
+	end()
 	for _, change := range changes {
 		r.watch.tell(func(w *statuses.Watcher) { w.EndChange(change.Node) })
 	}
-	if err == nil {
+	if err == nil && !r.Traits.IsSelfManaged() {
 		r.demandChange(ctx, changes)
 	}
 	return err
@@ -173,12 +175,16 @@ func (r *Run) demandChange(ctx context.Context, changes []clusters.MemberChange)
 		}
 	}
 	nodes := slices.Compact(lists.Map(changes, func(c clusters.MemberChange) string { return c.Node }))
-	r.recordProbe(histories.Event{Key: histories.MembersChanged, Node: strings.Join(nodes, " and "), Since: since}, err)
+	demand := histories.Event{Key: histories.MembersChanged, Node: strings.Join(nodes, " and "), Since: since}
+	r.recordDemand(ctx, demand, err)
 }
 
 // probeMembers demands that every node lists the requested members, and that a learner catches up. The learners of a
 // schedule are too short-lived for that, so it demotes a node of its own. It reports whether all nodes still vote.
 func (r *Run) probeMembers(ctx context.Context) bool {
+	if r.Traits.IsSelfManaged() {
+		return true
+	}
 	nodes := r.Nodes
 	changed, hadLearner := r.requested.summary()
 	for _, node := range nodes {
@@ -214,6 +220,9 @@ func (r *Run) describeList(ctx context.Context, node string) string {
 // demandMembersUnder demands that a leader lists the requested members, and that some of its followers list the same.
 // They must agree even about a change without an answer, because they have the same log. A node need not answer.
 func (r *Run) demandMembersUnder(ctx context.Context, leader string, followers []string) bool {
+	if r.Traits.IsSelfManaged() {
+		return true
+	}
 	return r.demandSoon(ctx, histories.MembersLed, leader, r.RecoveryLimit, func() error {
 		if err := r.checkList(ctx, leader); err != nil && !errors.Is(err, errUndecided) {
 			return err
@@ -296,7 +305,7 @@ func (r *Run) demandSoon(ctx context.Context, key, node string, limit time.Durat
 	for {
 		last := r.Clock.Now() > end
 		if err := check(); err == nil || last {
-			return r.recordProbe(demand, err)
+			return r.recordDemand(ctx, demand, err)
 		}
 		if !clock.Sleep(ctx, r.Clock, probePause) {
 			return false

@@ -56,6 +56,7 @@ type Run struct {
 	reached     sync.Map      // the nodes to which a request could be sent while they started
 	hasUpdates  atomic.Bool   // an operation of the workload was an update
 	hasServed   atomic.Bool   // an update that began after the first fault has succeeded
+	lastUpdate  atomic.Int64  // the time of the history at which the last one has
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 
 	hasUnmetDemand atomic.Bool // a probe has failed
@@ -87,6 +88,10 @@ type Config struct {
 type Plan struct {
 	rundir.Promises
 	Traits traits.Declared
+	// OwnNodes is true if the nodes are Capsize's own, so that the meaning of their indexes is known.
+	OwnNodes bool
+	// IgnoreIndexes removes the last index and the commit index from every status.
+	IgnoreIndexes bool
 
 	Nodes   []string
 	Clients int
@@ -218,6 +223,7 @@ func New(c Config) *Run {
 	}
 	r := &Run{Config: c, loop: new(clientloop.Loop), marks: marks.Of(c.Can)}
 	r.status = r.newStatusSource()
+	r.requested.isSelfManaged = c.Traits.IsSelfManaged()
 	return r
 }
 
@@ -231,6 +237,7 @@ func (r *Run) Test(ctx context.Context) error {
 	r.activity = activity.Of(ctx)
 	r.activity.Note()
 	r.recordLearners()
+	r.recordManagement()
 	r.watchStatuses()
 	stopObserving := r.observe(ctx) // the observer also records the recovery
 	defer stopObserving()
@@ -240,6 +247,7 @@ func (r *Run) Test(ctx context.Context) error {
 	stopFollowing := r.followKeys(ctx, loop)
 	defer stopFollowing()
 	err := r.Cluster.Inject(ctx, func(working context.Context) error {
+		defer r.reviewSilence(ctx)
 		defer r.awaitSuspicion(working)
 		return r.work(ctx, working, loop)
 	})

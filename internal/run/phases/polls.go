@@ -135,6 +135,12 @@ func (r *Run) observe(ctx context.Context) (stop func()) {
 			})
 		}
 	}
+	if r.Traits.IsSelfManaged() && r.Can.Membership != nil {
+		pollers.Go(func(ctx context.Context) error {
+			r.watchVoters(ctx)
+			return nil
+		})
+	}
 	return func() {
 		pollers.Stop()
 		ending, cancel := r.Interruption.Phase(ctx, ReadDeadline, ReturnLimit)
@@ -179,6 +185,10 @@ func (r *Run) askStatus(ctx context.Context, node string) (histories.Status, err
 	status, err := r.status.ask(ctx, node)
 	if r.Generation() != generation { // either one may have answered
 		return histories.Status{}, errors.New("the cluster was restored or rebuilt meanwhile")
+	}
+	if r.IgnoreIndexes {
+		status.Last = 0
+		status.Commit = 0
 	}
 	status.Up = err == nil
 	if status.Up {

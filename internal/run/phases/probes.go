@@ -132,7 +132,16 @@ func (r *Run) demandWrite(ctx context.Context, key, subject string, nodes []stri
 	if errors.Is(err, errUndecided) && ctx.Err() == nil {
 		r.Note("it is unknown whether the healed cluster accepts writes: %s", shortText(err))
 	}
-	return r.recordProbe(demand, err)
+	return r.recordDemand(ctx, demand, err)
+}
+
+// recordDemand is [Run.recordProbe] for a demand that depends on who votes.
+func (r *Run) recordDemand(ctx context.Context, demand histories.Event, err error) bool {
+	met := r.recordProbe(demand, err)
+	if !met && !errors.Is(err, errUndecided) {
+		r.reviewMembers(ctx)
+	}
+	return met
 }
 
 // recordProbe records the result of a demand, unless it has none, and reports whether the demand was met.

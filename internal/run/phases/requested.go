@@ -21,6 +21,12 @@ type requestedMembers struct {
 	// is demanded of them.
 	unsure     map[string]bool
 	hadLearner bool
+	// open counts the requests about a node that have not returned. listedAt is when a list first showed the result of
+	// its last one, or [histories.Forever] if none has.
+	open     map[string]int
+	listedAt map[string]time.Duration
+
+	isSelfManaged bool // so any node may be anything
 }
 
 const (
@@ -33,6 +39,42 @@ var statesAfter = map[clusters.MemberOp][]faultspec.State{
 	clusters.AddVoter: {faultspec.Voter, faultspec.Learner}, clusters.PromoteMember: {faultspec.Voter},
 	clusters.AddLearner: {faultspec.Learner}, clusters.DemoteMember: {faultspec.Learner},
 	clusters.RemoveMember: {faultspec.Removed},
+}
+
+// begin notes that some changes are about to be requested. The caller calls end after [requestedMembers.note].
+func (r *requestedMembers) begin(changes []clusters.MemberChange) (end func()) {
+	count := func(delta int) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.open == nil {
+			r.open = make(map[string]int)
+			r.listedAt = make(map[string]time.Duration)
+		}
+		for _, change := range changes {
+			r.open[change.Node] += delta
+			r.listedAt[change.Node] = histories.Forever
+		}
+	}
+	count(1)
+	return func() { count(-1) }
+}
+
+// noteListed notes that a list has a node as it was requested.
+func (r *requestedMembers) noteListed(node string, now time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open[node] == 0 && r.listedAt[node] == histories.Forever {
+		r.listedAt[node] = now
+	}
+}
+
+// isUnasked reports whether no request explains the state of a node, although it was as requested at some time.
+func (r *requestedMembers) isUnasked(node string, state faultspec.State) (since time.Duration, is bool) {
+	want := r.states(node)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	since = r.listedAt[node]
+	return since, want != nil && !slices.Contains(want, state) && since != histories.Forever
 }
 
 // note records the result of a change. repeated: it may have had a request without an answer.
@@ -66,7 +108,7 @@ func (r *requestedMembers) states(node string) []faultspec.State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch op, changed := r.last[node]; {
-	case r.unsure[node]:
+	case r.unsure[node] || r.isSelfManaged:
 		return nil
 	case changed:
 		return statesAfter[op]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -121,8 +122,11 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 		c.Demands.Members = r.demandMembersUnder
 		c.Demands.CatchUp = r.demandCatchUp
 	}
-	c.AllVote = r.anyMajorityServes()
-	if c.AllVote {
+	c.AllVote = r.needsMajority()
+	c.OtherQuorums = r.otherQuorums()
+	c.CountsAllVotes = r.countsAllVotes
+	c.ReviewVoters = r.reviewVoters
+	if r.anyMajorityServes() {
 		c.Demands.Write = r.demandNeeding
 	}
 	if registers, has := r.Workload.(interface{ Updates() []string }); has {
@@ -137,6 +141,29 @@ func (r *Run) anyMajorityServes() bool {
 	return hasAllCopies && r.ServeWithin > 0 && r.neverLeading() == 0
 }
 
+// needsMajority reports whether a commit is known to need a majority of the voters.
+func (r *Run) needsMajority() bool {
+	if r.otherQuorums() != "" {
+		return false
+	}
+	return r.anyMajorityServes() || r.Traits.IsSelfManaged() && r.neverLeading() == 0
+}
+
+// otherQuorums implements [moves.Cluster].OtherQuorums.
+func (r *Run) otherQuorums() string {
+	switch {
+	case r.Traits.FlexibleQuorums:
+		return "the system declares `flexible-quorums`"
+	case r.Consistency == consistency.Eventual:
+		return "the system promises only eventual consistency"
+	case r.Traits.IsSelfManaged() && r.Can.Membership == nil:
+		return "the system manages its members, and its file has no `members.list`"
+	case !r.Traits.IsSelfManaged() && r.Copies > 0 && r.Copies < len(r.Nodes):
+		return "not every node has a vote"
+	}
+	return ""
+}
+
 // demandNeeding asks each node of a quorum that has been silent for a write once more, and records the result.
 func (r *Run) demandNeeding(ctx context.Context, needed string, quorum []string, silence time.Duration) {
 	demand := histories.Event{Key: histories.WriteNeeding, Node: needed, Since: r.History.Elapsed() - silence}
@@ -144,7 +171,7 @@ func (r *Run) demandNeeding(ctx context.Context, needed string, quorum []string,
 	if err != nil {
 		err = fmt.Errorf("only %s were connected: %w", lists.And(quorum), err)
 	}
-	r.recordProbe(demand, err)
+	r.recordDemand(ctx, demand, err)
 }
 
 // latestStatus asks a node for its status if that is cheap, and otherwise returns what the observer knows. It records

@@ -2,7 +2,6 @@ package phases
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -40,7 +39,8 @@ func (r *Run) watchStatuses() {
 		return
 	}
 	watcher := statuses.NewWatcher(statuses.Cluster{
-		Nodes: r.Nodes, AllVote: r.anyMajorityServes(), IsDurable: r.Adapter.Process(r.Hosts, r.Nodes[0]).Data != "",
+		Nodes: r.Nodes, AllVote: r.needsMajority(), IsDurable: r.Adapter.Process(r.Hosts, r.Nodes[0]).Data != "",
+		IsSelfManaged: r.Traits.IsSelfManaged(), IsOwn: r.OwnNodes,
 	})
 	for _, node := range r.initialLearners {
 		watcher.Doubt(node)
@@ -106,21 +106,23 @@ func (r *Run) investigate(ctx context.Context, s *statuses.Suspicion) {
 			r.watch.endCut = end
 		})
 	}
-	if s.Invariant == invariants.CommitRule && r.Can.Membership != nil {
+	switch {
+	case s.Invariant == invariants.CommitSafety:
+	case r.Traits.IsSelfManaged():
+		r.followVoters(ctx, s.Node)
+	case r.mayManageMembers():
+		r.reviewVoters(ctx, s.Node, s.Witnesses, s.Since)
+	case s.Invariant == invariants.CommitRule:
 		r.doubtUnlisted(ctx, s.Node)
 	}
 }
 
-// doubtUnlisted doubts the votes that a node does not list, because some systems remove silent members by themselves.
+// doubtUnlisted doubts the votes that a node does not list, because a commit needs only a majority of the configuration
+// that the node has. Whether that is the right one is a question for the checker of the members.
 func (r *Run) doubtUnlisted(ctx context.Context, node string) {
-	ctx, cancel := r.Clock.WithTimeout(ctx, requestRate.timeout)
-	defer cancel()
-	list, err := r.Can.Membership.Members(ctx, r.Hosts, node)
-	if err != nil { // many systems need a quorum for that
-		return
-	}
+	list := r.listOf(ctx, node)
 	for _, other := range r.Nodes {
-		if state := stateIn(list, other); state != faultspec.Voter && r.requested.is(other, faultspec.Voter) {
+		if list != nil && stateIn(list, other) != faultspec.Voter && r.requested.is(other, faultspec.Voter) {
 			r.watch.tell(func(w *statuses.Watcher) { w.Doubt(other) })
 		}
 	}
@@ -139,7 +141,7 @@ func (r *Run) conclude(s *statuses.Suspicion) {
 	})
 	switch {
 	case s.State == statuses.Confirmed:
-		Observed(r.History, s.Event())
+		r.recordAll(s.Events())
 	case isFirst:
 		r.Note("%s. Later statuses did not confirm that, so a status may only have lagged behind its node", s.Text)
 	}
@@ -150,11 +152,12 @@ func (r *Run) conclude(s *statuses.Suspicion) {
 
 // judgeList tells the watcher which of the requested changes a list of the members shows as complete.
 func (r *Run) judgeList(list []clusters.Member) {
-	if slices.ContainsFunc(list, func(m clusters.Member) bool { return m.Joint }) {
+	if isJoint(list) {
 		return
 	}
 	for _, node := range r.Nodes {
 		if state := stateIn(list, node); r.requested.is(node, state) {
+			r.requested.noteListed(node, r.History.Elapsed())
 			r.watch.tell(func(w *statuses.Watcher) { w.Listed(node, state == faultspec.Voter, r.History.Elapsed()) })
 		}
 	}
@@ -191,22 +194,38 @@ func (r *Run) recordWatch(ctx context.Context, isHealed bool) {
 	if seen == nil {
 		return
 	}
+	if r.IgnoreIndexes {
+		Observed(r.History, statuses.IgnoredEvent())
+		return
+	}
 	isConfirmed := false
 	r.watch.locked(func() { isConfirmed = r.watch.isConfirmed })
-	isWanted := seen.Statuses > 0 && (isConfirmed || !r.Disturbed)
-	if !isWanted || !isHealed || !r.mayProbe(ctx) {
-		Observed(r.History, seen.Event())
+	isWanted := !r.Disturbed
+	if isConfirmed {
+		isWanted = !r.OwnNodes
+	}
+	if seen.Statuses == 0 || !isWanted || !isHealed || !r.mayProbe(ctx) {
+		r.recordAll(seen.Events())
 		return
 	}
 	problem := statuses.CheckIndexes(ctx, statuses.Healthy{
-		Nodes: r.Nodes, Clock: r.Clock, Status: r.currentStatus,
+		Nodes: r.Nodes, Clock: r.Clock, Status: r.currentStatus, CatchUp: maxCatchUp,
 		Write: func(ctx context.Context) error { return r.demandAnyWrite(ctx, r.leaderFirst(r.Nodes), r.probeLimit()) },
 	}, *seen)
 	if ctx.Err() != nil {
-		Observed(r.History, seen.Event())
+		r.recordAll(seen.Events())
 		return
 	}
-	Observed(r.History, seen.CheckedEvent(problem))
+	r.recordAll(seen.CheckedEvents(problem))
+}
+
+// maxCatchUp is how long the test of the indexes waits for a node. A leader may pause that long after failed requests.
+const maxCatchUp = 12 * time.Second
+
+func (r *Run) recordAll(events []histories.Event) {
+	for _, e := range events {
+		Observed(r.History, e)
+	}
 }
 
 // currentStatus asks a node for its status, beside the observer.

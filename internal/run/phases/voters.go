@@ -13,7 +13,8 @@ import (
 )
 
 func (p *prober) demotes() bool {
-	return p.may(faultspec.ProbeDemote) && p.canDemote() && p.Groups.Count <= 1 && p.neverLeading() == 0
+	isOrdinary := p.neverLeading() == 0 && !p.Traits.IsSelfManaged() && !p.Traits.FlexibleQuorums
+	return p.may(faultspec.ProbeDemote) && p.canDemote() && p.Groups.Count <= 1 && isOrdinary
 }
 
 // allVote reports whether every node is a voter. Otherwise it is unknown which nodes are a quorum.
@@ -36,7 +37,7 @@ func (p *prober) awaitLists(ctx context.Context, isWanted func([]clusters.Member
 	for _, node := range p.present() {
 		for {
 			list, err := p.Members().List(ctx, node)
-			if err == nil && isWanted(list) && !slices.ContainsFunc(list, func(m clusters.Member) bool { return m.Joint }) {
+			if err == nil && isWanted(list) && !isJoint(list) {
 				break
 			}
 			if !clock.Sleep(ctx, p.Clock, probePause) {

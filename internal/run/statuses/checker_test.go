@@ -2,6 +2,7 @@ package statuses
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,23 +13,36 @@ import (
 )
 
 func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {
-	seen := &Seen{Statuses: 40}
-	suspicion := (&Suspicion{Invariant: invariants.CommitRule, Node: "n1", Text: "n1 committed alone"}).Event()
-	exit := histories.Event{F: histories.Exited, Node: "n2"}
-	fit, unfit := seen.CheckedEvent(nil), seen.CheckedEvent(errors.New("it counts bytes"))
+	type events = []histories.Event
+	seen, own := &Seen{Statuses: 40, hasVoters: true}, &Seen{Statuses: 40, isOwn: true}
+	suspicion := (&Suspicion{
+		Invariant: invariants.CommitRule, Node: "n1", Text: "n1 committed alone", Witnesses: []string{"n2"},
+	}).Events()
+	after := func(later ...events) events { return append(slices.Clone(suspicion), slices.Concat(later...)...) }
+	exitOf := func(node string) events { return events{{F: histories.Exited, Node: node}} }
+	wrong := errors.New("it counts bytes")
+	fit := seen.CheckedEvents(nil)
 	for _, c := range []struct {
-		events   []histories.Event
+		events   events
 		breaches []checkers.BrokenAssumption
 		verdict  checkers.Verdict
 		summary  string
 	}{
-		{[]histories.Event{suspicion, fit}, nil, checkers.Invalid, "I9, commit rule: n1 committed alone."},
-		{[]histories.Event{seen.Event()}, nil, checkers.Valid, "40 statuses show no"},
-		{[]histories.Event{new(Seen).Event()}, nil, checkers.Valid, "not checked: no status has"},
-		{[]histories.Event{suspicion, unfit}, nil, checkers.Valid, "may mean something else: it counts bytes"},
-		{[]histories.Event{suspicion, seen.Event()}, nil, checkers.Valid, "unconfirmed: n1 committed alone"},
-		{[]histories.Event{suspicion, exit, fit}, nil, checkers.Valid, "n2 has exited"},
-		{[]histories.Event{suspicion, fit}, []checkers.BrokenAssumption{{Node: "n3"}}, checkers.Valid, "may not survive"},
+		{after(fit), nil, checkers.Invalid, "I9, commit rule: n1 committed alone."},
+		{seen.Events(), nil, checkers.Valid, "40 statuses show no commit without a quorum"},
+		{(&Seen{Statuses: 9}).Events(), nil, checkers.Valid, "9 statuses show no dropped entry and no leader without a vote; commits were not checked"},
+		{new(Seen).Events(), nil, checkers.Valid, "not checked: no status has"},
+		{events{IgnoredEvent()}, nil, checkers.Valid, "--ignore-indexes"},
+		{after(seen.CheckedEvents(wrong)), nil, checkers.Valid, "may mean something else: it counts bytes"},
+		{after(seen.Events()), nil, checkers.Unknown, "could not test what the indexes mean"},
+		{after(own.Events()), nil, checkers.Invalid, "n1 committed alone"},
+		{own.CheckedEvents(wrong), nil, checkers.Invalid, "it counts bytes"},
+		{after(exitOf("n2"), fit), nil, checkers.Unknown, "n2 has exited"},
+		{after(exitOf("n3"), fit), nil, checkers.Invalid, "n1 committed alone"},
+		{after(fit, exitOf("n2")), nil, checkers.Invalid, "n1 committed alone"},
+		{after(fit, events{{F: histories.Lost, Node: "n2", Since: time.Second}}), nil, checkers.Invalid, "n1 committed alone"},
+		{after(fit), []checkers.BrokenAssumption{{Node: "n3"}}, checkers.Unknown, "may not survive"},
+		{after(fit), []checkers.BrokenAssumption{{Node: "n3", At: time.Second}}, checkers.Invalid, "n1 committed alone"},
 	} {
 		run := &checkers.Run{Breaches: c.breaches}
 		for i, e := range c.events {
@@ -36,8 +50,9 @@ func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {
 			e.Time = time.Duration(i) * time.Second
 			run.History = append(run.History, e)
 		}
-		if result := (Checker{}).Check(t.Context(), run); result.Verdict != c.verdict ||
-			!strings.Contains(result.Summary, c.summary) {
+		run.Doubts = Checker{}.Doubts(run)
+		result := checkers.JudgeAll(t.Context(), run, []checkers.Checker{Checker{}})[0]
+		if result.EffectiveVerdict() != c.verdict || !strings.Contains(result.Summary, c.summary) {
 			t.Errorf("%s: %s; want %s with %q", result.Verdict, result.Summary, c.verdict, c.summary)
 		}
 	}

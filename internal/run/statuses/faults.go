@@ -38,6 +38,7 @@ func (w *Watcher) Fault(f *histories.Fault, now time.Duration) *Suspicion {
 		n.kept = 0
 		if mayEndProcess {
 			n.forgetProcess()
+			n.phase = unanswered
 		}
 		if effect.Rejoins {
 			n.wipedUntil = now

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 )
 
@@ -15,6 +17,9 @@ type Seen struct {
 	Statuses int // that have both indexes
 	// ahead counts those whose last index is above their commit index, and behind those in which it is below.
 	ahead, behind int
+
+	isOwn, isSelfManaged bool // as in [Cluster]
+	hasVoters            bool // some were known at the time of a commit
 }
 
 func (s *Seen) add(status histories.Status) {
@@ -32,7 +37,7 @@ func (s *Seen) add(status histories.Status) {
 
 // hasUncommitted reports whether the last index has counted entries that were not committed. The index of the last
 // applied entry never does, except in a few statuses whose two indexes are from different times.
-func (s *Seen) hasUncommitted() bool { return s.ahead > s.behind }
+func (s *Seen) hasUncommitted() bool { return s.isOwn || s.ahead > s.behind }
 
 // Healthy is a cluster without faults and without other clients.
 type Healthy struct {
@@ -41,31 +46,50 @@ type Healthy struct {
 	Write func(context.Context) error // returns when a write is acknowledged
 	// Status returns the status of a node, which is zero if there is no answer.
 	Status func(ctx context.Context, node string) histories.Status
+	// CatchUp is how long a node may still lag because of earlier faults.
+	CatchUp time.Duration
 }
 
 const (
-	maxLag       = ConfirmationTime / 2 // after which all statuses must show a write
+	maxLag = ConfirmationTime / 2 // after which all statuses must show a write
+	// timedWrites follow each other as soon as the statuses show them. A single one could come just before the rare
+	// moment at which a node refreshes its indexes.
+	timedWrites  = 3
 	maxWrites    = 8
 	pollsInWrite = 50
 )
 
-// CheckIndexes returns nil if the last index and the commit index of a cluster mean what a [Watcher] takes them for.
-// seen has the earlier statuses of the cluster.
+// The errors of [CheckIndexes] that refute nothing.
+var (
+	errUntested   = errors.New("the indexes could not be tested")
+	errNeverAhead = errors.New("`last` was never seen above `commit`, so it may leave out uncommitted entries")
+)
+
+// CheckIndexes returns nil if the last index and the commit index of a cluster mean what a [Watcher] takes them for,
+// and are recent. seen has the earlier statuses of the cluster.
 func CheckIndexes(ctx context.Context, c Healthy, seen Seen) error {
-	var before uint64
-	for _, status := range c.statuses(ctx) {
-		before = max(before, status.Commit)
-	}
-	for writes := 0; writes == 0 || writes < maxWrites && !seen.hasUncommitted(); writes++ {
-		if err := c.pollDuringWrite(ctx, &seen); err != nil {
-			return fmt.Errorf("no write succeeded: %w", err)
-		}
-	}
-	if err := c.awaitAgreement(ctx, before); err != nil {
+	limit := max(c.CatchUp, maxLag)
+	following, err := c.showWrite(ctx, &seen, limit)
+	if err != nil || seen.isOwn {
 		return err
 	}
+	c.Nodes = following
+	for range timedWrites {
+		prompt, err := c.showWrite(ctx, &seen, maxLag)
+		if err != nil {
+			return err
+		}
+		if len(prompt) < len(c.Nodes) {
+			return fmt.Errorf("%s after a write, only the statuses of %s showed it", maxLag, lists.And(prompt))
+		}
+	}
+	for writes := 0; writes < maxWrites && !seen.hasUncommitted(); writes++ {
+		if err := c.pollDuringWrite(ctx, &seen); err != nil {
+			return err
+		}
+	}
 	if !seen.hasUncommitted() {
-		return errors.New("`last` was never seen above `commit`, so it may leave out the entries that are not committed")
+		return errNeverAhead
 	}
 	return nil
 }
@@ -92,49 +116,62 @@ func (c Healthy) pollDuringWrite(ctx context.Context, seen *Seen) error {
 	err := c.Write(ctx)
 	polling.Stop()
 	_, _ = polling.Await(context.WithoutCancel(ctx)) // it has no error, and each status has a timeout
-	return err
+	if err != nil {
+		return fmt.Errorf("%w, because no write succeeded: %w", errUntested, err)
+	}
+	return nil
 }
 
-// awaitAgreement waits until the statuses show a commit index above an earlier one, as they should in an idle cluster.
-func (c Healthy) awaitAgreement(ctx context.Context, before uint64) error {
-	end := c.Clock.Now() + maxLag
+// showWrite writes, and returns the nodes whose statuses show that within a limit. It is an error if these are too few.
+func (c Healthy) showWrite(ctx context.Context, seen *Seen, limit time.Duration) (having []string, err error) {
+	var before uint64
+	for _, status := range c.statuses(ctx) {
+		before = max(before, status.Commit)
+	}
+	if err := c.pollDuringWrite(ctx, seen); err != nil {
+		return nil, err
+	}
+	end := c.Clock.Now() + limit
 	for {
 		isLast := c.Clock.Now() >= end
-		err := c.agree(c.statuses(ctx), before)
-		if err == nil {
-			return nil
+		statuses := c.statuses(ctx)
+		having, err = c.agree(statuses, before)
+		if len(having) == len(c.Nodes) {
+			return having, nil
 		}
-		if isLast || !clock.Sleep(ctx, c.Clock, usualLag) {
-			return fmt.Errorf("%s after a write, %w", maxLag, err)
+		if !isLast && clock.Sleep(ctx, c.Clock, usualLag) {
+			continue
 		}
+		switch {
+		case err == nil:
+			return having, nil
+		case slices.ContainsFunc(statuses, func(s histories.Status) bool { return s == histories.Status{} }):
+			return nil, fmt.Errorf("%w, because a node reported no status", errUntested)
+		}
+		return nil, fmt.Errorf("%s after a write, %w", limit, err)
 	}
 }
 
-func (c Healthy) agree(statuses []histories.Status, before uint64) error {
+// agree returns the nodes that have an entry after an earlier commit, if the statuses are those of an idle cluster.
+func (c Healthy) agree(statuses []histories.Status, before uint64) (having []string, err error) {
 	var commit uint64
 	for i, s := range statuses {
-		if s.Last > 0 && s.Last < s.Commit {
-			return fmt.Errorf("%s reported `commit` %d, but only `last` %d", c.Nodes[i], s.Commit, s.Last)
+		end := max(s.Last, s.Snapshot)
+		if s.Last > 0 && end < s.Commit {
+			return nil, fmt.Errorf("%s reported `commit` %d, but only `last` %d", c.Nodes[i], s.Commit, s.Last)
+		}
+		if end > before {
+			having = append(having, c.Nodes[i])
 		}
 		commit = max(commit, s.Commit)
 	}
-	if commit <= before {
-		return fmt.Errorf("no node reported a `commit` above %d", before)
-	}
-	having, equal := 0, 0
-	for _, s := range statuses {
-		if s.Last >= commit {
-			having++
-		}
-		if s.Last == commit {
-			equal++
-		}
-	}
 	switch {
-	case 2*having <= len(statuses):
-		return fmt.Errorf("only %d of %d nodes reported a `last` of at least the `commit` %d", having, len(statuses), commit)
-	case equal == 0:
-		return fmt.Errorf("`last` was still above the `commit` %d on every node that had reached it", commit)
+	case commit <= before:
+		return nil, fmt.Errorf("no node reported a `commit` above %d", before)
+	case 2*len(having) <= len(statuses):
+		return nil, fmt.Errorf("only %d of %d nodes reported a `last` above %d", len(having), len(statuses), before)
+	case !slices.ContainsFunc(statuses, func(s histories.Status) bool { return s.Last == commit }):
+		return nil, fmt.Errorf("`last` was still above the `commit` %d on every node that had reached it", commit)
 	}
-	return nil
+	return having, nil
 }

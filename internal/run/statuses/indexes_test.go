@@ -46,3 +46,36 @@ func TestOnlyIndexesWithTheirUsualMeaningAreAccepted(t *testing.T) {
 		})
 	}
 }
+
+func TestIndexesThatOneNodeSeldomRefreshesAreRefutedAtEveryMoment(t *testing.T) {
+	for period, isRefuted := range map[time.Duration]bool{maxLag / 2: false, ConfirmationTime: true, 5 * time.Second: true} {
+		for phase := time.Duration(0); phase < period; phase += period / 10 {
+			synctest.Test(t, func(t *testing.T) {
+				var index, sampled atomic.Uint64
+				timer := clock.Goroutines{Origin: time.Now()}
+				go func() {
+					for wait := phase; clock.Sleep(t.Context(), timer, wait); wait = period {
+						sampled.Store(index.Load())
+					}
+				}()
+				err := CheckIndexes(t.Context(), Healthy{
+					Nodes: []string{"n1", "n2", "n3"}, Clock: timer, CatchUp: 10 * time.Second,
+					Write: func(context.Context) error {
+						index.Add(1)
+						return nil
+					},
+					Status: func(_ context.Context, node string) histories.Status {
+						shown := index.Load()
+						if node == "n3" {
+							shown = sampled.Load()
+						}
+						return histories.Status{Up: true, Last: shown, Commit: shown}
+					},
+				}, Seen{ahead: 1})
+				if (err != nil) != isRefuted {
+					t.Errorf("every %s from %s: %v", period, phase, err)
+				}
+			})
+		}
+	}
+}

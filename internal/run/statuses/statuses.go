@@ -20,6 +20,10 @@ type Cluster struct {
 	AllVote bool
 	// IsDurable says that a node keeps its entries when its process ends.
 	IsDurable bool
+	// IsSelfManaged says that the system changes its members by itself, so that only its lists show who votes.
+	IsSelfManaged bool
+	// IsOwn says that the nodes are Capsize's own, which have read their logs before they report a status.
+	IsOwn bool
 }
 
 // Watcher follows the statuses, the faults and the members of one Raft group. It has at most one open suspicion, and
@@ -30,6 +34,7 @@ type Watcher struct {
 	steps   map[int]*histories.Fault // that are active
 	commits []commit                 // the latest ones, in increasing order
 	term    uint64                   // the highest one so far
+	index   uint64                   // likewise
 
 	open     *Suspicion
 	hasEnded bool
@@ -50,6 +55,7 @@ type node struct {
 	// wipedUntil is the last time at which a fault may have removed its data; negative if none has.
 	wipedUntil time.Duration
 	vote
+	start
 }
 
 // commit is an index that was higher than all before it when a node reported it as committed.
@@ -68,6 +74,10 @@ func NewWatcher(c Cluster) *Watcher {
 	w := &Watcher{cluster: c, steps: make(map[int]*histories.Fault)}
 	for _, name := range c.Nodes {
 		w.nodes = append(w.nodes, &node{name: name, wipedUntil: -1, vote: vote{isVoter: true, knownSince: -settleTime}})
+	}
+	w.Seen = Seen{isOwn: c.IsOwn, isSelfManaged: c.IsSelfManaged}
+	if c.IsSelfManaged {
+		w.DoubtAll()
 	}
 	return w
 }
@@ -93,6 +103,7 @@ func (w *Watcher) Answer(name string, status histories.Status, asked, answered t
 	if !status.Up {
 		n.forgetProcess()
 	}
+	w.noteStart(n)
 	var changed *Suspicion
 	if w.open != nil {
 		changed = w.review(n)
@@ -123,6 +134,7 @@ func (w *Watcher) remember(n *node) {
 	next := commit{node: n, index: s.Commit, after: latest.seenAt, seenAt: n.answered}
 	w.commits = append(w.commits[max(len(w.commits)+1-maxCommits, 0):], next)
 	for _, each := range w.nodes {
+		w.Seen.hasVoters = w.Seen.hasVoters || w.cluster.AllVote && each.isKnownAt(next.after)
 		each.noteCommit(next, w.term)
 	}
 }
@@ -144,3 +156,6 @@ func (w *Watcher) End() *Suspicion {
 
 // HasSuspicion reports whether one is open.
 func (w *Watcher) HasSuspicion() bool { return w.open != nil }
+
+// HasEnded reports whether further statuses are ignored.
+func (w *Watcher) HasEnded() bool { return w.hasEnded }

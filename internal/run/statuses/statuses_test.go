@@ -1,6 +1,7 @@
 package statuses
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -120,6 +121,8 @@ func TestDamageThatLastsIsConfirmed(t *testing.T) {
 			s.inject("power-failure", "n3")()
 			s.statuses["n3"].Last = 10
 			s.statuses["n3"].Commit = 0
+			s.wait(pollInterval)
+			s.statuses["n3"].Term = 2 // it campaigns, so it has read its log
 		}},
 		"a running node drops a committed entry": {invariants.CommitSafety, func(s *story) {
 			s.statuses["n2"].Last = 8
@@ -235,6 +238,45 @@ func TestAStatusThatLagsLeavesItsSuspicionUnconfirmed(t *testing.T) {
 		then(s)
 		if got := s.confirmed(); got != 0 || s.raised != 1 || len(s.ended) != 1 {
 			t.Errorf("%s: %s is confirmed; %d were raised, and %d have ended", name, got, s.raised, len(s.ended))
+		}
+	}
+}
+
+func TestANodeThatMayStillReadItsLogConfirmsNothing(t *testing.T) {
+	for isOwn, want := range map[bool]invariants.Invariant{false: 0, true: invariants.CommitRule} {
+		cluster := fourNodes()
+		cluster.IsOwn = isOwn
+		s := newStory(cluster)
+		s.inject("kill", "n3", "n4")()
+		for _, last := range []uint64{3, 6} {
+			*s.statuses["n3"] = histories.Status{Up: true, Term: 1, Last: last}
+			*s.statuses["n4"] = *s.statuses["n3"]
+			s.wait(time.Minute)
+		}
+		if got := s.confirmed(); got != want {
+			t.Errorf("with Capsize's own nodes: %t: %s is confirmed", isOwn, got)
+		}
+	}
+}
+
+func TestTheListsDecideWhoVotesInASystemThatManagesItsMembers(t *testing.T) {
+	for voters, want := range map[string]invariants.Invariant{
+		"": 0, "n1 n2 n3": 0, "n1 n2 n3 n4": invariants.CommitRule, "n1 n3 n4": invariants.CommitRule,
+	} {
+		cluster := fourNodes()
+		cluster.IsSelfManaged = true
+		s := newStory(cluster)
+		for _, node := range cluster.Nodes {
+			if voters != "" {
+				s.Listed(node, true, s.now)
+				s.Listed(node, strings.Contains(voters, node), s.now)
+			}
+		}
+		s.wait(settleTime)
+		s.commit(cluster.Nodes...)
+		s.commit("n1", "n2")
+		if got := s.confirmed(); got != want || s.Seen.hasVoters != (voters != "") {
+			t.Errorf("with the voters %q: %s is confirmed, after %+v", voters, got, s.Seen)
 		}
 	}
 }

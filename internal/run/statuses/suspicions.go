@@ -17,6 +17,7 @@ type Suspicion struct {
 	Since     time.Duration // of the status with which the others conflict
 	Text      string        // a sentence without its full stop
 	State     State
+	Witnesses []string // whose statuses have last supported it
 
 	// witnesses returns the nodes whose latest statuses support the suspicion; none if these no longer suffice.
 	witnesses func() []*node
@@ -46,8 +47,8 @@ type repetition struct {
 const (
 	// usualLag is how much later than its node a status may be without raising a suspicion.
 	usualLag = 50 * time.Millisecond
-	// ConfirmationTime is how long a log must be reported as too short. It is far longer than the lag that
-	// [CheckIndexes] accepts.
+	// ConfirmationTime is how long a log must be reported as too short. It is longer than the lag that
+	// [CheckIndexes] accepts, so the last of these statuses is newer than the commit.
 	ConfirmationTime    = 2 * time.Second
 	confirmationAnswers = 3
 )
@@ -74,8 +75,10 @@ func (w *Watcher) review(n *node) *Suspicion {
 	if len(witnesses) == 0 {
 		return w.close(Unconfirmed)
 	}
+	s.Witnesses = lists.Map(witnesses, func(n *node) string { return n.name })
 	r := s.repeats[n]
-	if !slices.Contains(witnesses, n) || s.NeedsCut() && r.last != n.status.Last { // it may still be loading its log
+	mayBeLoading := n.phase != started || r.last != n.status.Last
+	if !slices.Contains(witnesses, n) || s.NeedsCut() && mayBeLoading {
 		r = repetition{last: n.status.Last}
 	}
 	if r.answers == 0 {
@@ -169,6 +172,9 @@ func (w *Watcher) votersWithout(c commit) (lacking []*node) {
 // leaderWithoutVote suspects a node that leads a new term although it is no voter. A second answer suffices, because
 // only the role and the term of one answer can be from different times.
 func (w *Watcher) leaderWithoutVote(n *node) *Suspicion {
+	if w.cluster.IsSelfManaged { // it may have been promoted since the last list
+		return nil
+	}
 	term := n.status.Term
 	witnesses := func() []*node {
 		if n.status.Role != "leader" || n.status.Term != term || n.status.AppliedTerm || !n.mustNotWin(term) {

@@ -37,10 +37,20 @@ func (w *Watcher) EndChange(name string) { w.nodeNamed(name).requests-- }
 // Doubt notes that a node may or may not be a voter.
 func (w *Watcher) Doubt(name string) { w.nodeNamed(name).doubt() }
 
-// Listed notes that a complete list of the members agrees with the requests about a node. While a fault slows down the
-// nodes, that does not show when a leader will follow it.
+// DoubtAll notes that any node may or may not be a voter.
+func (w *Watcher) DoubtAll() {
+	for _, n := range w.nodes {
+		n.doubt()
+	}
+}
+
+// Listed notes what a complete list of the members says about a node. It must agree with the requests, unless the
+// system manages its members. While a fault slows down the nodes, a list does not show when a leader will follow it.
 func (w *Watcher) Listed(name string, isVoter bool, now time.Duration) {
 	n := w.nodeNamed(name)
+	if n.isVoter != isVoter {
+		n.doubt()
+	}
 	if n.knownSince == histories.Forever && n.requests == 0 && !w.isAnySlow() {
 		n.vote = vote{isVoter: isVoter, knownSince: now}
 	}

@@ -57,7 +57,10 @@ func hintFor(j *rundir.Judgement, run *judged, rule string, o Options, listed kn
 
 // stallHint names the keys that allow a stall. A quorum without a leader may have waited for a node that never leads.
 func stallHint(stall checkers.Silence, run *judged) string {
-	const hint = "If a quorum may take longer, raise serve-within in the system file, or set it to none."
+	hint := "If a quorum may take longer, raise serve-within in the system file, or set it to none."
+	if run.Traits.ManagesMembers == nil && len(run.Nodes)-len(stall.Quorum) > 1 {
+		hint += "\nIf the system takes votes from nodes by itself, set manages-members to true."
+	}
 	isLeader := func(node string) bool { return run.timeline.StatusAt(node, (stall.From+stall.To)/2).Role == "leader" }
 	neverLed := lists.Filter(run.Traits.MayLead(stall.Quorum), func(node string) bool {
 		return !slices.ContainsFunc(run.timeline.Elections, func(e timeline.Election) bool { return e.Node == node })

@@ -38,11 +38,12 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	timed := withTimeline(evidence, run.Keys)
 	o.Known = knownIn(run, timed.timeline, listed)
 	evidence.Known = o.Known.Has
-	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
+	j := &rundir.Judgement{Results: judgeWithDoubts(ctx, timed, Checkers(run, o))}
 	familiar := separateKnown(ctx, j.Results, timed, o)
 	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
+	nameDelays(j.Results, timed.timeline)
 	if !o.HasSystemFile {
 		adviseWithoutFile(j.Results, o)
 	}

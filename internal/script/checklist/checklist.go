@@ -39,10 +39,10 @@ type Line struct {
 
 // LineOf returns the result of a rule whose run has no violation. undecided says why that run is not valid; "" if it
 // is. mayHaveSnapshots is whether the run had a setting that makes snapshots frequent.
+//
+// A line excuses nothing: an unproven finding of its run keeps the whole checklist from passing, through the tally.
 func LineOf(reach rules.Reach, undecided string, mayHaveSnapshots bool) Line {
 	switch {
-	case reach.Forbidden:
-		return Line{NotReached, "the script saw what the rule forbids: " + reach.Why}
 	case reach.Unfit, reach.NoSnapshot && !mayHaveSnapshots:
 		return Line{NotApplicable, reach.Why}
 	case reach.Why != "" || undecided != "":

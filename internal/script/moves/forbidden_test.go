@@ -55,17 +55,17 @@ func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
 	}
 }
 
-func TestOnlyALeaderOfALaterTermIsForbidden(t *testing.T) {
-	for term, count := range map[uint64]int{2: 0, 3: 1} {
+func TestOnlyANewLeaderOfALaterTermIsForbidden(t *testing.T) {
+	for earlier, count := range map[Elections]int{{3, "n1"}: 0, {2, "n1"}: 1, {2, "n2"}: 0} {
 		cluster := Cluster{Status: func(context.Context, string) histories.Status {
-			return histories.Status{Up: true, Role: "leader", Term: term}
+			return histories.Status{Up: true, Role: "leader", Term: 3}
 		}}
 		got := withPlayer(t, cluster, func(s *Player) {
 			s.hasTerms = true
-			s.ForbidLeaders(2, "n2")
+			s.ForbidLeaders(earlier, "n2")
 		})
 		if len(got) != count {
-			t.Errorf("a leader of term %d: %q", term, got)
+			t.Errorf("after %+v: %q", earlier, got)
 		}
 	}
 }
@@ -100,5 +100,26 @@ func TestMembersAreUnchangedOnlyIfANodeHasListedThemBothTimes(t *testing.T) {
 				t.Errorf("%q: %v, want %v", answers, got, want)
 			}
 		})
+	}
+}
+
+func TestAMinorityThatMayBeAQuorumEndsTheAttemptWithoutAnAccusation(t *testing.T) {
+	counts := func(all bool) func(context.Context, string) bool {
+		return func(context.Context, string) bool { return all }
+	}
+	for outcome, cluster := range map[string]Cluster{
+		"":                    {CountsAllVotes: counts(true)},
+		evidence.ScriptMissed: {CountsAllVotes: counts(false)},
+		evidence.ScriptUnfit:  {OtherQuorums: "they are flexible"},
+	} {
+		got := withPlayer(t, cluster, func(s *Player) {
+			s.forbidAcknowledgement(writesOf(1, 1))
+			if s.attempt.outcome != outcome {
+				t.Errorf("the outcome is %q, want %q", s.attempt.outcome, outcome)
+			}
+		})
+		if (len(got) > 0) != (outcome == "") {
+			t.Errorf("with the outcome %q: %q", outcome, got)
+		}
 	}
 }

@@ -62,8 +62,14 @@ type Cluster struct {
 	// PrepareRemovals lists the members at some nodes. It returns a function that asks whichever of them leads for a
 	// removal, without the nemesis. It may be nil.
 	PrepareRemovals func(ctx context.Context, leaders []string) (remove func(ctx context.Context, node string))
-	Demands         Demands
-	Record          func(histories.Event) // of the observer
+	// OtherQuorums says why a minority of the nodes may commit or elect; "" if it may not.
+	OtherQuorums string
+	// CountsAllVotes reports false if the system may have taken a vote that a node would otherwise need.
+	CountsAllVotes func(ctx context.Context, node string) bool
+	// ReviewVoters records what may explain that a node has committed without some others, at a time of the history.
+	ReviewVoters func(ctx context.Context, node string, lacking []string, at time.Duration)
+	Demands      Demands
+	Record       func(histories.Event) // of the observer
 
 	Updates          []string      // the operations that change a register
 	SingleTries      bool          // an attempt is not repeated because it has missed its situation

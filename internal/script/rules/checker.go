@@ -9,14 +9,15 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Checker reports whether the script of a run has reached its situation. The run is unknown otherwise. The only
-// violation that it finds is a commit without a majority, which need not show in any answer.
+// Checker reports whether the script of a run has reached its situation. The run is unknown otherwise. It also
+// reports what the script has seen although its rule forbids it, because that need not show in any answer.
 type Checker struct{ Script *schedule.Script }
 
 // Name is "script".
@@ -38,12 +39,9 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
 		}
 	}
-	violation, isViolated := evidence.FirstMove(attempts, evidence.ScriptViolated)
-	if isViolated && len(histories.InitialLearners(run.History)) == 0 {
-		return checkers.Result{
-			Verdict: checkers.Invalid, Title: "Commit without a majority on " + violation.Node, Summary: violation.Text,
-			Evidence: table,
-		}
+	if move := rule.forbiddenIn(attempts, run.History); move != nil {
+		f := findingOf(move)
+		return checkers.Result{Verdict: checkers.Invalid, Title: f.Title, Summary: f.Text, Evidence: table}.WithFindings(f)
 	}
 	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
 		rule.Snapshots = false // an older release has recorded no evidence, so the run is valid but unconfirmed
@@ -51,9 +49,6 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	reach := rule.ReachIn(run.History)
 	if reach.Why != "" {
 		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
-		if reach.Forbidden {
-			summary = fmt.Sprintf("the script %s saw what its rule forbids: %s", c.Script.Rule, reach.Why)
-		}
 		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: table}
 	}
 	summary := fmt.Sprintf("the script %s reached its situation", c.Script.Rule)
@@ -62,6 +57,31 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			reach.Unobserved)
 	}
 	return checkers.Result{Verdict: checkers.Valid, Summary: summary, Evidence: table}
+}
+
+func findingOf(move *evidence.Move) checkers.Finding {
+	f := checkers.Finding{
+		Class: checkers.ClassSafety, Nodes: strings.Fields(move.Node), From: move.At, To: move.At, Text: move.Text,
+		Title: "A script saw what its rule forbids",
+	}
+	if move.Key == evidence.ScriptViolated {
+		f.Title = "Commit without a majority on " + move.Node
+	}
+	return f
+}
+
+// Doubts returns why the finding of a run may be no violation.
+func (c Checker) Doubts(run *checkers.Run) []doubts.Doubt {
+	rule, _ := Named(c.Script.Rule) // as in Check
+	move := rule.forbiddenIn(evidence.Attempts(run.History), run.History)
+	if move == nil || move.Key == evidence.ScriptViolated && len(histories.InitialLearners(run.History)) == 0 {
+		return nil
+	}
+	return []doubts.Doubt{{
+		Rule: doubts.UnprovenObservation, Checkers: []string{c.Name()}, From: move.At, To: move.At,
+		Reason: "the script " + c.Script.Rule + " cannot rule out a late status, an incomplete cut, or quorums that " +
+			"`flexible-quorums` or `manages-members` in a system file would declare",
+	}}
 }
 
 func hasObservations(history []histories.Event) bool {

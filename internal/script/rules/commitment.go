@@ -52,17 +52,18 @@ func commitNeedsMajority(s *moves.Player) {
 
 // Only the leader's half gets writes at first. The other half has the time to elect a leader, and then gets some too.
 func halfCommitsNothing(s *moves.Player) {
+	s.NeedMajorities()
 	n := s.Begin()
 	s.Split(n[:2], n[2:])
 	tail := s.Tail(n[0], shortTail)
-	term := s.HighestTerm(n...)
+	earlier := s.ElectionsOf(n...)
 	s.Confirm(s.Has(n[1], tail, 1), s.Lacks(tail, n[2:]...))
 	s.Wait(3)
 	offered := s.Offer(n[2:]...)
 	s.Wait(0.5)
 	s.ForbidCommits(tail, n[2:]...)
 	s.ForbidCommits(offered, n[:2]...)
-	s.ForbidLeaders(term, n...)
+	s.ForbidLeaders(earlier, n...)
 }
 
 // A hears of a commit index that covers its own tail before that is replaced. In the first round B's entries were lost,

@@ -70,10 +70,11 @@ func leaderIsReplaced(s *moves.Player) {
 
 // If two votes of five were enough, or one vote counted twice, both pairs would elect a leader.
 func minorityElectsNobody(s *moves.Player) {
+	s.NeedMajorities()
 	n := s.Begin()
 	first := s.Term(n[0])
 	s.Split(n[1:3], n[3:5])
-	term := s.HighestTerm(n...)
+	earlier := s.ElectionsOf(n...)
 	s.Confirm(s.Acknowledged())
 	s.Wait(3)
 	s.Confirm(s.AwaitCampaign(3, first, n[1:3]...), s.AwaitCampaign(3, first, n[3:5]...))
@@ -81,7 +82,7 @@ func minorityElectsNobody(s *moves.Player) {
 	s.Wait(0.5)
 	s.ForbidCommits(one, n[0], n[3], n[4])
 	s.ForbidCommits(other, n[:3]...)
-	s.ForbidLeaders(term, n[1:]...)
+	s.ForbidLeaders(earlier, n[1:]...)
 }
 
 // Two candidates of one term reach the same voter at once, and do not hear of each other.
@@ -134,6 +135,7 @@ func lateVote(s *moves.Player) {
 // B gets C's vote in one term, and E's in a later one. It lacks the last write, which would be lost if it led. B first
 // campaigns alone, so that its term stays ahead and no other candidate makes it a follower.
 func votesDoNotAddUp(s *moves.Player) {
+	s.NeedMajorities()
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
 	first := s.Term(a)
@@ -147,7 +149,8 @@ func votesDoNotAddUp(s *moves.Player) {
 	s.Watch(2, func() bool { return s.Term(c) > first })
 	s.Wait(0.1)
 	s.Connect(a, c, d)
-	earlier := s.Term(c)
+	past := s.ElectionsOf(c)
+	earlier := past.Term()
 	reachedC := first < earlier && earlier <= s.Term(b)
 	s.Serve(a, c, d)
 	s.Confirm(campaigns, moves.Saw(reachedC, "a first voter took the term of the candidate"))
@@ -155,7 +158,7 @@ func votesDoNotAddUp(s *moves.Player) {
 	isAhead := later > s.Term(e)
 	s.Split([]string{b, e}, []string{a, c, d})
 	s.Watch(2, func() bool { return s.Leads(b) })
-	s.ForbidLeaders(earlier, b)
+	s.ForbidLeaders(past, b)
 	reachedE := isAhead && s.Term(e) >= later && s.Term(e) > earlier
 	s.Confirm(moves.Saw(reachedE, "a second voter took a later term of the candidate"))
 	s.Connect(b, c, e)

@@ -33,8 +33,8 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 			reach.Serial = move.Text
 		}
 	}
-	if seen := r.forbiddenIn(attempts, history); seen != "" {
-		return Reach{Why: seen, Forbidden: true, Serial: reach.Serial}
+	if seen := r.forbiddenIn(attempts, history); seen != nil {
+		return Reach{Why: "the script saw what the rule forbids: " + seen.Text, Forbidden: true, Serial: reach.Serial}
 	}
 	if stall, found := evidence.FirstMove(attempts, evidence.ScriptStalled); found && r.promisesProgress() {
 		return Reach{Why: stall.Text, Serial: reach.Serial}
@@ -54,10 +54,12 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 	return reach
 }
 
-// forbiddenIn describes what a run has shown of the behaviour that the rule forbids; "" if nothing.
-func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event) string {
-	if move, found := evidence.FirstMove(attempts, evidence.ScriptViolated, evidence.ScriptForbidden); found {
-		return move.Text
+// forbiddenIn returns the best evidence that a run has of behaviour that the rule forbids, or nil.
+func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event) *evidence.Move {
+	for _, key := range []string{evidence.ScriptViolated, evidence.ScriptForbidden} {
+		if move, found := evidence.FirstMove(attempts, key); found {
+			return &move
+		}
 	}
 	return r.unjudgedRivals(history)
 }

@@ -9,11 +9,11 @@ import (
 )
 
 // unjudgedRivals describes two nodes that have claimed to lead the same term, if the rule exists to prevent that and
-// no checker has judged it. A status that reads role and term at different moments proves no second leader, so the run
-// is valid. But the rule must not hold, because a node that has voted twice often leaves no other sign.
-func (r Rule) unjudgedRivals(history []histories.Event) string {
+// no checker has judged it. A status that reads role and term at different moments proves no second leader. But the
+// rule must not hold, because a node that has voted twice often leaves no other sign.
+func (r Rule) unjudgedRivals(history []histories.Event) *evidence.Move {
 	if !slices.Contains(slices.Concat(rulesOf[evidence.TwoLeaders], rulesOf[evidence.ForgottenVote]), r.Name) {
-		return ""
+		return nil
 	}
 	leaders := make(map[uint64]string)
 	for i := range history {
@@ -22,10 +22,11 @@ func (r Rule) unjudgedRivals(history []histories.Event) string {
 			continue
 		}
 		if first, has := leaders[status.Term]; has && first != node {
-			return fmt.Sprintf("%s and %s both claimed to lead term %d, which is a violation if `status` has "+
+			text := fmt.Sprintf("%s and %s both claimed to lead term %d, which is a violation if `status` has "+
 				"`consistent: true`", first, node, status.Term)
+			return &evidence.Move{At: history[i].Time, Key: evidence.ScriptForbidden, Node: node, Text: text}
 		}
 		leaders[status.Term] = node
 	}
-	return ""
+	return nil
 }

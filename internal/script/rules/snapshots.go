@@ -146,10 +146,10 @@ func snapshotHasMembers(s *moves.Player) {
 	s.Serve(a, b, c)
 	s.ConfirmSnapshot(catchUp)
 	s.Split([]string{a, d, e}, []string{b, c})
-	term := s.HighestTerm(b, c)
+	earlier := s.ElectionsOf(b, c)
 	s.Serve(a, d, e)
 	s.Wait(3)
 	s.Offer(b, c)
 	s.Wait(0.5)
-	s.ForbidLeaders(term, b, c)
+	s.ForbidLeaders(earlier, b, c)
 }

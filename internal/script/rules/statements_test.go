@@ -55,8 +55,11 @@ func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 		history := append(storyOf("0 confirmed reached"), histories.Event{
 			Process: histories.Observer, F: evidence.ScriptEvent, Key: c.key, Node: "n1", Error: "it was seen",
 		})
-		got := Checker{&schedule.Script{Rule: c.rule}}.Check(t.Context(), &checkers.Run{History: history})
-		if got.Verdict != c.want {
+		checker := Checker{&schedule.Script{Rule: c.rule}}
+		run := &checkers.Run{History: history}
+		run.Doubts = checker.Doubts(run)
+		got := checkers.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
+		if got.Verdict != c.want || got.HasUndecidedFinding() != (c.key == evidence.ScriptForbidden) {
 			t.Errorf("%+v: %s: %s", c, got.Verdict, got.Summary)
 		}
 	}

@@ -2,8 +2,10 @@ package tally
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -86,7 +88,7 @@ func doubtOf(result checkers.Result) string {
 	case result.Verdict == checkers.Valid:
 		return ""
 	case mayBeViolation(result):
-		return "A test has a violation of " + result.Checker + " that a fault or the machine may explain"
+		return describeUnproven(result)
 	case faults != nil && faults.Escaped > 0:
 		return "A node has answered while it was supposed to be down or paused, so these faults miss its server: start " +
 			"the server directly instead of through a service manager or a container engine"
@@ -101,7 +103,20 @@ func doubtOf(result checkers.Result) string {
 // that cannot start or heal in time, goes past known findings, and flips bits that checksums must reject.
 var routineExcuses = []string{
 	checkers.RuleOverload, "not-ready", "unhealed-fault", checkers.RuleKnownOutage, "stopped-node", "detected-damage",
-	"lost-host", // a failure of the harness, which counts by itself
+	"lost-host",             // a failure of the harness, which counts by itself
+	doubts.DisturbedWitness, // likewise, because the exit is a finding of its own
+}
+
+// describeUnproven quotes a finding if its excuse tells the user how to decide it.
+func describeUnproven(result checkers.Result) string {
+	advising := []string{doubts.UncheckedIndexes, doubts.UnknownVoters, doubts.UnknownQuorum, doubts.UnprovenObservation}
+	for _, f := range result.Findings() {
+		if slices.ContainsFunc(advising, f.IsExcusedBy) {
+			text := strings.TrimSuffix(words.OneLine(f.Text), ".")
+			return "A test may have a violation: " + text + "; but " + f.Excuse.Reason
+		}
+	}
+	return "A test has a violation of " + result.Checker + " that a fault or the machine may explain"
 }
 
 // mayBeViolation reports whether a result has a finding that is neither proven nor explained.

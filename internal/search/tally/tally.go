@@ -74,6 +74,9 @@ func (t *Tally) Obstruct(status rundir.Status, reason string) {
 	}
 }
 
+// Obstacle returns why the search cannot be valid, however many tests pass; "" if it can.
+func (t *Tally) Obstacle() string { return t.obstacle.Reason }
+
 // Interrupt records that the search was stopped before its end.
 func (t *Tally) Interrupt() {
 	t.Obstruct(rundir.StatusUnknown, "Stopped early, without a violation in "+reports.Plural(t.Tests(), "test"))

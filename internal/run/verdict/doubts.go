@@ -1,0 +1,78 @@
+package verdict
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statuses"
+)
+
+// doubter is a checker whose findings have premises that the table of excuses cannot see.
+type doubter interface {
+	Doubts(*checkers.Run) []doubts.Doubt
+}
+
+// judgeWithDoubts runs some checkers, after it has told the table of excuses what speaks against their findings.
+func judgeWithDoubts(ctx context.Context, run *judged, all []checkers.Checker) []checkers.Result {
+	run.Doubts = append(run.Doubts, doubtsAboutVoters(run)...)
+	for _, checker := range all {
+		switch c := checker.(type) {
+		case doubter:
+			run.Doubts = append(run.Doubts, c.Doubts(run.Run)...)
+		case *checkers.Invariants:
+			if refutesStatuses(ctx, c, run.Run) {
+				run.RefutedByTraces = []string{statuses.Checker{}.Name()}
+			}
+		}
+	}
+	return checkers.JudgeAll(ctx, run.Run, all)
+}
+
+// refutesStatuses reports whether complete traces satisfy the invariant that the statuses seem to violate. The traces
+// from the hooks of a library do not count, because they can end early.
+func refutesStatuses(ctx context.Context, traces *checkers.Invariants, run *checkers.Run) bool {
+	suspected, found := statuses.Suspected(run.History)
+	if !found || traces.Observed || len(run.Traces) == 0 {
+		return false
+	}
+	result := traces.Check(ctx, run)
+	e := checkers.Find[*checkers.InvariantsEvidence](result)
+	if result.Verdict != checkers.Valid || e == nil || e.Report.Checks[suspected] == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(e.Report.Undecided, func(u invariants.Undecided) bool { return u.Invariant == suspected })
+}
+
+// doubtsAboutVoters returns the signs that a system has changed its members by itself.
+func doubtsAboutVoters(run *judged) (all []doubts.Doubt) {
+	const advice = "; set `manages-members` in the system file to true if the system changes its members by itself, " +
+		"and otherwise to false"
+	ofCommits := []string{"script"}
+	if suspected, _ := statuses.Suspected(run.History); suspected != invariants.CommitSafety {
+		ofCommits = append(ofCommits, statuses.Checker{}.Name())
+	}
+	ofVoters := append([]string{"membership"}, ofCommits...)
+	ofService := []string{"progress", "quorum-serves", "writes-after-healing"}
+	for i := range run.History {
+		switch e := &run.History[i]; {
+		case e.Process != histories.Observer:
+		case e.F == evidence.MembersUnasked:
+			all = append(all,
+				doubts.Doubt{Rule: doubts.UnknownVoters, Checkers: ofVoters, From: e.Since, Reason: e.Error + advice},
+				doubts.Doubt{Rule: doubts.UnknownQuorum, Checkers: ofService, From: e.Since, Reason: e.Error + advice})
+		case e.F == evidence.MembersUnlisted && run.timeline.MayCommitWithout(strings.Fields(e.Key), e.Since):
+			all = append(all, doubts.Doubt{
+				Rule: doubts.UnknownVoters, Checkers: ofCommits, Nodes: []string{e.Node}, From: e.Since, To: e.Time,
+				Reason: "no list of the members shows that " + lists.And(strings.Fields(e.Key)) + " still voted" + advice,
+			})
+		}
+	}
+	return all
+}
