@@ -78,6 +78,7 @@ var mayImport = map[string][]string{
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
 	"ci/soak":                  {"harness", "reports"},
+	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "reports"},
 	"ci/bench/simulate":        {"harness", "internal/virtual"},
