@@ -133,6 +133,9 @@ var excuseRules = []excuseRule{
 	doubtRule(doubts.MissingBeginning, everyClass,
 		"A history file [lacks its beginning](histories.md#a-missing-beginning), and an operation of that part may "+
 			"explain the violation."),
+	doubtRule(doubts.InitialZero, everyClass,
+		"A history file is valid if its registers [begin with 0](histories.md#the-initial-value), and `--initial` is "+
+			"not set."),
 	doubtRule(doubts.UnstatedLease, everyClass,
 		"Two clients hold a lock in a history file that [mentions a lease](histories.md#locks), and `--lease` is not set."),
 	doubtRule(doubts.UncertainMeaning, everyClass,

@@ -102,6 +102,7 @@ func excusingCases() []excusingCase {
 		{rule: "bypassed-cut", events: cut},
 		{rule: "bypassed-cut", events: stepOf("pause"), setup: func(r *Run) { r.LinksUnused = true }},
 		{rule: doubts.MissingBeginning, setup: doubting(doubts.MissingBeginning), ofSafety: ownDuring, ofLiveness: ownDuring, ofCrash: ownDuring},
+		{rule: doubts.InitialZero, setup: doubting(doubts.InitialZero), ofSafety: ownDuring, ofLiveness: ownDuring, ofCrash: ownDuring},
 		{rule: doubts.UnstatedLease, setup: doubting(doubts.UnstatedLease), ofSafety: ownDuring, ofLiveness: ownDuring, ofCrash: ownDuring},
 		{rule: doubts.UncertainMeaning, setup: doubting(doubts.UncertainMeaning), ofSafety: ownDuring, ofLiveness: ownDuring, ofCrash: ownDuring},
 		{rule: "exact-trace", setup: func(r *Run) { r.RefutedByTraces = []string{""} }, ofSafety: always},

@@ -45,13 +45,17 @@ func TestAnInitialValueAppliesToRegistersAndCounters(t *testing.T) {
 	checkStatuses(t, FileOptions{Initial: "9"}, logOf("0 read nil => 9")+write, statuses{"ok": StatusValid, "fail": StatusUnknown})
 }
 
+func TestAFirstReadOfZeroIsUnknownUnlessAnotherViolationFollows(t *testing.T) {
+	checkStatuses(t, FileOptions{}, ednOf("read nil => 0", "write 2", "read nil => %"), statuses{"2": StatusUnknown, "0": StatusInvalid})
+}
+
 func TestTheInitialValueThatExplainsAHistoryIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		ednOf("read nil => 5", "write 1", "write 5"):              "5",
 		ednOf("cas [5 1]", "read nil => 1"):                       "5",
 		ednOf(`read nil => "a b"`, `write "c"`):                   "'a b'",
 		ednOf("add 2", "read nil => 102"):                         "100",
-		ednOf("txn [[:r 1 nil] [:w 1 2]] => [[:r 1 0] [:w 1 2]]"): "0",
+		ednOf("txn [[:r 1 nil] [:w 1 2]] => [[:r 1 7] [:w 1 2]]"): "7",
 		ednOf("add 2", "read nil => 0"):                           "",
 		ednOf("read nil => 5", "write 1", "read nil => 5"):        "",
 	} {

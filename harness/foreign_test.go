@@ -103,7 +103,7 @@ func TestForeignHistoriesGetTheVerdictOfWhatTheyMean(t *testing.T) {
 		"the total of a bank": {text: ednOf("transfer {:from 0, :to 1, :amount 1}", "read nil => {0 4, 1 %}"), valid: "6", invalid: "5", options: FileOptions{Total: "10"}},
 
 		"a key that was not found": {
-			text:  porcupineOf(`{"Op":"Get","Key":1} => {"Value":0,"Found":%}`, `{"Op":"Put","Key":1,"Value":3} => {"Value":0,"Found":false}`),
+			text:  porcupineOf(`{"Op":"Get","Key":1} => {"Value":0,"Found":false}`, `{"Op":"Get","Key":1} => {"Value":0,"Found":%}`, `{"Op":"Put","Key":1,"Value":3} => {"Value":0,"Found":false}`),
 			valid: "false", invalid: "true",
 		},
 		"a swap, with omitempty": {
@@ -141,7 +141,7 @@ func TestAnUncertainMeaningIsAskedFor(t *testing.T) {
 	for name, c := range map[string]struct{ text, valid, invalid string }{
 		"a write that failed":   {porcupineOf(`{"Op":"write","Value":1} => {"Ok":false}`, read), "unknown", "fail"},
 		"an error":              {porcupineOf(write, `{"Op":"read"} => {"Err":"gone"}`, read), "fail", "absent"},
-		"a zero":                {porcupineOf(`{"Op":"read"} => {"Value":0}`, write), "absent", "ok"},
+		"a zero":                {porcupineOf(`{"Op":"read"} => {"Value":0}`, `{"Op":"delete"} => {}`, `{"Op":"read"} => {"Value":0}`, write), "absent", "ok"},
 		"a field":               {porcupineOf(write, `{"Op":"read","Weak":true} => {}`), "stale", "ignore"},
 		"a second key":          {porcupineOf(`{"Op":"write","Value":1,"Table":"a"} => {}`, read), "ignore", "key"},
 		"an append of nothing":  {porcupineOf(`{"Op":1,"Key":"x","Value":"a"} => {"Value":""}`, `{"Op":2,"Key":"x","Value":""} => {"Value":""}`, `{"Op":0,"Key":"x","Value":""} => {"Value":""}`), "delete", "append"},

@@ -150,9 +150,9 @@ func TestWhatAHistoryDoesNotSayIsAnOption(t *testing.T) {
 		with    Status // the options
 		without Status
 	}{
-		"an initial value": {read("0") + strings.ReplaceAll(put, "%", "write"), FileOptions{Initial: "0"}, StatusValid, StatusInvalid},
+		"an initial value": {read("0") + strings.ReplaceAll(put, "%", "write"), FileOptions{Initial: "0"}, StatusValid, StatusUnknown},
 		"an initial value, and none later": {
-			read("0") + strings.ReplaceAll(strings.ReplaceAll(put, "%", "write"), "1", "nil") + read("nil"), FileOptions{Initial: "0"}, StatusValid, StatusInvalid,
+			read("0") + strings.ReplaceAll(strings.ReplaceAll(put, "%", "write"), "1", "nil") + read("nil"), FileOptions{Initial: "0"}, StatusValid, StatusUnknown,
 		},
 		"an old set":        {strings.ReplaceAll(put, "%", "add") + read("[]") + read("[1]"), FileOptions{Consistency: "eventual"}, StatusValid, StatusInvalid},
 		"an old snapshot":   {read("{0 5, 1 5}") + transfer + read("{0 5, 1 5}"), FileOptions{Consistency: "serializable"}, StatusValid, StatusInvalid},

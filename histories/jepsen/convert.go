@@ -301,7 +301,8 @@ func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun 
 		}
 	case o.F == "echo":
 		e.Value = c.echoed(value, begun)
-	case (o.F == "dequeue" || o.F == "add-and-get") && e.Type == histories.OK && value.Kind == edn.Map && c.hasEnvelope(o.F):
+	case (o.F == "dequeue" || o.F == "add-and-get") && e.Type == histories.OK && value.Kind == edn.Map &&
+		c.hasEnvelope(o.F):
 		err = c.askForValue(value)
 	case o.F == "add-and-get" && begun != nil && pair(value) && c.single(&value.Items[0]).Equal(begun.value):
 		e.Value = c.value(&value.Items[1]) // the result repeats the addend in front of the sum

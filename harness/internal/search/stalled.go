@@ -105,6 +105,8 @@ func (s *search) reportStuck(o *outcome) {
 	s.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
 	s.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended, and may have met a bug")
 	s.tally.Add(tally.Undecided, 1)
-	tally.CollectUndecided(&s.result, reports.Undecided{Reason: "still stuck", Tests: 1, Example: name, Report: o.report()})
+	tally.CollectUndecided(&s.result, reports.Undecided{
+		Reason: "still stuck", Tests: 1, Example: name, Report: o.report(),
+	})
 	s.keep(o)
 }

@@ -28,7 +28,7 @@ type cut struct {
 
 // assumeCut puts the prelude in front of the events.
 func (h *History) assumeCut() {
-	p := newPrelude(h)
+	p := newPrelude(h, h.events)
 	h.cut.late = p.late
 	h.cut.doubt = h.doubt(p)
 	h.events = append(p.events, h.events...)

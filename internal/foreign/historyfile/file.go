@@ -149,8 +149,7 @@ func (f *File) Judge(ctx context.Context) (*rundir.Judgement, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.adviseInitial(ctx, j)
-	return j, nil
+	return f.withInitialAdvice(ctx, j), nil
 }
 
 func (f *File) judgeTests(ctx context.Context) (*rundir.Judgement, error) {

@@ -2,12 +2,14 @@ package historyfile
 
 import (
 	"context"
-	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -84,38 +86,49 @@ func withInitialSums(sum int64, adds bool, yield func(*histories.Event) error) f
 	}
 }
 
-// adviseInitial adds to a violation the initial value with which the file is valid, if there is one. The violation
-// stands, because only the user knows whether the store began with that value.
-func (f *File) adviseInitial(ctx context.Context, j *rundir.Judgement) {
+// withInitialAdvice adds to a violation the initial value with which the file is valid, if there is one. Many tests
+// begin with 0, so that value is a doubt. Any other one is more likely to be a wrong answer.
+func (f *File) withInitialAdvice(ctx context.Context, j *rundir.Judgement) *rundir.Judgement {
 	if j.Status != rundir.StatusInvalid || f.options.Initial != "" || f.cut != nil || !f.foreign || !f.canReread() {
-		return
+		return j
 	}
 	value, found := f.firstUnwritten()
-	if !found {
-		return
-	}
-	o := f.options
-	o.Initial = strconv.FormatInt(value, 10)
-	argument := o.Initial
+	initial := strconv.FormatInt(value, 10)
+	argument := initial
 	if text, isText := histories.TextOf(value); isText {
-		o.Initial = text
+		initial = text
 		argument = "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 	}
+	if !found || !f.isValidWith(ctx, initial) {
+		return j
+	}
+	advice := "the history is valid with --initial " + argument + ", so pass that if the store began with this value"
+	if value != 0 || len(f.tests) > 1 {
+		j.Notes = slices.Insert(j.Notes, 0, advice)
+		return j
+	}
+	// The doubt covers every finding, because the second check has shown that none is left with this value.
+	reason := advice + ", or --initial " + emptyStore + " if it was empty"
+	f.doubts = append(f.doubts, doubts.Doubt{Rule: doubts.InitialZero, Reason: reason})
+	return f.conclude(j.Results, &checkers.Run{History: f.events})
+}
+
+// isValidWith checks the file again with an initial value.
+func (f *File) isValidWith(ctx context.Context, initial string) bool {
+	o := f.options
+	o.Initial = initial
 	other, err := open(ctx, f.source, o, false)
 	if err != nil {
-		return // that value is no explanation
+		return false
 	}
 	defer other.Close()
-	if again, err := other.judgeTests(ctx); err == nil && again.Status == rundir.StatusValid {
-		advice := fmt.Sprintf("the history is valid with --initial %s, so pass that if the store began with this value",
-			argument)
-		j.Notes = slices.Insert(j.Notes, 0, advice)
-	}
+	j, err := other.judgeTests(ctx)
+	return err == nil && j.Status == rundir.StatusValid
 }
 
 // firstUnwritten returns the first value that an operation has found before any other one could have put it there.
 func (h *History) firstUnwritten() (value int64, found bool) {
-	p := newPrelude(h)
+	p := newPrelude(h, h.firstEvents())
 	if h.report.Workload == "counter" && len(p.events) > 0 {
 		sum, _ := p.events[len(p.events)-1].Value.Int()
 		return sum, sum > 0 // lost additions explain a lower one better
@@ -142,4 +155,18 @@ func (h *History) firstUnwritten() (value int64, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// maxFirstEvents bounds the part of a history in which an initial value is looked for.
+const maxFirstEvents = 100_000
+
+func (h *History) firstEvents() (events []histories.Event) {
+	_ = h.each(func(e *histories.Event) error { // after an error there is only no advice
+		if len(events) == maxFirstEvents {
+			return io.EOF
+		}
+		events = append(events, *e)
+		return nil
+	})
+	return events
 }

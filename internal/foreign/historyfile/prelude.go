@@ -35,10 +35,10 @@ const firstAssumed = 3 << 28
 
 func isAssumed(process int) bool { return firstAssumed <= process && process < firstAssumed+1<<27 }
 
-func newPrelude(h *History) *prelude {
+func newPrelude(h *History, events []histories.Event) *prelude {
 	p := &prelude{
 		workload: h.report.Workload, written: make(map[keyedValue]bool), assumed: make(map[keyedValue]bool),
-		operations: slices.DeleteFunc(histories.Operations(h.events), histories.Operation.IsInitial),
+		operations: slices.DeleteFunc(histories.Operations(events), histories.Operation.IsInitial),
 	}
 	p.mayLackChanges = p.lacksProcesses(h.report.Cut.Orphans)
 	for _, orphan := range h.report.Cut.Orphans {
