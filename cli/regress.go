@@ -32,9 +32,9 @@ func newRegress(status *harness.Status) *cobra.Command {
 		Long: `With --save, turn a failed run into the small directory ` + savedTests + `/NAME in
 the root of your repository. It has relative paths and no secrets, so commit it.
 Without --save, run these tests on the checkout that they are in. Each must be
-valid, and is repeated because the timing of a run varies. If another version
-of Capsize has saved a test, many variants of it run too, because its seed then
-gives another run. --explore limits their time, or asks for them in any case.
+valid. Any edit gives the seed of a test another history, so a test that passes
+is followed by many variants with other seeds and times. The tests share about
+ten minutes for them, unless --explore sets the time for each test.
 
 If there is no such directory, test Capsize itself: run released systems with
 known bugs until a checker detects each bug, and then a control without the bug,

@@ -67,8 +67,10 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "\nTEST\tRESULT\tREASON")
 	*status = harness.StatusValid
-	for _, test := range tests {
-		verdict, result := judgeSavedTest(cmd, test, flags)
+	deadline := time.Now().Add(savedTestsTime)
+	for i, test := range tests {
+		share := time.Until(deadline) / time.Duration(len(tests)-i)
+		verdict, result := judgeSavedTest(cmd, test, flags, share)
 		*status = status.Worse(verdict)
 		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, result.Result, result.Reason)
 		results.Tests = append(results.Tests, result)
@@ -83,8 +85,10 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	return results.printIfWanted(cmd)
 }
 
-// judgeSavedTest runs a test, and then its variants if it needs them.
-func judgeSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags) (harness.Status, regressResult) {
+// judgeSavedTest runs a test, and then its variants for a share of the time, unless it has failed.
+func judgeSavedTest(
+	cmd *cobra.Command, test regress.Saved, flags regressFlags, share time.Duration,
+) (harness.Status, regressResult) {
 	began := time.Now()
 	test.Plan.Runs = flags.explore.Plan.Runs
 	result := regressResult{Name: test.Name}
@@ -92,8 +96,11 @@ func judgeSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags) 
 	var remark string
 	err := repeatSavedTest(cmd, test, flags, &counted)
 	result.Runs = counted.Tests()
-	if err == nil && counted.Count(tally.Violation) == 0 && cmd.Context().Err() == nil {
-		remark, err = searchVariants(cmd, test, flags, &counted)
+	if err == nil && counted.Count(tally.Violation)+counted.Count(tally.Failed) == 0 && cmd.Context().Err() == nil {
+		remark, err = searchVariants(cmd, test, flags, share, &counted)
+	}
+	if cmd.Context().Err() != nil {
+		counted.Interrupt()
 	}
 	verdict := counted.Verdict()
 	verdict.Reason += remark
@@ -117,7 +124,6 @@ func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags,
 	}
 	for run := 1; run <= flags.repeat && counted.Count(tally.Violation) == 0; run++ {
 		if cmd.Context().Err() != nil {
-			counted.Interrupt()
 			break
 		}
 		fmt.Fprintf(textOutput(cmd), "\n%s, run %d of %d:\n", test.Name, run, flags.repeat)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,75 +12,57 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/regress"
-	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// The variants of a saved test are counted, so that a slow machine finds the same bugs unless their budget ends first.
-// A real run has never repeated exactly, so a new version changes less for it, and it takes a hundred times as long.
 const (
-	virtualVariants = 150
-	realVariants    = 12
-	variantsBudget  = 3 * time.Minute
+	// savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request.
+	savedTestsTime = 10 * time.Minute
 	// untimedVariants is the number for a search that only --explore ends.
 	untimedVariants = 1_000_000
 )
 
-// searchVariants adds variants of a test to its tally, if another version has saved it or the user asks for them. It
-// returns what is to be added to the reason of the verdict.
+// searchVariants adds variants to the tally of a test that has passed, and returns a remark for its verdict.
+//
+// It need not compare the source with that of the failure. A test that has failed once and passes now has either
+// another program or another timing, and in both cases its seed no longer leads to the history that showed the bug.
 func searchVariants(
-	cmd *cobra.Command, test regress.Saved, flags regressFlags, counted *tally.Tally,
+	cmd *cobra.Command, test regress.Saved, flags regressFlags, share time.Duration, counted *tally.Tally,
 ) (remark string, err error) {
-	cause := "an unknown version of Capsize saved it"
-	if test.Version != "" {
-		cause = "Capsize " + words.Printable(test.Version) + " saved it"
+	wanted := variantsOf(&test.Plan, share)
+	isTimed := cmd.Flags().Changed("explore")
+	if isTimed {
+		wanted = variants{untimedVariants, flags.explore.Budget}
 	}
-	variants := realVariants
-	if test.Plan.Cluster == virtual.Cluster {
-		variants = virtualVariants
+	if wanted.budget == 0 {
+		return "; --explore 0 has left out its variants, so a bug that needs another timing would pass", nil
 	}
-	switch {
-	case flags.explore.Budget > 0:
-		variants = untimedVariants
-		cause = "--explore asks for them"
-	case test.Version == self.Build():
-		return "", nil
-	case cmd.Flags().Changed("explore"):
-		return "; --explore 0 has left out its variants, although " + cause, nil
-	}
-	fmt.Fprintf(textOutput(cmd), "\n%s, variants with other seeds and times, because %s:\n", test.Name, cause)
-	search, err := exploreInChild(cmd, test.Plan, flags, variants)
+	fmt.Fprintf(textOutput(cmd), "\n%s, variants, because any change gives its seed another history:\n", test.Name)
+	search, err := exploreInChild(cmd, test.Plan, flags, wanted)
 	if err != nil {
 		return "", err
 	}
-	// An undecided variant does not count, because it was not the user who chose its times.
-	violations := countFailed(search.Failures)
-	counted.Add(tally.Violation, violations)
-	counted.Add(tally.Passed, max(0, search.Decided-violations))
-	if cmd.Context().Err() != nil {
-		counted.Interrupt()
+	counted.Merge(tallyOfVariants(search))
+	if search.Decided > 0 {
+		remark = ", including " + reports.Plural(search.Decided, "variant") + " with other seeds and times"
 	}
-	if search.Decided == 0 {
-		counted.Obstruct(harness.StatusUnknown, "None of its variants was decided")
-		return ", which it needs because " + cause, nil
+	if !isTimed {
+		remark += wanted.shortfall(search)
 	}
-	return fmt.Sprintf(", including %s with other seeds and times, because %s",
-		reports.Plural(search.Decided, "variant"), cause), nil
+	return remark, nil
 }
 
 // exploreInChild runs variants of a plan, and returns the record of that search.
 func exploreInChild(
-	cmd *cobra.Command, plan harness.Plan, flags regressFlags, variants int,
+	cmd *cobra.Command, plan harness.Plan, flags regressFlags, wanted variants,
 ) (*reports.Exploration, error) {
 	records := filepath.Join(rundir.SearchesName, "*", rundir.SearchRecord)
 	earlier := filesIn(plan.Runs, records)
-	status, err := runInChild(cmd, plan, flags.verbose, "explore", "--shrink=0", fmt.Sprint("--variants=", variants),
-		fmt.Sprint("--budget=", cmp.Or(flags.explore.Budget, variantsBudget)))
+	status, err := runInChild(cmd, plan, flags.verbose, "explore", "--shrink=0", fmt.Sprint("--variants=", wanted.count),
+		fmt.Sprint("--budget=", wanted.budget))
 	if err != nil {
 		return nil, err
 	}

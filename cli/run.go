@@ -47,7 +47,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
   # Test your own Raft (docs/your-own-raft.md)
   checker run --system mine.yaml
 
-  # Repeat the last run
+  # Repeat the last run, and try variants if it no longer fails
   checker run --config runs/latest/plan.yaml`,
 		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -67,7 +67,12 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 				return err
 			}
 			progress := progressTo(cmd, textOutput(cmd))
+			again := newRerun(cmd, plan)
 			judgement, report, err := harness.Run(cmd.Context(), plan, progress, isTerminal(progress))
+			if err != nil {
+				return err
+			}
+			judgement, report, err = again.confirm(judgement, report)
 			if err != nil {
 				return err
 			}

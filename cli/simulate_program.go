@@ -91,23 +91,28 @@ const maxRepetitions = 20
 func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
 	progress := progressTo(cmd, cmd.ErrOrStderr())
 	ctx := cmd.Context()
+	again := newRerun(cmd, plan)
 	var before replay.Record
 	for run := 1; ; run++ {
 		judgement, report, err := harness.Run(ctx, plan, progress, false)
 		if err != nil {
 			return err
 		}
-		*status = judgement.Status
 		record := replay.RecordOf(report.History)
 		same := run > 1 && slices.Equal(record, before)
 		switch {
 		case same:
-			fmt.Fprintf(progress, "run %d: %s, with the same history\n", run, judgement.Verdict)
+			fmt.Fprintf(progress, "run %d: %s, with the history of run %d\n", run, judgement.Verdict, run-1)
 		case run > 1:
 			fmt.Fprintf(progress, "run %d of at most %d: %s, with another history\n", run, maxRepetitions, judgement.Verdict)
 		}
-		failed := *status == harness.StatusInvalid || *status == harness.StatusFailed
+		failed := judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed
 		if failed || same || run == maxRepetitions || ctx.Err() != nil {
+			judgement, report, err = again.confirm(judgement, report)
+			if err != nil {
+				return err
+			}
+			*status = judgement.Status
 			return show(cmd, judgement, report)
 		}
 		if err := os.RemoveAll(report.Dir); err != nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,35 +71,99 @@ func TestEveryTestThatAReleaseHasSavedFailsOnlyWithItsBug(t *testing.T) {
 		dir := buggyStore(t)
 		t.Run(release+" with the bugs", func(t *testing.T) { regressIn(t, dir, "invalid", "--corpus", release) })
 		fixBugs(t, dir, release)
-		t.Run(release+" without them", func(t *testing.T) { regressIn(t, dir, "valid", "--corpus", release) })
+		t.Run(release+" without them", func(t *testing.T) { regressIn(t, dir, "valid", "--corpus", release, "--explore=10s") })
 	}
 }
 
-// The seed of this test no longer finds its bug.
-func TestASavedTestOfAnotherVersionRunsVariantsAndOneOfThisVersionDoesNot(t *testing.T) {
+// edit replaces a text in a file of the store.
+func edit(t *testing.T, dir, file, old, replacement string) {
+	t.Helper()
+	path := filepath.Join(dir, file)
+	text := read(t, path)
+	if !strings.Contains(text, old) {
+		t.Fatalf("%s lacks %q", file, old)
+	}
+	write(t, path, strings.Replace(text, old, replacement, 1))
+}
+
+// saveAgain finds the bug of a test that a release has saved, and saves that failure in the corpus "present". It returns
+// the plan of the failed run.
+func saveAgain(t *testing.T, dir, release, name string) string {
+	t.Helper()
+	regressIn(t, dir, "invalid", "--corpus", release, name)
+	failed, err := filepath.EvalSymlinks(filepath.Join(dir, "runs", "latest"))
+	must(t, err)
+	wantStatus(t, dir, 0, "regress", "--corpus=present", "--save", failed, name)
+	return filepath.Join(failed, "plan.yaml")
+}
+
+func wantStatus(t *testing.T, dir string, want int, args ...string) (output string) {
+	t.Helper()
+	output, status := executeChecker(t, dir, os.Environ(), append([]string{checker(t)}, args...)...)
+	if status != want {
+		t.Fatalf("%q: exit status %d, want %d\n%s", args, status, want, output)
+	}
+	return output
+}
+
+func TestSavedTestsStillFailAfterHarmlessEdits(t *testing.T) {
+	testenv.Nightly(t)
+	const release = "b502238a"
+	dir := buggyStore(t)
+	tests, _ := os.ReadDir(filepath.Join(dir, release))
+	if len(tests) < 20 {
+		t.Fatalf("only %d tests", len(tests))
+	}
+	for _, test := range tests {
+		saveAgain(t, dir, release, test.Name())
+	}
+	for _, e := range []struct{ name, file, old, replacement string }{
+		{"an idle goroutine", "main.go", "go watchLeader()", "go watchLeader()\ngo func() { select {} }()"},
+		{"a random number", "raft.go", "func watchLeader() {", "func watchLeader() {\nlog.Print(rand.Int())"},
+		{"a faster heartbeat", "raft.go", "heartbeat = 100", "heartbeat = 93"},
+	} {
+		t.Run(e.name, func(t *testing.T) {
+			edit(t, dir, e.file, e.old, e.replacement)
+			results := regressIn(t, dir, "invalid", "--corpus=present")
+			if !slices.ContainsFunc(results, func(r savedResult) bool { return r.Runs > 1 }) {
+				t.Error("every seed has failed at once, so this edit shows nothing")
+			}
+		})
+	}
+}
+
+// The wrong fix works only in the first seconds of a node, which cover the whole test, but not all of its variants.
+func TestAWrongFixPassesNeitherTheRerunNorTheSavedTest(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	const release, name = "f84bbd8f", "conflict-kept"
+	const bug = `case *bug == "read-without-quorum"`
 	dir := buggyStore(t)
-	found := regressIn(t, dir, "invalid", "--corpus", release, name)
-	if t.Failed() {
-		return
-	}
-	if out, status := executeChecker(t, dir, os.Environ(), checker(t), "regress", "--corpus=present", "--save=runs/latest",
-		name); status != 0 {
-		t.Fatalf("%+v cannot be saved\n%s", found, out)
-	}
-	if again := regressIn(t, dir, "invalid", "--corpus=present")[0]; again.Variants > 0 {
-		t.Errorf("this version needs variants for its own test: %+v", again)
+	failed := saveAgain(t, dir, "b502238a", "read-without-quorum")
+	if out := wantStatus(t, dir, 1, "simulate", "--config", failed); strings.Contains(out, "variants") {
+		t.Errorf("the same program needs variants:\n%s", out)
 	}
 
-	fixBugs(t, dir, release)
-	fixBugs(t, dir, "present")
-	old := regressIn(t, dir, "valid", "--corpus", release, "--repeat=1", "--explore=5s", name)[0]
-	present := regressIn(t, dir, "valid", "--corpus=present", "--repeat=1")[0]
-	if old.Variants == 0 || !strings.Contains(old.Reason, "variant") || present.Variants > 0 {
-		t.Errorf("the old test: %+v; the present one: %+v", old, present)
+	edit(t, dir, "raft.go", bug, bug+" && time.Since(started) > 8*time.Second")
+	edit(t, dir, "raft.go", "var (", "var (\nstarted = time.Now()")
+	out := wantStatus(t, dir, 1, "simulate", "--config", failed)
+	if !strings.Contains(out, "no longer has the history of the failure") {
+		t.Errorf("the rerun does not say that its history differs:\n%s", out)
 	}
+	regressIn(t, dir, "valid", "--corpus=present", "--repeat=1", "--explore=0")
+	regressIn(t, dir, "invalid", "--corpus=present", "--repeat=1")
+
+	fixBugs(t, dir, "present")
+	fixed := regressIn(t, dir, "valid", "--corpus=present", "--repeat=1", "--explore=5s")[0]
+	if fixed.Variants == 0 || !strings.Contains(fixed.Reason, "variant") {
+		t.Errorf("the right fix has passed without variants: %+v", fixed)
+	}
+	t.Run("the right fix passes the rerun", func(t *testing.T) {
+		testenv.Nightly(t)
+		out := wantStatus(t, dir, 0, "simulate", "--config", failed, "--settings=bug=none")
+		if !strings.Contains(out, "variants: No violation") {
+			t.Error(out)
+		}
+	})
 }
 
 // Nodes that all lead the first term are mostly no cluster, but these are one.

@@ -217,7 +217,7 @@ func TestASavedRegressionTestFindsTheBugInAnotherCheckout(t *testing.T) {
 	write(t, filepath.Join(first, "dodger.yaml"), fmt.Sprintf(dodgerFile, directly))
 
 	t.Setenv("DB_PASSWORD", "another-value")
-	check(first, 0, "forgets  valid", "regress", "--repeat=1")
+	check(first, 0, "forgets  valid", "regress", "--repeat=1", "--explore=0")
 	check(second, 1, `"passed": false`, "regress", "--json")
 	check(first, 1, "dodger.yaml has changed", "run", "--config", filepath.Join(failed, "plan.yaml"))
 }

@@ -20,8 +20,7 @@ const here = "${HERE}"
 type Saved struct {
 	Name string       // of its directory
 	Plan harness.Plan // with the absolute paths of this checkout
-	// Version is that of Capsize when the test failed, and empty if that is unknown. With any other version its seed gives
-	// another run, so one valid run shows little.
+	// Version is that of Capsize when the test failed, and empty if that is unknown.
 	Version string
 }
 

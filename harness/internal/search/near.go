@@ -32,6 +32,9 @@ func (s *search) searchNear(budget context.Context, expire func()) (err error) {
 	return s.testers.group.Wait()
 }
 
+// One variant in similarShare keeps the seed of the plan.
+const similarShare = 3
+
 // variantOf returns the next variant. If the plan does not allow that one, it has only other seeds.
 func (s *search) variantOf(original nearby.Test) test {
 	s.mu.Lock()
@@ -41,6 +44,11 @@ func (s *search) variantOf(original nearby.Test) test {
 	reseeded.faults.Seed = reseeded.plan.Seed
 	variant := original.Variant(reseeded.plan.Seed)
 	next := reseeded
+	if s.next%similarShare == 0 && original.Faults.HasFaults() {
+		variant = original.Similar(reseeded.plan.Seed)
+		next.number = reseeded.plan.Seed
+		next.plan.Seed = s.Plan.Seed
+	}
 	next.faults = variant.Faults
 	next.plan.TimeLimit = variant.TimeLimit
 	if next.options().Validate(next.plan) != nil {

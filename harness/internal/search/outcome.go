@@ -32,6 +32,7 @@ type test struct {
 	plan   harness.Plan
 	faults schedule.Schedule
 	role   role
+	number uint64 // replaces the seed in its name, if other tests have the same seed
 }
 
 // outcome is a test that has run.
@@ -64,7 +65,7 @@ func (t *test) options() harness.RunOptions {
 // run runs a test. A violation counts even if its verdict could not be saved, which a note of [search.keep] then says.
 func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	// With a name of its own, a report does not take other tests for earlier runs of the same one.
-	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
+	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, cmp.Or(t.number, t.plan.Seed))
 	t.plan.IgnoreIndexes = t.plan.IgnoreIndexes || s.ignoresIndexes.Load()
 	o = &outcome{test: t}
 	began := time.Now()

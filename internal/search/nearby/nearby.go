@@ -1,8 +1,8 @@
 // Package nearby draws variants of a test that has found a bug.
 //
-// A seed gives the same history only with the same build of Capsize, and a shrunk test has just enough time for that
-// one history. So another build needs many attempts, and more room. A variant has the same faults in the same order,
-// but other seeds and other times between them, and it may repeat them.
+// A seed gives the same history only with the same builds of the system and of Capsize, and a shrunk test has just
+// enough time for that one history. So another build needs many attempts, and more room. A variant has the same faults
+// in the same order, but other seeds and other times between them, and it may repeat them.
 package nearby
 
 import (
@@ -30,6 +30,8 @@ const (
 	maxLength = 30 * time.Second
 	// A script takes its unit of time from a measurement, which had about this error.
 	minElectionFactor, maxElectionFactor = 0.8, 1.5
+	// The times of a similar variant differ by at most a share between these.
+	minDeviation, maxDeviation = 0.01, 0.5
 )
 
 // Variant returns the variant of a seed. It does not change the test.
@@ -40,26 +42,50 @@ func (t Test) Variant(seed uint64) Test {
 		return t
 	}
 	if t.Faults.Script != nil {
-		script := *t.Faults.Script
-		script.Election = scale(script.Election, between(random, minElectionFactor, maxElectionFactor))
-		t.Faults.Script = &script
-		return t
+		return t.withOtherElection(random)
 	}
 	rounds := 1
 	if !t.hasOvertime() && !slices.ContainsFunc(t.Faults.Steps, hasLastingEffect) {
 		rounds += random.IntN(maxRounds)
 	}
-	variant := Test{Faults: t.Faults}
-	variant.Faults.Steps = nil
-	variant.Faults.Coverage = nil
-	variant.TimeLimit = 0
+	variant := t.withoutSteps()
 	for range rounds {
-		variant.addRound(t, random)
+		variant.TimeLimit += margin(t, random)
+		variant.addRound(t, func() float64 { return between(random, minFactor, maxFactor) })
+		variant.addLastMargin(t, random)
 		if variant.TimeLimit+t.TimeLimit > maxLength {
 			break
 		}
 	}
 	return variant
+}
+
+// Similar returns a variant for the original seed of the test, whose times differ only a little. After a small edit of
+// the system, that seed still chooses the same nodes, operations and timeouts, which a rare bug may all need.
+func (t Test) Similar(seed uint64) Test {
+	random := rand.New(rand.NewPCG(seed, 0))
+	if t.Faults.Script != nil {
+		return t.withOtherElection(random)
+	}
+	most := 1 + between(random, minDeviation, maxDeviation)
+	variant := t.withoutSteps()
+	variant.addRound(t, func() float64 { return between(random, 1/most, most) })
+	variant.addLastMargin(t, random)
+	return variant
+}
+
+func (t Test) withOtherElection(random *rand.Rand) Test {
+	script := *t.Faults.Script
+	script.Election = scale(script.Election, between(random, minElectionFactor, maxElectionFactor))
+	t.Faults.Script = &script
+	return t
+}
+
+func (t Test) withoutSteps() Test {
+	t.Faults.Steps = nil
+	t.Faults.Coverage = nil
+	t.TimeLimit = 0
+	return t
 }
 
 // hasOvertime reports whether a step outlasts the time limit. It does so to show that a quorum is stuck, for which the
@@ -72,18 +98,18 @@ func endOf(step schedule.Step) time.Duration { return step.At + step.Duration }
 
 // addRound appends the steps of a test. Each time between two of their beginnings and ends gets a factor of its own, so
 // the steps keep their order, and the same ones overlap. The times after the time limit stay as long as they are.
-func (t *Test) addRound(original Test, random *rand.Rand) {
+func (t *Test) addRound(original Test, factor func() float64) {
 	moved := map[time.Duration]time.Duration{original.TimeLimit: 0}
 	for _, step := range original.Faults.Steps {
 		moved[step.At] = 0
 		moved[endOf(step)] = 0
 	}
 	var previous time.Duration
-	now := t.TimeLimit + margin(original, random)
+	now := t.TimeLimit
 	for _, at := range slices.Sorted(maps.Keys(moved)) {
 		gap := at - previous
 		if at <= original.TimeLimit {
-			gap = scale(gap, between(random, minFactor, maxFactor))
+			gap = scale(gap, factor())
 		}
 		now += gap
 		moved[at] = now
@@ -98,6 +124,9 @@ func (t *Test) addRound(original Test, random *rand.Rand) {
 		t.Faults.Steps = append(t.Faults.Steps, step)
 	}
 	t.TimeLimit = moved[original.TimeLimit]
+}
+
+func (t *Test) addLastMargin(original Test, random *rand.Rand) {
 	if !original.hasOvertime() {
 		t.TimeLimit += margin(original, random)
 	}

@@ -100,3 +100,21 @@ func TestAScriptKeepsItsRuleAndItsTimeLimit(t *testing.T) {
 		t.Errorf("%s has become %v", original.Faults.Script.Election, elections)
 	}
 }
+
+func TestASimilarVariantKeepsTheSeedAndMovesEachStepOnlyALittle(t *testing.T) {
+	original := Test{TimeLimit: 9 * time.Second, Faults: schedule.Schedule{
+		Seed: 7, Steps: []schedule.Step{{At: 3 * time.Second, Duration: time.Second, Fault: "pause"}},
+	}}
+	times := make(map[time.Duration]bool)
+	for seed := range uint64(100) {
+		faults := original.Similar(seed).Faults
+		at := faults.Steps[0].At
+		if faults.Seed != 7 || len(faults.Steps) != 1 || at < 2*time.Second || at > 4500*time.Millisecond {
+			t.Fatalf("seed %d: %+v", seed, faults)
+		}
+		times[at] = true
+	}
+	if len(times) < 50 {
+		t.Errorf("only %d variants differ", len(times))
+	}
+}

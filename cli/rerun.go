@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// rerun is a command that may repeat a failed run. After any edit of the system the seed gives another history, which
+// can miss the bug, so a repetition that passes is followed by variants.
+type rerun struct {
+	cmd    *cobra.Command
+	plan   harness.Plan
+	failed rundir.Directory // empty if the command does not repeat a failure
+}
+
+// fixKeys are the keys by which a user tries a fix, or stores its results. Any other flag asks for another test.
+var fixKeys = slices.Concat(machineKeys, plankey.Names(
+	plankey.System, plankey.SystemFile, plankey.SystemVersion, plankey.NodeBinary, plankey.NodeArgs, plankey.NodeEnv,
+	plankey.Settings, plankey.Image, plankey.Known, plankey.Runs, plankey.Name))
+
+// newRerun must be called before the plan runs, because that moves the link runs/latest.
+func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
+	r := rerun{cmd: cmd, plan: plan}
+	config, err := filepath.EvalSymlinks(cmd.Flag("config").Value.String())
+	dir := rundir.Directory(filepath.Dir(config))
+	if err != nil || config != dir.Plan() {
+		return r
+	}
+	judgement, err := rundir.LoadJudgement(dir)
+	if err == nil && judgement.Status == harness.StatusInvalid {
+		r.failed = dir
+	}
+	return r
+}
+
+// changedKey returns a key by which a flag or a variable changes the test; "" if there is none.
+func (r rerun) changedKey() string {
+	for _, key := range plankey.All {
+		isSet := r.cmd.Flags().Changed(key.Name) || os.Getenv(variableOf(key.Name)) != ""
+		if isSet && !slices.Contains(fixKeys, key.Name) {
+			return key.Name
+		}
+	}
+	return ""
+}
+
+// confirm returns the result of the command, given that of the repetition. If a variant fails, it is that variant's.
+func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harness.Judgement, *reports.Run, error) {
+	ctx := r.cmd.Context()
+	hasFailed := judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed
+	if r.failed == "" || hasFailed || ctx.Err() != nil {
+		return judgement, report, nil
+	}
+	if key := r.changedKey(); key != "" {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "note: no variants of the failed test follow, because you have set %s, so this "+
+			"run does not show that the bug is gone\n", key)
+		return judgement, report, nil
+	}
+	wanted := variantsOf(&r.plan, maxVariantsTime)
+	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. A wrong fix could pass it, so up to %d variants with other seeds and times "+
+		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.count, r.plan.Seed)
+	options := hunt.Exploration{
+		Plan: r.plan, IsSet: func(string) bool { return true }, Near: true, Tests: wanted.count, Budget: wanted.budget,
+	}
+	setProgress(r.cmd, &options)
+	search, err := hunt.Explore(ctx, options)
+	if err != nil {
+		return nil, nil, fmt.Errorf("run variants of the test: %w", err)
+	}
+	if len(search.Failures) > 0 {
+		report = search.Failures[0].Run
+		judgement, err = rundir.LoadJudgement(rundir.Directory(report.Dir))
+		return judgement, report, err
+	}
+	rundir.LinkLatest(r.plan.Runs, report.Dir)
+	counted := tallyOfVariants(search)
+	verdict := counted.Verdict()
+	fmt.Fprintf(r.cmd.ErrOrStderr(), "variants: %s%s\n", verdict.Reason, wanted.shortfall(search))
+	if judgement.Status.Worse(verdict.Status) != judgement.Status {
+		overrule(judgement, report, verdict)
+	}
+	return judgement, report, nil
+}
+
+// compare says how the history of a repetition relates to that of the failure.
+func (r rerun) compare(report *reports.Run) string {
+	if r.plan.Cluster != virtual.Cluster {
+		return "This run did not fail, but real processes never repeat the history of the failure"
+	}
+	failure, err := histories.ReadFile(r.failed.History())
+	switch {
+	case err != nil:
+		return "This run did not fail, and the history of the failure cannot be read for a comparison"
+	case slices.Equal(replay.RecordOf(failure.Events), replay.RecordOf(report.History)):
+		return "This run did not fail, although its clients had the history of the failure"
+	}
+	return "This run did not fail, but it no longer has the history of the failure"
+}
+
+// overrule makes the verdict of the variants the one that is shown. The run directory keeps its own.
+func overrule(judgement *harness.Judgement, report *reports.Run, verdict tally.Verdict) {
+	judgement.Status = verdict.Status
+	judgement.Verdict = verdict.Status.String()
+	judgement.Title = "The variants do not show that the bug is gone"
+	judgement.Headline = verdict.Reason
+	report.Verdict = judgement.Verdict
+	report.Title = judgement.Title
+	report.Headline = judgement.Headline
+}

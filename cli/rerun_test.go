@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestOnlyTheUnchangedTestOfAFailureGetsVariants(t *testing.T) {
+	for _, c := range []struct {
+		earlier harness.Status
+		flags   string
+		want    bool
+	}{
+		{harness.StatusInvalid, "", true},
+		{harness.StatusInvalid, "--system-version=. --settings=sync=true --runs=other --json", true},
+		{harness.StatusInvalid, "--seed=7", false},
+		{harness.StatusInvalid, "--cluster=local", false},
+		{harness.StatusValid, "", false},
+	} {
+		dir := rundir.Directory(t.TempDir())
+		cmd := newRun(new(harness.Status))
+		err := errors.Join(
+			os.WriteFile(dir.Plan(), nil, 0o644),
+			rundir.WriteJSON(dir.Verdict(), harness.Judgement{Status: c.earlier, Verdict: c.earlier.String()}),
+			cmd.ParseFlags(append(strings.Fields(c.flags), "--config", dir.Plan())),
+		)
+		again := newRerun(cmd, harness.Plan{})
+		if got := again.failed != "" && again.changedKey() == ""; err != nil || got != c.want {
+			t.Errorf("%+v: %t, %v", c, got, err)
+		}
+	}
+}
+
+func TestVariantsPassOnlyIfSomeWereDecidedAndNoneWasLost(t *testing.T) {
+	for want, search := range map[harness.Status]*reports.Exploration{
+		harness.StatusValid:   {Tests: 100, Decided: 30},
+		harness.StatusUnknown: {Tests: 100},
+		harness.StatusFailed:  {Tests: 100, Decided: 99, Failed: 1},
+		harness.StatusInvalid: {Tests: 100, Decided: 1, Failures: []reports.Failure{{Tests: 1}}},
+	} {
+		counted := tallyOfVariants(search)
+		if got := counted.Verdict(); got.Status != want {
+			t.Errorf("%+v, want %s", got, want)
+		}
+	}
+}
+
+func TestAResultSaysIfTheTimeWasTooShortForItsVariants(t *testing.T) {
+	wanted := variantsOf(&harness.Plan{Cluster: "virtual"}, -time.Minute) // earlier tests have used all the time
+	for tests, want := range map[int]string{virtualVariants: "", 40: "; 15s were too short for all 300"} {
+		if got := wanted.shortfall(&reports.Exploration{Tests: tests, Spent: 16 * time.Second}); got != want {
+			t.Errorf("%d variants: %q, want %q", tests, got, want)
+		}
+	}
+}
