@@ -33,8 +33,8 @@ func newRegress(status *harness.Status) *cobra.Command {
 the root of your repository. It has relative paths and no secrets, so commit it.
 Without --save, run these tests on the checkout that they are in. Each must be
 valid. Any edit gives the seed of a test another history, so a test that passes
-is followed by many variants with other seeds and times. The tests share about
-ten minutes for them, unless --explore sets the time for each test.
+is followed by many variants with other seeds and times. All tests together get
+about 20 minutes at most, unless --explore sets the time for each test.
 
 If there is no such directory, test Capsize itself: run released systems with
 known bugs until a checker detects each bug, and then a control without the bug,

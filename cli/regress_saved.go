@@ -69,7 +69,8 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	*status = harness.StatusValid
 	deadline := time.Now().Add(savedTestsTime)
 	for i, test := range tests {
-		share := time.Until(deadline) / time.Duration(len(tests)-i)
+		// Equal shares would cut off the variants of a long test, although most tests need little of theirs.
+		share := time.Until(deadline) - time.Duration(len(tests)-i-1)*minVariantsTime
 		verdict, result := judgeSavedTest(cmd, test, flags, share)
 		*status = status.Worse(verdict)
 		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, result.Result, result.Reason)

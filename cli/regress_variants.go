@@ -20,7 +20,7 @@ import (
 
 const (
 	// savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request.
-	savedTestsTime = 10 * time.Minute
+	savedTestsTime = 20 * time.Minute
 	// untimedVariants is the number for a search that only --explore ends.
 	untimedVariants = 1_000_000
 )

@@ -86,8 +86,8 @@ func edit(t *testing.T, dir, file, old, replacement string) {
 	write(t, path, strings.Replace(text, old, replacement, 1))
 }
 
-// saveAgain finds the bug of a test that a release has saved, and saves that failure in the corpus "present". It returns
-// the plan of the failed run.
+// saveAgain finds the bug of a test that a release has saved, and saves that failure in the corpus "present". It
+// returns the plan of the failed run.
 func saveAgain(t *testing.T, dir, release, name string) string {
 	t.Helper()
 	regressIn(t, dir, "invalid", "--corpus", release, name)
