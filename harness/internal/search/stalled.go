@@ -100,8 +100,7 @@ func (s *search) reportStuck(o *outcome) {
 	if rule := o.rule(); rule != "" {
 		name = "the test of " + rule
 	}
-	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: checker rerun %s", name, inSeconds(o.took),
-		o.run.Dir)
+	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.took), o.run.Command)
 	s.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
 	s.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended, and may have met a bug")
 	s.tally.Add(tally.Undecided, 1)

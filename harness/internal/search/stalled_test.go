@@ -81,8 +81,10 @@ func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 		last := ran(t, "")
 		last.interrupted = true
 		last.stuck = stuck
+		const command = "checker run --config last.yaml"
+		last.run.Command = command
 		s.record(last)
-		isNamed := strings.Contains(strings.Join(s.tally.Warnings(), ""), last.run.Dir)
+		isNamed := strings.Contains(strings.Join(s.tally.Warnings(), ""), command)
 		if got := s.tally.Verdict(); got.Status != want || isNamed != stuck {
 			t.Errorf("stuck is %t: %v, with the warnings %q", stuck, got, s.tally.Warnings())
 		}
