@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
@@ -52,7 +53,7 @@ type File struct {
 
 	file    *tracefile.Text
 	size    int64
-	clock   clock
+	clock   logtime.Clock
 	silent  bool  // its lines have no timestamps
 	counted int64 // bytes
 	lines   int   // that end in them
@@ -64,7 +65,7 @@ func Open(path string, began, ended time.Time) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log or trace: %w", err)
 	}
-	f := &File{file: file, size: file.Size(), clock: clock{began: began}}
+	f := &File{file: file, size: file.Size(), clock: logtime.Clock{Began: began}}
 	f.learnZone(ended)
 	return f, nil
 }
@@ -75,9 +76,9 @@ func (f *File) Close() error { return f.file.Close() }
 // learnZone sets the time zone of lines that name none: the one in which the first line is within the run.
 func (f *File) learnZone(ended time.Time) {
 	for line := range f.from(0, maxGap) {
-		if at, zoned, ok := f.clock.read(line.text); ok {
+		if at, zoned, ok := f.clock.Read(line.text); ok {
 			if !zoned {
-				f.clock.zone = zoneOf(at, f.clock.began, ended)
+				f.clock.Zone = logtime.ZoneOf(at, f.clock.Began, ended)
 			}
 			return
 		}
@@ -113,7 +114,7 @@ func (f *File) Around(from, to time.Duration) Part {
 		if line.at >= end {
 			break
 		}
-		now, timed := f.clock.since(line.text)
+		now, timed := f.clock.Since(line.text)
 		if timed {
 			at = now
 		}
@@ -172,7 +173,7 @@ func (f *File) before(place, room int64) []Line {
 		if line.at >= place {
 			break
 		}
-		now, timed := f.clock.since(line.text)
+		now, timed := f.clock.Since(line.text)
 		if timed {
 			at = now
 		}
@@ -195,7 +196,7 @@ func (f *File) find(from time.Duration) int64 {
 		next := middle
 		for line := range f.from(middle, min(maxGap, high-middle)) {
 			next = line.end
-			if at, timed := f.clock.since(line.text); timed {
+			if at, timed := f.clock.Since(line.text); timed {
 				earlier = at < from
 				break
 			}
@@ -207,7 +208,7 @@ func (f *File) find(from time.Duration) int64 {
 		}
 	}
 	for line := range f.from(low, maxGap) {
-		if at, timed := f.clock.since(line.text); timed && at >= from {
+		if at, timed := f.clock.Since(line.text); timed && at >= from {
 			return line.at
 		}
 		low = line.end
@@ -297,4 +298,10 @@ func (f *File) from(place, most int64) func(yield func(span) bool) {
 			yield(newSpan(begin, f.size, text))
 		}
 	}
+}
+
+// Stamp returns the timestamp of a line of a log, and whether the line names its zone; the default is UTC. Year and day
+// default to those of the run, which began at began.
+func Stamp(line string, began time.Time) (at time.Time, zoned, ok bool) {
+	return (&logtime.Clock{Began: began}).Read([]byte(line))
 }

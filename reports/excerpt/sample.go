@@ -50,7 +50,7 @@ func (f *File) Milestones(around time.Duration, most int) (lines []Line, whole b
 	}
 	for line := range f.from(start, room) {
 		if milestone.Match(line.text) {
-			at, timed := f.clock.since(line.text)
+			at, timed := f.clock.Since(line.text)
 			if step, ok := stepOf(Line{Text: string(line.text)}); ok && timed && step.isOf(f.Group) {
 				lines = append(lines, Line{At: at, Timed: true, Number: number, Text: inGroup(step.Event.Group) + step.Text})
 			}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/logtime"
 )
 
 // escapes matches the sequences by which programs colour their output on a terminal, or erase its lines.
@@ -27,8 +28,8 @@ func Untimed(text string) string {
 	if strings.HasPrefix(text, "{") {
 		return ofJSON(text)
 	}
-	for _, stamp := range stamps {
-		if place := stamp.FindStringIndex(text[:min(len(text), maxHead)]); place != nil && place[0] <= 1 {
+	for _, stamp := range logtime.Formats {
+		if place := stamp.FindStringIndex(text[:min(len(text), logtime.MaxHead)]); place != nil && place[0] <= 1 {
 			return strings.TrimLeft(text[place[1]:], " \t]|:-")
 		}
 	}
@@ -48,7 +49,7 @@ func ofJSON(text string) string {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if key.MatchString(`"` + name + `":`) { // the time
+		if logtime.Key.MatchString(`"` + name + `":`) { // the time
 			continue
 		}
 		value, err := json.Marshal(fields[name])

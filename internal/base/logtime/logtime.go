@@ -1,4 +1,5 @@
-package excerpt
+// Package logtime reads the timestamps at the beginning of log lines, in the formats of the common loggers.
+package logtime
 
 import (
 	"bytes"
@@ -9,34 +10,28 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-// clock reads the timestamps of lines. Zone, year and day default to those of the run.
-type clock struct {
-	began time.Time
-	zone  time.Duration // of times that name none, east of UTC
+// Clock reads the timestamps of lines. Zone, year and day default to those of the run.
+type Clock struct {
+	Began time.Time
+	Zone  time.Duration // of times that name none, east of UTC
 }
 
-// since returns when a line was written, since the run began.
-func (c *clock) since(line []byte) (at time.Duration, ok bool) {
-	t, zoned, ok := c.read(line)
+// Since returns when a line was written, since the run began.
+func (c *Clock) Since(line []byte) (at time.Duration, ok bool) {
+	t, zoned, ok := c.Read(line)
 	if !ok {
 		return 0, false
 	}
 	if !zoned {
-		t = t.Add(-c.zone)
+		t = t.Add(-c.Zone)
 	}
-	return t.Sub(c.began), true
-}
-
-// Stamp returns the timestamp of a line of a log, and whether the line names its zone; the default is UTC. Year and day
-// default to those of the run, which began at began.
-func Stamp(line string, began time.Time) (at time.Time, zoned, ok bool) {
-	return (&clock{began: began}).read([]byte(line))
+	return t.Sub(c.Began), true
 }
 
 const months = `(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
 
-// The formats of timestamps, with named groups.
-var stamps = []*lazy.Regexp{
+// Formats are those of timestamps, with named groups.
+var Formats = []*lazy.Regexp{
 	// RFC 3339, Go's log, log4j, zap, logrus, TiKV: 2026-12-17T18:34:53.115Z, 2026/12/17 18:34:53.115488, 2026-12-17
 	// 18:34:53,115
 	lazy.Compile(`(?P<year>\d{4})[-/](?P<month>\d{2})[-/](?P<day>\d{2})[T _](?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?(?: ?(?P<zone>Z|[+-]\d{2}:?\d{2}))?`),
@@ -53,18 +48,19 @@ var stamps = []*lazy.Regexp{
 }
 
 var (
-	key = lazy.Compile(`"(?:ts|time|timestamp|@timestamp|t)"\s*:\s*"?`) // of a JSON line
+	// Key precedes the timestamp of a JSON line.
+	Key = lazy.Compile(`"(?:ts|time|timestamp|@timestamp|t)"\s*:\s*"?`)
 	// A number of seconds, or of milli-, micro- or nanoseconds, since 1970.
 	epoch = lazy.Compile(`^(\d{9,19})(?:\.(\d{1,9}))?`)
 )
 
-// maxHead is the latest column at which a timestamp of the line begins. Later ones belong to its message.
-const maxHead = 80
+// MaxHead is the latest column at which a timestamp of the line begins. Later ones belong to its message.
+const MaxHead = 80
 
-// read returns the timestamp of a line, and whether the line names its zone; the default is UTC.
-func (c *clock) read(line []byte) (at time.Time, zoned, ok bool) {
+// Read returns the timestamp of a line, and whether the line names its zone; the default is UTC.
+func (c *Clock) Read(line []byte) (at time.Time, zoned, ok bool) {
 	if bytes.HasPrefix(line, []byte("{")) {
-		place := key.FindIndex(line)
+		place := Key.FindIndex(line)
 		if place == nil {
 			return at, false, false
 		}
@@ -73,8 +69,8 @@ func (c *clock) read(line []byte) (at time.Time, zoned, ok bool) {
 			return sinceEpoch(number), true, true
 		}
 	}
-	line = line[:min(len(line), maxHead)]
-	for _, stamp := range stamps {
+	line = line[:min(len(line), MaxHead)]
+	for _, stamp := range Formats {
 		if found := stamp.FindSubmatch(line); found != nil {
 			return c.date(stamp.SubexpNames(), found)
 		}
@@ -101,8 +97,8 @@ func fraction(digits []byte) time.Duration {
 }
 
 // date returns the time of a pattern's groups.
-func (c *clock) date(names []string, found [][]byte) (at time.Time, zoned, ok bool) {
-	began := c.began.UTC()
+func (c *Clock) date(names []string, found [][]byte) (at time.Time, zoned, ok bool) {
+	began := c.Began.UTC()
 	n := map[string]int{"year": began.Year(), "month": int(began.Month()), "day": began.Day()}
 	var rest time.Duration
 	for i, name := range names {
@@ -135,14 +131,14 @@ func (c *clock) date(names []string, found [][]byte) (at time.Time, zoned, ok bo
 }
 
 // nearest chooses the year, or the day, of a time without one, so that it is nearest to the beginning of the run.
-func (c *clock) nearest(at time.Time, dayless bool) time.Time {
+func (c *Clock) nearest(at time.Time, dayless bool) time.Time {
 	best := at
 	for _, by := range []int{-1, 1} {
 		other := at.AddDate(by, 0, 0)
 		if dayless {
 			other = at.AddDate(0, 0, by)
 		}
-		if other.Sub(c.began).Abs() < best.Sub(c.began).Abs() {
+		if other.Sub(c.Began).Abs() < best.Sub(c.Began).Abs() {
 			best = other
 		}
 	}
@@ -160,9 +156,9 @@ func offset(zone string) time.Duration {
 	return 0
 }
 
-// zoneOf returns the offset from UTC at which a time is within the run. Zones are multiples of a quarter of an hour; of
+// ZoneOf returns the offset from UTC at which a time is within the run. Zones are multiples of a quarter of an hour; of
 // several that fit, it returns the one nearest to UTC.
-func zoneOf(at, began, ended time.Time) time.Duration {
+func ZoneOf(at, began, ended time.Time) time.Duration {
 	const quarter, slack = 15 * time.Minute, 5 * time.Minute // a node logs before the clients begin
 	for n := range time.Duration(14*4 + 1) {
 		for _, zone := range []time.Duration{n * quarter, -n * quarter} {
