@@ -3,6 +3,8 @@ package libraries
 import (
 	"regexp"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/edit"
 )
 
 const etcdRaft = "go.etcd.io/raft/v3"
@@ -13,19 +15,19 @@ var (
 	etcdRaft36 = library{etcdRaft, regexp.MustCompile(`^v3\.6\.`), etcdRaftEdits, nil, withoutGetters(etcdRaftSource)}
 )
 
-var etcdRaftEdits = []edit{
-	after("raft.go", "type raft struct {", "capsize *capsizeMember; capsizeCandidate capsizePosition;"),
-	after("rawnode.go", "r := newRaft(config)", "; r.capsizeStarted(config.Storage)"),
-	before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
-	before("raft.go", "traceBecomeLeader(r)", "r.capsizeElected()"),
-	before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted(r.raftLog.committed)"),
-	before("raft.go", "traceConfChangeEvent(cfg, r)", "r.capsizeSwitches(cfg)"),
-	after("raft.go", "func (r *raft) campaign(t CampaignType) {", "r.capsizeCampaigns(t);"),
-	before("raft.go", "r.raftLog.restore(s)", "defer r.capsizeRestores(s)()"),
-	replace("raft.go", "traceReplicate(r, ", "r.capsizeAppended("),
-	replace("raft.go", "traceSendMessage(r, ", "r.capsizeQueued("),
-	replace("raft.go", "traceReceiveMessage(r, ", "r.capsizeReceived("),
-	before("rawnode.go", "traceReady(rn.raft)", "rn.raft.capsizeApplied(rd)"),
+var etcdRaftEdits = []edit.Edit{
+	edit.After("raft.go", "type raft struct {", "capsize *capsizeMember; capsizeCandidate capsizePosition;"),
+	edit.After("rawnode.go", "r := newRaft(config)", "; r.capsizeStarted(config.Storage)"),
+	edit.Before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
+	edit.Before("raft.go", "traceBecomeLeader(r)", "r.capsizeElected()"),
+	edit.Before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted(r.raftLog.committed)"),
+	edit.Before("raft.go", "traceConfChangeEvent(cfg, r)", "r.capsizeSwitches(cfg)"),
+	edit.After("raft.go", "func (r *raft) campaign(t CampaignType) {", "r.capsizeCampaigns(t);"),
+	edit.Before("raft.go", "r.raftLog.restore(s)", "defer r.capsizeRestores(s)()"),
+	edit.Replace("raft.go", "traceReplicate(r, ", "r.capsizeAppended("),
+	edit.Replace("raft.go", "traceSendMessage(r, ", "r.capsizeQueued("),
+	edit.Replace("raft.go", "traceReceiveMessage(r, ", "r.capsizeReceived("),
+	edit.Before("rawnode.go", "traceReady(rn.raft)", "rn.raft.capsizeApplied(rd)"),
 }
 
 // withoutGetters adapts the hooks to v3.6, whose messages have only fields, and whose entries and snapshots are

@@ -4,6 +4,7 @@ import (
 	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/edit"
 )
 
 const hashicorpRaft = "github.com/hashicorp/raft"
@@ -13,42 +14,43 @@ var hashicorp = library{
 	hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashicorpEdits, hashicorpExtras, hashicorpSource,
 }
 
-var hashicorpEdits = []edit{
-	after("api.go", "type Raft struct {", "capsize *capsizeMember; capsizeServers []Server; capsizeDecides bool;"),
+var hashicorpEdits = []edit.Edit{
+	edit.After("api.go", "type Raft struct {", "capsize *capsizeMember; capsizeServers []Server; capsizeDecides bool;"),
 	// Tools make a Raft that never runs.
-	after("raft.go", "func (r *Raft) run() {", "r.capsizeStarted(); defer r.capsize.Stopped();"),
-	before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)"),
+	edit.After("raft.go", "func (r *Raft) run() {", "r.capsizeStarted(); defer r.capsize.Stopped();"),
+	edit.Before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)"),
 	// A heartbeat can raise the current term at any time, so the term of the election is that of the last vote.
-	before("raft.go", "r.setState(Leader)", "r.capsizeElected(vote.Term)"),
-	before("raft.go", "if err := r.logs.StoreLogs(logs);", "r.capsizeAppended(logs)"),
-	before("raft.go", "r.leaderState.commitment.match(r.localID, lastIndex)", "r.capsizeStored(lastIndex, term)"),
-	before("raft.go", "r.setCommitIndex(commitIndex)", "r.capsizeCommitted(commitIndex)"),
-	before("raft.go", "if err := r.logs.DeleteRange(entry.Index,", "r.capsizeAdopts(entry.Index, entry.Term)"),
-	before("raft.go", "sink, err := r.snapshots.Create(version, req.LastLogIndex,",
+	edit.Before("raft.go", "r.setState(Leader)", "r.capsizeElected(vote.Term)"),
+	edit.Before("raft.go", "if err := r.logs.StoreLogs(logs);", "r.capsizeAppended(logs)"),
+	edit.Before("raft.go", "r.leaderState.commitment.match(r.localID, lastIndex)", "r.capsizeStored(lastIndex, term)"),
+	edit.Before("raft.go", "r.setCommitIndex(commitIndex)", "r.capsizeCommitted(commitIndex)"),
+	edit.Before("raft.go", "if err := r.logs.DeleteRange(entry.Index,", "r.capsizeAdopts(entry.Index, entry.Term)"),
+	edit.Before("raft.go", "sink, err := r.snapshots.Create(version, req.LastLogIndex,",
 		"r.capsizeAdopts(req.LastLogIndex, req.LastLogTerm)"),
-	before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)").
-		in("appendEntries", "requestVote", "installSnapshot"),
-	after("raft.go", "func (r *Raft) prepareLog(l *Log, future *logFuture) *commitTuple {", "r.capsizeApplied(l);"),
+	edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)").
+		In("appendEntries", "requestVote", "installSnapshot"),
+	edit.After("raft.go", "func (r *Raft) prepareLog(l *Log, future *logFuture) *commitTuple {", "r.capsizeApplied(l);"),
 }
 
 var hashicorpExtras = []extra{
-	{invariants.Membership, []edit{
+	{invariants.Membership, []edit.Edit{
 		// A server campaigns whenever a leader asks it to, by design, so only its own decisions are recorded.
-		after("raft.go", "func (r *Raft) runFollower() {", "r.capsizeDecides = true;"),
-		after("raft.go", "func (r *Raft) timeoutNow(rpc RPC, req *TimeoutNowRequest) {", "r.capsizeDecides = false;"),
-		after("raft.go", "func (r *Raft) runCandidate() {", "r.capsizeCampaigns();"),
+		edit.After("raft.go", "func (r *Raft) runFollower() {", "r.capsizeDecides = true;"),
+		edit.After("raft.go", "func (r *Raft) timeoutNow(rpc RPC, req *TimeoutNowRequest) {", "r.capsizeDecides = false;"),
+		edit.After("raft.go", "func (r *Raft) runCandidate() {", "r.capsizeCampaigns();"),
 	}},
-	{invariants.ReplicationView, []edit{
-		after("commitment.go", "type commitment struct {", "capsize *capsizeLeadership;"),
-		before("raft.go", "r.leaderState.inflight = list.New()", "r.leaderState.commitment.capsize = r.capsize.Leadership()"),
-		before("commitment.go", "c.recalculate()", "capsizeMatched(c.capsize, c.matchIndexes)"),
+	{invariants.ReplicationView, []edit.Edit{
+		edit.After("commitment.go", "type commitment struct {", "capsize *capsizeLeadership;"),
+		edit.Before("raft.go", "r.leaderState.inflight = list.New()",
+			"r.leaderState.commitment.capsize = r.capsize.Leadership()"),
+		edit.Before("commitment.go", "c.recalculate()", "capsizeMatched(c.capsize, c.matchIndexes)"),
 	}},
-	{invariants.Snapshots, []edit{
-		requires("snapshot.go", "r.snapshots.Create(version, snapReq.index, snapReq.term, committed,"),
-		before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)",
+	{invariants.Snapshots, []edit.Edit{
+		edit.Requires("snapshot.go", "r.snapshots.Create(version, snapReq.index, snapReq.term, committed,"),
+		edit.Before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)",
 			"r.capsizeTook(snapReq.index, snapReq.term, committed)"),
-		before("snapshot.go", "if err := r.logs.DeleteRange(minLog, maxLog);", "r.capsizeCompacts(maxLog)"),
-		before("raft.go", "r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)", "r.capsizeInstalls(req)"),
+		edit.Before("snapshot.go", "if err := r.logs.DeleteRange(minLog, maxLog);", "r.capsizeCompacts(maxLog)"),
+		edit.Before("raft.go", "r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)", "r.capsizeInstalls(req)"),
 	}},
 }
 

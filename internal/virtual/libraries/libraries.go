@@ -7,7 +7,6 @@ package libraries
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -18,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/edit"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -25,7 +25,7 @@ import (
 type library struct {
 	importPath string
 	versions   *regexp.Regexp
-	edits      []edit
+	edits      []edit.Edit
 	extras     []extra
 	source     string // of the file that is added
 }
@@ -33,41 +33,7 @@ type library struct {
 // extra has edits that only one invariant needs, so that the other hooks remain if a working copy lacks their places.
 type extra struct {
 	serves invariants.Invariant
-	edits  []edit
-}
-
-// edit replaces each occurrence of a text in a file.
-type edit struct {
-	file, old, new string
-	// methods must each have the text, because a hook that sees only some events of a kind would cause false alarms.
-	methods []string
-}
-
-func replace(file, old, code string) edit   { return edit{file: file, old: old, new: code} }
-func before(file, anchor, code string) edit { return replace(file, anchor, code+"; "+anchor) }
-func after(file, anchor, code string) edit  { return replace(file, anchor, anchor+" "+code) }
-
-// requires changes nothing. Its text has the variables that the code of another edit uses.
-func requires(file, text string) edit { return replace(file, text, text) }
-
-func (e edit) in(methods ...string) edit {
-	e.methods = methods
-	return e
-}
-
-// check returns an error unless the source of a file has the places for the edit.
-func (e edit) check(source string) error {
-	if !strings.Contains(source, e.old) {
-		return fmt.Errorf("its file %s lacks the text %q, at which Capsize adds a hook", e.file, e.old)
-	}
-	for _, method := range e.methods {
-		_, rest, _ := strings.Cut(source, ") "+method+"(")
-		body, _, _ := strings.Cut(rest, "\n}")
-		if !strings.Contains(body, e.old) {
-			return fmt.Errorf("its method %s in %s lacks the text %q, at which Capsize adds a hook", method, e.file, e.old)
-		}
-	}
-	return nil
+	edits  []edit.Edit
 }
 
 // Unobserved returns the note about a library without hooks, which names the checks that are lost.
@@ -130,7 +96,7 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 	if err != nil {
 		return nil, nil, fmt.Errorf("look for Raft libraries: %w", err)
 	}
-	originals := make(map[string][]byte) // by path; nil for an added file
+	files := make(edit.Files)
 	for _, l := range copies {
 		version, linked := versionOf(l.importPath)
 		if !linked {
@@ -138,21 +104,14 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 		}
 		edited, misfits := l.editedFiles(dir, version)
 		notes = append(notes, misfits...)
-		for path, text := range edited {
-			originals[path], _ = os.ReadFile(path) // only the added file is missing
-			if err := os.WriteFile(path, text, 0o644); err != nil {
-				return nil, nil, fmt.Errorf("add the hooks to %s: %w", l.importPath, err)
-			}
-		}
+		maps.Copy(files, edited)
 	}
-	if len(originals) == 0 {
-		return notes, nil, nil
-	}
-	return notes, func() error { return restore(originals) }, nil
+	undo, err = files.Write()
+	return notes, undo, err
 }
 
 // editedFiles returns the files of a library with its hooks, by their paths, and a note for the hooks that do not fit.
-func (c foundCopy) editedFiles(dir, version string) (texts map[string][]byte, notes []string) {
+func (c foundCopy) editedFiles(dir, version string) (texts edit.Files, notes []string) {
 	at := slices.IndexFunc(known, func(l library) bool {
 		return l.importPath == c.importPath && l.versions.MatchString(version)
 	})
@@ -163,12 +122,12 @@ func (c foundCopy) editedFiles(dir, version string) (texts map[string][]byte, no
 	}
 	l := known[at]
 	dir = filepath.Join(dir, c.importPath)
-	texts, err := withEdits(map[string][]byte{filepath.Join(dir, hookFile): []byte(l.source)}, dir, l.edits)
+	texts, err := edit.Apply(edit.Files{filepath.Join(dir, hookFile): []byte(l.source)}, dir, l.edits)
 	if err != nil {
 		return nil, []string{Unobserved(c.importPath, err)}
 	}
 	for _, x := range l.extras {
-		more, err := withEdits(texts, dir, x.edits)
+		more, err := edit.Apply(texts, dir, x.edits)
 		if err != nil {
 			notes = append(notes, fmt.Sprintf("The check of %s (%s) is lost in %s, at least in part, because %v",
 				x.serves.Name(), x.serves, c.importPath, err))
@@ -177,33 +136,4 @@ func (c foundCopy) editedFiles(dir, version string) (texts map[string][]byte, no
 		texts = more
 	}
 	return texts, notes
-}
-
-// withEdits returns a copy of some texts with edits. It reads the files that the texts lack from a directory.
-func withEdits(texts map[string][]byte, dir string, edits []edit) (map[string][]byte, error) {
-	texts = maps.Clone(texts)
-	for _, e := range edits {
-		path := filepath.Join(dir, e.file)
-		text, read := texts[path]
-		if !read {
-			text, _ = os.ReadFile(path) // a missing file lacks the text, too
-		}
-		if err := e.check(string(text)); err != nil {
-			return nil, err
-		}
-		texts[path] = []byte(strings.ReplaceAll(string(text), e.old, e.new))
-	}
-	return texts, nil
-}
-
-func restore(originals map[string][]byte) error {
-	var problems []error
-	for path, text := range originals {
-		if text == nil {
-			problems = append(problems, os.Remove(path))
-		} else {
-			problems = append(problems, os.WriteFile(path, text, 0o644))
-		}
-	}
-	return errors.Join(problems...)
 }

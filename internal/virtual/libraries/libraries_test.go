@@ -6,14 +6,16 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/capsize-raft/capsize/internal/base/edit"
 )
 
 func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 	for _, c := range []struct {
 		version string
-		edits   []edit // whose texts the source has
-		renamed string // a method that has another name
-		cause   string // in the note; empty: the library is hooked
+		edits   []edit.Edit // whose texts the source has
+		renamed string      // a method that has another name
+		cause   string      // in the note; empty: the library is hooked
 	}{
 		{"v1.7.3", hashicorpEdits, "", ""},
 		{"v1.3.4", hashicorpEdits, "", "it is v1.3.4"},
@@ -29,12 +31,12 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 		}
 		texts := make(map[string]string)
 		for _, e := range c.edits {
-			texts[e.file] += e.old + "\n"
-			for _, method := range e.methods {
+			texts[e.File] += e.Old + "\n"
+			for _, method := range e.Methods {
 				if method == c.renamed {
 					method = "other"
 				}
-				texts[e.file] += "func (r *Raft) " + method + "() {\r\n" + e.old + "\r\n}\r\n"
+				texts[e.File] += "func (r *Raft) " + method + "() {\r\n" + e.Old + "\r\n}\r\n"
 			}
 		}
 		for name, text := range texts {
