@@ -1,0 +1,58 @@
+// Package baseline decides whether a working copy meets a known bug far more often than its release, in which case the
+// finding is new.
+//
+// That a test fails only with the working copy proves little: any edit changes the order of goroutines, and the test
+// was chosen because it failed. Its variants are not chosen like that, so the decision rests on them.
+package baseline
+
+import (
+	"math"
+
+	"gonum.org/v1/gonum/stat/combin"
+)
+
+// Evidence is what the tests of one known finding have shown.
+type Evidence struct {
+	// Repeated counts the tests of the search that were repeated with the release, and Shared those that failed again.
+	Repeated, Shared int
+	// Variants counts those that ran with both programs. InCopy and InRelease count their failures.
+	Variants, InCopy, InRelease int
+}
+
+const (
+	// farMore is how many times as often the working copy must fail.
+	farMore = 4
+	// A search looks at several entries after each variant, so the level for one look is low. It takes seven failures
+	// in seven variants, or about ten in many.
+	significance = 0.001
+	// variantsPerFailure is how rare a failure of the working copy may be, and still be worth further variants.
+	variantsPerFailure = 10
+	// minOwnFailures is the number of failures that suffices at the end, if all are those of the working copy.
+	minOwnFailures = 5
+)
+
+// IsNew reports whether the working copy fails far more often, beyond chance.
+func (e Evidence) IsNew() bool { return e.InCopy >= farMore*e.InRelease && e.chance() <= significance }
+
+// IsSuspicious reports whether further variants may soon show that the finding is new.
+func (e Evidence) IsSuspicious() bool {
+	isFarMore := e.InCopy+e.Repeated >= farMore*(e.InRelease+e.Shared)
+	return isFarMore && e.Variants < variantsPerFailure*e.InCopy+min(1+e.Repeated, variantsPerFailure)
+}
+
+// IsOnlyInCopy reports whether the finding is new because the release has never failed. It needs fewer variants than
+// [Evidence.IsNew], so ask only once, when the comparison ends.
+func (e Evidence) IsOnlyInCopy() bool { return e.InCopy >= minOwnFailures && e.InRelease+e.Shared == 0 }
+
+// chance returns the probability that the release would have at most its number of the failures if both programs were
+// the same. That is Fisher's exact test.
+func (e Evidence) chance() (sum float64) {
+	failures := e.InCopy + e.InRelease
+	for inRelease := max(0, failures-e.Variants); inRelease <= e.InRelease; inRelease++ {
+		ways := logChoose(e.Variants, inRelease) + logChoose(e.Variants, failures-inRelease)
+		sum += math.Exp(ways - logChoose(2*e.Variants, failures))
+	}
+	return sum
+}
+
+func logChoose(n, k int) float64 { return combin.LogGeneralizedBinomial(float64(n), float64(k)) }

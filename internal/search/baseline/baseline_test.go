@@ -1,0 +1,54 @@
+package baseline
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+// shareOfNew returns how many comparisons call a finding new, if variants fail with two probabilities.
+func shareOfNew(inCopy, inRelease float64) float64 {
+	const comparisons, maxVariants = 2000, 100
+	random := rand.New(rand.NewPCG(1, 0))
+	found := 0
+	for range comparisons {
+		e := Evidence{Repeated: 8}
+		for e.IsSuspicious() && !e.IsNew() && e.Variants < maxVariants {
+			e.Variants++
+			if random.Float64() < inCopy {
+				e.InCopy++
+			}
+			if random.Float64() < inRelease {
+				e.InRelease++
+			}
+		}
+		if e.IsNew() {
+			found++
+		}
+	}
+	return float64(found) / comparisons
+}
+
+func TestOnlyAWorkingCopyThatFailsFarMoreOftenIsAccused(t *testing.T) {
+	for _, both := range []float64{0, 0.02, 0.1, 0.3, 0.6, 1} {
+		if share := shareOfNew(both, both); share > 0.005 {
+			t.Errorf("equal programs that fail with the probability %v differ in %v of the comparisons", both, share)
+		}
+	}
+	for _, c := range [][2]float64{{1, 0}, {0.3, 0}, {0.8, 0.05}} {
+		if share := shareOfNew(c[0], c[1]); share < 0.9 {
+			t.Errorf("the probabilities %v are told apart in %v of the comparisons", c, share)
+		}
+	}
+}
+
+func TestAFewFailuresSufficeAtTheEndOnlyIfTheReleaseNeverFailed(t *testing.T) {
+	for e, want := range map[Evidence]bool{
+		{Repeated: 1, Variants: 5, InCopy: 5}:               true,
+		{Repeated: 1, Variants: 5, InCopy: 1}:               false,
+		{Repeated: 1, Variants: 5, InCopy: 5, InRelease: 1}: false,
+	} {
+		if e.IsOnlyInCopy() != want {
+			t.Errorf("%+v is new: %t", e, !want)
+		}
+	}
+}
