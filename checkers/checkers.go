@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/doubts"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/traits"
 )
 
@@ -57,8 +58,10 @@ type Run struct {
 	HistoryCut bool              // the end of the history may be missing, and with it faults that explain a violation
 	// Known reports whether the user knows a finding, which is then no violation. It gets the Kind of a [Finding] that
 	// has one, and [Finding.KnownText]. Nil: none is known.
-	Known  func(kind, text string) bool
-	Groups int // the number of Raft groups that the system has declared; 0: one, or unknown
+	Known func(kind, text string) bool
+	// Occurrences are known findings too, but each only for a part of the run.
+	Occurrences []known.Occurrence
+	Groups      int // the number of Raft groups that the system has declared; 0: one, or unknown
 	// LinksUnused: no node connected to another over the links that partitions cut.
 	LinksUnused bool
 	// SetupFailed: every node that was started exited in the same way before the cluster had served.

@@ -12,6 +12,7 @@ import (
 const (
 	RuleKnown       = "known"        // the user has listed the finding
 	RuleKnownOutage = "known-outage" // a known crash keeps a node from running
+	RuleKnownEnd    = "known-end"    // the cause of a known bug has ended the test
 	RuleOverload    = "overload"     // the machine was overloaded
 )
 
@@ -82,7 +83,12 @@ var excuseRules = []excuseRule{
 	},
 	{
 		name: RuleKnown, classes: everyClass, verdict: Valid, reason: (*excuser).known,
-		what: "An entry of [`known`](system-file.md#known-findings) matches the finding.",
+		what: "An entry of [`known`](system-file.md#known-findings) matches the finding. A shipped entry, or one of " +
+			"the kind `any`, covers nothing from before its cause, its fault or its log line.",
+	},
+	{
+		name: RuleKnownEnd, classes: onlyLiveness, verdict: Valid, reason: (*excuser).knownEnd,
+		what: "A node times out after [the cause of a known bug](real-bugs.md#search-past-these-bugs) has ended the test.",
 	},
 	{
 		name: "not-ready", classes: onlyCrash, verdict: Unknown, reason: (*excuser).notReady,

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/known"
 )
 
 var updateDocs = flag.Bool("update", false, "write the table of excuses to docs/verdicts.md")
@@ -68,6 +69,13 @@ func stalledEvent(seconds float64, name string, pending ...string) histories.Eve
 	return e
 }
 
+// occurring returns the setup of a case for a known bug that occurs until a second, or with 0 until the end.
+func occurring(kind string, to float64) func(*Run) {
+	return func(r *Run) {
+		r.Occurrences = []known.Occurrence{{Entry: known.Entry{Kind: kind}, From: second(10), To: second(to)}}
+	}
+}
+
 // doubting returns the setup of a case for a row of doubts.
 func doubting(rule string) func(*Run) {
 	return func(r *Run) {
@@ -116,6 +124,9 @@ func excusingCases() []excusingCase {
 		{rule: "machine", crash: stop{exit: killed}, ofCrash: always},
 		{rule: "lost-host", events: events{observedEvent(10, histories.Event{F: histories.Lost})}, ofLiveness: fromThen, ofCrash: ownFromThen},
 		{rule: "known", crash: says("an old bug"), ofSafety: always, ofLiveness: always, ofCrash: always},
+		{rule: "known", setup: occurring(known.Any, 0), ofSafety: fromThen, ofLiveness: fromThen, ofCrash: fromThen},
+		{rule: "known", setup: occurring(known.Outage, 20), ofLiveness: "-x- -x-"},
+		{rule: "known-end", events: events{observedEvent(10, histories.Event{F: known.EndEvent, Since: second(10)})}, ofLiveness: fromThen},
 		{rule: "known-outage", events: events{exitEvent(10, 1, "an old bug")}, ofLiveness: ownFromThen},
 		{rule: "stopped-node", events: events{observedEvent(10, histories.Event{F: histories.Exited, Exit: killed})}, ofLiveness: ownFromThen},
 		{rule: "stopped-node", events: events{exitEvent(10, 1, "a new bug")}},

@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -34,11 +35,41 @@ func (r *Run) isKnownExit(exit *histories.Exit) bool {
 }
 
 func (x *excuser) known(f *Finding) string {
-	if x.run.Known == nil || f.Kind == "" {
+	if f.Kind == "" {
 		return ""
 	}
-	if x.run.Known(f.Kind, f.KnownText()) || f.Class == ClassLiveness && x.run.Known(known.Outage, f.KnownText()) {
+	if x.run.Known != nil && f.matches(x.run.Known) || slices.ContainsFunc(x.run.Occurrences, f.IsExplainedBy) {
 		return "it is a known finding"
+	}
+	return ""
+}
+
+func (f Finding) matches(isKnown func(kind, text string) bool) bool {
+	return isKnown(f.Kind, f.KnownText()) || f.Class == ClassLiveness && isKnown(known.Outage, f.KnownText())
+}
+
+// IsExplainedBy reports whether the finding is one of a known bug while that occurred.
+func (f Finding) IsExplainedBy(o known.Occurrence) bool {
+	switch {
+	case !o.Overlaps(f.From, f.To) || !f.matches(o.Matches):
+		return false
+	case o.To == 0:
+		return true
+	case f.Class == ClassLiveness: // a cause that passes early does not explain the rest of an outage
+		return o.To >= f.From+(f.To-f.From)/2
+	}
+	// Such a cause spoils only the reads of its moment. They can be at any node, because followers forward them.
+	return slices.ContainsFunc(f.operations, func(op histories.Operation) bool {
+		return !histories.IsUpdate(op.F, op.Input) && o.Overlaps(op.Call, op.Return)
+	})
+}
+
+// knownEnd covers the timeouts that follow when a node is stopped at the cause of a known bug.
+func (x *excuser) knownEnd(f *Finding) string {
+	for i := range x.run.History {
+		if e := &x.run.History[i]; e.Process == histories.Observer && e.F == known.EndEvent && e.Since <= f.To {
+			return "the cause of a known bug had ended the test"
+		}
 	}
 	return ""
 }

@@ -79,7 +79,7 @@ func (e *FindingsEvidence) only(indexes []int) Evidence {
 // finding leaves the class of a conflict between operations to its checker, which may only have waited too briefly for
 // replicas to converge. No delay makes a single operation wrong.
 func (v Violation) finding() Finding {
-	f := Finding{From: v.At, To: v.At, Text: v.Explanation, mayHideOthers: true}
+	f := Finding{From: v.At, To: v.At, Text: v.Explanation, operations: v.Core, mayHideOthers: true}
 	if len(v.Core) == 1 {
 		f.Class = ClassSafety
 	}

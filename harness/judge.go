@@ -1,11 +1,13 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"regexp"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/publish"
@@ -118,8 +120,12 @@ func limitsOf(plan *Plan, dir Directory) checkers.Limits {
 
 func (r *recorded) judge(ctx context.Context) *Judgement {
 	j := verdict.Judge(ctx, r.Run, r.options)
-	if j.Status == StatusInvalid && j.Hint == "" {
-		j.Hint = r.plan.shippedHint()
+	if j.Status == StatusInvalid {
+		j.Hint = cmp.Or(strings.TrimSpace(r.plan.causeHint(r.History.Events)+"\n"+j.Hint), r.plan.shippedHint())
+	}
+	if caveat := r.plan.shippedCaveat(); caveat != "" {
+		j.Notes = append(j.Notes, caveat)
+		j.Caveats = append(j.Caveats, caveat)
 	}
 	return j
 }

@@ -15,12 +15,15 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/known/shipped"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/openbugs"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -136,12 +139,7 @@ func entriesOf(written []command.Known) known.List {
 	return lists.Map(written, func(entry command.Known) known.Entry { return known.Entry(entry) })
 }
 
-func itemsOf(entries known.List) KnownFindings {
-	return lists.Map(entries, func(entry known.Entry) string {
-		text, _ := json.Marshal(entry) // it has only strings
-		return string(text)
-	})
-}
+func itemsOf(entries known.List) KnownFindings { return lists.Map(entries, known.Entry.JSON) }
 
 // ownKnown returns the entries of the key known.
 func (p Plan) ownKnown() (all known.List, err error) {
@@ -149,11 +147,7 @@ func (p Plan) ownKnown() (all known.List, err error) {
 		return nil, err
 	}
 	for _, item := range p.Known {
-		text := []byte("[" + item + "]")
-		if item == shippedFindings {
-			text = shipped.Of(p.System)
-		}
-		entries, err := parseKnown(text)
+		entries, err := p.entriesOfItem(item)
 		if err != nil {
 			return nil, &UsageError{"known", item, err.Error()}
 		}
@@ -162,9 +156,55 @@ func (p Plan) ownKnown() (all known.List, err error) {
 	return all, nil
 }
 
+func (p *Plan) entriesOfItem(item string) (known.List, error) {
+	if item == shippedFindings {
+		return p.shippedEntries(), nil
+	}
+	entries, err := parseKnown([]byte("[" + item + "]"))
+	for _, entry := range entries {
+		entries = append(entries, shipped.Successors(p.System, entry)...)
+	}
+	return entries, err
+}
+
+// shippedEntries returns the open bugs of the system. The program of a system file may use any library.
+func (p *Plan) shippedEntries() known.List {
+	if p.hasSystemFile() {
+		return shipped.OfLibraries()
+	}
+	return shipped.Of(p.System)
+}
+
+// shippedCaveat says if the program lacks the hooks that its known findings need; "" if it has them.
+func (p *resolvedPlan) shippedCaveat() string {
+	isBuiltElsewhere := p.hasSystemFile() || p.NodeBinary != "" && p.system.Module != ""
+	if !isBuiltElsewhere || p.Cluster == virtual.Cluster || len(p.knownFindings().Causes()) == 0 {
+		return ""
+	}
+	return "--known shipped has no effect, because Capsize recognizes the open bugs of a library only in a program that " +
+		"it builds itself, as checker simulate does"
+}
+
 // knownFindings returns those of the system file and of the plan.
 func (p *resolvedPlan) knownFindings() known.List {
 	return slices.Concat(entriesOf(p.system.file.Known), p.system.known)
+}
+
+// causeHint names an open bug whose cause has occurred in a run that knows no causes; "" if there is none.
+func (p *resolvedPlan) causeHint(events []histories.Event) string {
+	if len(p.knownFindings().Causes()) > 0 {
+		return ""
+	}
+	for _, entry := range p.shippedEntries() {
+		isCause := func(e histories.Event) bool { return e.F == known.CauseEvent && e.Key == entry.Cause }
+		at := slices.IndexFunc(events, isCause)
+		if at >= 0 {
+			return fmt.Sprintf("At %s, %s met the cause of an open bug (%s), which may explain this. To count the open bugs "+
+				"and look for others, add --known %s.", checkers.Clock(events[at].Time), events[at].Node, entry.Name,
+				shippedFindings)
+		}
+	}
+	return ""
 }
 
 // shippedHint tells a user who has no known findings that some come with the system; "" if none do.
@@ -208,6 +248,7 @@ func (p *resolvedPlan) checkNamesIn(entry known.Entry) error {
 		},
 		{"rule", entry.Rule, "there is no rule", "checker rules --list has them", rulesOfKnown},
 		{"fault", entry.Fault, "there is no fault", "checker faults lists them", faultsOfKnown},
+		{"cause", entry.Cause, "there is no cause", "docs/real-bugs.md lists them", openbugs.Causes},
 	} {
 		if field.value == "" || slices.Contains(field.valid(), field.value) {
 			continue

@@ -30,6 +30,19 @@ func TestARunSavesTheShippedFindingsOfItsSystem(t *testing.T) {
 	}
 }
 
+func TestAnEntryForAFormerLineOfTheNodeGetsTheCauseOfItsBug(t *testing.T) {
+	for log, want := range map[string][]string{
+		`the terms \d+ and \d+ are stored in a race`: {"hashicorp-raft-term"}, "snapshot": nil,
+	} {
+		plan := DefaultPlan()
+		plan.System = "hashicorp-raft"
+		plan.Known = KnownFindings{"{kind: any, log: '" + log + "'}"}
+		if got := mustResolve(t, plan).knownFindings(); got[0].Log != log || !slices.Equal(got.Causes(), want) {
+			t.Errorf("%s gives %v", log, got)
+		}
+	}
+}
+
 func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
 	drawn := func(plan Plan) string {
 		space, err := plan.Space()

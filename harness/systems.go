@@ -232,12 +232,15 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 
 func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan) (systems.System, error) {
 	return func(ctx context.Context, p *Plan) (systems.System, error) {
+		entries, err := p.ownKnown()
+		if err != nil {
+			return nil, err
+		}
 		options := library.Options{
 			Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " "), Groups: p.Groups,
-			Reuse: installed,
+			Reuse: installed, HookOpenBugs: len(entries.Causes()) > 0,
 		}
 		if options.Binary == "" {
-			var err error
 			if options.Source, err = SourceRoot(); err != nil {
 				return nil, fmt.Errorf("build the node of %s: %w", l.Name, err)
 			}

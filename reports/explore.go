@@ -58,6 +58,8 @@ type Exploration struct {
 	// have met any.
 	Known      []known.Count `json:"known,omitempty"`
 	KnownTests int           `json:"knownTests,omitempty"`
+	// CutOffTests counts those that a known finding has ended, or has left without service.
+	CutOffTests int `json:"cutOffTests,omitempty"`
 	// Named has the faults that the user has named, and whether each took effect.
 	Named    map[string]bool `json:"named,omitempty"`
 	Obstacle Obstacle        `json:"obstacle,omitzero"`

@@ -3,17 +3,25 @@ package reports
 import (
 	"fmt"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/known/shipped"
 )
 
 // knownFields describes how often the tests of a search have met each known finding.
 func (e *Exploration) knownFields() (fields []Field) {
 	for _, c := range e.Known {
+		if c.Count == 0 && shipped.Has(c.Entry) {
+			continue
+		}
 		text := fmt.Sprintf("%s in %s", oneLine(c.Title()), plural(c.Count, "test"))
 		if c.Count == 0 && c.Name == "" {
 			text = c.Entry.String() + " never matched: correct it, or remove it if the bug is fixed"
 		}
 		if c.Note != "" {
 			text += " (" + oneLine(c.Note) + ")"
+		}
+		if c.Report != "" {
+			text += "\n" + c.Report
 		}
 		fields = append(fields, Field{"known", text})
 	}

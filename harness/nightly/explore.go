@@ -59,6 +59,11 @@ func (j *job) explore(ctx context.Context, t Test) (r result) {
 	for _, u := range found.Undecided {
 		kept = append(kept, u.Report)
 	}
+	for _, c := range found.Known {
+		if c.Report != "" {
+			kept = append(kept, c.Report)
+		}
+	}
 	for _, report := range slices.Backward(kept) { // the last one is the run of the test
 		dir := filepath.Dir(report)
 		if digest, err := harness.LoadDigest(harness.Directory(dir)); err == nil {

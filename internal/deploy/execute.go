@@ -180,7 +180,8 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 	defer cancel()
 	healErr := d.injector.HealAll(healing)
 	if healErr != nil {
-		if _, stalled := control.Stalled(healErr); !stalled && !d.crashed() && !d.isLost("") {
+		_, stalled := control.Stalled(healErr)
+		if !stalled && !d.crashed() && !d.isLost("") && !d.Phases.HasEndedAtKnownCause() {
 			return false, rundir.WithKind(rundir.NemesisFailed, healErr)
 		}
 		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
@@ -217,7 +218,7 @@ func (d phasesCluster) Condition() phases.Condition { return d.condition() }
 func (d *Deployment) condition() phases.Condition {
 	alarmed := d.record.Facts().Alarm != nil
 	switch {
-	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load():
+	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load(), d.Phases.HasEndedAtKnownCause():
 		return phases.Broken
 	case alarmed:
 		return phases.Violated

@@ -25,7 +25,8 @@ const (
 // followLogs reads what the nodes have logged so far, and returns a function that reads on until its context ends. If
 // only the report needs the lines, for their snapshots, a node that logs much has most of them skipped.
 func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Context)) {
-	needsAll := d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots()
+	awaitsKnown := d.plan.Known.HasLogs() || len(d.plan.Known.Causes()) > 0
+	needsAll := d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots() || awaitsKnown
 	interval := snapshotLogPoll
 	if needsAll {
 		interval = leaderLogPoll

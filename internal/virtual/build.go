@@ -22,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/overlay"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -228,7 +227,7 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
 		Args: slices.Concat([]string{"build", "-o", fresh}, p.compilerFlags(all.flags.linker), []string{main}),
 	}
-	notes, err := compileObserved(work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
+	notes, err := compileHooked(work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
 	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
 	}
@@ -263,30 +262,6 @@ func (p *Program) use(entry *buildcache.Entry) error {
 	p.Limits = append(p.Limits, lines(string(notes))...)
 	return nil
 }
-
-// compileObserved compiles the copies in a directory with hooks in the Raft libraries of the nodes. If that fails, as
-// it may for a fork of a library, it compiles them without. The notes name what stays unobserved.
-func compileObserved(dir string, node *rewrite.Program, compile func() error) (notes []string, err error) {
-	notes, undo, err := libraries.Hook(dir, node.VersionOf)
-	if err != nil {
-		return nil, err
-	}
-	err = compile()
-	if err == nil || undo == nil {
-		return notes, err
-	}
-	cause := "Capsize's hooks do not compile there"
-	if match := compilerMessage.FindStringSubmatch(err.Error()); match != nil {
-		cause += " (" + match[1] + ")"
-	}
-	if err := undo(); err != nil {
-		return nil, err
-	}
-	return append(notes, libraries.Unobserved("the Raft library", errors.New(cause))), compile()
-}
-
-// compilerMessage matches an error of the compiler, without its position, which may be in the file of the hooks.
-var compilerMessage = lazy.Compile(`\.go:\d+(?::\d+)?: (.*)`)
 
 // load lists the packages of each program, and notes what the build leaves out of them.
 func (p *Program) load(

@@ -10,7 +10,8 @@ import (
 // Known describes findings that are known already. They are counted, but are no violations.
 type Known struct {
 	// Kind is the kind of the finding, as in verdict.json: crash or stale-read, for example. The kind outage
-	// includes every finding that something did not happen in time, and the kind any, which needs Log, all findings.
+	// includes every finding that something did not happen in time, and the kind any, which needs Log, all findings
+	// from that line on.
 	Kind string `yaml:"kind"`
 	// Match is a regular expression for a part of the finding: the output of a node from the cause of its crash on, or
 	// the title and the explanation of another violation. Only the latter may do without it.
@@ -25,6 +26,8 @@ type Known struct {
 	Log string `yaml:"log,omitempty"`
 	// Name is shown instead of the other keys, such as the name of a bug with a long pattern.
 	Name string `yaml:"name,omitempty"`
+	// Cause restricts the entry to one of the open bugs that Capsize recognizes, such as hashicorp-raft-697.
+	Cause string `yaml:"cause,omitempty"`
 }
 
 func (s *Spec) checkKnown() error {

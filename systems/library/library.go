@@ -54,6 +54,8 @@ type Options struct {
 	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
 	// Reuse takes the node that this process has built before, because even a build without changes takes a second.
 	Reuse bool
+	// HookOpenBugs builds the library with hooks that recognize the causes of its open bugs.
+	HookOpenBugs bool
 }
 
 // Spec returns the description of the system.
@@ -102,7 +104,9 @@ func (l Library) New(ctx context.Context, options Options) (systems.System, erro
 	}
 	path := options.Binary
 	if path == "" {
-		path, err = release.BuildNode(ctx, l.node(options.Source, options.Version), options.Reuse)
+		node := l.node(options.Source, options.Version)
+		node.HookOpenBugs = options.HookOpenBugs
+		path, err = release.BuildNode(ctx, node, options.Reuse)
 		if err != nil {
 			return nil, err
 		}

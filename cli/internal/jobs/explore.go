@@ -70,6 +70,7 @@ func (r *Results) save(all *reports.Exploration) (err error) {
 func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part, one reports.Exploration) error {
 	one = secrets.Rewrite(one, p.local)
 	one.Obstacle.Reason = "Part " + one.Shard + ": " + one.Obstacle.Reason
+	r.adoptKnown(p, &one)
 	sum.Merge(tally.Of(&one))
 	addExploration(all, &one)
 	err := r.addRuns(all, &one, p)
@@ -85,6 +86,17 @@ func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part, o
 		return fmt.Errorf("copy the runs of a worker: %w", err)
 	}
 	return nil
+}
+
+// adoptKnown copies the run that a worker has kept for each known finding. A count is right without its run.
+func (r *Results) adoptKnown(p *part, one *reports.Exploration) {
+	for i, count := range one.Known {
+		one.Known[i].Report = ""
+		run, err := r.adopt(p, path.Dir(count.Report))
+		if err == nil {
+			one.Known[i].Report = harness.Directory(run.Dir).Report()
+		}
+	}
 }
 
 // addExploration adds the numbers and the remarks of one worker.

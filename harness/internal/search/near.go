@@ -11,16 +11,16 @@ import (
 // searchNear runs variants of the plan until the budget is used up. It needs no calibration, because the plan has all
 // its values.
 func (s *search) searchNear(budget context.Context, expire func()) (err error) {
-	original := nearby.Test{TimeLimit: s.Plan.TimeLimit}
+	original := test{plan: s.Plan}
 	if s.Plan.Schedule != "" {
-		original.Faults, err = schedule.Load(s.Plan.Schedule)
+		original.faults, err = schedule.Load(s.Plan.Schedule)
 		if err != nil {
 			return err
 		}
 	}
 	defer time.AfterFunc(s.left(), expire).Stop()
 	for begun := 0; (s.Tests == 0 || begun < s.Tests) && s.testers.await(budget); begun++ {
-		next := s.variantOf(original)
+		next := s.variantOf(original, (begun+1)%similarShare == 0)
 		s.start(func() error {
 			o, err := s.runWithRetry(budget, next)
 			if err == nil {
@@ -36,18 +36,19 @@ func (s *search) searchNear(budget context.Context, expire func()) (err error) {
 const similarShare = 3
 
 // variantOf returns the next variant. If the plan does not allow that one, it has only other seeds.
-func (s *search) variantOf(original nearby.Test) test {
+func (s *search) variantOf(original test, keepsSeed bool) test {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	reseeded := test{plan: s.Plan, faults: original.Faults, role: drawn}
+	reseeded := test{plan: original.plan, faults: original.faults, role: drawn}
 	reseeded.plan.Seed = s.nextSeed()
 	reseeded.faults.Seed = reseeded.plan.Seed
-	variant := original.Variant(reseeded.plan.Seed)
+	varied := nearby.Test{Faults: original.faults, TimeLimit: original.plan.TimeLimit}
+	variant := varied.Variant(reseeded.plan.Seed)
 	next := reseeded
-	if s.next%similarShare == 0 && original.Faults.HasFaults() {
-		variant = original.Similar(reseeded.plan.Seed)
+	if keepsSeed && original.faults.HasFaults() {
+		variant = varied.Similar(reseeded.plan.Seed)
 		next.number = reseeded.plan.Seed
-		next.plan.Seed = s.Plan.Seed
+		next.plan.Seed = original.plan.Seed
 	}
 	next.faults = variant.Faults
 	next.plan.TimeLimit = variant.TimeLimit

@@ -36,7 +36,7 @@ func (s *search) record(o *outcome) bool {
 		test.Warnings = nil
 	}
 	s.tally.Heed(test)
-	s.tally.AddKnown(o.judgement.Known)
+	showsKnown := s.tally.AddKnown(o.judgement.Known, o.report())
 	if s.tally.Tests() == 0 { // the first test has no faults, which could explain a missing leader
 		for _, advice := range o.judgement.Advice {
 			s.note("%s", advice)
@@ -45,6 +45,7 @@ func (s *search) record(o *outcome) bool {
 	if violation == nil {
 		s.reach.add(o)
 		s.storage.add(o)
+		s.rememberExcused(o)
 	}
 	var wanted bool // its run directory
 	switch {
@@ -58,7 +59,7 @@ func (s *search) record(o *outcome) bool {
 		wanted = s.addUndecided(o)
 	}
 	s.reportProgress()
-	if !wanted {
+	if !wanted && !showsKnown {
 		discard(o.run.Dir)
 	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
 		s.keep(o)

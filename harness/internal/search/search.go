@@ -100,6 +100,8 @@ type search struct {
 	longest  time.Duration   // of the tests that have ended within the budget
 	lastRun  string          // directory of the last run that was kept
 
+	comparisons []*comparison // of the shipped entries that have excused a test of a working copy
+
 	cells       []*cell      // that the search can test
 	heldRules   []rules.Rule // in the order in which they are to be repeated
 	scriptSeeds uint64       // the number of seeds that the tests of both have used
@@ -143,6 +145,9 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	s.result.Spent = time.Since(s.started)
 	if errors.Is(err, errOutdated) {
 		s.say("%v", err)
+	}
+	if err == nil {
+		err = s.compareWithRelease(ctx)
 	}
 	if err == nil {
 		err = s.confirm(ctx)

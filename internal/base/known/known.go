@@ -3,9 +3,9 @@
 package known
 
 import (
+	"encoding/json"
 	"cmp"
 	"fmt"
-	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,13 +22,15 @@ type Entry struct {
 	// Log is a regular expression that must match in the log of a node. It tells bugs with the same finding apart.
 	Log  string `json:"log,omitempty"`
 	Name string `json:"name,omitempty"` // for people, instead of the other fields
+	// Cause names a condition of package openbugs, which must hold at the time of the finding.
+	Cause string `json:"cause,omitempty" mask:"-"`
 }
 
 // Outage is the kind of an entry for all findings that something did not happen in time. One stuck cluster is reported
 // as several of them, and which ones depends on when it got stuck.
 const Outage = "outage"
 
-// Any is the kind of an entry for all findings of a run, whose Log shows a bug that can have any consequence.
+// Any is the kind of an entry for all findings after its Log, which shows a bug that can have any consequence.
 const Any = "any"
 
 // NoFault is the Fault of an entry for runs in which no fault takes effect.
@@ -62,13 +64,13 @@ func (e Entry) Validate() error {
 		return fmt.Errorf("match: want a pattern for the node's output, because every %s would be known otherwise", e.Kind)
 	}
 	// A run restarts such a process before it knows its later faults.
-	if isOfProcess(e.Kind) && e.Rule+e.Fault+e.Log != "" {
-		return fmt.Errorf("kind: a %s is known by its match alone, without rule or fault, and without log", e.Kind)
+	if isOfProcess(e.Kind) && e.Rule+e.Fault+e.Log+e.Cause != "" {
+		return fmt.Errorf("kind: a %s is known by its match alone, without rule or fault, and without log or cause", e.Kind)
 	}
-	if e.Kind == Any && e.Log == "" {
+	if e.Kind == Any && e.Log+e.Cause == "" {
 		return fmt.Errorf("log: want a pattern, because the kind %s would make every finding known otherwise", Any)
 	}
-	if e.Kind == Outage && e.Match+e.Rule+e.Fault+e.Log == "" {
+	if e.Kind == Outage && e.Match+e.Rule+e.Fault+e.Log+e.Cause == "" {
 		return fmt.Errorf("kind: want log, match, rule or fault too, because every %s would be known otherwise", Outage)
 	}
 	return cmp.Or(checkPattern("match", e.Match), checkPattern("log", e.Log))
@@ -94,6 +96,21 @@ func (e Entry) Matches(kind, text string) bool {
 	return matches
 }
 
+// FindIn returns the offset of the first match of a valid entry's Log in the log of a node, or -1.
+func (e Entry) FindIn(log []byte) int {
+	if e.Log == "" {
+		return -1
+	}
+	match := regexp.MustCompile("(?m)" + e.Log).FindIndex(log)
+	if match == nil {
+		return -1
+	}
+	return match[0]
+}
+
+// CutsOff reports whether a finding of the entry leaves the rest of its test unjudged, or without service.
+func (e Entry) CutsOff() bool { return e.Kind == Any || e.Kind == Outage }
+
 // String returns the entry in YAML, without its note.
 func (e Entry) String() string {
 	text := "{kind: " + e.Kind
@@ -103,6 +120,9 @@ func (e Entry) String() string {
 	if e.Fault != "" {
 		text += ", fault: " + e.Fault
 	}
+	if e.Cause != "" {
+		text += ", cause: " + e.Cause
+	}
 	if e.Match != "" {
 		text += ", match: " + quoted(e.Match)
 	}
@@ -110,6 +130,12 @@ func (e Entry) String() string {
 		text += ", log: " + quoted(e.Log)
 	}
 	return text + "}"
+}
+
+// JSON returns the whole entry, as the key known of a plan has it.
+func (e Entry) JSON() string {
+	text, _ := json.Marshal(e) // it has only strings
+	return string(text)
 }
 
 func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
@@ -131,26 +157,30 @@ func (l List) In(rule string, faults []string) List {
 	})
 }
 
-// Logged returns the valid entries whose Log matches in one of the logs, and those without one.
-func (l List) Logged(logs iter.Seq[[]byte]) List {
-	lacking := slices.DeleteFunc(slices.Clone(l), func(e Entry) bool { return e.Log == "" })
-	for text := range logs {
-		if len(lacking) == 0 {
-			break
-		}
-		lacking = slices.DeleteFunc(lacking, func(e Entry) bool { return regexp.MustCompile("(?m)" + e.Log).Match(text) })
-	}
-	return slices.DeleteFunc(slices.Clone(l), func(e Entry) bool { return slices.Contains(lacking, e) })
-}
-
-// Find returns the position of the first entry that matches a finding, or -1.
+// Find returns the position of the first entry that matches a finding at any time, or -1. Any other entry needs an
+// [Occurrence].
 func (l List) Find(kind, text string) int {
-	return slices.IndexFunc(l, func(e Entry) bool { return e.Matches(kind, text) })
+	return slices.IndexFunc(l, func(e Entry) bool {
+		return e.Log+e.Cause == "" && (e.Fault == "" || e.Fault == NoFault) && e.Matches(kind, text)
+	})
 }
 
-// Has reports whether a finding is known, whatever the logs of its run have.
-func (l List) Has(kind, text string) bool {
-	return slices.ContainsFunc(l, func(e Entry) bool { return e.Log == "" && e.Matches(kind, text) })
+// Has reports whether [List.Find] finds an entry.
+func (l List) Has(kind, text string) bool { return l.Find(kind, text) >= 0 }
+
+// Causes returns those of the entries.
+func (l List) Causes() (causes []string) {
+	for _, e := range l {
+		if e.Cause != "" {
+			causes = append(causes, e.Cause)
+		}
+	}
+	return causes
+}
+
+// HasLogs reports whether an entry has a pattern for the logs.
+func (l List) HasLogs() bool {
+	return slices.ContainsFunc(l, func(e Entry) bool { return e.Log != "" })
 }
 
 // HasCrashes reports whether a process may end with a known finding.
@@ -168,6 +198,8 @@ type Count struct {
 	Entry
 	Count   int    `json:"count"`             // of findings in a run, and of tests in a search
 	Example string `json:"example,omitempty"` // the title of one of them
+	// Report is that of the test which a search has kept for the entry.
+	Report string `json:"report,omitempty" mask:"-"`
 }
 
 // Occurred returns the counts that are not zero.

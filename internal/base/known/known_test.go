@@ -1,7 +1,6 @@
 package known
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -95,10 +94,9 @@ func TestAnEntryAppliesOnlyToRunsWithItsRuleAndItsFault(t *testing.T) {
 
 func TestAnEntryWithALogAppliesOnlyToRunsWithThatLine(t *testing.T) {
 	list := List{{Kind: "stale-read"}, {Kind: Any, Log: `^went back to \d+$`}}
-	for log, want := range map[string]int{"start\nwent back to 7\n": 1, "it never went back to 7\n": -1} {
-		logged := list.Logged(slices.Values([][]byte{nil, []byte(log)}))
-		if logged.Find("lost-write", "") != want || !logged.Has("stale-read", "") {
-			t.Errorf("%q leaves %v", log, logged)
+	for log, want := range map[string]int{"start\nwent back to 7\n": 6, "it never went back to 7\n": -1} {
+		if got := list[1].FindIn([]byte(log)); got != want {
+			t.Errorf("%q matches at %d", log, got)
 		}
 	}
 	if list.Has("lost-write", "") {

@@ -129,8 +129,8 @@ var (
 	CheckTimeout = add("check-timeout", CheckGroup, everywhere, "time limit of the checkers")
 	CheckMemory  = add("check-memory", CheckGroup, everywhere, "memory limit of the checkers")
 	Known        = add("known", CheckGroup, InProgram,
-		"findings to count and go past, separated by commas: shipped (the open bugs of a built-in system), or a YAML file "+
-			"with a list of entries")
+		"findings to count and go past, separated by commas: shipped (the open bugs of a built-in system or library), or "+
+			"a YAML file with a list of entries")
 	IgnoreIndexes = add("ignore-indexes", CheckGroup, InProgram,
 		"do not use last and commit of the statuses; unless it is given, a search sets it when a test has refuted them")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,

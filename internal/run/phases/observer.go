@@ -196,9 +196,10 @@ func (r *Run) ReadsLogs() bool {
 	return r.status.ask == nil && (r.Can.LeaderLine != nil || r.Can.RoleLine != nil)
 }
 
-// Logged looks for the leader and for snapshots in a line of a node's log. An old line was logged before the history
-// began, and another one at most the time age ago. Logged is safe for concurrent use.
+// Logged looks for the leader, snapshots and known bugs in a line of a node's log. An old line was logged before the
+// history began, and another one at most the time age ago. Logged is safe for concurrent use.
 func (r *Run) Logged(node, line string, old bool, age time.Duration) {
+	r.readKnown(node, line, age)
 	if !old && r.Groups.Count <= 1 { // a line does not say which group it is about
 		r.Observer.snapshots.logged(node, line, age)
 	}

@@ -64,6 +64,7 @@ type Run struct {
 
 	initialLearners []string // the nodes that did not become voters during the start
 
+	knownLogs    knownLogs
 	memberLists  memberLists
 	interception atomic.Pointer[interception] // nil unless a script waits for a request
 
@@ -222,13 +223,18 @@ func New(c Config) *Run {
 		c.Interruption = &Interruption{Clock: c.Clock}
 	}
 	r := &Run{Config: c, loop: new(clientloop.Loop), marks: marks.Of(c.Can)}
+	r.knownLogs.byNode = make(map[string]*knownLog)
 	r.status = r.newStatusSource()
 	r.requested.isSelfManaged = c.Traits.IsSelfManaged()
 	return r
 }
 
 // Test performs all phases after the start. If ctx ends early, it still heals the faults and performs the final reads.
+// After the cause of a known bug it only heals them.
 func (r *Run) Test(ctx context.Context) error {
+	ctx, cancel := r.untilKnownCause(ctx)
+	defer cancel()
+	defer r.recordKnownLogs()
 	r.connectObserver()
 	groups := r.writeToGroups(ctx)
 	if err := r.Cluster.Begin(ctx); err != nil {
@@ -262,7 +268,7 @@ func (r *Run) Test(ctx context.Context) error {
 // recover heals all faults, and records whether the cluster has recovered from them.
 func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupProber) error {
 	healed, err := r.Cluster.Heal(ctx)
-	if err != nil {
+	if err != nil || r.HasEndedAtKnownCause() {
 		return err
 	}
 	if healed {

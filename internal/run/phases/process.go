@@ -6,6 +6,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -14,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/base/openbugs"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -22,6 +24,9 @@ import (
 // Prepare adds to the process of a node the plan's environment, the values of its secrets, and the rules for its log.
 func (p *Plan) Prepare(process clusters.Process, can *systems.Capabilities, steps []schedule.Step) clusters.Process {
 	process.Env = slices.Concat(process.Env, p.NodeEnv) // of two values the last counts
+	if causes := p.Known.Causes(); len(causes) > 0 {
+		process.Env = append(process.Env, openbugs.Variable+"="+strings.Join(causes, ","))
+	}
 	process.KeepLines = slices.Concat(process.KeepLines, p.linesToKeep(can, steps))
 	process.MarkRestarts = cmp.Or(can.RoleLine, can.VoteLine, can.ApplyLine) != nil
 	process = secrets.Rewrite(process, secrets.Expand)

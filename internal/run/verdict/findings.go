@@ -3,9 +3,11 @@ package verdict
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
@@ -14,6 +16,7 @@ import (
 type finding struct {
 	checkers.Finding
 	violation *checkers.Violation // nil if it is not about operations
+	entry     known.Entry         // by which it is known, if it is
 }
 
 // named gives a finding a title, and the kind that the run would have if it were the only one.
@@ -30,10 +33,43 @@ func named(f checkers.Finding, result checkers.Result, run *judged) finding {
 	f.Kind = entryKind(symptom.kind)
 	violations := evidence.Violations(alone)
 	if len(violations) == 0 {
+		f.To = min(f.To, completedAt(alone[0].Evidence, symptom, run))
 		return finding{Finding: f}
 	}
 	f.Kind = kindOfConflict(f.Kind, violations[0])
-	return finding{f, &violations[0]}
+	return finding{Finding: f, violation: &violations[0]}
+}
+
+// completedAt returns the latest time of a violation in traces or logs, so that a later known bug does not explain it.
+// Its checker leaves a margin for the other excuses, which only make a run unknown.
+func completedAt(found checkers.Evidence, symptom failure, run *judged) time.Duration {
+	switch e := found.(type) {
+	case *checkers.InvariantsEvidence:
+		if symptom.to > 0 {
+			return symptom.to
+		}
+	case *checkers.LeadersEvidence:
+		for _, conflict := range e.Conflicts {
+			return endOfTerm(conflict, run.History)
+		}
+	}
+	return histories.Forever
+}
+
+// endOfTerm returns when all leaders of a conflict had reported a later term.
+func endOfTerm(conflict checkers.LeaderConflict, events []histories.Event) time.Duration {
+	remaining := slices.Clone(conflict.Claims)
+	for i := range events {
+		e := &events[i]
+		if e.Status == nil || e.Status.Term <= conflict.Term || conflict.Group != "" {
+			continue
+		}
+		remaining = slices.DeleteFunc(remaining, func(claim checkers.Leadership) bool { return claim.Node == e.Node })
+		if len(remaining) == 0 {
+			return e.Time
+		}
+	}
+	return histories.Forever
 }
 
 // kindOfConflict returns the kind that an entry needs for a conflict between operations. A user who accepts stale reads
@@ -65,7 +101,8 @@ func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, famil
 	result = checkers.ApplyExcuses(run.Run, result.WithFindings(all...))
 	for i, f := range result.Findings() {
 		if before, wasOpen := open[i]; wasOpen && f.IsExcusedBy(checkers.RuleKnown) {
-			familiar = append(familiar, finding{f, before.violation})
+			occurrence := run.Occurrences[slices.IndexFunc(run.Occurrences, f.IsExplainedBy)]
+			familiar = append(familiar, finding{f, before.violation, occurrence.Entry})
 		}
 	}
 	return result, familiar

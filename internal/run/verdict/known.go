@@ -3,13 +3,13 @@ package verdict
 import (
 	"context"
 	"fmt"
-	"iter"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/known/shipped"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -28,6 +28,7 @@ type knownFindings struct {
 	// keepsDown is true if known exits or outages may have kept the cluster from recovering.
 	keepsDown     bool
 	hasSystemFile bool
+	end           *histories.Event // at which a known cause has ended the test, or nil
 }
 
 // knownIn returns the entries that apply to a run.
@@ -56,12 +57,11 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	if len(k.list) == 0 {
 		return k
 	}
-	hasKnown := len(knownEnds(results)) > 0 || len(knownLines(results)) > 0
-	if hasKnown || checkers.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
-		k.list = k.list.Logged(logsOf(run))
-		run.Known = func(kind, text string) bool { return k.list.Find(kind, text) >= 0 }
+	if checkers.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
+		run.Occurrences = occurrencesOf(k.list, run)
 	}
 	k.counts = lists.Map(k.list, func(e known.Entry) known.Count { return known.Count{Entry: e} })
+	k.countEnd()
 	k.countProcesses(results)
 	k.recheck(ctx, results[:len(o.Workload)], o.Workload)
 	k.excuse(results[len(o.Workload):])
@@ -69,28 +69,24 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	for _, result := range results {
 		k.keepsDown = k.keepsDown || slices.ContainsFunc(result.Findings(), isOutage)
 	}
-	isStuck := func(c known.Count) bool { return c.Count > 0 && (c.Kind == known.Outage || c.Kind == known.Any) }
+	isStuck := func(c known.Count) bool { return c.Count > 0 && c.CutsOff() }
 	k.keepsDown = k.keepsDown || slices.ContainsFunc(k.counts, isStuck)
 	return k
 }
 
-// logsOf returns the log of each node. One that cannot be read makes no finding known.
-func logsOf(run *judged) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		for _, path := range run.Logs {
-			if text, err := os.ReadFile(path); err == nil && !yield(text) {
-				return
-			}
+// countEnd counts the cause that has ended the test, if one has.
+func (k *knownFindings) countEnd() {
+	for i := range k.run.History {
+		e := &k.run.History[i]
+		if e.Process != histories.Observer || e.F != known.EndEvent {
+			continue
+		}
+		entry := slices.IndexFunc(k.list, func(entry known.Entry) bool { return entry.Cause == e.Key })
+		if entry >= 0 {
+			k.end = e
+			k.count(entry, fmt.Sprintf("%s met its cause at %s, which ended the test", e.Node, checkers.Clock(e.Time)))
 		}
 	}
-}
-
-// entryOf returns the position of the entry of a known finding.
-func (k *knownFindings) entryOf(f finding) int {
-	if at := k.list.Find(f.Kind, f.KnownText()); at >= 0 {
-		return at
-	}
-	return k.list.Find(known.Outage, f.KnownText())
 }
 
 func (k *knownFindings) count(entry int, title string) {
@@ -109,7 +105,7 @@ func (k *knownFindings) excuse(results []checkers.Result) [][]finding {
 	for i := range results {
 		results[i], found[i] = withoutKnown(results[i], k.run)
 		for _, f := range found[i] {
-			k.count(k.entryOf(f), f.Title)
+			k.count(slices.Index(k.list, f.entry), f.Title)
 		}
 	}
 	return found
@@ -150,8 +146,8 @@ func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, 
 	earlier := make([][]checkers.Finding, len(results)) // the known findings that the last check no longer sees
 	found := k.excuse(results)
 	for range maxRechecks {
-		isSafety := func(f finding) bool { return k.list[k.entryOf(f)].Kind != known.Outage }
-		changed := relax(relaxed.History, lists.Filter(slices.Concat(found...), isSafety), k.list)
+		isSafety := func(f finding) bool { return f.entry.Kind != known.Outage }
+		changed := relax(relaxed.History, lists.Filter(slices.Concat(found...), isSafety))
 		if !changed {
 			break
 		}
@@ -182,12 +178,17 @@ func (k *knownFindings) describe(j *rundir.Judgement) {
 		notes = append(notes, strings.TrimSuffix(note, "; "))
 	}
 	for _, c := range k.counts {
-		if c.Count == 0 {
+		if c.Count == 0 && !shipped.Has(c.Entry) {
 			notes = append(notes, "the known finding "+c.Title()+" did not occur")
 		}
 	}
 	j.Notes = append(notes, j.Notes...)
-	if total > 0 && j.Status == rundir.StatusValid {
+	switch {
+	case total == 0 || j.Status != rundir.StatusValid:
+	case k.end != nil:
+		j.Headline = fmt.Sprintf("No new violation until %s, when the known bug %s ended the test on %s.",
+			checkers.Clock(k.end.Time), k.end.Key, k.end.Node)
+	default:
 		kinds := lists.Map(occurred, func(c known.Count) string { return c.Kind })
 		slices.Sort(kinds)
 		j.Headline = fmt.Sprintf("No new violation, but %s (%s).", words.Plural(total, "known finding"),

@@ -289,36 +289,8 @@ func TestAnEntryWithALogNeedsItsLineAndItsClass(t *testing.T) {
 	}
 }
 
-func shippedFindings(t *testing.T, system string) known.List {
-	t.Helper()
-	var file struct{ Known known.List }
-	if err := yaml.Unmarshal(shipped.Of(system), &file); err != nil {
-		t.Fatal(err)
-	}
-	return file.Known
-}
-
-func TestTheShippedFindingsOfHashicorpCoverOnlyALoopOfSnapshotsAndRejections(t *testing.T) {
-	const installed, rejected = "raft: Installed remote snapshot\n", "raft: failed to get previous log\n"
-	ownSnapshot := strings.Repeat("raft: a line about a snapshot of the follower\n", 5)
-	for name, c := range map[string]struct {
-		log     string
-		isKnown bool
-	}{
-		"a loop with snapshots of the follower": {strings.Repeat(installed+ownSnapshot+rejected, 10), true},
-		"a loop with many rejections":           {strings.Repeat(installed+strings.Repeat(rejected, 100), 10), true},
-		"a loop without rejections":             {strings.Repeat(installed+ownSnapshot, 100), false},
-		"a few snapshots":                       {strings.Repeat(installed+rejected, 3), false},
-	} {
-		list := shippedFindings(t, "hashicorp-raft").Logged(slices.Values([][]byte{[]byte(c.log)}))
-		if isKnown := list.Find(known.Outage, "") >= 0; isKnown != c.isKnown {
-			t.Errorf("%s is known: %t", name, isKnown)
-		}
-	}
-}
-
 func TestTheShippedFindingsOfNATSCoverASecondRevisionOnlyAfterAPartition(t *testing.T) {
-	list := shippedFindings(t, "nats")
+	list := shipped.Of("nats")
 	for fault, want := range map[string]checkers.Verdict{"partition": checkers.Valid, "kill": checkers.Invalid} {
 		s := new(script)
 		s.do("write", "n2", 1)
@@ -332,7 +304,7 @@ func TestTheShippedFindingsOfNATSCoverASecondRevisionOnlyAfterAPartition(t *test
 }
 
 func TestAKnownCrashDoesNotCountForAnEntryWhoseLogDoesNotMatch(t *testing.T) {
-	list := shippedFindings(t, "etcd") // an entry of the kind any precedes that of this crash
+	list := shipped.Of("etcd") // an entry of the kind any precedes that of this crash
 	s := new(script)
 	s.Known = list.Has
 	s.exit("n1", "panic: failed to find local ID in cluster members")

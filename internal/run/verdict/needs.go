@@ -121,6 +121,27 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 	}
 }
 
+// checkersOfTheEnd are unknown if a run lacks its last phases.
+var checkersOfTheEnd = []string{
+	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
+	"writes-after-healing", "membership", "progress", "limits", "restore-and-rebuild",
+}
+
+// waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search
+// is not valid if that happens to most of its tests.
+func waiveNeeds(results []checkers.Result) {
+	isAfterEnd := func(f checkers.Finding) bool { return f.IsExcusedBy(checkers.RuleKnownEnd) }
+	for i, r := range results {
+		isUndecided := r.Verdict == checkers.Unknown || slices.ContainsFunc(r.Findings(), isAfterEnd)
+		mayBeViolation := r.Verdict == checkers.Invalid || r.HasUndecidedFinding() || r.Defect != ""
+		if isUndecided && !mayBeViolation && slices.Contains(checkersOfTheEnd, r.Checker) {
+			results[i].Verdict = checkers.Valid
+			results[i].Skip = true
+			results[i].Summary = checkers.NotChecked + "a known bug has ended the test"
+		}
+	}
+}
+
 // features returns what the run has shown of its system file, so that a search can weigh it against its other tests.
 func (t *trial) features() rundir.Features {
 	features := maps.Clone(t.declared)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
@@ -16,7 +15,7 @@ var lossKinds = []string{string(checkers.LostWrite), "lost-element", "unseen"}
 // relax takes the results out of a history that known findings are about, and reports whether there were any. A read
 // then counts as failed, and any other operation as indeterminate. Both only allow more, so every violation that
 // remains is one of the real history.
-func relax(events []histories.Event, found []finding, list known.List) (changed bool) {
+func relax(events []histories.Event, found []finding) (changed bool) {
 	if len(found) == 0 {
 		return false
 	}
@@ -26,7 +25,7 @@ func relax(events []histories.Event, found []finding, list known.List) (changed 
 		if f.violation == nil {
 			continue
 		}
-		for _, op := range blamedFor(f, operations, list[list.Find(f.Kind, f.KnownText())]) {
+		for _, op := range blamedFor(f, operations) {
 			blamed[op.Returned] = true
 		}
 	}
@@ -48,7 +47,7 @@ func relax(events []histories.Event, found []finding, list known.List) (changed 
 }
 
 // blamedFor returns the operations whose results make up a finding.
-func blamedFor(f finding, all []histories.Operation, entry known.Entry) []histories.Operation {
+func blamedFor(f finding, all []histories.Operation) []histories.Operation {
 	subject, hasSubject := evidence.Subject(*f.violation)
 	changes := lists.Filter(f.violation.Core, func(op histories.Operation) bool { return op.F != "read" })
 	switch {
@@ -62,8 +61,8 @@ func blamedFor(f finding, all []histories.Operation, entry known.Entry) []histor
 		return changes
 	case !hasSubject:
 		return f.violation.Core
-	case f.Kind == string(checkers.StaleRead) && subject.F == "read":
-		return append(staleLike(subject, all, entry.Match == ""), subject)
+	case f.Kind == string(checkers.StaleRead) && subject.F == "read" && f.entry.Cause == "":
+		return append(staleLike(subject, all, f.entry.Match == ""), subject)
 	}
 	return []histories.Operation{subject}
 }

@@ -69,7 +69,11 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	}
 	allowForMount(j, run, evidence)
 	tried := newTrial(run, timed.timeline, o)
-	tried.addMissing(j)
+	if familiar.end == nil {
+		tried.addMissing(j)
+	} else {
+		waiveNeeds(j.Results)
+	}
 	wrong := tried.mistake(j.Results)
 	wrong.apply(j)
 	Conclude(j)

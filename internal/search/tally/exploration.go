@@ -18,6 +18,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Features = t.features
 	e.Known = t.known
 	e.KnownTests = t.knownTests
+	e.CutOffTests = t.cutOffTests
 	e.Notes = append(e.Notes, lists.Map(t.caveats, reports.Lines)...)
 	e.Warnings = lists.Union(e.Warnings, lists.Map(t.Warnings(), reports.Lines))
 
@@ -56,6 +57,7 @@ func Of(e *reports.Exploration) Tally {
 	t.LeaveOut(e.LeftOut...)
 	t.addFeatures(e.Features)
 	t.addKnown(e.KnownTests, e.Known)
+	t.cutOffTests = e.CutOffTests
 	for name, tookEffect := range e.Named {
 		t.AddNamed(name, tookEffect)
 	}

@@ -6,14 +6,23 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/known"
 )
 
-// AddKnown records the known findings of one test, with the entries that it has not met. They change no status, but the
-// reason of the verdict names them.
-func (t *Tally) AddKnown(counts []known.Count) {
+// AddKnown records the known findings of one test, with the entries that it has not met. It reports whether the test is
+// the first one of an entry, so that its report must be kept.
+func (t *Tally) AddKnown(counts []known.Count, report string) (isFirst bool) {
+	before := len(known.Occurred(t.known))
 	tests := slices.Clone(counts)
 	for i := range tests {
-		tests[i].Count = min(tests[i].Count, 1)
+		if tests[i].Count > 0 {
+			tests[i].Count = 1
+			tests[i].Report = report
+		}
 	}
-	t.addKnown(min(len(known.Occurred(counts)), 1), tests)
+	occurred := known.Occurred(counts)
+	if slices.ContainsFunc(occurred, known.Count.CutsOff) {
+		t.cutOffTests++
+	}
+	t.addKnown(min(len(occurred), 1), tests)
+	return len(known.Occurred(t.known)) > before
 }
 
 // addKnown adds the numbers of tests with any known finding, and with those of each entry.
@@ -26,9 +35,10 @@ func (t *Tally) addKnown(tests int, byEntry []known.Count) {
 			t.known = append(t.known, c)
 			continue
 		}
-		t.known[at].Count += c.Count
-		if t.known[at].Example == "" {
+		if t.known[at].Count == 0 {
 			t.known[at].Example = c.Example
+			t.known[at].Report = c.Report
 		}
+		t.known[at].Count += c.Count
 	}
 }

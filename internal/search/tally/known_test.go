@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"strconv"
 	"slices"
 	"testing"
 
@@ -18,7 +19,7 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 		var worker Tally
 		var part reports.Exploration
 		worker.Add(Passed, 1)
-		worker.AddKnown(counts(crashes))
+		worker.AddKnown(counts(crashes), "")
 		worker.Conclude(&part)
 		sum.Merge(Of(&part))
 	}
@@ -27,5 +28,33 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 	const want = "No new violation in 3 tests with 0 faults; known findings in 2 tests"
 	if all.Status != int(rundir.StatusValid) || all.Headline != want || !slices.Equal(all.Known, counts(2)) {
 		t.Errorf("%s: %s; %v", all.Verdict, all.Headline, all.Known)
+	}
+}
+
+func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
+	for _, c := range []struct {
+		kind  string
+		tests int // of ten
+		want  rundir.Status
+	}{
+		{known.Outage, 5, rundir.StatusValid},
+		{known.Outage, 6, rundir.StatusUnknown},
+		{known.Any, 6, rundir.StatusUnknown},
+		{"stale-read", 10, rundir.StatusValid},
+	} {
+		var worker, sum Tally
+		worker.Add(Passed, 10)
+		for i := range c.tests {
+			isKept := worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
+			if isKept != (i == 0) {
+				t.Errorf("test %d is kept: %t", i, isKept)
+			}
+		}
+		var part reports.Exploration
+		worker.Conclude(&part)
+		sum.Merge(Of(&part))
+		if got := sum.Verdict(); got.Status != c.want || part.Known[0].Report != "0" {
+			t.Errorf("%+v: %+v, %+v", c, got, part.Known)
+		}
 	}
 }

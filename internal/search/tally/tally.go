@@ -60,8 +60,9 @@ type Tally struct {
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
 	features rundir.Features
 
-	known      []known.Count // the tests of each known finding
-	knownTests int           // that have met any of them
+	known       []known.Count // the tests of each known finding
+	knownTests  int           // that have met any of them
+	cutOffTests int           // that one of them has ended, or has left without service
 }
 
 // Add counts tests with an outcome.
@@ -103,6 +104,7 @@ func (t *Tally) Merge(other Tally) {
 	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats, Warnings: other.warnings, Features: other.features})
 	t.LeaveOut(other.leftOut...)
 	t.addKnown(other.knownTests, other.known)
+	t.cutOffTests += other.cutOffTests
 	for name, tookEffect := range other.named {
 		t.AddNamed(name, tookEffect)
 	}
@@ -134,6 +136,9 @@ func (t *Tally) decide() Verdict {
 		return t.obstacle
 	case t.doubt() != "":
 		return Verdict{rundir.StatusUnknown, "The system file tests less than it says: " + t.doubt()}
+	case 2*t.cutOffTests > t.Tests():
+		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too little was tested: known findings cut off %d of %s",
+			t.cutOffTests, tests)}
 	case 2*t.decided() <= t.Tests():
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", t.decided(), t.Tests())}
 	case t.counts[Passed] == 0:

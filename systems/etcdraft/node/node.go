@@ -446,7 +446,6 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 		number, answer := n.pending.add()
 		err := n.raft.call(ctx, func(raw *raft.RawNode) error {
 			n.trace.file.add(event{Ev: "readStart", ID: number})
-			n.logEarlyRead(raw)
 			raw.ReadIndex(binary.LittleEndian.AppendUint64(nil, number))
 			return nil
 		}, never)
@@ -468,20 +467,6 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 		if ctx.Err() != nil {
 			return store.Result{}, store.NotDone("read: no quorum answered: " + ctx.Err().Error())
 		}
-	}
-}
-
-// logEarlyRead logs a read that the library answers with an old commit index, which can happen with asynchronous
-// writes. The entry of that known finding needs the line.
-func (n *node) logEarlyRead(raw *raft.RawNode) {
-	if n.waitsForDisk || n.members == nil || len(n.members.Voters) != 1 {
-		return
-	}
-	status := raw.BasicStatus()
-	hard := valuesOf(status.HardState)
-	term, err := n.storage.Term(hard.commit)
-	if status.RaftState == raft.StateLeader && err == nil && term != hard.term {
-		log.Print("a single voter is asked for a read before it has committed an entry of its term")
 	}
 }
 

@@ -97,7 +97,6 @@ func (s *server) awaitBarrier() error {
 	term := s.Status().Term
 	future := s.raft.Barrier(applyLimit)
 	if err := future.Error(); err != nil {
-		s.logForeignTerm(future, raft.LogBarrier, nil)
 		return err
 	}
 	if entry, hasIndex := future.(raft.IndexFuture); hasIndex && s.Status().Term == term {

@@ -67,9 +67,6 @@ func run(c config) error {
 	if err := s.start(c); err != nil {
 		return err
 	}
-	if c.habits.reads == "verify" {
-		log.Print("reads are confirmed by VerifyLeader") // for the known finding of its bug
-	}
 	if c.habits.reads == "verify" || c.habits.fromBackup || c.habits.Stalls.Longest > 0 {
 		go s.lead()
 	}
@@ -162,7 +159,7 @@ func (s *server) start(c config) error {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
-	s.logs, err = c.habits.wrap(&watchedLog{LogStore: logs, restoredAt: &s.state.restoredAt})
+	entries, err := c.habits.wrap(logs)
 	if err != nil {
 		return fmt.Errorf("-log-cache: %w", err)
 	}
@@ -170,9 +167,6 @@ func (s *server) start(c config) error {
 	if c.habits.groupedApply && canDecode {
 		state = batchingMachine{s.state}
 	}
-	s.transport = &watchedTransport{NetworkTransport: transport}
-	terms := &watchedTerms{StableStore: logs, isNew: s.isNew}
-	s.raft, err = raft.NewRaft(settings, state, s.logs, terms, s.snapshots, s.transport)
-	s.state.logs.Store(&s.logs)
+	s.raft, err = raft.NewRaft(settings, state, entries, logs, s.snapshots, transport)
 	return err
 }

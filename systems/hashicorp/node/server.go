@@ -26,13 +26,11 @@ const (
 type server struct {
 	raft      *raft.Raft
 	state     *machine
-	logs      raft.LogStore
 	snapshots raft.SnapshotStore
 	listen    store.Links // addresses in the configuration of the members
 	forwards  store.Links // addresses for forwarded requests
 	http      *http.Client
 	habits    *habits
-	transport *watchedTransport
 	// barrier is the last one that has succeeded, or nil.
 	barrier atomic.Pointer[position]
 }
@@ -79,7 +77,6 @@ func (s *server) refusalWithoutBackup() error {
 func (s *server) apply(encoded []byte) (store.Result, error) {
 	future := s.raft.Apply(encoded, applyLimit)
 	if err := future.Error(); err != nil {
-		s.logForeignTerm(future, raft.LogCommand, encoded)
 		return store.Result{}, err
 	}
 	result, ok := future.Response().(store.Result)
@@ -120,7 +117,6 @@ func (s *server) forward(ctx context.Context, encoded []byte) (result store.Resu
 
 // Status returns what the library reports.
 func (s *server) Status() store.Status {
-	s.transport.logStuck()  // the checker asks all the time
 	stats := s.raft.Stats() // releases before v1.7 report the term only here
 	number := func(name string) uint64 {
 		n, _ := strconv.ParseUint(stats[name], 10, 64) // it is one

@@ -15,10 +15,8 @@ type machine struct {
 	*store.Store
 	stalls  *store.Stalls
 	members atomic.Pointer[store.Members] // nil before the first entry with members is applied
-	logs    atomic.Pointer[raft.LogStore] // nil until the library has restored the state of its start
 
 	taken, restored repetitions
-	restoredAt      atomic.Uint64 // the last command of the snapshot that was restored last
 }
 
 // Apply applies an entry.
@@ -72,11 +70,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	before := m.Applied()
 	err = m.Store.Restore(data)
-	m.restoredAt.Store(m.Applied())
-	m.logLaterMembers()
-	m.logRollback(before)
 	time.Sleep(m.restored.pauseFor(m.Applied()))
 	return err
 }

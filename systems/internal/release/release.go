@@ -213,6 +213,8 @@ type Node struct {
 	Version string // of the library; empty: the version in the module's go.mod
 	// WorkingCopy is a directory that replaces the source of that version. Empty: none does.
 	WorkingCopy string
+	// HookOpenBugs adds the hooks of package openbugs to the library, if they compile there.
+	HookOpenBugs bool
 }
 
 // BuildNode builds a node as a static binary with a version of its library, and returns the path of the
@@ -229,6 +231,9 @@ func BuildNode(ctx context.Context, n Node, reuse bool) (string, error) {
 		return path.(string), nil
 	}
 	path := filepath.Join(scratch.CacheDir(), "nodes", strings.TrimSuffix(n.Name+"-"+n.Version, "-")+targetSuffix(ctx))
+	if n.HookOpenBugs {
+		path += "-hooked"
+	}
 	if err := n.build(ctx, path); err != nil {
 		return "", err
 	}
@@ -247,8 +252,8 @@ func (n Node) build(ctx context.Context, path string) error {
 		}
 		built := filepath.Join(work.Path, "program")
 		modfile := "-modfile=" + filepath.Join(work.Path, "go.mod")
-		build := []string{"build", modfile, "-trimpath", "-ldflags=-s -w", "-tags=" + minorOf(n.Version), "-o", built, "."}
-		if err := goSteps(ctx, work, n.Dir, [][]string{build}); err != nil {
+		build := []string{"build", modfile, "-trimpath", "-ldflags=-s -w", "-tags=" + minorOf(n.Version), "-o", built}
+		if err := n.compile(ctx, work, build, modfile); err != nil {
 			return err
 		}
 		return os.Rename(built, path)

@@ -1,8 +1,4 @@
+release: v4.0.0-20250723143628-076c7f6497dc
 known:
-  - name: silence after the wall clock was set back
-    kind: outage
-    fault: clock
-    log: 'breaker \S+ to \S+ failed'
-  - name: a snapshot that is ahead of the stored commit index
-    kind: crash
-    match: 'got out of range state, st.commit'
+  - {name: 'dragonboat, silence after the wall clock was set back', kind: outage, cause: dragonboat-breaker}
+  - {name: 'dragonboat, a snapshot ahead of the stored commit index', kind: outage, cause: dragonboat-snapshot-ahead}

@@ -1,3 +1,4 @@
+release: v3.7.5
 known:
   - name: etcd 20426, a snapshot that is behind its database
     kind: crash
@@ -10,12 +11,7 @@ known:
     match: 'state.commit \d+ is out of range|wal: slice bounds out of range'
   - name: a member that loses a snapshot at a power failure
     kind: any
-    fault: power-failure
-    log: 'closed old backend file(.*\n){1,300}.*Skipping snapshot backend'
-  - name: a member that loses a snapshot at a power failure after an fsync
-    kind: any
-    fault: kill-at
-    log: 'closed old backend file(.*\n){1,300}.*Skipping snapshot backend'
+    cause: etcd-snapshot-rename
   - name: etcd 21966, a member that panics at a request during its removal
     kind: crash
     match: failed to find local ID in cluster members

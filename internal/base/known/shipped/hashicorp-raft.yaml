@@ -1,62 +1,27 @@
-# The library logs nothing for some of these bugs, so their lines come from systems/hashicorp/node/symptoms.go.
+release: v1.8.0
 known:
-  - name: hashicorp/raft 612, a stuck pipeline
-    kind: outage
-    log: 'the pipeline to \d+ has accepted no request'
-  - name: hashicorp/raft 695, an entry in the term of the next leader
-    kind: invariant-I7
-    match: 'appended an entry of term \d+ as leader of term'
-  - name: hashicorp/raft 695, what follows from that entry
-    kind: any
-    log: 'entry \d+ was appended in term \d+, which \d+ leads'
-  - name: hashicorp/raft 696, a transfer that outlasts its term
-    kind: outage
-    log: 'entering leader state.*\n(.*\n){0,40}(.*leadership transfer in progress\n(.*\n){0,5}){100}'
-  - name: hashicorp/raft 697, the same snapshot for ever
-    kind: outage
-    log: '(Installed remote snapshot\n(.*\n){0,10}.*failed to get previous log(?s:.*)){10}'
-  - name: a follower that rejects the entries after its own snapshot
-    kind: outage
-    log: 'failed to get previous log(?s:.*)reaping snapshot.*\n.*copied to local snapshot.*\n.*failed to get meta data'
-  - name: a replaced entry that a later leader sends as committed
-    kind: invariant-I8
-    log: '(?s)Installed remote snapshot.*entering leader state.*failed to get log'
-  - name: a late request that deletes acknowledged entries after a snapshot
-    kind: any
-    log: 'a conflict at entry \d+ has deleted the entries after a later snapshot'
-  - name: a candidate that keeps its leader
-    kind: outage
-    log: '(since we have a leader(.*\n){1,40}.*Election timeout reached(.*\n){1,40}.*){5}'
-  - name: a new voter that cannot be elected
-    kind: outage
-    log: '(since node is not (in configuration|a voter)(.*\n){1,40}.*(Election|heartbeat) timeout reached(.*\n){1,40}.*){5}'
-  - name: a falling term
-    kind: invariant-I5
-    log: 'the terms \d+ and \d+ are stored in a race'
-  - name: what follows from a falling term, such as a second vote
-    kind: any
-    log: 'the terms \d+ and \d+ are stored in a race'
-  - name: two leaders after a new member has got an old address
-    kind: two-leaders
-    log: 'voted in term \d+ without a configuration'
-  - name: a stale read after VerifyLeader
-    kind: stale-read
-    log: 'reads are confirmed by VerifyLeader'
-  - name: a late snapshot that replaces a newer state
-    kind: any
-    log: 'a snapshot took the state machine back'
-  - name: a late snapshot that replaces a newer configuration
-    kind: invariant-I15
-    log: 'a snapshot is older than the configuration of entry'
-  - name: a late snapshot that removes later entries from a monotonic log
-    kind: any
-    log: 'removing all old logs from log store\n(.*\n){0,20}panic: log not found'
-  - name: an unfinished snapshot that blocks its receiver
-    kind: outage
-    log: 'ignoring installSnapshot request with older term|network transfer progress: .*percent-complete="\d?\d\.'
-  - name: a leader that does not campaign after its uncommitted removal
-    kind: outage
-    log: '(?s)command=(RemoveServer|DemoteVoter).*not triggering a leader election'
-  - name: a configuration that is used although it could not be stored
-    kind: any
-    log: 'updating configuration: .*\n(.*\n){0,3}.*failed to commit logs'
+  - {name: 'hashicorp/raft 612, a stuck pipeline', kind: outage, cause: hashicorp-raft-612}
+  - {name: 'hashicorp/raft 695, an entry in the term of the next leader', kind: outage, cause: hashicorp-raft-695}
+  - {name: 'hashicorp/raft 696, a transfer that outlasts its term', kind: outage, cause: hashicorp-raft-696}
+  - {name: 'hashicorp/raft 697, a conflicting log that outlasts a snapshot', kind: outage, cause: hashicorp-raft-697}
+  - {name: 'hashicorp/raft 205, entries that are rejected after a snapshot', kind: outage, cause: hashicorp-raft-205}
+  - {name: 'hashicorp/raft, replaced entries that a leader sends', kind: outage, cause: hashicorp-raft-replaced-entries}
+  - {name: 'hashicorp/raft, a late request that deletes entries', kind: outage, cause: hashicorp-raft-late-request}
+  - {name: 'hashicorp/raft, a late snapshot', kind: outage, cause: hashicorp-raft-late-snapshot}
+  - {name: 'hashicorp/raft, an unfinished snapshot', kind: outage, cause: hashicorp-raft-unfinished-snapshot}
+  - {name: 'hashicorp/raft, a falling term', kind: outage, cause: hashicorp-raft-term}
+  - {name: 'hashicorp/raft, a candidate that keeps its leader', kind: outage, cause: hashicorp-raft-pre-vote}
+  - {name: 'hashicorp/raft, a new voter that cannot be elected', kind: outage, cause: hashicorp-raft-new-voter}
+  - {name: 'hashicorp/raft, an uncommitted removal', kind: outage, cause: hashicorp-raft-uncommitted-removal}
+  - {name: 'hashicorp/raft, a new member at an old address', kind: outage, cause: hashicorp-raft-old-address}
+  - {name: 'hashicorp/raft, members that could not be stored', kind: outage, cause: hashicorp-raft-unstored-members}
+  - {name: 'hashicorp/raft, a stale read after VerifyLeader', kind: stale-read, cause: hashicorp-raft-verify-leader}
+former-lines:
+  the pipeline to 1 has accepted no request for 5s: hashicorp-raft-612
+  entry 1 was appended in term 1, which 1 leads: hashicorp-raft-695
+  a conflict at entry 1 has deleted the entries after a later snapshot: hashicorp-raft-late-request
+  a snapshot took the state machine back from entry 2 to 1: hashicorp-raft-late-snapshot
+  a snapshot is older than the configuration of entry 1: hashicorp-raft-late-snapshot
+  the terms 2 and 1 are stored in a race: hashicorp-raft-term
+  voted in term 1 without a configuration: hashicorp-raft-old-address
+  reads are confirmed by VerifyLeader: hashicorp-raft-verify-leader

@@ -1,3 +1,4 @@
+release: v2.15.3
 known:
   - name: a write that is stored twice
     kind: applied-twice

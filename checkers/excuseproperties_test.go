@@ -1,0 +1,62 @@
+package checkers
+
+import (
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/doubts"
+)
+
+// factsOfRows has the statement of the user, or the observation, on which a row rests if it makes a finding valid.
+// Every other row is a guess.
+var factsOfRows = map[string]string{
+	"log-ignore":      "the user has named the line",
+	"injected-error":  "the process names an error while that is injected",
+	"removal":         "the history has the removal and the exit status",
+	"join-error":      "the user has named the line",
+	"lost-connection": "the line names the broken connection",
+	"wrong-setup":     "no operation has begun, so the run is not valid for another reason",
+	"exact-trace":     "complete traces have decided the invariant",
+	"known":           "the user has listed the finding",
+	"known-end":       "a hook has stopped a node",
+}
+
+// judgeCase returns what the table makes of a finding during the cause of a case, and of some others before it.
+func judgeCase(c excusingCase, class Class, earlier ...Finding) Result {
+	run := runWith(c.damage, c.events...)
+	if c.setup != nil {
+		c.setup(run)
+	}
+	during := Finding{Class: class, Nodes: []string{"n1"}, From: second(15), To: second(15), Kind: "any", stop: &c.crash}
+	return ApplyExcuses(run, Result{Verdict: Invalid}.WithFindings(append(earlier, during)...))
+}
+
+func TestAGuessGivesAtBestUnknown(t *testing.T) {
+	for _, c := range excusingCases() {
+		for _, class := range everyClass {
+			if factsOfRows[c.rule] == "" && judgeCase(c, class).EffectiveVerdict() == Valid {
+				t.Errorf("%s rests on no fact, but makes a finding of %s valid", c.rule, class)
+			}
+			guess := excusingCase{setup: func(r *Run) { r.Doubts = []doubts.Doubt{{Rule: c.rule, Reason: "it may be"}} }}
+			if judgeCase(guess, class).EffectiveVerdict() == Valid {
+				t.Errorf("a doubt that names %s makes a finding of %s valid", c.rule, class)
+			}
+		}
+	}
+}
+
+func TestAViolationFromBeforeItsCauseSurvivesEveryExcuse(t *testing.T) {
+	for _, c := range excusingCases() {
+		if c.rule == "exact-trace" { // the traces begin with the run, so nothing precedes them
+			continue
+		}
+		for _, class := range everyClass {
+			earlier := Finding{
+				Class: class, Nodes: []string{"n1"}, From: second(4), To: second(5), Kind: "any", Text: "a new bug",
+			}
+			result := judgeCase(c, class, earlier)
+			if result.EffectiveVerdict() != Invalid || result.Findings()[0].Excuse != nil {
+				t.Errorf("%s excuses an earlier finding of %s: %s", c.rule, class, result.Summary)
+			}
+		}
+	}
+}

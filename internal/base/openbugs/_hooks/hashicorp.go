@@ -1,0 +1,333 @@
+package hooks
+
+import (
+	"io"
+	"sync/atomic"
+	"time"
+)
+
+// The conditions do not call the library's functions for quorums and members, because a new bug in one of those would
+// then look like an open one. docs/real-bugs.md describes each bug.
+
+// capsizeBugs is what the conditions remember of a server.
+type capsizeBugs struct {
+	damage, transfer, stream, leader, newVoter, removal capsizeCause
+
+	storingTerm   atomic.Uint64 // that a goroutine is storing, or 0
+	heartbeatTerm atomic.Uint64 // the last one for which a heartbeat has made the server a follower
+	transferTerm  atomic.Uint64 // of the transfer whose goroutine is running, or 0
+	keepsLeader   atomic.Bool   // a request has named the leader, and has left the server a candidate
+	gaplessFrom   atomic.Value  // [2]uint64: an index from which the log reaches a snapshot, and the index of that
+
+	// Only the main goroutine uses the rest.
+	electedTerm        uint64
+	rejectedAtSnapshot uint64
+}
+
+func capsizeVotes(c Configuration, id ServerID) bool {
+	for _, s := range c.Servers {
+		if s.ID == id {
+			return s.Suffrage == Voter
+		}
+	}
+	return false
+}
+
+// capsizeSetsTerm stores a term, which is legal for its caller if it is at least seen. Heartbeats are handled outside
+// of the main loop, so another goroutine may be storing a higher term, or may have stored one meanwhile.
+func (r *Raft) capsizeSetsTerm(seen, term uint64) {
+	b := &r.capsizeBugs
+	if seen <= term && (b.storingTerm.Load() > term || r.getCurrentTerm() > term) {
+		b.damage.strikes("hashicorp-raft-term")
+	}
+	b.storingTerm.Store(term)
+	r.setCurrentTerm(term)
+	b.storingTerm.CompareAndSwap(term, 0)
+}
+
+// capsizeHasStoredTerm is called before a stored term becomes the current one. A higher one may have overtaken it.
+func (r *Raft) capsizeHasStoredTerm(before, term uint64) {
+	if before <= term && term < r.getCurrentTerm() {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-term")
+	}
+}
+
+func (r *Raft) capsizeStepsDown(a *AppendEntriesRequest) {
+	isHeartbeat := a.PrevLogEntry == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
+	if isHeartbeat && r.getState() == Follower {
+		r.capsizeBugs.heartbeatTerm.Store(a.Term)
+	}
+}
+
+func (r *Raft) capsizeWins(term uint64) {
+	r.capsizeBugs.electedTerm = term
+	r.capsizeLeadsIn(r.getCurrentTerm())
+}
+
+// capsizeLeadsIn is called when the main loop acts as the leader of a term, which a heartbeat may just have set.
+func (r *Raft) capsizeLeadsIn(term uint64) {
+	b := &r.capsizeBugs
+	if b.electedTerm < term && term <= b.heartbeatTerm.Load() {
+		b.damage.strikes("hashicorp-raft-695")
+	}
+}
+
+// capsizeQueue counts the requests of a pipeline. Its answers are no longer read after a rejection, so the sender
+// blocks for ever when the channels are full.
+type capsizeQueue struct {
+	cause      capsizeCause
+	unread     atomic.Int64
+	isRejected atomic.Bool
+}
+
+func (n *netPipeline) capsizeQueues(future *appendFuture) *appendFuture {
+	n.capsizeQueue.unread.Add(1)
+	n.capsizeCheckQueue()
+	return future
+}
+
+func capsizeDecodes(p AppendPipeline, ready AppendFuture) {
+	n, isOfNetwork := p.(*netPipeline)
+	if !isOfNetwork {
+		return
+	}
+	n.capsizeQueue.unread.Add(-1)
+	if !ready.Response().Success && ready.Response().Term <= ready.Request().Term {
+		n.capsizeQueue.isRejected.Store(true)
+		n.capsizeCheckQueue()
+	}
+}
+
+func (n *netPipeline) capsizeCheckQueue() {
+	q := &n.capsizeQueue
+	room := cap(n.inprogressCh) + 1 + cap(n.doneCh) // the goroutine between the channels holds one request
+	if q.isRejected.Load() && q.unread.Load() > int64(room) {
+		q.cause.strikes("hashicorp-raft-612")
+	}
+}
+
+func (r *Raft) capsizeBeginsTransfer() { r.capsizeBugs.transferTerm.Store(r.getCurrentTerm()) }
+func (r *Raft) capsizeEndsTransfer()   { r.capsizeBugs.transferTerm.Store(0) }
+
+// capsizeRefusesForTransfer is called when a leader refuses a request because of a transfer, which may be one of an
+// earlier term.
+func (r *Raft) capsizeRefusesForTransfer() {
+	b := &r.capsizeBugs
+	if began := b.transferTerm.Load(); began != 0 && began < r.getCurrentTerm() {
+		b.transfer.lasts("hashicorp-raft-696")
+	}
+}
+
+// capsizeKeepsConflict is called before a snapshot is installed. If the log has another entry at its index, the server
+// still takes the end of that log for its last entry afterwards.
+func (r *Raft) capsizeKeepsConflict(req *InstallSnapshotRequest) {
+	var own Log
+	last, _ := r.getLastLog()
+	if last >= req.LastLogIndex && r.logs.GetLog(req.LastLogIndex, &own) == nil && own.Term != req.LastLogTerm {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-697")
+	}
+}
+
+// capsizeGoesBack is called before a snapshot is installed, which replaces a later state, a later configuration, and
+// all later entries of a monotonic log.
+func (r *Raft) capsizeGoesBack(req *InstallSnapshotRequest) {
+	last, _ := r.getLastLog()
+	logs, can := r.logs.(interface{ IsMonotonic() bool })
+	losesEntries := can && logs.IsMonotonic() && last > req.LastLogIndex
+	if r.getLastApplied() > req.LastLogIndex || r.configurations.latestIndex > req.LastLogIndex || losesEntries {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-late-snapshot")
+	}
+}
+
+// capsizeRejectsPrevious is called when a follower rejects the previous entry of a request. If its log is longer than
+// its snapshot, it does not look for that entry in the snapshot. The second such rejection shows that this is a loop.
+func (r *Raft) capsizeRejectsPrevious(a *AppendEntriesRequest) {
+	b := &r.capsizeBugs
+	index, term := r.getLastSnapshot()
+	last, _ := r.getLastLog()
+	if a.PrevLogEntry != index || a.PrevLogTerm != term || last <= index || r.logs.GetLog(index, new(Log)) == nil {
+		return
+	}
+	if b.rejectedAtSnapshot == index {
+		b.damage.strikes("hashicorp-raft-205")
+	}
+	b.rejectedAtSnapshot = index
+}
+
+// capsizeTruncates is called before a follower deletes its entries from a conflict on. A conflict below its snapshot is
+// with an entry that the snapshot has replaced.
+func (r *Raft) capsizeTruncates(sent *Log, ownTerm uint64) {
+	if snapshot, _ := r.getLastSnapshot(); sent.Index <= snapshot && sent.Term != ownTerm {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
+	}
+}
+
+// capsizeSends is called before a leader sends entries. If they are older than its snapshot, and a gap separates them
+// from it, they remain from the log that an installed snapshot has replaced.
+func (r *Raft) capsizeSends(entries []*Log) {
+	if len(entries) == 0 {
+		return
+	}
+	last := entries[len(entries)-1]
+	if last.Term == r.getCurrentTerm() {
+		return
+	}
+	snapshot, term := r.getLastSnapshot()
+	if last.Index < snapshot && last.Term < term && r.capsizeHasGap(last.Index, snapshot) {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-replaced-entries")
+	}
+}
+
+func (r *Raft) capsizeHasGap(from, snapshot uint64) bool {
+	checked, _ := r.capsizeBugs.gaplessFrom.Load().([2]uint64)
+	if checked[0] <= from && checked[1] == snapshot {
+		return false
+	}
+	for index := snapshot; index > from; index-- {
+		if r.logs.GetLog(index, new(Log)) != nil {
+			return r.logs.GetLog(from, new(Log)) == nil // otherwise the log was compacted meanwhile
+		}
+	}
+	r.capsizeBugs.gaplessFrom.Store([2]uint64{from, snapshot})
+	return false
+}
+
+// capsizeStream is the data of a snapshot, which the main loop reads without a deadline.
+type capsizeStream struct {
+	r       *Raft
+	data    io.Reader
+	missing int64 // bytes
+}
+
+func (s *capsizeStream) Read(p []byte) (int, error) {
+	if s.missing <= 0 {
+		return s.data.Read(p)
+	}
+	timeout := s.r.config().HeartbeatTimeout
+	var hasReturned atomic.Bool
+	timer := time.AfterFunc(timeout, func() {
+		for !hasReturned.Load() {
+			s.r.capsizeBugs.stream.lasts("hashicorp-raft-unfinished-snapshot")
+			time.Sleep(timeout)
+		}
+	})
+	n, err := s.data.Read(p)
+	hasReturned.Store(true)
+	timer.Stop()
+	s.missing -= int64(n)
+	return n, err
+}
+
+// capsizeStays reports whether the entries of a leader leave the server in its role.
+func (r *Raft) capsizeStays() bool {
+	var transfer interface{} = &r.candidateFromLeadershipTransfer // it is a bool in older releases, without pre-votes
+	flag, isAtomic := transfer.(*atomic.Bool)
+	return r.getState() == Follower || isAtomic && flag.Load()
+}
+
+func (r *Raft) capsizeHearsLeader(term uint64, stays bool) {
+	if stays && term == r.getCurrentTerm() && r.getState() == Candidate {
+		r.capsizeBugs.keepsLeader.Store(true)
+	}
+}
+
+// capsizeRefusesForLeader is called at a request for a vote. A candidate never forgets a leader that it has heard.
+func (r *Raft) capsizeRefusesForLeader() {
+	b := &r.capsizeBugs
+	if b.keepsLeader.Load() && r.Leader() != "" {
+		b.leader.lasts("hashicorp-raft-pre-vote")
+	}
+}
+
+// capsizeRefusesNewVoter is called at a request for a vote. The server refuses a candidate that has become a voter in
+// entries which the server lacks.
+func (r *Raft) capsizeRefusesNewVoter(candidate []byte, index, term uint64) {
+	members := r.configurations.latest
+	if len(members.Servers) == 0 || capsizeVotes(members, ServerID(candidate)) {
+		return
+	}
+	ownIndex, ownTerm := r.getLastEntry()
+	if term > ownTerm || term == ownTerm && index > ownIndex {
+		r.capsizeBugs.newVoter.lasts("hashicorp-raft-new-voter")
+	}
+}
+
+// capsizeRefusesAfterRemoval is called at a request for a vote. A server whose removal is not committed refuses a
+// candidate without that entry, but does not campaign itself.
+func (r *Raft) capsizeRefusesAfterRemoval(index, term uint64) {
+	if capsizeVotes(r.configurations.latest, r.localID) || !capsizeVotes(r.configurations.committed, r.localID) {
+		return
+	}
+	ownIndex, ownTerm := r.getLastEntry()
+	if term < ownTerm || term == ownTerm && index < ownIndex {
+		r.capsizeBugs.removal.lasts("hashicorp-raft-uncommitted-removal")
+	}
+}
+
+func (r *Raft) capsizeReplicates(s *followerReplication) bool {
+	return r.getState() == Leader && s.currentTerm == r.getCurrentTerm()
+}
+
+// capsizeCounts is called with the answer that has come from the address of a peer, where another server may be now.
+func (r *Raft) capsizeCounts(peer Server, sender []byte, counts bool) {
+	if counts && len(sender) > 0 && ServerID(sender) != peer.ID && capsizeVotes(r.getLatestConfiguration(), peer.ID) {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-old-address")
+	}
+}
+
+// capsizeChanges is called before a leader uses a new configuration. It has answered already if it could not store it.
+func (r *Raft) capsizeChanges(future *configurationChangeFuture) {
+	if future.responded && r.getLastIndex() < future.Index() {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-unstored-members")
+	}
+}
+
+// capsizeAnswers has the latest successful answer of a follower.
+type capsizeAnswers struct {
+	counting      atomic.Int32 // goroutines that pass one on to VerifyLeader
+	sent, counted atomic.Value // the time.Time of its request, and when it was passed on
+}
+
+func (a *capsizeAnswers) count(sent time.Time, isSuccess bool, notify func()) {
+	if !isSuccess {
+		notify()
+		return
+	}
+	if latest, ok := a.sent.Load().(time.Time); !ok || sent.After(latest) {
+		a.sent.Store(sent)
+	}
+	a.counting.Add(1)
+	notify()
+	a.counted.Store(time.Now())
+	a.counting.Add(-1)
+}
+
+// capsizeVerifies is called when VerifyLeader succeeds. It has counted a quorum of answers, but some may be from
+// servers without a vote, or to requests from before the call.
+func (r *Raft) capsizeVerifies(v *verifyFuture) {
+	const name = "hashicorp-raft-verify-leader"
+	const shortestElection = 2 * time.Millisecond
+	voters, counted, valid := 0, 1, 0
+	for _, server := range r.configurations.latest.Servers {
+		isRecent := server.ID == r.localID
+		if s := r.leaderState.replState[server.ID]; s != nil {
+			sent, _ := s.capsizeAnswers.sent.Load().(time.Time)
+			isRecent = v.capsizeBegan.Sub(sent) < shortestElection
+			at, _ := s.capsizeAnswers.counted.Load().(time.Time)
+			if s.capsizeAnswers.counting.Load() > 0 || !at.Before(v.capsizeBegan) {
+				counted++
+			}
+		}
+		if server.Suffrage != Voter {
+			continue
+		}
+		voters++
+		if isRecent {
+			valid++
+		}
+	}
+	// This is frequent and mostly harmless, so only a test that needs the lines gets them.
+	if 2*counted > voters && 2*valid <= voters && capsizeIsKnown(name) {
+		capsizeLog(name, "occurs")
+	}
+}
