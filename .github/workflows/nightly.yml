@@ -139,6 +139,25 @@ jobs:
           !runs/**/cluster
         retention-days: 14
 
+  # With --known shipped, a new bug that looks like an open one must be invalid, and the unchanged library valid.
+  lookalikes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 355
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with: {go-version: 1.26.8}
+    - name: Search the libraries with and without new bugs
+      run: |
+        go build -o bin/ ./cmd/checker
+        go test ./ci/lookalikes -v -timeout 0 -checker "$PWD/bin/checker" -runs "$PWD/runs/lookalikes"
+    - uses: actions/upload-artifact@v6
+      if: failure()
+      with:
+        name: lookalikes
+        path: runs/lookalikes
+        retention-days: 14
+
   # Which deliberate bugs of the reference node do the checkers detect? The newest
   # runs/power/*/index.html has the table and its history.
   power:

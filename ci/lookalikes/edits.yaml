@@ -1,0 +1,49 @@
+# For each cause that Capsize ships, a new bug with a similar symptom. Each replaces the first occurrence of a text.
+hashicorp-raft-612: # replication ends with the first pipeline
+  {file: replication.go, old: "\tgoto RPC\n", new: "\t<-s.stopCh\n\tgoto RPC\n"}
+hashicorp-raft-695: # a leader appends in the term of a candidate
+  file: raft.go
+  old: "requestVote with a newer term\")\n\t\tr.setState(Follower)"
+  new: "requestVote with a newer term\")\n\t\tif r.getState() != Leader { r.setState(Follower) }"
+hashicorp-raft-696: # a transfer ends only while its node leads
+  file: raft.go
+  old: defer r.setLeadershipTransferInProgress(false)
+  new: defer func() { r.setLeadershipTransferInProgress(r.getState() != Leader) }()
+hashicorp-raft-697: # the leader continues before the end of its snapshot, and so sends it again
+  {file: replication.go, old: "&s.nextIndex, meta.Index+1", new: "&s.nextIndex, meta.Index"}
+hashicorp-raft-205: # a follower never takes the previous entry from its snapshot
+  file: raft.go
+  old: "a.PrevLogEntry > 0 {\n\t\tlastIdx, lastTerm := r.getLastEntry()"
+  new: "a.PrevLogEntry > 0 {\n\t\tlastIdx, lastTerm := r.getLastLog()"
+hashicorp-raft-replaced-entries: # a follower keeps the entries that a later leader has replaced
+  {file: raft.go, old: "entry.Term != storeEntry.Term", new: "entry.Term < storeEntry.Term"}
+hashicorp-raft-late-request: # a late request deletes entries without a conflict
+  {file: raft.go, old: "entry.Term != storeEntry.Term", new: "entry.Term >= storeEntry.Term"}
+hashicorp-raft-late-snapshot: # a leader sends needless snapshots, which lead to the very cause of the open bug
+  {file: replication.go, old: "lastIndex); err == ErrLogNotFound {", new: "lastIndex); err == ErrLogNotFound || s.failures%2 == 1 && r.lastSnapshotIndex > 0 {"}
+hashicorp-raft-unfinished-snapshot: # a snapshot that has ended blocks its receiver
+  {file: raft.go, old: 'r.logger.Info("Installed remote snapshot")', new: 'time.Sleep(time.Minute)'}
+hashicorp-raft-term: # a voter adopts the older term of a candidate
+  {file: raft.go, old: "if req.Term < r.getCurrentTerm() {\n", new: "if req.Term < r.getCurrentTerm() {\nr.setCurrentTerm(req.Term)\n"}
+hashicorp-raft-pre-vote: # a candidate takes itself for the leader after a timeout
+  {file: raft.go, old: 'restarting election")', new: 'restarting election"); r.setLeader(r.localAddr, r.localID)'}
+hashicorp-raft-new-voter: # the last member of the configuration gets no votes
+  file: raft.go
+  old: "!inConfiguration(r.configurations.latest, candidateID)"
+  new: "!inConfiguration(Configuration{r.configurations.latest.Servers[:len(r.configurations.latest.Servers)-1]}, candidateID)"
+hashicorp-raft-uncommitted-removal: # no uncommitted change allows a campaign
+  file: raft.go
+  old: "if hasVote(r.configurations.latest, r.localID) {"
+  new: "if hasVote(r.configurations.latest, r.localID) && r.configurations.latestIndex <= r.configurations.committedIndex+1 {"
+hashicorp-raft-old-address: # a candidate counts a vote that nobody has given
+  {file: raft.go, old: "grantedVotes := 0", new: "grantedVotes := len(r.configurations.latest.Servers) / 4"}
+hashicorp-raft-unstored-members: # a follower keeps the members of an entry that it has deleted
+  {file: raft.go, old: "entry.Index <= r.configurations.latestIndex", new: "entry.Index == 0"}
+hashicorp-raft-verify-leader: # a leader of three confirms itself
+  {file: raft.go, old: "v.quorumSize == 1", new: "v.quorumSize <= 2", settings: reads=verify}
+etcd-raft-105: # any new leader answers reads before it has committed an entry
+  {file: raft.go, old: "if !r.committedEntryInCurrentTerm() {", new: "if r.Term == 0 {"}
+dragonboat-breaker: # a breaker stays open after a failure, whatever the clock does
+  {file: internal/transport/transport.go, old: "breaker.Fail()", new: "breaker.Fail(); if breaker.Successes() > 0 { breaker.Break() }"}
+dragonboat-snapshot-ahead: # the commit index is stored only with a term or a vote, which leads to the very cause of the open bug
+  {file: internal/logdb/cache.go, old: "pb.IsStateEqual(v, st)", new: "v.Term == st.Term && v.Vote == st.Vote"}
