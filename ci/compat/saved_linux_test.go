@@ -153,7 +153,7 @@ func TestAWrongFixPassesNeitherTheRerunNorTheSavedTest(t *testing.T) {
 	regressIn(t, dir, "invalid", "--corpus=present", "--repeat=1")
 
 	fixBugs(t, dir, "present")
-	fixed := regressIn(t, dir, "valid", "--corpus=present", "--repeat=1", "--explore=5s")[0]
+	fixed := regressIn(t, dir, "valid", "--corpus=present", "--repeat=1", "--explore=2s")[0]
 	if fixed.Variants == 0 || !strings.Contains(fixed.Reason, "variant") {
 		t.Errorf("the right fix has passed without variants: %+v", fixed)
 	}

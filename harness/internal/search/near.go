@@ -10,7 +10,7 @@ import (
 
 // searchNear runs variants of the plan until the budget is used up. It needs no calibration, because the plan has all
 // its values.
-func (s *search) searchNear(budget context.Context, expire func()) (err error) {
+func (s *search) searchNear(ctx, budget context.Context, expire func()) (err error) {
 	original := test{plan: s.Plan}
 	if s.Plan.Schedule != "" {
 		original.faults, err = schedule.Load(s.Plan.Schedule)
@@ -21,8 +21,12 @@ func (s *search) searchNear(budget context.Context, expire func()) (err error) {
 	defer time.AfterFunc(s.left(), expire).Stop()
 	for begun := 0; (s.Tests == 0 || begun < s.Tests) && s.testers.await(budget); begun++ {
 		next := s.variantOf(original, (begun+1)%similarShare == 0)
+		limit := budget
+		if begun == 0 && !s.timing.wallClock { // an interrupted simulation has no result, and a search needs one
+			limit = ctx
+		}
 		s.start(func() error {
-			o, err := s.runWithRetry(budget, next)
+			o, err := s.runWithRetry(limit, next)
 			if err == nil {
 				s.record(o)
 			}

@@ -283,7 +283,7 @@ func (s *search) search(ctx context.Context) error {
 	budget, expire := context.WithCancel(searching)
 	defer expire()
 	if s.Near {
-		return s.searchNear(budget, expire)
+		return s.searchNear(searching, budget, expire)
 	}
 
 	waiting, err := s.calibrateBesideRules(budget)
