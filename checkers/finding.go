@@ -35,14 +35,15 @@ type Finding struct {
 	Signature string  `json:"signature,omitempty"`
 	Excuse    *Excuse `json:"excuse,omitempty"` // nil: the finding counts
 
-	position      int                   // of the event at To in the history, which orders events with the same time; 0: none
-	stop          *stop                 // of a crash
-	damage        damageScope           // which damage can lead a correct system to it
-	demand        demandScope           // of ClassLiveness
-	evidence      Evidence              // of the result that reported it first
-	index         int                   // among the violations of that evidence
-	operations    []histories.Operation // that conflict
-	mayHideOthers bool                  // its checker does not look past it
+	position      int         // of the event at To in the history, which orders events with the same time; 0: none
+	stop          *stop       // of a crash
+	damage        damageScope // which damage can lead a correct system to it
+	demand        demandScope // of ClassLiveness
+	evidence      Evidence    // of the result that reported it first
+	index         int         // among the violations of that evidence
+	mayHideOthers bool        // its checker does not look past it
+
+	operations []histories.Operation // that conflict
 }
 
 // Excuse says why a finding is no evidence against the system.

@@ -39,7 +39,7 @@ func compileHooked(dir string, node *rewrite.Program, compile func() error) (not
 // hookOpenBugs is like [libraries.Hook] for the causes of open bugs.
 func hookOpenBugs(dir string, node *rewrite.Program) (notes []string, undo func() error, err error) {
 	files := make(edit.Files)
-	for _, p := range openbugs.Packages {
+	for _, p := range openbugs.Packages() {
 		if version, linked := node.VersionOf(p.ImportPath()); linked {
 			hooked, misfits := p.Hook(filepath.Join(dir, p.ImportPath()), version)
 			maps.Copy(files, hooked)

@@ -41,13 +41,13 @@ type cause struct {
 	edits []edit.Edit
 }
 
-// Packages are all that have hooks.
-var Packages = []Package{hashicorp, etcdRaft, dragonboat, breaker}
+// Packages returns all that have hooks.
+func Packages() []Package { return []Package{hashicorp, etcdRaft, dragonboat, breaker} }
 
 // Causes returns the names of all causes.
 func Causes() []string {
 	names := []string{lostSnapshot}
-	for _, p := range Packages {
+	for _, p := range Packages() {
 		for _, c := range p.causes {
 			names = append(names, c.name)
 		}

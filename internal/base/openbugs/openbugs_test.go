@@ -71,7 +71,7 @@ func TestEachCauseHasAConditionAnEntryAndARowInTheManual(t *testing.T) {
 			t.Errorf("%s lacks its entry or its row", name)
 		}
 	}
-	for _, p := range Packages {
+	for _, p := range Packages() {
 		source, _ := sources.ReadFile("_hooks/" + p.source)
 		for _, c := range p.causes {
 			if !strings.Contains(string(source), `"`+c.name+`"`) {

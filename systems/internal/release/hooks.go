@@ -31,7 +31,7 @@ func (n Node) compile(ctx context.Context, work *scratch.Dir, build []string, mo
 // itself stays unchanged.
 func (n Node) hookOpenBugs(ctx context.Context, work *scratch.Dir, modfile string) (flag string, err error) {
 	replaced := make(map[string]string)
-	for i, p := range openbugs.Packages {
+	for i, p := range openbugs.Packages() {
 		var listed struct{ Module struct{ Dir, Version string } }
 		err := goJSON(ctx, n.Dir, &listed, "list", modfile, "-mod=readonly", "-json=Module", p.ImportPath())
 		if err != nil {

@@ -14,7 +14,7 @@ type capsizeBugs struct {
 	damage, transfer, stream, leader, newVoter, removal capsizeCause
 
 	storingTerm   atomic.Uint64 // that a goroutine is storing, or 0
-	heartbeatTerm atomic.Uint64 // the last one for which a heartbeat has made the server a follower
+	heartbeatTerm atomic.Uint64 // the highest one for which a heartbeat has made the server a follower
 	transferTerm  atomic.Uint64 // of the transfer whose goroutine is running, or 0
 	keepsLeader   atomic.Bool   // a request has named the leader, and has left the server a candidate
 	gaplessFrom   atomic.Value  // [2]uint64: an index from which the log reaches a snapshot, and the index of that
@@ -54,7 +54,7 @@ func (r *Raft) capsizeHasStoredTerm(before, term uint64) {
 
 func (r *Raft) capsizeStepsDown(a *AppendEntriesRequest) {
 	isHeartbeat := a.PrevLogEntry == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
-	if isHeartbeat && r.getState() == Follower {
+	if isHeartbeat && r.getState() == Follower && a.Term > r.capsizeBugs.heartbeatTerm.Load() {
 		r.capsizeBugs.heartbeatTerm.Store(a.Term)
 	}
 }
