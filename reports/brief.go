@@ -79,3 +79,10 @@ func (t *terminal) rerun(command string) {
 		t.item("rerun", command)
 	}
 }
+
+// troubleshooting names the page with remedies, unless the verdict is valid or invalid.
+func (t *terminal) troubleshooting(verdict string) {
+	if verdict != string(Valid) && verdict != string(Invalid) {
+		t.item("help", "docs/troubleshooting.md in Capsize's repository")
+	}
+}

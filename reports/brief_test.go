@@ -54,3 +54,13 @@ func TestTheTerminalCountsTheGroupsIfThereAreSeveral(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnUndecidedSearchNamesThePageOnTroubleshooting(t *testing.T) {
+	for verdict, want := range map[string]bool{"valid": false, "invalid": false, "unknown": true} {
+		var text strings.Builder
+		err := (&Exploration{Verdict: verdict}).WriteText(&text, false)
+		if err != nil || strings.Contains(text.String(), "docs/troubleshooting.md") != want {
+			t.Errorf("%q: %v", text.String(), err)
+		}
+	}
+}

@@ -331,6 +331,7 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	if !strings.HasSuffix(t.String(), "\n\n") { // as after a hint
 		t.line("")
 	}
+	t.troubleshooting(e.Verdict)
 	t.item("page", e.Page())
 	_, err := io.WriteString(w, t.String())
 	return err

@@ -135,6 +135,7 @@ func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 		t.item("groups", groups)
 	}
 	t.hint(r.Hint)
+	t.troubleshooting(r.Verdict)
 	t.reproduction(r)
 }
 
