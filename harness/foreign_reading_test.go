@@ -2,6 +2,8 @@ package harness
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -57,6 +59,25 @@ func TestMaelstromsSetsAndCountersOnlyHaveToConverge(t *testing.T) {
 	checkStatuses(t, FileOptions{}, set, statuses{"[4 3]": StatusUsage, "[4]": StatusInvalid})
 	checkStatuses(t, FileOptions{Workload: "set"}, set, statuses{"[4 3]": StatusInvalid})
 	checkStatuses(t, FileOptions{}, logOf("0 add 4", "1 read nil => 0", "1 read nil => 4", "% read nil => 4"), statuses{"0": StatusUsage, "1": StatusInvalid})
+}
+
+func TestAConvergentHistoryInMaelstromsStoreIsNotRefused(t *testing.T) {
+	set := logOf("0 add 4", "1 read nil => []", "1 add 3", "0 read nil => %", "1 read nil => [3 4]")
+	for last, want := range map[string]Status{"[4 3]": StatusValid, "[4]": StatusInvalid} {
+		dir := filepath.Join(t.TempDir(), "g-set", "20310203T040506.007Z")
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		t.Chdir(dir)
+		if err := os.WriteFile("history.txt", []byte(strings.ReplaceAll(set, "%", last)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{dir, "history.txt"} {
+			if j, _, err := (FileOptions{}).Judge(t.Context(), path); err != nil || j.Status != want {
+				t.Errorf("%s with %s: %v: %+v, want %s", path, last, err, j, want)
+			}
+		}
+	}
 }
 
 func TestUnmarkedFinalReadsAreJudged(t *testing.T) {

@@ -42,7 +42,11 @@ func (h *History) decide(ctx context.Context) (*rundir.Judgement, error) {
 	if j.Status != rundir.StatusInvalid {
 		return j, nil
 	}
-	if err := h.refuseIfConvergent(ctx); err != nil {
+	err = h.refuseIfConvergent(ctx)
+	if errors.As(err, new(*Refusal)) && h.isInMaelstromsStore() {
+		return h.judgeAsConvergent(ctx, err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return h.judgeIfReentrant(ctx, j)

@@ -3,9 +3,12 @@ package historyfile
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -49,4 +52,39 @@ func (h *History) refuseIfConvergent(ctx context.Context) error {
 	return &Refusal{Reason: fmt.Sprintf("%s: the history is not linearizable, but it looks like one of Maelstrom, which "+
 		"only has to converge; pass --workload %s for that, or --workload %s for linearizability", h.source, form,
 		h.report.Workload)}
+}
+
+// isInMaelstromsStore reports whether the file is in store/WORKLOAD/TIME for a workload that only has to converge.
+func (h *History) isInMaelstromsStore() bool {
+	dir, _ := filepath.Abs(h.source)
+	dir, _ = filepath.EvalSymlinks(dir) // Stat fails after either error
+	info, err := os.Stat(dir)
+	if err != nil {
+		return false
+	}
+	if !info.IsDir() {
+		dir = filepath.Dir(dir)
+	}
+	names := []string{eventual.GSet, eventual.GCounter, eventual.PNCounter}
+	return slices.Contains(names, filepath.Base(dir)) || slices.Contains(names, filepath.Base(filepath.Dir(dir)))
+}
+
+// judgeAsConvergent answers the question of [History.refuseIfConvergent] with a note. Earlier releases took the
+// workload from Maelstrom's directory, so such a command must not be refused. A path changes no other result.
+func (h *History) judgeAsConvergent(ctx context.Context, question error) (*rundir.Judgement, error) {
+	options := h.options
+	options.Workload = convergentForms[h.report.Workload]
+	convergent, err := open(ctx, h.source, options, false)
+	if err != nil {
+		return nil, err
+	}
+	if convergent.Tests() > 1 { // Maelstrom writes no such file
+		convergent.Close()
+		return nil, question
+	}
+	h.remove()
+	*h = *convergent.History
+	h.note("the history is not linearizable, and only the name of its directory says that it need not be; pass " +
+		"--workload " + options.Workload + " to confirm that")
+	return h.judge(ctx)
 }
