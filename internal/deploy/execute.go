@@ -218,7 +218,9 @@ func (d phasesCluster) Condition() phases.Condition { return d.condition() }
 func (d *Deployment) condition() phases.Condition {
 	alarmed := d.record.Facts().Alarm != nil
 	switch {
-	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load(), d.Phases.HasEndedAtKnownCause():
+	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load():
+		return phases.Broken
+	case d.Phases != nil && d.Phases.HasEndedAtKnownCause():
 		return phases.Broken
 	case alarmed:
 		return phases.Violated
