@@ -50,7 +50,7 @@ func TestMilestonesOmitTheEventsOfOperations(t *testing.T) {
 
 func TestAnEventOfANodeThatJoinedAgainIsNotTakenForAnEarlierOne(t *testing.T) {
 	f := everySecond(t, 2, func(n int) string { return fmt.Sprintf(`"seq":1,"inc":1,"node":"n1","ev":"campaign","t":%d`, n) })
-	led := f.Led(invariants.Event{Seq: 1, Incarnation: 1, Time: f.clock.began.Add(2 * time.Second).UnixNano()})
+	led := f.Led(invariants.Event{Seq: 1, Incarnation: 1, Time: f.clock.Began.Add(2 * time.Second).UnixNano()})
 	if got := led[len(led)-1]; got.Number != 2 {
 		t.Errorf("%+v", got)
 	}
