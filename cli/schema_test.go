@@ -58,7 +58,7 @@ func kindOf(text []byte) string {
 	for key, kind := range map[string]string{
 		"ports": "system", "steps": "schedule", "draw": "schedule", "script": "schedule", "tests": "matrix", "about": "known-bug",
 		"services": "", "jobs": "", "inputs": "", "fuzz": "", "apiVersion": "", // Compose, CI and Kubernetes
-		"mutants": "",
+		"mutants": "", "etcd-raft-105": "", // deliberate bugs
 	} {
 		if _, has := keys[key]; has {
 			return kind
