@@ -1,4 +1,3 @@
-release: v3.7.5
 known:
   - name: etcd 20426, a snapshot that is behind its database
     kind: crash

@@ -1,4 +1,3 @@
-release: v2.15.3
 known:
   - name: a write that is stored twice
     kind: applied-twice

@@ -8,7 +8,6 @@ import (
 	"embed"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"go.yaml.in/yaml/v3"
@@ -20,30 +19,44 @@ import (
 //go:embed *.yaml
 var files embed.FS
 
-// file has the open bugs of a system.
-type file struct {
-	Release string // that has them
-	Known   known.List
-	// FormerLines has an example of each line that the node of an earlier release of Capsize logged for a cause.
-	FormerLines map[string]string `yaml:"former-lines"`
+// releases has the release of each system whose bugs its file describes.
+var releases = map[string]string{
+	"hashicorp-raft": "v1.8.0",
+	"etcd-raft":      "v3.7.0",
+	"dragonboat":     "v4.0.0-20250723143628-076c7f6497dc",
+	"etcd":           "v3.7.5",
+	"nats":           "v2.15.3",
 }
 
-var bySystem = sync.OnceValue(func() map[string]file {
-	all := make(map[string]file)
-	names, _ := files.ReadDir(".") // it is embedded, like its files
-	for _, name := range names {
-		text, _ := files.ReadFile(name.Name())
-		var f file
-		if err := yaml.Unmarshal(text, &f); err != nil {
+// formerLines has an example of each line that a node of an earlier release of Capsize logged, with its cause.
+var formerLines = map[string]string{
+	"the pipeline to 1 has accepted no request for 5s":                     "hashicorp-raft-612",
+	"entry 1 was appended in term 1, which 1 leads":                        "hashicorp-raft-695",
+	"a conflict at entry 1 has deleted the entries after a later snapshot": "hashicorp-raft-late-request",
+	"a snapshot took the state machine back from entry 2 to 1":             "hashicorp-raft-late-snapshot",
+	"a snapshot is older than the configuration of entry 1":                "hashicorp-raft-late-snapshot",
+	"the terms 2 and 1 are stored in a race":                               "hashicorp-raft-term",
+	"voted in term 1 without a configuration":                              "hashicorp-raft-old-address",
+	"reads are confirmed by VerifyLeader":                                  "hashicorp-raft-verify-leader",
+
+	"a single voter is asked for a read before it has committed an entry of its term": "etcd-raft-105",
+}
+
+var bySystem = sync.OnceValue(func() map[string]known.List {
+	all := make(map[string]known.List)
+	for system := range releases {
+		text, _ := files.ReadFile(system + ".yaml") // it is embedded
+		var file struct{ Known known.List }
+		if err := yaml.Unmarshal(text, &file); err != nil {
 			panic(err)
 		}
-		all[strings.TrimSuffix(name.Name(), ".yaml")] = f
+		all[system] = file.Known
 	}
 	return all
 })
 
 // Of returns the entries of a system, or nil if it has none. The caller must not change them.
-func Of(system string) known.List { return bySystem()[system].Known }
+func Of(system string) known.List { return bySystem()[system] }
 
 // OfLibraries returns the entries of all Raft libraries, which also apply to a program that uses one.
 func OfLibraries() known.List {
@@ -51,12 +64,12 @@ func OfLibraries() known.List {
 }
 
 // Release returns the release of a system whose bugs the entries describe.
-func Release(system string) string { return bySystem()[system].Release }
+func Release(system string) string { return releases[system] }
 
 // Has reports whether Capsize, and not the user, has chosen the condition of an entry.
 func Has(entry known.Entry) bool {
-	for _, f := range bySystem() {
-		if slices.Contains(f.Known, entry) {
+	for _, list := range bySystem() {
+		if slices.Contains(list, entry) {
 			return true
 		}
 	}
@@ -70,7 +83,7 @@ func Successors(system string, entry known.Entry) known.List {
 	}
 	pattern := regexp.MustCompile(entry.Log)
 	isAwaited := make(map[string]bool)
-	for line, cause := range bySystem()[system].FormerLines {
+	for line, cause := range formerLines {
 		// A single word of such a line, such as "snapshot", is probably meant for a line of the library.
 		if 3*len(pattern.FindString(line)) >= len(line) {
 			isAwaited[cause] = true
