@@ -37,8 +37,12 @@ hashicorp-raft-uncommitted-removal: # no uncommitted change allows a campaign
   new: "if hasVote(r.configurations.latest, r.localID) && r.configurations.latestIndex <= r.configurations.committedIndex+1 {"
 hashicorp-raft-old-address: # a candidate counts a vote that nobody has given
   {file: raft.go, old: "grantedVotes := 0", new: "grantedVotes := len(r.configurations.latest.Servers) / 4"}
-hashicorp-raft-unstored-members: # a leader stores its old members, and uses the new ones
-  {file: raft.go, old: "Data: EncodeConfiguration(configuration)", new: "Data: EncodeConfiguration(r.configurations.latest)"}
+hashicorp-raft-unstored-members: # a leader never stores a demotion, which only the comparison with the release reveals
+  file: raft.go
+  old: "r.dispatchLogs([]*logFuture{&future.logFuture})"
+  new: >-
+    if future.req.command == DemoteVoter { future.log.Index = r.getLastIndex() + 1; future.respond(nil) }
+    else { r.dispatchLogs([]*logFuture{&future.logFuture}) }
 hashicorp-raft-verify-leader: # a leader of three confirms itself
   {file: raft.go, old: "v.quorumSize == 1", new: "v.quorumSize <= 2", settings: reads=verify}
 etcd-raft-105: # any new leader answers reads before it has committed an entry
