@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/shrink"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/wait"
@@ -178,8 +179,9 @@ func (s *search) shrinkAll(ctx context.Context) {
 		others, _ := os.ReadDir(filepath.Dir(first)) // what remains only takes space
 		for _, other := range others {
 			dir := filepath.Join(filepath.Dir(first), other.Name())
-			if made, _ := harness.DirectoryTime(other.Name()); dir != first && dir != f.Run.Dir &&
-				!made.Before(s.started.Truncate(time.Second)) {
+			showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
+			isKept := dir == first || dir == f.Run.Dir || slices.ContainsFunc(s.result.Known, showsKnown)
+			if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.started.Truncate(time.Second)) {
 				discard(dir)
 			}
 		}
