@@ -3,8 +3,8 @@
 package known
 
 import (
-	"encoding/json"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"

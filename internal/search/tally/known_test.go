@@ -1,8 +1,8 @@
 package tally
 
 import (
-	"strconv"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/known"
