@@ -65,7 +65,7 @@ var sources embed.FS
 // whose hooks do not fit. Their findings then count as new.
 func (p Package) Hook(dir, version string) (files edit.Files, notes []string) {
 	if p.versions != nil && !p.versions.MatchString(version) {
-		return nil, []string{Unrecognized(p.ImportPath(), fmt.Errorf("Capsize has no hooks for %s", version))}
+		return nil, []string{Unrecognized(p.ImportPath(), fmt.Errorf("there are no hooks for %s", version))}
 	}
 	files = make(edit.Files)
 	for _, name := range []string{"report.go", p.source} {

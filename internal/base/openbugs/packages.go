@@ -43,8 +43,12 @@ var hashicorp = Package{
 		}},
 		{"hashicorp-raft-late-request", []edit.Edit{
 			edit.Before("raft.go", "if err := r.logs.DeleteRange(entry.Index,", "r.capsizeTruncates(entry, storeEntry.Term)"),
+			edit.Before("raft.go", "if err := r.logs.StoreLogs(newEntries);", "r.capsizeExtends(newEntries)"),
 		}},
-		{"hashicorp-raft-late-snapshot", []edit.Edit{beforeInstalling("r.capsizeGoesBack(req)")}},
+		{"hashicorp-raft-late-snapshot", []edit.Edit{
+			beforeInstalling("r.capsizeGoesBack(req)"),
+			edit.Before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)", "r.capsizeCompletes(snapReq.index)"),
+		}},
 		{"hashicorp-raft-unfinished-snapshot", []edit.Edit{
 			edit.After("raft.go", "req *InstallSnapshotRequest) {", "rpc.Reader = &capsizeStream{r, rpc.Reader, req.Size};").
 				OnlyIn("installSnapshot"),

@@ -5,7 +5,7 @@ known:
   - {name: 'hashicorp/raft 697, a conflicting log that outlasts a snapshot', kind: outage, cause: hashicorp-raft-697}
   - {name: 'hashicorp/raft 205, entries that are rejected after a snapshot', kind: outage, cause: hashicorp-raft-205}
   - {name: 'hashicorp/raft, replaced entries that a leader sends', kind: outage, cause: hashicorp-raft-replaced-entries}
-  - {name: 'hashicorp/raft, a late request that deletes entries', kind: outage, cause: hashicorp-raft-late-request}
+  - {name: 'hashicorp/raft, a late request below a snapshot', kind: outage, cause: hashicorp-raft-late-request}
   - {name: 'hashicorp/raft, a late snapshot', kind: outage, cause: hashicorp-raft-late-snapshot}
   - {name: 'hashicorp/raft, an unfinished snapshot', kind: outage, cause: hashicorp-raft-unfinished-snapshot}
   - {name: 'hashicorp/raft, a falling term', kind: outage, cause: hashicorp-raft-term}

@@ -139,6 +139,14 @@ func (r *Raft) capsizeGoesBack(req *InstallSnapshotRequest) {
 	}
 }
 
+// capsizeCompletes is called before a server takes its own snapshot for its latest one. It may have installed a newer
+// one meanwhile, whose entries it would then forget.
+func (r *Raft) capsizeCompletes(index uint64) {
+	if latest, _ := r.getLastSnapshot(); index < latest {
+		r.capsizeBugs.damage.strikes("hashicorp-raft-late-snapshot")
+	}
+}
+
 // capsizeRejectsPrevious is called when a follower rejects the previous entry of a request. If its log is longer than
 // its snapshot, it does not look for that entry in the snapshot. The second such rejection shows that this is a loop.
 func (r *Raft) capsizeRejectsPrevious(a *AppendEntriesRequest) {
@@ -159,6 +167,19 @@ func (r *Raft) capsizeRejectsPrevious(a *AppendEntriesRequest) {
 func (r *Raft) capsizeTruncates(sent *Log, ownTerm uint64) {
 	if snapshot, _ := r.getLastSnapshot(); sent.Index <= snapshot && sent.Term != ownTerm {
 		r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
+	}
+}
+
+// capsizeExtends is called before a follower appends entries. If they continue the log that its snapshot has replaced,
+// their configuration replaces the newer one.
+func (r *Raft) capsizeExtends(entries []*Log) {
+	for _, l := range entries {
+		if l.Type != LogConfiguration || l.Index >= r.configurations.latestIndex {
+			continue
+		}
+		if snapshot, _ := r.getLastSnapshot(); l.Index <= snapshot {
+			r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
+		}
 	}
 }
 
