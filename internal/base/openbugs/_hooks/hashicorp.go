@@ -18,6 +18,7 @@ type capsizeBugs struct {
 	transferTerm  atomic.Uint64 // of the transfer whose goroutine is running, or 0
 	keepsLeader   atomic.Bool   // a request has named the leader, and has left the server a candidate
 	gaplessFrom   atomic.Value  // [2]uint64: an index from which the log reaches a snapshot, and the index of that
+	forgotten     atomic.Value  // [2]uint64: the index and the term of a snapshot that an older one has followed
 
 	// Only the main goroutine uses the rest.
 	electedTerm        uint64
@@ -140,18 +141,32 @@ func (r *Raft) capsizeGoesBack(req *InstallSnapshotRequest) {
 }
 
 // capsizeCompletes is called before a server takes its own snapshot for its latest one. It may have installed a newer
-// one meanwhile, whose entries it would then forget.
+// one meanwhile, whose entries it forgets unless its log has later ones.
 func (r *Raft) capsizeCompletes(index uint64) {
-	if latest, _ := r.getLastSnapshot(); index < latest {
+	newest, term := r.capsizeSnapshot()
+	if index >= newest {
+		return
+	}
+	r.capsizeBugs.forgotten.Store([2]uint64{newest, term})
+	if last, _ := r.getLastLog(); last < newest {
 		r.capsizeBugs.damage.strikes("hashicorp-raft-late-snapshot")
 	}
+}
+
+// capsizeSnapshot returns the newest snapshot of the server, even if it has forgotten that.
+func (r *Raft) capsizeSnapshot() (index, term uint64) {
+	index, term = r.getLastSnapshot()
+	if forgotten, _ := r.capsizeBugs.forgotten.Load().([2]uint64); forgotten[0] > index {
+		return forgotten[0], forgotten[1]
+	}
+	return index, term
 }
 
 // capsizeRejectsPrevious is called when a follower rejects the previous entry of a request. If its log is longer than
 // its snapshot, it does not look for that entry in the snapshot. The second such rejection shows that this is a loop.
 func (r *Raft) capsizeRejectsPrevious(a *AppendEntriesRequest) {
 	b := &r.capsizeBugs
-	index, term := r.getLastSnapshot()
+	index, term := r.capsizeSnapshot()
 	last, _ := r.getLastLog()
 	if a.PrevLogEntry != index || a.PrevLogTerm != term || last <= index || r.logs.GetLog(index, new(Log)) == nil {
 		return
@@ -165,7 +180,7 @@ func (r *Raft) capsizeRejectsPrevious(a *AppendEntriesRequest) {
 // capsizeTruncates is called before a follower deletes its entries from a conflict on. A conflict below its snapshot is
 // with an entry that the snapshot has replaced.
 func (r *Raft) capsizeTruncates(sent *Log, ownTerm uint64) {
-	if snapshot, _ := r.getLastSnapshot(); sent.Index <= snapshot && sent.Term != ownTerm {
+	if snapshot, _ := r.capsizeSnapshot(); sent.Index <= snapshot && sent.Term != ownTerm {
 		r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
 	}
 }
@@ -177,7 +192,7 @@ func (r *Raft) capsizeExtends(entries []*Log) {
 		if l.Type != LogConfiguration || l.Index >= r.configurations.latestIndex {
 			continue
 		}
-		if snapshot, _ := r.getLastSnapshot(); l.Index <= snapshot {
+		if snapshot, _ := r.capsizeSnapshot(); l.Index <= snapshot {
 			r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
 		}
 	}
@@ -193,7 +208,7 @@ func (r *Raft) capsizeSends(entries []*Log) {
 	if last.Term == r.getCurrentTerm() {
 		return
 	}
-	snapshot, term := r.getLastSnapshot()
+	snapshot, term := r.capsizeSnapshot()
 	if last.Index < snapshot && last.Term < term && r.capsizeHasGap(last.Index, snapshot) {
 		r.capsizeBugs.damage.strikes("hashicorp-raft-replaced-entries")
 	}
