@@ -48,6 +48,9 @@ var hashicorp = Package{
 		{"hashicorp-raft-late-snapshot", []edit.Edit{
 			beforeInstalling("r.capsizeGoesBack(req)"),
 			edit.Before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)", "r.capsizeCompletes(snapReq.index)"),
+			edit.Before("raft.go", "if err := r.persistVote(", "r.capsizeSupports(req.LastLogIndex, req.LastLogTerm)").
+				OnlyIn("requestVote", "electSelf"),
+			edit.After("raft.go", "func (r *Raft) runLeader() {", "r.capsizeSupports(r.getLastEntry());"),
 		}},
 		{"hashicorp-raft-unfinished-snapshot", []edit.Edit{
 			edit.After("raft.go", "req *InstallSnapshotRequest) {", "rpc.Reader = &capsizeStream{r, rpc.Reader, req.Size};").

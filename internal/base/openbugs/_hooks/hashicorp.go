@@ -143,12 +143,16 @@ func (r *Raft) capsizeGoesBack(req *InstallSnapshotRequest) {
 // capsizeCompletes is called before a server takes its own snapshot for its latest one. It may have installed a newer
 // one meanwhile, whose entries it forgets unless its log has later ones.
 func (r *Raft) capsizeCompletes(index uint64) {
-	newest, term := r.capsizeSnapshot()
-	if index >= newest {
-		return
+	if newest, term := r.capsizeSnapshot(); index < newest {
+		r.capsizeBugs.forgotten.Store([2]uint64{newest, term})
 	}
-	r.capsizeBugs.forgotten.Store([2]uint64{newest, term})
-	if last, _ := r.getLastLog(); last < newest {
+}
+
+// capsizeSupports is called before a server votes for a log that ends at an index, or leads with it. A forgotten
+// snapshot does harm only then, because otherwise the leader sends it again.
+func (r *Raft) capsizeSupports(index, term uint64) {
+	forgotten, has := r.capsizeBugs.forgotten.Load().([2]uint64)
+	if has && (index < forgotten[0] || term < forgotten[1]) && r.getLastIndex() < forgotten[0] {
 		r.capsizeBugs.damage.strikes("hashicorp-raft-late-snapshot")
 	}
 }
