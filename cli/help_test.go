@@ -30,7 +30,7 @@ func printed(t *testing.T, line string) string {
 }
 
 func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
-	order := regexp.MustCompile(`(?s)\nTest:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  power [^\n]*\n\nFlags:`)
+	order := regexp.MustCompile(`(?s)\nTest further:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  power [^\n]*\n\nFlags:`)
 	if help := printed(t, "--help-all"); !order.MatchString(help) {
 		t.Errorf("the groups are not in order:\n%s", help)
 	}
@@ -41,6 +41,13 @@ func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
 		if usage := usageText(cmd, 100); strings.Contains(usage+"\n", ":\n\n") {
 			t.Errorf("an empty heading:\n%s", usage)
 		}
+	}
+}
+
+func TestTheHelpBeginsWithTheCommandsOfANewUser(t *testing.T) {
+	first := regexp.MustCompile(`\nStart here:\n  init .*\n  conform .*\n  rules .*\n  explore .*\n  run .*\n\nTest further:`)
+	if help := printed(t, "--help"); !first.MatchString(help) {
+		t.Errorf("the help does not begin with the commands of the tutorial:\n%s", help)
 	}
 }
 

@@ -108,10 +108,14 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 			root.AddCommand(cmd)
 		}
 	}
-	group("Test",
+	group("Start here",
+		newInit(status),
+		newConform(status),
 		newRules(status),
 		newExplore(pod, status),
 		newRun(status),
+	)
+	group("Test further",
 		newSimulate(pod, status),
 		newLab(status),
 		newNightly(pod, status),
@@ -127,8 +131,6 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		newExport(),
 	)
 	group(setUp,
-		newInit(status),
-		newConform(status),
 		newDoctor(status),
 		newSystems(),
 		newWorkloads(),
