@@ -111,3 +111,17 @@ func nameGroup(run *Run, r *Result) {
 		}
 	}
 }
+
+// untilReplicasMove returns the run until a fault first changes the replicas of a group. A new replica begins with the
+// first term, and the polls need not notice that it has replaced another one on the same node.
+func untilReplicasMove(run *Run, group string) *Run {
+	end := slices.IndexFunc(run.History, func(e histories.Event) bool {
+		return e.Fault != nil && e.Fault.Group == histories.GroupName(group) && run.Faults[e.Fault.Name].MovesReplicas
+	})
+	if end < 0 {
+		return run
+	}
+	before := *run
+	before.History = run.History[:end]
+	return &before
+}

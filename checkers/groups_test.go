@@ -194,3 +194,16 @@ func TestANodeMustAnswerTheFinalReadsOfEachOfItsGroups(t *testing.T) {
 		wantGroup(t, members, result, violated)
 	}
 }
+
+func TestATermMayFallOnlyAfterTheReplicasOfItsGroupHaveMoved(t *testing.T) {
+	for moved, violated := range map[string]string{"a": "", "b": "a#1"} {
+		o := &outageOf{nodes: []string{"n1"}}
+		o.reports(1, "n1", "a#1", "follower", 5)
+		o.at(5, histories.Event{
+			Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "move", Phase: histories.Inject, Group: moved},
+		})
+		o.reports(9, "n1", "a#1", "follower", 1)
+		run := &Run{Nodes: o.nodes, History: o.events, Faults: histories.FaultEffects{"move": {MovesReplicas: true}}}
+		wantGroup(t, "a move of "+moved, new(Invariants).Check(t.Context(), run), violated)
+	}
+}

@@ -102,6 +102,7 @@ func withoutDetectableDamage(run *Run) *Run {
 func (c *Invariants) checkStatuses(run *Run) Result {
 	hasTerm := func(e histories.Event) bool { return e.Status != nil && e.Status.Term > 0 }
 	return eachGroup(run, hasTerm, func(run *Run, _ *histories.Split, group string) Result {
+		run = untilReplicasMove(run, group)
 		evidence := newInvariantsEvidence(run)
 		result := evidence.byStatus(run, c.AppliedTerms)
 		for i := range evidence.Report.Violations {

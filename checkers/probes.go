@@ -33,6 +33,22 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.MembersHealed:   {membersChecker, "the final members were right on NODE", "the members on NODE are wrong"},
 	histories.MembersRestored: {membersChecker, "", "the members could not be changed to make NODE a voter again"},
 	histories.LearnerCatchUp:  {membersChecker, "the learner NODE caught up", "the learner NODE does not catch up"},
+	histories.ReplicasKept: {
+		membersChecker, "changes of the replicas lasted", "the members have changed without a request",
+	},
+	histories.GroupEmptied: {
+		membersChecker, "a deletion left no value behind", "a value from before the deletion is still there",
+	},
+	histories.RecreatedKept: {
+		membersChecker, "the writes after a deletion were kept", "a write from after the deletion was lost",
+	},
+	histories.RecreatedServes: {membersChecker, "", "no read was answered after healing"},
+
+	histories.PreloadKept: {
+		preloadChecker, "a sample of the preloaded values was intact on NODE", "a preloaded value is lost or damaged on NODE",
+	},
+	histories.PreloadServes: {preloadChecker, "", "a preloaded value cannot be read from NODE"},
+
 	histories.RestoreServes: {
 		emergencyChecker, "the cluster served after each restore from a backup of NODE",
 		"the cluster did not serve after its restore from a backup of NODE",
@@ -87,13 +103,14 @@ const (
 	membersChecker   = "membership"
 	progressChecker  = "progress"
 	limitsChecker    = "limits"
+	preloadChecker   = "preload"
 	emergencyChecker = "restore-and-rebuild"
 )
 
 // Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing", "membership",
-// "progress" and "limits", each only if it has any.
+// "progress", "limits" and "preload", each only if it has any.
 func Probes(events []histories.Event) []Checker {
-	return probesIn(events, writesChecker, membersChecker, progressChecker, limitsChecker)
+	return probesIn(events, writesChecker, membersChecker, progressChecker, limitsChecker, preloadChecker)
 }
 
 // EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
@@ -145,7 +162,8 @@ func (p probes) Check(_ context.Context, run *Run) Result {
 	first := findings[0]
 	result = Result{Verdict: Invalid, Title: first.Title, Summary: first.Text, Group: first.Group}
 	if first.Group != "" {
-		result.Summary += andMore(len(findings)-1, "group")
+		groups := lists.Set(lists.Map(findings, func(f Finding) string { return f.Group }))
+		result.Summary += andMore(len(groups)-1, "group")
 	}
 	result = ApplyExcuses(run, result.WithFindings(findings...))
 	if result.Verdict == Invalid {
@@ -158,6 +176,7 @@ func (p probes) Check(_ context.Context, run *Run) Result {
 var answeredProbes = []string{
 	histories.WriteKept, histories.LimitKept, histories.RestoreKept, histories.RebuildKept, histories.MembersChanged,
 	histories.AnswerCurrent, histories.CrashSurvived,
+	histories.ReplicasKept, histories.GroupEmptied, histories.RecreatedKept, histories.PreloadKept,
 }
 
 // probeFinding returns the finding of a demand that was not met. The harness may have made no further ones after it.
@@ -201,10 +220,10 @@ func whyInconclusive(run *Run, e *histories.Event) string {
 // describeProbes lists the demands that were met, each with its nodes.
 func describeProbes(events []*histories.Event) string {
 	var keys []string
-	nodes, groups := make(map[string][]string), make(map[string]int)
+	nodes, groups := make(map[string][]string), make(map[string][]string)
 	for _, e := range events {
 		if e.Group != "" {
-			groups[e.Key]++
+			groups[e.Key] = append(groups[e.Key], e.Group)
 		}
 		if nodes[e.Key] == nil {
 			keys = append(keys, e.Key)
@@ -214,8 +233,8 @@ func describeProbes(events []*histories.Event) string {
 	return lists.Join(keys, ", and ", func(key string) string {
 		slices.Sort(nodes[key])
 		met := strings.ReplaceAll(probeKinds[key].met, "NODE", strings.Join(slices.Compact(nodes[key]), ", "))
-		if groups[key] > 0 {
-			met += " in " + plural(groups[key], "group")
+		if groups[key] != nil {
+			met += " in " + plural(len(lists.Set(groups[key])), "group")
 		}
 		return met
 	})

@@ -19,6 +19,7 @@ tests:
 # Several Raft groups on each node.
 - {name: groups, systems: [raftnode, dragonboat], workloads: &keyed [register, stale-reads], faults: *faults, plan: {groups: 16}}
 - {name: groups, systems: [dragonboat], faults: [membership, maintenance], plan: {groups: 16}}
+- {name: groups, systems: [raftnode], faults: [membership], plan: {groups: 16}}
 - name: groups
   systems: [nats]
   workloads: *keyed

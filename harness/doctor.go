@@ -57,7 +57,7 @@ func (p *Plan) Fit(survey schedule.Survey) (Fit, error) {
 	if err != nil {
 		return Fit{}, err
 	}
-	survey = surveyFor(planned, survey)
+	survey = resolved.surveyFor(planned, survey)
 	fit := Fit{Without: survey.Missing(planned)}
 	fit.Faultless = len(fit.Without) > 0 && len(fit.Without) == len(planned.RandomFaults()) && len(planned.Steps) == 0
 	_, err = p.expandOn(survey, planned)

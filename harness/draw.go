@@ -58,7 +58,7 @@ func (p *Plan) Space() (explore.System, error) {
 func (p *resolvedPlan) space() (explore.System, error) {
 	s := explore.System{
 		MaxValueSize: p.system.maxValueSize, MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete(), ExtraClients: true,
-		Groups: p.groupsToAimAt, Workloads: []string{p.Workload},
+		Groups: p.groupsToAimAt, Workloads: []string{p.Workload}, PreloadEntrySize: p.preloadEntrySize(),
 	}
 	for _, setting := range p.drawnSettings() {
 		switch {

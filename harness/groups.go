@@ -47,14 +47,17 @@ func (p Plan) groupsToAimAt(count int, workload string) explore.Groups {
 	}
 	groups := resolved.system.groups
 	placed := resolved.placement()
-	var names []string
+	var names, keyless []string
 	for _, name := range groups.Names {
 		names = append(names, name)
 		if placed != nil && placed.Keys[name] == "" {
+			keyless = append(keyless, name)
 			names = append(names, slices.Repeat([]string{name}, len(placed.Keys)/2)...)
 		}
 	}
-	return explore.Groups{Names: names, Refused: placed.Check() != nil, FixedMembers: groups.FixedMembers}
+	return explore.Groups{
+		Names: names, Keyless: keyless, Refused: placed.Check() != nil, FixedMembers: groups.FixedMembers,
+	}
 }
 
 func (p *resolvedPlan) validateGroups() error {
@@ -66,9 +69,10 @@ func (p *resolvedPlan) validateGroups() error {
 	case p.Groups > groups.Max:
 		return InvalidValue("groups", p.Groups, fmt.Sprintf("at most %d for %s", groups.Max, p.system.title))
 	}
-	if i := slices.IndexFunc(p.Nemesis, explore.AsksForMembers); i >= 0 && groups.FixedMembers {
+	if i := slices.IndexFunc(p.Nemesis, explore.AsksForNodes); i >= 0 && groups.FixedMembers {
 		return InvalidValue("nemesis", p.Nemesis[i],
-			"faults that do not change the members: those of "+p.system.title+" are fixed with several Raft groups")
+			"faults that do not change the members of the cluster: those of "+p.system.title+
+				" are fixed with several Raft groups")
 	}
 	return nil
 }

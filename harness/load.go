@@ -30,6 +30,9 @@ func (p *resolvedPlan) validateLoad() error {
 		return InvalidValue("value-size", p.ValueSize, "at most "+Bytes(p.system.maxValueSize).String()+
 			", the largest value of "+p.system.title+" (max-value-size in a system file)")
 	}
+	if err := p.validatePreload(); err != nil {
+		return err
+	}
 	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
 }
 

@@ -79,6 +79,9 @@ type Plan struct {
 	ValueSize       Bytes         `yaml:"value-size"`       // of the largest values of the register workloads; 0: integers
 	Deletes         bool          `yaml:"deletes"`          // the register workloads delete keys too
 	Idle            time.Duration `yaml:"idle"`             // the longest pause of all clients; 0: none
+	// Preload is the amount of data that is written before the test. It raises the default limits for a start and a
+	// recovery.
+	Preload Bytes `yaml:"preload,omitempty"`
 	// ExtraClients adds clients that read and write while the others wait for a timeout. They need a register workload
 	// with integers, and a single Raft group.
 	ExtraClients bool `yaml:"extra-clients,omitempty"`
@@ -177,6 +180,7 @@ func (p *resolvedPlan) applyDefaults() {
 	if p.Cluster == virtual.Cluster && p.SystemVersion == "" { // so that real processes run the same release
 		p.SystemVersion = p.system.simulatedVersion
 	}
+	p.allowForPreload()
 	p.Known = itemsOf(p.system.known) // the verdict of a saved run must not depend on other files
 	if p.Name == "" {
 		p.Name = p.systemName() + "-" + p.Workload

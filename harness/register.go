@@ -52,6 +52,8 @@ type System struct {
 	sizes []int
 	// maxValueSize is the size of the largest value that the system stores. 0: its clients write only integers.
 	maxValueSize int64
+	// maxPutSize replaces maxValueSize for a system whose clients have large values only in reads and writes.
+	maxPutSize int64
 	// habits are those settings of Vary that say how a node uses its library.
 	habits map[string][]string
 	// fixedSettings returns the settings that a search must not draw. It may be nil.

@@ -312,7 +312,7 @@ func (p *resolvedPlan) phasesPlan() phases.Plan {
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.declaredTraits(),
 		OwnNodes: p.system.isReference || p.system.isLibrary, IgnoreIndexes: p.IgnoreIndexes,
-		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed,
+		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Preload: p.preload(),
 		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
 	}
 	if promises.Consistency == consistency.Eventual {

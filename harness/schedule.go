@@ -106,6 +106,7 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 		group := fault.About().GroupName()
 		isVariant := !slices.Contains(asked, name) && slices.Contains(asked, group) && slices.Contains(faults, group) &&
 			whyNot(group) == ""
+		isVariant = isVariant || fault.About().ChangesGroup() && !slices.Contains(asked, name)
 		if !isVariant && whyNot(name) != "" {
 			names = append(names, name)
 		}
@@ -170,7 +171,11 @@ func (p *Plan) expandOn(survey schedule.Survey, planned nemesis.Schedule) (nemes
 }
 
 // surveyFor returns what a cluster supports in a run of a schedule, in which some faults exclude others.
-func surveyFor(planned nemesis.Schedule, survey schedule.Survey) schedule.Survey {
+func (p *resolvedPlan) surveyFor(planned nemesis.Schedule, survey schedule.Survey) schedule.Survey {
+	if len(p.system.groups.Names) <= 1 {
+		const why = "it needs several Raft groups (--groups)"
+		survey = survey.Without(schedule.GroupMembers, why).Without(schedule.GroupDeletion, why)
+	}
 	if !planned.Needs(agent.Disks) {
 		return survey
 	}
@@ -181,7 +186,7 @@ func surveyFor(planned nemesis.Schedule, survey schedule.Survey) schedule.Survey
 
 // makeSchedule generates the random steps from the faults that the cluster supports, and saves the result.
 func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (nemesis.Schedule, error) {
-	survey = surveyFor(planned, survey)
+	survey = r.plan.surveyFor(planned, survey)
 	complete, err := r.plan.expandOn(survey, planned)
 	if err != nil {
 		return complete, err

@@ -17,6 +17,8 @@ type FaultEffect struct {
 	SlowsStorage bool
 	// Spreads: the fault may keep other nodes than its own from serving, even while its own are down or cut off.
 	Spreads bool
+	// MovesReplicas: nodes lose their replicas of the step's Raft group and get empty ones, while their processes run.
+	MovesReplicas bool
 }
 
 // ProcessEffect is what a fault does to the processes of its nodes.

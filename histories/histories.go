@@ -110,6 +110,13 @@ const (
 	RebuildServes   = "rebuild-serves"   // the cluster accepts a write after it was rebuilt from the survivor Node
 	RebuildKept     = "rebuild-kept"     // it then has the last write before the loss of the quorum
 
+	ReplicasKept    = "replicas-kept"    // the members of Group are still those of its last change
+	GroupEmptied    = "group-emptied"    // Group has none of the values from before its deletion
+	RecreatedKept   = "recreated-kept"   // Group has the values that it has accepted since it was created again
+	RecreatedServes = "recreated-serves" // Group then answers the reads of these values
+	PreloadKept     = "preload-kept"     // Node returns a sample of the values that were loaded before the test
+	PreloadServes   = "preload-serves"   // Node answers the reads of that sample
+
 	IdleCatchUp    = "idle-catch-up"   // Node catches up, and serves a read, although nobody writes
 	ReadsAgain     = "reads-again"     // Node answers the final reads again
 	WriteAbsent    = "write-absent"    // the cluster accepts a write while Node is absent

@@ -2,12 +2,12 @@ package nemesis
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -80,7 +80,7 @@ func TestWithoutAnInterfaceMembersAreNeitherDrawnNorChanged(t *testing.T) {
 	for _, name := range schedule.FaultsIn("membership") {
 		fault := faultOf(Planned{Fault: name})
 		planned := Planned{Nodes: fiveNodes[:1], Params: fault.About().WithDefaults(nil)}
-		if _, err := fault.Inject(t.Context(), e, planned); !errors.Is(err, membership.ErrNoSystem) {
+		if _, err := fault.Inject(t.Context(), e, planned); err == nil || !strings.Contains(err.Error(), "has no interface") {
 			t.Errorf("%s: %v", name, err)
 		}
 		if _, err := fault.Heal(t.Context(), e, planned); err != nil {

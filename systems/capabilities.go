@@ -99,6 +99,8 @@ type Capabilities struct {
 	// RemovedMayRun is true if a node that was removed may keep running with its data, so that the fault remove-running
 	// applies.
 	RemovedMayRun bool
+	// GroupChanges change the members or the leader of one of several Raft groups, and delete and create a group.
+	GroupChanges GroupChanges
 	// JoinErrors matches the log lines with which a correct node may exit while it joins the cluster, because the
 	// members that it was started with are outdated or do not answer. The node is then started again. Nil: none.
 	JoinErrors *regexp.Regexp

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -89,5 +91,57 @@ func TestThirdPartySystemsAreValidWithSeveralGroups(t *testing.T) {
 		schedule := t.TempDir() + "/schedule.yaml"
 		write(t, schedule, "steps: [{at: 3s, duration: 5s, fault: kill, target: leader, group: meta}]")
 		staysValid(t, true, "--system=nats", "--groups=4", "--nodes=3", "--recovery-limit=30s", "--schedule="+schedule)
+	})
+}
+
+func TestChangesOfGroupsAndAPreloadFindTheirBugs(t *testing.T) {
+	testenv.Long(t)
+	needInstalled(t, "python3")
+	system, err := filepath.Abs("testdata/shards/shards.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for bug, c := range map[string]struct{ faults, say string }{
+		"none":          {"move-group transfer recreate-group kill", "No violation found"},
+		"empty-replica": {"move-group", "INVALID"},
+		"keeps-files":   {"recreate-group", "from before the deletion is still there"},
+		"short-replay":  {"kill", "preloaded value is lost or damaged"},
+	} {
+		t.Run(bug, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			steps := "steps:\n"
+			for i, fault := range strings.Fields(c.faults) {
+				steps += fmt.Sprintf("- {at: 1s, duration: 500ms, fault: %s, group: %d}\n", fault, i%2)
+			}
+			write(t, dir+"/schedule.yaml", steps)
+			run := newChecker(t, "run", "--system="+system, "--settings=bug="+bug,
+				"--node-env=DATABASE="+dir+"/db", "--schedule="+dir+"/schedule.yaml", "--preload=512KiB", "--nodes=4",
+				"--time-limit=4s", "--rate=30", "--min-ok=5", "--seed=1")
+			want := 1
+			if bug == "none" {
+				want = 0
+			}
+			if status := run.run(t); status != want || !strings.Contains(run.out.String(), c.say) {
+				t.Errorf("exit status %d, want %d and %q in\n%s", status, want, c.say, run.out.String())
+			}
+		})
+	}
+}
+
+func TestRealSystemsAreValidWithChangingGroupsAndAPreload(t *testing.T) {
+	testenv.Nightly(t)
+	t.Run("raftnode", func(t *testing.T) {
+		staysValid(t, true, "--groups=4", "--preload=10MiB", "--nemesis=membership,kill,partition")
+	})
+	t.Run("etcd", func(t *testing.T) {
+		needInstalled(t, "etcd")
+		staysValid(t, true, "--system=etcd", "--nodes=3", "--preload=50MiB", "--nemesis=kill")
+	})
+	t.Run("nats", func(t *testing.T) {
+		if os.Geteuid() != 0 {
+			t.Skip("needs root")
+		}
+		staysValid(t, true, "--system=nats", "--groups=3", "--preload=5MiB", "--nemesis=move-group,recreate-group")
 	})
 }

@@ -17,8 +17,8 @@ type variant struct {
 	plan    harness.Plan
 }
 
-// variantsOf returns a plan without its link delay, without its probes, without its extra clients, and without each of
-// its settings.
+// variantsOf returns a plan without its link delay, its probes, its preload, its extra clients, and each of its
+// settings in turn.
 func variantsOf(plan harness.Plan) (variants []variant) {
 	if plan.LinkDelay > 0 {
 		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
@@ -28,6 +28,11 @@ func variantsOf(plan harness.Plan) (variants []variant) {
 	if len(plan.ProbeFaults) > 0 {
 		v := variant{"--probe-faults", plan}
 		v.plan.ProbeFaults = nil
+		variants = append(variants, v)
+	}
+	if plan.Preload > 0 {
+		v := variant{"--preload", plan}
+		v.plan.Preload = 0
 		variants = append(variants, v)
 	}
 	if plan.ExtraClients {

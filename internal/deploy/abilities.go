@@ -64,3 +64,10 @@ func (d *Deployment) Intolerances() map[string]string {
 	}
 	return reasons
 }
+
+// procedures returns the faults that the phases perform, by name.
+func (d *Deployment) procedures() map[string]schedule.Procedure {
+	procedures := d.Phases.Custom(d.deposit)
+	maps.Copy(procedures, d.Phases.GroupChanges())
+	return procedures
+}

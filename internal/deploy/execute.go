@@ -281,7 +281,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
 		Members: d.members(), Maintenance: d.Phases.Maintenance(), Releases: d.releases.forNemesis(),
 		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergencies, HasKnownExit: d.hasKnownExit(),
-		AdminTimeout: d.Can.AdminTimeout, Procedures: d.Phases.Custom(d.deposit),
+		AdminTimeout: d.Can.AdminTimeout, Procedures: d.procedures(),
 		Log: observer,
 		Say: d.sayUnlessBroken,
 	}

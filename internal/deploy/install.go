@@ -86,6 +86,7 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 	}
 	if d.plan.Upgrades {
 		why := "it works only in the first release, and --upgrade-to names another"
+		survey = survey.Without(schedule.GroupMembers, why)
 		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)
 	}
 	d.survey = survey

@@ -77,6 +77,8 @@ const (
 	Learners        = "learners"        // add a member without a vote
 	Promotion       = "promotion"       // give a vote to a member
 	Transfers       = "transfers"       // transfer the leadership
+	GroupMembers    = "group members"   // change the replicas of one of several Raft groups
+	GroupDeletion   = "group deletion"  // delete a Raft group, and create it again
 	Maintenance     = "maintenance"     // run a node's own maintenance
 	CustomFaults    = "custom faults"   // inject and heal faults that it describes itself
 	Restores        = "restores"        // restore the whole cluster from a backup
@@ -146,6 +148,7 @@ type Scene struct {
 	Targets []string // the nodes of the target, at least one
 	Params  Params   // all parameters of the fault
 	Random  *rand.Rand
+	Group   string // the Raft group of the step, if there are several
 }
 
 // Planned is what a step does, as data.
@@ -172,6 +175,8 @@ type Planned struct {
 	Learners []string // that are members without a vote while the fault is active
 	Leader   string   // when the step began; empty: not known
 	Group    string   // the Raft group of Leader, if there are several
+	// NamesGroup is true if the step has chosen its Raft group, instead of taking the main one.
+	NamesGroup bool
 }
 
 // String returns the fault and what it does.

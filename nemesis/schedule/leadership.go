@@ -16,7 +16,8 @@ type Leadership struct {
 	Main string
 
 	mu     sync.Mutex
-	groups map[string]Leaders // by name
+	groups map[string]Leaders  // by name
+	voters map[string][]string // likewise, if the leaders report them
 }
 
 // Observe returns what has happened when a node has a status. Of several groups, the status needs to have only those
@@ -35,6 +36,7 @@ func (l *Leadership) Observe(node string, status histories.Status) (events []Eve
 	for _, listed := range []bool{false, true} { // an incarnation that is gone comes before its successor
 		for _, g := range status.EachGroup() {
 			if g.Up == listed {
+				l.noteVoters(g)
 				events = append(events, l.report(g.Group, node, g.Role == "leader", g.Term)...)
 			}
 		}

@@ -64,3 +64,28 @@ func TestATriggerWaitsForTheGroupOfItsStep(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeOfAGroupWaitsOnlyForOtherChangesOfItsMembers(t *testing.T) {
+	groups := &schedule.Leadership{Main: "a"}
+	status := leading(1, "a", "b")
+	status.EachGroup()[0].Members = []string{"n1", "n4"}
+	groups.Observe("n1", status)
+	for _, c := range []struct {
+		fault, group string
+		waits        bool
+	}{
+		{"grow-group", "a", true}, {"remove", "b", true}, {"transfer", "", true},
+		{"grow-group", "b", false}, {"kill", "a", false}, {"transfer", "a", false}, {"recreate-group", "a", false},
+	} {
+		s := schedule.Schedule{Steps: []schedule.Step{{Fault: "move-group"}, {Fault: c.fault, Group: c.group}}}
+		view := schedule.View{Nodes: []string{"n1", "n2", "n3", "n4", "n5"}, Groups: groups}
+		move, err := s.Plan(1, view)
+		if err != nil || move.Nodes[0] != "n4" {
+			t.Fatalf("the move is of %v, want the only follower: %v", move.Nodes, err)
+		}
+		view.Active = []schedule.Planned{move}
+		if _, err := s.Plan(2, view); schedule.IsTransient(err) != c.waits {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -40,6 +40,8 @@ var mechanisms = map[string][3]mechanism{
 	Learners:        everywhere("the system's own interface", ""),
 	Promotion:       everywhere("the system's own interface", ""),
 	Transfers:       everywhere("the system's own interface", ""),
+	GroupMembers:    everywhere("the system's own interface", ""),
+	GroupDeletion:   everywhere("the system's own interface", ""),
 	Restores:        everywhere("the system's own interface", ""),
 	Rebuilds:        everywhere("the system's own interface", ""),
 	AppliedStates:   everywhere("the system's own interface", ""),

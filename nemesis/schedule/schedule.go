@@ -241,6 +241,9 @@ func (s Schedule) Plan(id int, view View) (Planned, error) {
 	// Different steps can do the same: of three nodes, one half is often the leader alone. Then the step chooses again.
 	for choices := 1; ; choices++ {
 		planned, err := step.plan(id, view, random)
+		if err == nil && slices.ContainsFunc(view.Active, planned.excludes) {
+			return planned, errGroupChanges
+		}
 		if err != nil || step.Lane == 0 || !slices.ContainsFunc(view.Active, planned.repeats) {
 			return planned, err
 		}
@@ -277,6 +280,10 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 	if planned.Target == "" {
 		planned.Target = about.Target(scene.Params)
 	}
+	if view.Groups != nil {
+		view.Nodes = view.Groups.candidates(planned, view.Nodes)
+	}
+	scene.Group = planned.Group
 	var err error
 	if scene.Target = planned.Target; scene.Target == Busiest { // it is view.Leader, also for faults that need the leader
 		scene.Target = Leader
@@ -296,6 +303,7 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 	done.ID, done.Fault, done.Params, done.Target, done.Leader = planned.ID, planned.Fault, planned.Params,
 		planned.Target, planned.Leader
 	done.Group = planned.Group
+	done.NamesGroup = s.Group != ""
 	return done, err
 }
 

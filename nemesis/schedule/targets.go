@@ -47,7 +47,7 @@ var errRepeats = errors.New("an active fault already does the same")
 // IsTransient reports whether [Schedule.Plan] found no node for a target, but may find one soon: an election may be
 // under way, or another fault about to begin or to end.
 func IsTransient(err error) bool {
-	transient := []error{ErrNoLeader, ErrNoSpare, errNoneRemoved, errNoLearner, errRepeats}
+	transient := []error{ErrNoLeader, ErrNoSpare, errNoneRemoved, errNoLearner, errRepeats, errGroupChanges}
 	return slices.ContainsFunc(transient, func(target error) bool { return errors.Is(err, target) })
 }
 

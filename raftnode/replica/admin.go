@@ -90,7 +90,7 @@ func (r *Replica) reconfigure(e *adminRequest, changes []Change) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	if _, err := r.state.members.next(change, described); err != nil {
+	if _, err := r.state.members.next(change, described, r.nodes); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if err := r.node.CheckConfChange(change); err != nil {
@@ -107,6 +107,8 @@ func (r *Replica) reconfigure(e *adminRequest, changes []Change) error {
 	}
 	return nil
 }
+
+var errFixedNodes = errors.New("the nodes of a cluster with several groups cannot change")
 
 // resolve translates names to IDs and assigns IDs to new members. described has the names and
 // addresses that the change sets.
@@ -126,6 +128,11 @@ func (r *Replica) resolve(changes []Change) (change raft.ConfChangeV2, described
 			return change, nil, fmt.Errorf("%s is not a member", c.Name)
 		case c.Op == Remove:
 			removed[c.Name] = true
+		case len(r.nodes.List) > 0 && (c.Op == Update || removed[c.Name] || r.nodes.named(c.Name) == nil):
+			return change, nil, errFixedNodes
+		case added && len(r.nodes.List) > 0:
+			member = r.nodes.named(c.Name)
+			described = append(described, *member)
 		case added:
 			next++
 			member = &Member{ID: next, Name: c.Name, Address: c.Address}
@@ -225,7 +232,7 @@ func (r *Replica) applyConfChange(e raft.Entry) {
 	}
 	var next Members
 	if err == nil {
-		next, err = r.state.members.next(v2, described)
+		next, err = r.state.members.next(v2, described, r.nodes)
 	}
 	var conf raft.ConfState
 	if err == nil {

@@ -140,7 +140,7 @@ func TestAMemberThatWasRemovedIsNotBroughtBackByALateEntry(t *testing.T) {
 		{raft.ConfChangeRemoveNode, 2, nil, "node 2 is not a member"},
 		{raft.ConfChangeAddNode, 4, nil, "n1 n4"}, // a promotion
 	} {
-		next, err := now.next(raft.ConfChangeV2{Changes: []raft.ConfChangeSingle{{Type: c.kind, NodeID: c.id}}}, c.told)
+		next, err := now.next(raft.ConfChangeV2{Changes: []raft.ConfChangeSingle{{Type: c.kind, NodeID: c.id}}}, c.told, Members{})
 		var got []string
 		for _, m := range next.List {
 			got = append(got, m.Name)

@@ -12,9 +12,12 @@ import (
 // Groups are the replicas of a node, one for each Raft group, as one deterministic state machine. It is used like a
 // [Replica], and it is not safe for concurrent use.
 //
-// A single group behaves exactly like its replica. Several groups have the same, fixed members. Their writes are
-// numbered together, so that one sync covers all of them, and their messages leave as [Groups.Packets] instead of in
-// Output.Messages. An idle group sleeps, and each group prefers another node as its leader.
+// A single group behaves exactly like its replica. Several groups share a fixed set of nodes, among which each has its
+// own members. A replica that is removed keeps its log and its votes, so it can be added again under the same ID.
+//
+// The writes of several groups are numbered together, so that one sync covers all of them, and their messages leave as
+// [Groups.Packets] instead of in Output.Messages. An idle group sleeps, and each group prefers another node as its
+// leader.
 type Groups struct {
 	config  Config
 	outlet  outlet
@@ -62,6 +65,9 @@ func NewGroups(replicas []*Replica) *Groups {
 		}
 	}
 	for i, r := range replicas {
+		if len(replicas) > 1 {
+			r.nodes = Members{List: s.config.Members}
+		}
 		s.all[i] = group{Replica: r, index: i, name: strconv.Itoa(i), sent: make([]sent, len(s.peers))}
 		s.touch(&s.all[i])
 	}
@@ -114,15 +120,13 @@ func (s *Groups) Tick() {
 	}
 }
 
-var errFixedMembers = errors.New("the members of a cluster with several groups cannot change")
+var errNoReplica = errors.New("this node is not a member of the key's group: ask another node")
 
 // Request passes a client's request to the group of its keys, or to Request.Group if it has none.
 func (s *Groups) Request(q Request) {
 	group := q.Group
 	var err error
 	switch {
-	case q.Kind == Reconfigure && len(s.all) > 1:
-		err = errFixedMembers
 	case q.Kind < Reconfigure:
 		group, err = q.Command.Group(len(s.all))
 	case group < 0 || group >= len(s.all):
@@ -130,6 +134,10 @@ func (s *Groups) Request(q Request) {
 	}
 	if err != nil {
 		s.Wake(0).reply(Reply{ID: q.ID, Outcome: Refused, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+		return
+	}
+	if q.Kind < Reconfigure && len(s.all) > 1 && s.all[group].state.members.wasRemoved(s.config.ID) {
+		s.Wake(group).reply(Reply{ID: q.ID, Outcome: Refused, Err: errNoReplica})
 		return
 	}
 	s.Wake(group).Request(q)

@@ -183,9 +183,10 @@ func TestARequestToASleepingGroupEndsAtItsDeadline(t *testing.T) {
 
 func TestSeveralGroupsRefuseWhatNoSingleOneCanDo(t *testing.T) {
 	c := newTrio(t, 3)
+	c.wait(12) // until the first node leads the first group
 	for want, q := range map[error]Request{
 		kv.ErrSpansGroups: {Kind: Read, Command: kv.Command{Op: kv.Range, Key: "a", End: "z"}},
-		errFixedMembers:   {Kind: Reconfigure, Changes: []Change{{Op: Remove, Name: "n2"}}},
+		errFixedNodes:     {Kind: Reconfigure, Changes: []Change{{Op: AddVoter, Name: "n4"}}},
 		ErrInvalid:        {Kind: TakeSnapshot, Group: 3},
 	} {
 		if reply := c.ask(0, q); reply.Outcome != Refused || !errors.Is(reply.Err, want) {

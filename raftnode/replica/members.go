@@ -30,7 +30,7 @@ const (
 type Members struct {
 	List []Member // by ID
 	// Last is the highest ID ever assigned. IDs are never reused: a node that is not in List, but
-	// has an ID up to Last, was removed permanently.
+	// has an ID up to Last, was removed permanently, except from one of several [Groups].
 	Last uint64
 	// Leaving are members that a joint configuration removes: their votes count until it is left
 	// (Raft paper 6), so they must be reachable. Only [Output] contains them.
@@ -55,10 +55,12 @@ func (m *Members) named(name string) *Member {
 	return &m.List[i]
 }
 
+func (m *Members) wasRemoved(id uint64) bool { return id <= m.Last && m.find(id) == nil }
+
 // next returns the members after a change. described has the names and addresses that the change
 // sets. next rejects a change that would readmit a removed node under its old ID, whether or not
-// that node still has its data.
-func (m *Members) next(change raft.ConfChangeV2, described []Member) (Members, error) {
+// that node still has its data, unless it is among the nodes of several groups, which keep theirs.
+func (m *Members) next(change raft.ConfChangeV2, described []Member, nodes Members) (Members, error) {
 	n := Members{List: slices.Clone(m.List), Last: m.Last}
 	for _, c := range change.Changes {
 		i := slices.IndexFunc(described, func(member Member) bool { return member.ID == c.NodeID })
@@ -70,6 +72,9 @@ func (m *Members) next(change raft.ConfChangeV2, described []Member) (Members, e
 			n.List = slices.DeleteFunc(n.List, func(member Member) bool { return member.ID == c.NodeID })
 		case known != nil && i >= 0:
 			known.Name, known.Address = described[i].Name, described[i].Address
+		case n.wasRemoved(c.NodeID) && i >= 0 && nodes.find(c.NodeID) != nil:
+			n.List = append(n.List, described[i])
+			slices.SortFunc(n.List, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 		case known == nil && (i < 0 || c.NodeID <= n.Last || c.Type == raft.ConfChangeUpdateNode):
 			return Members{}, fmt.Errorf("node %d is not a member, and its ID cannot be used again", c.NodeID)
 		case known == nil:

@@ -1,12 +1,16 @@
 package replica
 
-import "github.com/capsize-raft/capsize/raftnode/raft"
+import (
+	"math/bits"
+
+	"github.com/capsize-raft/capsize/raftnode/raft"
+)
 
 // sleep is the state by which an idle group stops its clock, so that it costs neither heartbeats nor time.
 //
 // At the interval of heartbeats each node sends each peer a beat, with a bit for each group. A leader sets the bit if
 // the group is idle and no peer that it hears lacks an entry. A follower sleeps while it is idle and hears that bit,
-// and sets its own for as long. The leader sleeps while all peers that it hears set theirs, and they are a majority.
+// and sets its own for as long. The leader sleeps while all voters that it hears set theirs, and they are a majority.
 //
 // So a group sleeps only while that is confirmed again and again. A node that restarts, steps down or gets a request
 // clears its bit, and one that fails is no longer heard, so no message that wakes a group can be lost. Sleep cannot
@@ -19,7 +23,10 @@ type sleep struct {
 	leader  uint64
 	settled bool   // all entries are applied, and nothing waits
 	lagging uint64 // on the leader: a bit for each peer that lacks entries
+	voters  uint64 // likewise for each voter
 }
+
+func (s *sleep) countVoters() int { return bits.OnesCount64(s.voters) }
 
 type bitmap []byte
 
@@ -85,10 +92,14 @@ func (g *group) review() {
 	last, err := g.config.Storage.LastIndex()
 	g.sleep.leader = status.Lead
 	g.sleep.lagging = 0
+	g.sleep.voters = 0
 	g.sleep.settled = err == nil && status.Applied == last && status.LeadTransferee == raft.None &&
 		len(g.pending)+g.waiting() == 0
 	if status.RaftState == raft.Leader {
 		g.node.WithProgress(func(p raft.Progress) {
+			if !p.IsLearner {
+				g.sleep.voters |= 1 << (p.ID - 1)
+			}
 			if p.Match < last {
 				g.sleep.lagging |= 1 << (p.ID - 1)
 			}
@@ -107,6 +118,9 @@ func (s *Groups) leaderSleeps(g *group, bits []bitmap) bool {
 		if g.sleep.lagging>>i&1 == 1 {
 			return false
 		}
+		if g.sleep.voters>>i&1 == 0 {
+			continue
+		}
 		heard++
 		if p.sleeping.has(g.index) {
 			sleeping++
@@ -115,7 +129,7 @@ func (s *Groups) leaderSleeps(g *group, bits []bitmap) bool {
 	for i := range bits {
 		bits[i].set(g.index)
 	}
-	return sleeping == heard && 2*heard > len(s.peers)
+	return sleeping == heard && 2*heard > g.sleep.countVoters()
 }
 
 // followerSleeps is like leaderSleeps for a group that this node does not lead.

@@ -49,7 +49,7 @@ type Config struct {
 	Limits       replica.Limits
 
 	// Groups is the number of Raft groups, which is the same on all members and never changes; 0 means 1. Several
-	// groups need Peers, because their members are fixed.
+	// groups need Peers, because their nodes are fixed.
 	Groups int
 }
 
@@ -122,7 +122,7 @@ func (c *Config) Validate() error {
 	case c.Groups < 0 || c.Groups > kv.MaxGroups:
 		return fmt.Errorf("groups %d: want 1 to %d", c.Groups, kv.MaxGroups)
 	case c.Groups > 1 && c.Join != "":
-		return errors.New("join: the members of a cluster with several groups cannot change: want peers")
+		return errors.New("join: the nodes of a cluster with several groups cannot change: want peers")
 	case c.SnapshotRate < 0:
 		return fmt.Errorf("snapshot rate %d: want bytes per second, or 0 for no limit", c.SnapshotRate)
 	}

@@ -73,6 +73,9 @@ func TestTheRequestsOfANodeWithSeveralGroups(t *testing.T) {
 		{"GET", "range?from=a&to=z", "", 400, "not in one group"},
 		{"GET", "watch?after=0", "", 400, "not in one group"},
 		{"POST", "members", `{"changes":[{"op":"remove","name":"n1"}]}`, 400, "cannot change"},
+		{"POST", "members?group=1", `{"changes":[{"op":"add","name":"n9","address":"127.0.0.1:1"}]}`, 400, "cannot change"},
+		{"GET", "members?group=3&consistency=linearizable", "", 200, `"name":"n1"`},
+		{"GET", "members?group=4", "", 400, "want 0 to 3"},
 		{"POST", "snapshot?group=3", "", 200, `"index":`},
 		{"POST", "snapshot?group=4", "", 400, "want 0 to 3"},
 		{"POST", "leader?group=x", `{"to":"n1"}`, 400, "want a number"},
@@ -99,4 +102,35 @@ func TestAPeerWithAnotherNumberOfGroupsIsRejected(t *testing.T) {
 		run(t, config)
 	}
 	eventually(t, "a rejection that names the groups", rejected.Load)
+}
+
+func TestAReplicaLeavesOneGroupAndJoinsItAgain(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := startClusterWith(t, func(c *Config) { c.Groups, c.SnapshotEntries, c.KeepEntries = 2, 10, 2 }, "n1", "n2", "n3")
+	listsN2 := func(node, group string) bool {
+		return strings.Contains(call(t, "GET", c.url(node, "/v1/members?group="+group), "").body, `"id":2,"name":"n2"`)
+	}
+	change := func(body string, isMember bool) {
+		eventually(t, body, func() bool {
+			for name := range c.configs {
+				call(t, "POST", c.url(name, "/v1/members?group=0"), `{"changes":[`+body+`]}`)
+			}
+			return listsN2("n1", "0") == isMember && listsN2("n3", "0") == isMember
+		})
+	}
+	l := c.load()
+	l.only("n1", "n3")
+	l.more(20)
+	change(`{"op":"remove","name":"n2"}`, false)
+	l.more(100)
+	c.stop("n2")
+	c.start(c.configs["n2"])
+	eventually(t, "n2 is still in the other group", func() bool { return listsN2("n2", "1") })
+	change(`{"op":"add","name":"n2","address":"`+c.configs["n2"].ListenPeer+`"}`, true)
+	l.stop.Store(true)
+	eventually(t, "the same state of both groups", func() bool {
+		return call(t, "GET", c.url("n1", "/v1/state"), "").body == call(t, "GET", c.url("n2", "/v1/state"), "").body
+	})
+	l.finish("n2")
 }

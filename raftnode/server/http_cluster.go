@@ -27,11 +27,15 @@ type membersBody struct {
 
 // serveMembers returns the members as of this node's last applied entry. For a linearizable
 // response, which includes every change that took effect before the request, the node first does a
-// linearizable read of an arbitrary key.
+// linearizable read of an arbitrary key of the group.
 func (s *Server) serveMembers(c *exchange) {
+	group, ok := s.queriedGroup(c)
+	if !ok {
+		return
+	}
 	switch value := c.query("consistency"); value {
 	case "", stale:
-		body, err := s.listMembers()
+		body, err := s.listMembers(group)
 		if err != nil {
 			respondError(c, http.StatusServiceUnavailable, true, err.Error())
 			return
@@ -39,23 +43,26 @@ func (s *Server) serveMembers(c *exchange) {
 		respond(c, http.StatusOK, body)
 	case linearizable:
 		q := replica.Request{Kind: replica.Read, Command: kv.Command{Op: kv.Get, Key: "members"}}
-		s.serve(c, "members", q, s.currentMembers)
+		for i := 0; kv.GroupOf(q.Command.Key, s.groups.Len()) != group; i++ {
+			q.Command.Key = strconv.Itoa(i)
+		}
+		s.serve(c, "members", q, func(replica.Reply) any { return s.currentMembers(group) })
 	default:
 		respondError(c, http.StatusBadRequest, true, fmt.Sprintf("consistency %q: want linearizable or stale", value))
 	}
 }
 
 // currentMembers is the body of the response to a request that took effect.
-func (s *Server) currentMembers(replica.Reply) any {
-	members, err := s.listMembers()
+func (s *Server) currentMembers(group int) any {
+	members, err := s.listMembers(group)
 	if err != nil {
 		return struct{}{} // the request took effect, but the node is stopping
 	}
 	return members
 }
 
-func (s *Server) listMembers() (body membersBody, err error) {
-	err = s.call(context.Background(), func() { body = membersOf(s.groups.Replica(0)) })
+func (s *Server) listMembers(group int) (body membersBody, err error) {
+	err = s.call(context.Background(), func() { body = membersOf(s.groups.Replica(group)) })
 	return body, err
 }
 
@@ -108,7 +115,15 @@ func (s *Server) serveChangeMembers(c *exchange) {
 	if !decode(c, &body, `{"changes": [{"op": "add", "name": string, "address": "host:port"}]}`) {
 		return
 	}
-	q := replica.Request{Kind: replica.Reconfigure}
+	group, ok := s.queriedGroup(c)
+	if !ok {
+		return
+	}
+	if s.config.Groups > 1 && c.query("group") == "" {
+		respondError(c, http.StatusBadRequest, true, "the nodes of a cluster with several groups cannot change: want ?group=")
+		return
+	}
+	q := replica.Request{Kind: replica.Reconfigure, Group: group}
 	for _, wanted := range body.Changes {
 		change, err := wanted.change()
 		if err != nil {
@@ -117,7 +132,7 @@ func (s *Server) serveChangeMembers(c *exchange) {
 		}
 		q.Changes = append(q.Changes, change)
 	}
-	s.serve(c, "change members", q, s.currentMembers)
+	s.serve(c, "change members", q, func(replica.Reply) any { return s.currentMembers(group) })
 }
 
 // serveTransfer transfers leadership to another member. It responds when that member is the leader.
@@ -128,25 +143,30 @@ func (s *Server) serveTransfer(c *exchange) {
 	if !decode(c, &body, `{"to": member}`) {
 		return
 	}
-	if group, ok := queriedGroup(c); ok {
+	if group, ok := s.queriedGroup(c); ok {
 		q := replica.Request{Kind: replica.Transfer, To: body.To, Group: group}
 		s.serve(c, "transfer", q, func(replica.Reply) any { return struct{}{} })
 	}
 }
 
-// queriedGroup returns the Raft group that the query names, by default 0. If that is not a number, it sends the
+// queriedGroup returns the Raft group that the query names, by default 0. If there is no such group, it sends the
 // response and returns false.
-func queriedGroup(c *exchange) (group int, ok bool) {
+func (s *Server) queriedGroup(c *exchange) (group int, ok bool) {
 	group, err := strconv.Atoi(cmp.Or(c.query("group"), "0"))
 	if err != nil {
 		respondError(c, http.StatusBadRequest, true, fmt.Sprintf("group %q: want a number from 0", c.query("group")))
+		return 0, false
 	}
-	return group, err == nil
+	if last := s.groups.Len() - 1; group < 0 || group > last {
+		respondError(c, http.StatusBadRequest, true, fmt.Sprintf("group %d: want 0 to %d", group, last))
+		return 0, false
+	}
+	return group, true
 }
 
 // serveSnapshot takes a snapshot. It responds when the snapshot is durable.
 func (s *Server) serveSnapshot(c *exchange) {
-	group, ok := queriedGroup(c)
+	group, ok := s.queriedGroup(c)
 	if !ok {
 		return
 	}

@@ -223,6 +223,9 @@ func (s *Server) updateMembers(members *replica.Members) {
 			s.transport.AddPeer(m.ID, s.members.address(m))
 		}
 	}
+	if s.config.Groups > 1 { // a node that leaves one group is still needed for the others
+		return
+	}
 	for id := range s.members.all() {
 		if id <= members.Last && !present[id] && id != s.id {
 			s.transport.RemovePeer(id)

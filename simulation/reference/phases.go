@@ -45,7 +45,7 @@ func (c *cluster) phases() phases.Config {
 	}
 	config.Can.Limits.Sessions = cmp.Or(c.conditions.limits.Sessions, config.Can.Limits.Sessions)
 	if o.Groups.several() {
-		config.Groups = phases.Groups(o.Groups)
+		config.Groups = phases.Groups{Count: o.Groups.Count, Main: o.Groups.Main, Of: o.Groups.Of, Keys: o.Groups.Keys}
 	} else {
 		config.Can.Membership = operator{cluster: c}
 	}

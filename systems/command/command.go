@@ -105,6 +105,8 @@ func (s *System) Capabilities() systems.Capabilities {
 		c.Rebuild = s.rebuild()
 	}
 	s.addMembership(&c)
+	s.addGroupChanges(&c)
+	s.addRecreate(&c.GroupChanges)
 	s.addMaintenance(&c)
 	if s.spec.State != nil {
 		c.State = s.state

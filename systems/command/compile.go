@@ -124,6 +124,9 @@ func (s *Spec) compileRequests() (err error) {
 	if err := s.compileMembers(); err != nil {
 		return err
 	}
+	if err := s.compileRecreate(); err != nil {
+		return err
+	}
 	if err := s.compileMaintenance(); err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ type keyView struct {
 // may then call them anything.
 func (s *Spec) Layout() systems.Groups {
 	layout := systems.Groups{Spanning: s.SpanGroups, Max: s.MaxGroups}
-	layout.FixedMembers = s.changesMembers() && s.groupCount() > 1
+	layout.FixedMembers = s.changesMembers() && !s.changesOneGroup() && s.groupCount() > 1
 	if len(s.names) < 2 {
 		return layout
 	}
@@ -112,20 +112,28 @@ func (s *Spec) compilePort() (err error) {
 			return err
 		}
 	}
-	requests := []*Request{c.Get, c.GetStale, c.Put, c.CAS}
-	for _, ofWorkload := range c.Operations {
-		requests = slices.AppendSeq(requests, maps.Values(ofWorkload))
-	}
-	if s.GroupBy == "" && slices.ContainsFunc(requests, func(r *Request) bool {
-		return r != nil && usesGroup.MatchString(c.Port+r.Path+r.Body)
-	}) {
+	if s.GroupBy == "" && c.useGroup() {
 		return errors.New("group-by: want hash or a template, because the client's requests use .Group")
 	}
 	return nil
 }
 
+// useGroup reports whether a request depends on the group of its key.
+func (c *Requests) useGroup() bool {
+	requests := []*Request{c.Get, c.GetStale, c.Put, c.CAS}
+	for _, ofWorkload := range c.Operations {
+		requests = slices.AppendSeq(requests, maps.Values(ofWorkload))
+	}
+	return slices.ContainsFunc(requests, func(r *Request) bool {
+		return r != nil && usesGroup.MatchString(c.Port+r.Path+r.Body)
+	})
+}
+
 // groupOf returns the name of the group that holds a key; "" if the file does not say.
 func (s *Spec) groupOf(key string) (string, error) {
+	if s.Recreate != nil && strings.HasPrefix(key, systems.ScratchPrefix) {
+		return s.Recreate.name(), nil
+	}
 	switch s.GroupBy {
 	case "":
 		return "", nil

@@ -59,6 +59,9 @@ func withKept(view any, values *kept) any {
 		copied := *v
 		copied.kept = values
 		return &copied
+	case groupView:
+		v.nodeView = withKept(v.nodeView, values).(*nodeView)
+		return v
 	case actionView:
 		v.nodeView = withKept(v.nodeView, values).(*nodeView)
 		return v

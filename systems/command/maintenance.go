@@ -105,6 +105,9 @@ func (s *Spec) DropCommands(canRun func(argv []string) bool) map[string][]string
 	maps.DeleteFunc(s.Maintenance, func(name string, a *Action) bool {
 		return drops("maintenance."+name, &a.Call) || drops("maintenance."+name+".first", a.First)
 	})
+	if r := s.Recreate; r != nil && (drops("recreate.create", r.Create) || drops("recreate.delete", r.Delete)) {
+		s.Recreate = nil
+	}
 	findsLeader := !s.changesMembers() || !drops("status", &s.Status.call)
 	if s.Transfer != nil && (drops("transfer", &s.Transfer.Call) || !findsLeader) {
 		s.Transfer = nil

@@ -14,7 +14,7 @@ import (
 )
 
 // Members is how the members of a cluster are listed and changed. A system may lack any of the changes. Their
-// templates see the node that is changed.
+// templates see the node that is changed. If they use .Group, they change one of several Raft groups instead.
 type Members struct {
 	List *MemberList `yaml:"list"`
 	// Add adds a voter. If there is only Remove, a node joins by itself when it is started.
@@ -90,7 +90,7 @@ func (s *Spec) changesMembers() bool { return s.Members != nil || s.Transfer != 
 
 // tryJoining executes the templates of a node that joins, which may take other branches.
 func (s *Spec) tryJoining(view nodeView) error {
-	if s.Members == nil {
+	if s.Members == nil || s.changesOneGroup() {
 		return nil
 	}
 	view.Joins = true
@@ -110,8 +110,13 @@ func (s *Spec) compileMembers() (err error) {
 		return nil
 	case s.Status == nil:
 		return errors.New("status: want one with members or transfer, because their calls go to the leader")
+	case s.changesOneGroup():
+		if err := s.checkGroupChanges(); err != nil {
+			return err
+		}
 	case s.groupCount() > 1 && s.MaxGroups == 0:
-		return errors.New("members, transfer: they apply only to a single Raft group, but the file has several")
+		return errors.New("members, transfer: without .Group they apply only to a single Raft group, but the file has " +
+			"several")
 	}
 	if s.Transfer != nil {
 		if err := s.Transfer.compile(s, "transfer", "transfer"); err != nil {
@@ -122,7 +127,7 @@ func (s *Spec) compileMembers() (err error) {
 	if m == nil {
 		return nil
 	}
-	if err := m.check(s.Data != ""); err != nil {
+	if err := m.check(s.Data != "" || s.changesOneGroup()); err != nil {
 		return err
 	}
 	changes := m.changes()
@@ -185,7 +190,7 @@ func (c *MemberCall) compile(spec *Spec, where, f string) error {
 	if spec.Members != nil {
 		c.timeout = spec.Members.Timeout
 	}
-	return spec.compileCall(where, f, &c.Call, nil)
+	return spec.compileCall(where, f, &c.Call, spec.memberSample())
 }
 
 func (l *MemberList) compile(spec *Spec) (err error) {
@@ -194,7 +199,7 @@ func (l *MemberList) compile(spec *Spec) (err error) {
 		return errors.New(where + ": want either each or match, to divide the answer into members")
 	}
 	l.timeout = spec.Members.Timeout
-	if err := spec.compileCall(where, "list-members", &l.Call, nil); err != nil {
+	if err := spec.compileCall(where, "list-members", &l.Call, spec.memberSample()); err != nil {
 		return err
 	}
 	var problems [6]error

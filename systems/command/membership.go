@@ -52,7 +52,7 @@ const (
 // addMembership adds the capabilities of the keys members and transfer.
 func (s *System) addMembership(can *systems.Capabilities) {
 	m := s.spec.Members
-	if !s.spec.changesMembers() || s.spec.groupCount() > 1 {
+	if !s.spec.changesMembers() || s.spec.changesOneGroup() || s.spec.groupCount() > 1 {
 		return
 	}
 	if m == nil {
@@ -186,11 +186,18 @@ func (m membership) remove(ctx context.Context, c clusters.Cluster, leader, node
 func (m membership) request(ctx context.Context, c clusters.Cluster, change *MemberCall, leader, node string) error {
 	view := m.viewOf(c, node)
 	view.setMembers(leader, m.roster.listOf(leader))
+	_, err := m.call(ctx, c, &change.Call, change.invocation(view, leader))
+	return err
+}
+
+// invocation returns the use of the call for the node of a view.
+func (c *MemberCall) invocation(view *nodeView, leader string) invocation {
+	node := view.Node
 	in := invocation{node: leader, view: view}
-	if change.On == onNode {
+	if c.On == onNode {
 		in.node = node
 	}
-	if change.Program {
+	if c.Program {
 		addresses := make(map[string]string)
 		for _, port := range view.ports {
 			addresses[port], _ = view.Dial(port) // the port exists
@@ -199,8 +206,7 @@ func (m membership) request(ctx context.Context, c clusters.Cluster, change *Mem
 			"node": node, "index": view.Index, "id": view.ID, "incarnation": view.Incarnation, "addresses": addresses,
 		}
 	}
-	_, err := m.call(ctx, c, &change.Call, in)
-	return err
+	return in
 }
 
 // Transfer asks the leader for a transfer, until the node leads.

@@ -106,6 +106,8 @@ type Spec struct {
 	Members *Members `yaml:"members,omitempty"`
 	// Transfer makes the node of its templates the leader.
 	Transfer *MemberCall `yaml:"transfer,omitempty"`
+	// Recreate is how a Raft group is deleted and created again, for the fault recreate-group.
+	Recreate *Recreate `yaml:"recreate,omitempty"`
 	// Maintenance has the actions of the fault maintain, by name.
 	Maintenance map[string]*Action `yaml:"maintenance,omitempty"`
 	// Faults are the system's own faults, by name, for the fault custom.

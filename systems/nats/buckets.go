@@ -21,10 +21,11 @@ import (
 type bucket string
 
 const (
-	onlyBucket bucket = "capsize" // without [Options].Buckets; otherwise they are capsize-0, capsize-1 …
-	metaGroup         = "meta"    // the Raft group of all servers, which places the streams
-	maxBuckets        = 256
-	makeLimit         = 2 * time.Second // for one attempt to create a bucket
+	onlyBucket    bucket = "capsize"         // without [Options].Buckets; otherwise they are capsize-0, capsize-1 …
+	scratchBucket bucket = "capsize-scratch" // which the fault recreate-group creates and deletes
+	metaGroup            = "meta"            // the Raft group of all servers, which places the streams
+	maxBuckets           = 256
+	makeLimit            = 2 * time.Second // for one attempt to create a bucket
 )
 
 func (b bucket) stream() string            { return "KV_" + string(b) }
@@ -56,6 +57,9 @@ func (n bucketCount) at(i int) bucket {
 
 // of returns the bucket that holds a key.
 func (n bucketCount) of(key string) bucket {
+	if strings.HasPrefix(key, systems.ScratchPrefix) {
+		return scratchBucket
+	}
 	return n.at(int(crc32.ChecksumIEEE([]byte(key)) % uint32(max(1, n))))
 }
 
@@ -99,7 +103,7 @@ func (c *client) prepare(ctx context.Context, b bucket) error {
 	if err := c.connect(); err != nil {
 		return err
 	}
-	if _, made := c.system.made.Load(b); made {
+	if _, made := c.system.made.Load(b); made || b == scratchBucket {
 		return nil
 	}
 	if err := b.create(ctx, c.conn, c.replicas); err != nil {
@@ -109,13 +113,17 @@ func (c *client) prepare(ctx context.Context, b bucket) error {
 	return nil
 }
 
-// create uses the configuration that client libraries use for a bucket with one value for each key (ADR-8).
-func (b bucket) create(ctx context.Context, conn *nats.Conn, replicas int) error {
-	request, err := json.Marshal(map[string]any{
+// config returns the configuration that client libraries use for a bucket with one value for each key (ADR-8).
+func (b bucket) config(replicas int) map[string]any {
+	return map[string]any{
 		"name": b.stream(), "subjects": []string{b.subject(">")}, "num_replicas": replicas, "storage": "file",
 		"retention": "limits", "discard": "new", "max_msgs_per_subject": 1,
 		"allow_direct": true, "allow_rollup_hdrs": true, "deny_delete": true,
-	})
+	}
+}
+
+func (b bucket) create(ctx context.Context, conn *nats.Conn, replicas int) error {
+	request, err := json.Marshal(b.config(replicas))
 	if err != nil {
 		return fmt.Errorf("encode the stream %s: %w", b.stream(), err)
 	}
@@ -129,7 +137,7 @@ func (b bucket) create(ctx context.Context, conn *nats.Conn, replicas int) error
 	if err := json.Unmarshal(answer.Data, &created); err != nil {
 		return fmt.Errorf("read the answer about the stream %s: %w", b.stream(), err)
 	}
-	if created.Error != nil {
+	if created.Error != nil && created.Error.Code != nameInUse { // it exists with another number of replicas
 		return created.Error
 	}
 	return nil

@@ -47,6 +47,7 @@ const (
 const (
 	noMessage     = 10037
 	notMember     = 10044
+	nameInUse     = 10058
 	noStream      = 10059
 	wrongSequence = 10071
 	wrongConstant = 10164 // the same, without the sequence that it found

@@ -78,6 +78,7 @@ func (s *System) Members(ctx context.Context, c clusters.Cluster, node string) (
 	if err != nil {
 		return nil, err
 	}
+	groups = slices.DeleteFunc(groups, func(g group) bool { return g.bucket == scratchBucket })
 	if len(groups) < int(s.buckets) {
 		return nil, fmt.Errorf("%s has replicas of only %d of %d buckets", node, len(groups), s.buckets)
 	}
@@ -207,16 +208,15 @@ func (s *System) Transfer(ctx context.Context, c clusters.Cluster, to string) er
 		var errs []error
 		for _, node := range c.Nodes() {
 			if node != to {
-				errs = append(errs, s.handOver(ctx, c, node, s.serverOn(to)))
+				errs = append(errs, s.handOver(ctx, c, node, s.serverOn(to), s.ledBy(ctx, c, node)))
 			}
 		}
 		return cmp.Or(errs...)
 	})
 }
 
-// handOver lets a server lead the buckets that a node leads.
-func (s *System) handOver(ctx context.Context, c clusters.Cluster, node, server string) error {
-	led := s.ledBy(ctx, c, node)
+// handOver lets a server lead some buckets that a node leads.
+func (s *System) handOver(ctx context.Context, c clusters.Cluster, node, server string, led []bucket) error {
 	if len(led) == 0 {
 		return nil
 	}
@@ -229,8 +229,7 @@ func (s *System) handOver(ctx context.Context, c clusters.Cluster, node, server 
 			err = fmt.Errorf("%s lacks messages", server)
 			continue
 		}
-		body := map[string]any{"placement": map[string]string{"preferred": server}}
-		err = cmp.Or(s.operate(ctx, c, node, b.api(stepDownRequest), body), err)
+		err = cmp.Or(s.operate(ctx, c, node, b.api(stepDownRequest), preferring(server)), err)
 	}
 	return err
 }

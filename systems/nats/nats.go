@@ -123,7 +123,7 @@ func (s *System) Ports() []clusters.Port {
 func (s *System) Capabilities() systems.Capabilities {
 	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, Version: s.Version, Membership: s, SingleChanges: true,
-		ExpectRelease: s.expectRelease, Limits: limits,
+		ExpectRelease: s.expectRelease, Limits: limits, GroupChanges: s.groupChanges(),
 		MemberLimits: clusters.MemberLimits{NoLearners: true}, // JetStream gives a new server its vote by itself
 	}
 	if s.buckets > 0 {

@@ -30,12 +30,16 @@ func (s *System) Joining(c clusters.Cluster, node, through string) clusters.Proc
 
 // Members returns the members that a node has applied.
 func (s *System) Members(ctx context.Context, c clusters.Cluster, node string) ([]systems.Member, error) {
+	return s.groupMembers(ctx, c, "0", node)
+}
+
+func (s *System) groupMembers(ctx context.Context, c clusters.Cluster, group, node string) ([]systems.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
 	var body struct {
 		Members []member `json:"members"`
 	}
-	if err := s.call(ctx, c, node, http.MethodGet, "/v1/members", nil, &body); err != nil {
+	if err := s.call(ctx, c, node, http.MethodGet, "/v1/members?group="+group, nil, &body); err != nil {
 		return nil, fmt.Errorf("members according to %s: %w", node, err)
 	}
 	var members []systems.Member
@@ -67,6 +71,14 @@ func (m member) String() string {
 
 // Change asks the current leader.
 func (s *System) Change(ctx context.Context, c clusters.Cluster, changes ...systems.MemberChange) error {
+	body := bodyOf(c, changes...)
+	return s.asked().Change(ctx, c, changes, func(ctx context.Context, leader string, _ []systems.Member) error {
+		return s.call(ctx, c, leader, http.MethodPost, "/v1/members", body, nil)
+	})
+}
+
+// bodyOf returns the body of the request for some changes.
+func bodyOf(c clusters.Cluster, changes ...systems.MemberChange) any {
 	type change struct {
 		Op      systems.MemberOp `json:"op"`
 		Name    string           `json:"name"`
@@ -82,9 +94,7 @@ func (s *System) Change(ctx context.Context, c clusters.Cluster, changes ...syst
 		}
 		body.Changes = append(body.Changes, one)
 	}
-	return s.asked().Change(ctx, c, changes, func(ctx context.Context, leader string, _ []systems.Member) error {
-		return s.call(ctx, c, leader, http.MethodPost, "/v1/members", body, nil)
-	})
+	return body
 }
 
 // Transfer asks the current leader.

@@ -231,7 +231,7 @@ func (s *System) get(ctx context.Context, url string) (status statusAnswer, err 
 	return status, err
 }
 
-// Capabilities returns the capabilities of the reference node. The members of several groups cannot change.
+// Capabilities returns the capabilities of the reference node. The nodes of several groups cannot change.
 func (s *System) Capabilities() systems.Capabilities {
 	var membership systems.Membership
 	if s.options.Groups <= 1 {
@@ -239,7 +239,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	}
 	return systems.Capabilities{
 		Status: s.Status, State: s.State, Clock: s.Clock, Membership: membership, Artifacts: s.Artifacts, Checksums: true,
-		PeersByName: true, Limits: systems.Limits(refclient.Limits()),
+		PeersByName: true, Limits: systems.Limits(refclient.Limits()), GroupChanges: s.groupChanges(),
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}

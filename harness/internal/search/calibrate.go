@@ -128,6 +128,7 @@ func (s *search) calibrationPlan() harness.Plan {
 	plan.TimeLimit = 1500 * time.Millisecond
 	plan.Load = harness.DefaultPlan().Load
 	plan.Idle = 0
+	plan.Preload = 0
 	plan.MinOK = 1
 	if !s.set[plankey.Rate] {
 		plan.Rate = s.timing.calibrationRate

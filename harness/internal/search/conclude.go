@@ -120,6 +120,9 @@ func (s *search) advice() (advice []string) {
 		"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
 	missing := missingAbility(s.described.Works, s.performs)
 	add(described && missing != "", missing)
+	for _, text := range s.lifecycleAdvice() {
+		add(described, text)
+	}
 	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
 		"`cluster-sizes` in the system file, so that a supported size that does not start is a failure")
 	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+

@@ -42,8 +42,9 @@ func (s *search) draw() (next test, err error) {
 // drawSeed returns the test of a seed. outside is how long it takes to start, stop and judge a test.
 func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	system := s.system
-	system.WantsAbsences = s.hasAbsences()
-	if scripted, due := s.randomMoves(seed); due && !system.WantsAbsences {
+	preload := s.nextPreload()
+	system.WantsAbsences = s.hasAbsences() || preload > 0 && s.preloads.wantSnapshots()
+	if scripted, due := s.randomMoves(seed); due && !system.WantsAbsences && preload == 0 {
 		return scripted
 	}
 	system.Events = s.coverage.events()
@@ -77,6 +78,7 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 		plan, faults = s.drawPlan(seed, system)
 	}
 	s.scaleLimits(&plan, seed)
+	s.addPreload(&plan, preload)
 	if !s.set[plankey.CheckTimeout] { // one history must not take the rest of the budget, or exceed it by much
 		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
 	}

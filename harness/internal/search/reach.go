@@ -112,6 +112,9 @@ func (s *search) testSizes(ctx context.Context) error {
 // narrow keeps later tests from using a value that the system does not promise, and with which this undecided test did
 // not work. It reports whether it has found such a value. Many systems cannot run as a single node, for example.
 func (s *search) narrow(o *outcome) bool {
+	if o.lacksPreload() {
+		return s.narrowPreload(o.plan.Preload)
+	}
 	if o.stalled || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
 		return false
 	}

@@ -76,6 +76,7 @@ func (s *search) measure(o *outcome, seen observation) {
 		s.result.Virtual += simulated.Virtual
 	}
 	s.coverage.add(o, seen, time.Since(s.started))
+	s.measurePreload(o)
 	if o.plan.Groups > fewGroups {
 		s.withManyGroups += o.took
 	}

@@ -106,6 +106,7 @@ type search struct {
 	heldRules   []rules.Rule // in the order in which they are to be repeated
 	scriptSeeds uint64       // the number of seeds that the tests of both have used
 
+	preloads       preloads
 	withManyGroups time.Duration // the real time of the tests with more than fewGroups
 	hasExample     bool          // a valid test with drawn faults was kept
 }

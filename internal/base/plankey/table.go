@@ -81,6 +81,8 @@ var (
 		"how operations are spread over the keys: uniform (the default) or zipfian")
 	ValueSize = add("value-size", ClientGroup, everywhere,
 		"register workloads: size of the largest values, such as 64KiB; 0B for small integers")
+	Preload = add("preload", ClientGroup, onlyReal|ExcludesScripts,
+		"amount of data to write before the test, such as 200MiB; a sample of it is read at the end")
 	Deletes = add("deletes", ClientGroup, everywhere, "register workloads: delete keys too")
 	Idle    = add("idle", ClientGroup, everywhere,
 		"all clients pause from time to time, for at most this long; 0 for no pauses")

@@ -28,6 +28,9 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 	demotes := members && (!can.SingleChanges || can.Demotes) && !limits.NoDemotion
 	removes := members && !limits.NoRemoval
 	addsLearners := removes && !limits.NoLearners
+	groups := can.GroupChanges
+	changesGroups := groups.Members != nil || groups.Transfer != nil || groups.Delete != nil
+	transfers := members && !limits.NoTransfer || groups.Transfer != nil
 	ability := func(name string, has bool, lack, keys string) faultspec.Ability {
 		return SystemAbility(name, has, system+" "+lack+keysInFile(keys, can))
 	}
@@ -45,14 +48,16 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 	return []faultspec.Ability{
 		emergency(schedule.Restores), emergency(schedule.Rebuilds),
 		ability(schedule.AppliedStates, can.State != nil, "does not report its state", "`state`"),
-		ability(schedule.Membership, members, "has no interface for membership changes", "`members`"),
+		ability(schedule.Membership, members || changesGroups, "has no interface for membership changes", "`members`"),
 		SystemAbility(schedule.JointMembership, members && !can.SingleChanges, system+" changes one member at a time"),
 		ability(schedule.Demotion, demotes, "cannot demote a voter", "`members` with `demote` and `promote`"),
 		removal(schedule.Removal), running,
 		ability(schedule.Learners, addsLearners, "cannot add a learner", "`members.add-learner`"),
 		ability(schedule.Promotion, demotes || addsLearners, "has no learners", "`members` with `promote`"),
-		ability(schedule.Transfers, members && !limits.NoTransfer, "has no interface to transfer its leadership",
-			"`transfer`"),
+		ability(schedule.Transfers, transfers, "has no interface to transfer its leadership", "`transfer`"),
+		ability(schedule.GroupMembers, groups.Members != nil, "cannot change the members of one of several Raft groups",
+			"`members` with `.Group`"),
+		ability(schedule.GroupDeletion, groups.Delete != nil, "cannot delete a Raft group", "`recreate`"),
 		ability(schedule.Maintenance, can.Maintain != nil || len(can.Maintenance) > 0, "has no interface for maintenance",
 			"`maintenance`"),
 		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own", "`faults`"),

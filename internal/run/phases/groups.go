@@ -24,6 +24,8 @@ type Groups struct {
 	Main  string                    // the group of the steps that name none
 	Of    func(workloads.Op) string // returns the group of an operation; nil: that is unknown
 	Keys  map[string]string         // a key of each group that holds keys, which no workload uses
+	// OfKey returns the group that holds a key; nil: that is unknown.
+	OfKey func(key string) string
 }
 
 // GroupsOf returns the groups of a system. placed is nil if it is unknown which group holds a key.
@@ -31,7 +33,7 @@ func GroupsOf(groups systems.Groups, placed *load.Placement) Groups {
 	if placed == nil {
 		return Groups{Count: len(groups.Names)}
 	}
-	return Groups{Count: len(groups.Names), Main: placed.Main, Of: placed.GroupOf, Keys: placed.Keys}
+	return Groups{Count: len(groups.Names), Main: placed.Main, Of: placed.GroupOf, Keys: placed.Keys, OfKey: groups.Of}
 }
 
 // groupProber writes to every Raft group before the clients begin, and demands after healing that each still has that
@@ -117,8 +119,7 @@ func (g *groupProber) startWriters(
 				if i >= len(names) {
 					break
 				}
-				first := i % len(g.Nodes)
-				if !do(ctx, w, names[i], slices.Concat(g.Nodes[first:], g.Nodes[:first])) {
+				if !do(ctx, w, names[i], g.nodesFrom(i)) {
 					taken.Store(int64(len(names)))
 				}
 			}

@@ -66,6 +66,8 @@ type Run struct {
 
 	knownLogs    knownLogs
 	memberLists  memberLists
+	replicaSets  sync.Map // has a *replicaSet for each Raft group that a step has changed
+	scratch      scratchGroup
 	interception atomic.Pointer[interception] // nil unless a script waits for a request
 
 	keys     *follow.Collector // nil unless the keys of a script are followed
@@ -98,6 +100,7 @@ type Plan struct {
 	Clients int
 	// ExtraClients adds those of [load.ExtraClients]. The workload must be a register workload.
 	ExtraClients bool
+	Preload      Preload
 	// End is the time of the history at which the clients end at the latest.
 	End time.Duration
 	// Extension is how long they continue after End while no update has succeeded since the first fault.
@@ -237,6 +240,9 @@ func (r *Run) Test(ctx context.Context) error {
 	defer r.recordKnownLogs()
 	r.connectObserver()
 	groups := r.writeToGroups(ctx)
+	if err := r.preload(ctx); err != nil {
+		return rundir.WithKind(rundir.PreloadFailed, err)
+	}
 	if err := r.Cluster.Begin(ctx); err != nil {
 		return err
 	}
@@ -280,6 +286,9 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	if r.Cluster.Condition() == Broken {
 		limit = min(limit, BrokenLimit)
 	}
+	if healed {
+		r.restoreGroups(ctx)
+	}
 	r.reviewFollowers(ctx, limit/2)
 	reads, err := r.readFinal(ctx, loop, limit)
 	if reads == answered && err == nil && r.Convergence == 0 {
@@ -293,6 +302,8 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	}
 	if r.mayProbe(ctx) { // before the states, because the followers of an idle group may lag until it is written to
 		groups.demandWrites(ctx)
+		r.demandScratch(ctx)
+		r.demandPreload(ctx, r.mustServeReads)
 		r.demandLeaders(ctx)
 	}
 	if reads == timedOut || r.Cluster.Condition() != Open { // the verdict does not depend on a node that lags
@@ -308,6 +319,7 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 		r.probe(ctx, healed, reads == answered, lags)
 	}
 	r.revisitKeys(ctx, healed)
+	r.demandPreloadAgain(ctx)
 	return nil
 }
 

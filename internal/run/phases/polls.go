@@ -190,6 +190,10 @@ func (r *Run) askStatus(ctx context.Context, node string) (histories.Status, err
 		status.Last = 0
 		status.Commit = 0
 	}
+	isAmbiguous := func(g histories.GroupStatus) bool { return r.isAmbiguous(g.Group) }
+	if slices.ContainsFunc(status.EachGroup(), isAmbiguous) {
+		status.Groups = new(slices.DeleteFunc(*status.Groups, isAmbiguous))
+	}
 	status.Up = err == nil
 	if status.Up {
 		status.Generation = generation

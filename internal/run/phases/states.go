@@ -152,5 +152,7 @@ func (r *Run) readStates(ctx context.Context, report func(string, histories.Stat
 func (r *Run) stateOf(ctx context.Context, node string) (histories.State, error) {
 	ctx, cancel := r.Clock.WithTimeout(ctx, max(stateTimeout, r.Can.AdminTimeout))
 	defer cancel()
-	return r.Can.State(ctx, r.Hosts, node)
+	state, err := r.Can.State(ctx, r.Hosts, node)
+	maps.DeleteFunc(state.Groups, func(group string, _ histories.State) bool { return r.isAmbiguous(group) })
+	return state, err
 }

@@ -27,10 +27,14 @@ func setTitle(j *rundir.Judgement, run *judged) {
 	switch problem.Kind {
 	case rundir.NodeFailed:
 		j.Title = titleOfNodes(problem)
+	case rundir.PreloadFailed:
+		j.Title = preloadTitle
 	case rundir.HostLost:
 		j.Title = "The harness lost a host, so there is no verdict on the system"
 	}
 }
+
+const preloadTitle = "The preload is incomplete, so the test did not begin"
 
 // titleOfNodes returns the title of a problem of the kind [rundir.NodeFailed].
 func titleOfNodes(problem rundir.Problem) string {

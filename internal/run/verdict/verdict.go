@@ -125,6 +125,8 @@ func Conclude(j *rundir.Judgement) {
 		j.Headline = Headline(j.Verdict, j.Results)
 	case j.Failures[0].Kind == rundir.NodeFailed: // the node may be faulty, or have a wrong configuration
 		j.Headline = titleOfNodes(j.Failures[0]) + ": " + j.Failures[0].Text
+	case j.Failures[0].Kind == rundir.PreloadFailed:
+		j.Headline = preloadTitle + ": " + j.Failures[0].Text
 	default:
 		j.Headline = "The harness failed, so there is no verdict on the system: " + j.Failures[0].Text
 	}
@@ -271,7 +273,8 @@ func demoteConsequences(j *rundir.Judgement, history []histories.Event) {
 		return e.Fault != nil && e.Fault.Phase == histories.Stuck
 	})
 	j.Failures = slices.DeleteFunc(j.Failures, func(problem rundir.Problem) bool {
-		explained := problem.Kind == rundir.NodeFailed || problem.Kind == rundir.NemesisFailed && unhealed
+		explained := problem.Kind == rundir.NodeFailed || problem.Kind == rundir.PreloadFailed ||
+			problem.Kind == rundir.NemesisFailed && unhealed
 		if explained {
 			j.Notes = append(j.Notes, "the run is incomplete: "+problem.Text)
 		}

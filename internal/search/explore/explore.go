@@ -37,6 +37,7 @@ type System struct {
 	Sizes              []int         // if not empty, the only numbers of nodes, in increasing order
 	Workloads          []string      // default register
 	MaxValueSize       int64         // bytes; 0: the clients write only integers
+	PreloadEntrySize   int64         // the bytes of each key of a preload; 0: no test can have one
 	Deletes            bool          // the clients can delete keys
 	ExtraClients       bool          // tests may have [Test].ExtraClients
 	MaxLinkDelay       time.Duration // 0: the links cannot be delayed
@@ -158,7 +159,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 	t.ExtraClients = system.ExtraClients && forExtra.chance(weights.extraClients)
 	forGroups := dice{rand.New(rand.NewPCG(seed, 0x67726f757073))} // a test with one group does not depend on it
 	groups := t.drawGroups(forGroups, &system)
-	if len(groups) > 1 { // they can only be confused if several of them are busy
+	if len(groups.Names) > 1 { // they can only be confused if several of them are busy
 		t.Keys = cmp.Or(fixed.Keys, max(t.Keys, 2))
 	}
 
@@ -173,7 +174,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 	default:
 		faults.drawLanes(&t, fixed, seed)
 	}
-	if len(groups) <= 1 {
+	if len(groups.Names) <= 1 {
 		faults.addEmergency(&t, fixed, seed)
 		faults.changeOneOfThree(&t, fixed, seed)
 		faults.addJoins(&t, seed)
@@ -182,7 +183,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 	if system.Probes {
 		t.ProbeFaults = faults.drawProbeFaults(seed)
 	}
-	if len(groups) > 1 && !system.Leaderless {
+	if len(groups.Names) > 1 && !system.Leaderless {
 		aim(forGroups, t.Schedule.Steps, groups)
 	}
 	return t

@@ -10,32 +10,64 @@ import (
 type Groups struct {
 	Names        []string // at which faults can aim; a name that is listed twice is drawn twice as often
 	Refused      bool     // the workload does not work
-	FixedMembers bool     // the members and the leaders cannot be changed
+	FixedMembers bool     // the members of the cluster cannot be changed, though those of a group may
+	Keyless      []string // hold no keys, and so have no replicas to move
 }
 
 // drawGroups gives some tests several Raft groups, removes the faults that the system does not have then, and returns
-// the names.
-func (t *Test) drawGroups(d dice, system *System) []string {
+// the groups.
+func (t *Test) drawGroups(d dice, system *System) Groups {
 	if system.Groups == nil {
-		return nil
+		system.MaxGroups = 0
+		system.Groups = func(int, string) Groups { return Groups{} }
+	}
+	works := system.Works
+	if works == nil {
+		works = func(schedule.Fault, schedule.Params) bool { return true }
+	}
+	move, _ := schedule.Named("move-group")
+	changesOneGroup := works(move, move.About().WithDefaults(nil))
+	conflicts := asksForMembers
+	if changesOneGroup {
+		conflicts = AsksForNodes
 	}
 	count := min(pick(d, weights.groups), system.MaxGroups)
-	if d.chance(weights.severalGroups) && count > 1 {
+	if (d.chance(weights.severalGroups) || slices.ContainsFunc(t.Nemesis, asksForGroups)) && count > 1 {
 		g := system.Groups(count, t.Workload)
-		if t.Groups == 0 && !g.Refused && !(g.FixedMembers && slices.ContainsFunc(t.Nemesis, AsksForMembers)) {
+		if t.Groups == 0 && !g.Refused && !(g.FixedMembers && slices.ContainsFunc(t.Nemesis, conflicts)) {
 			t.Groups = count
 		}
 	}
 	g := system.Groups(t.Groups, t.Workload)
-	works := system.Works
 	system.Works = func(fault schedule.Fault, params schedule.Params) bool {
-		return !(g.FixedMembers && fault.About().ChangesMembers()) && (works == nil || works(fault, params))
+		switch about := fault.About(); {
+		case about.ChangesGroup() && len(g.Names) <= 1:
+			return false
+		case g.FixedMembers && about.ChangesMembers() && !(changesOneGroup && suitsOneGroup(about.Name)):
+			return false
+		}
+		return works(fault, params)
 	}
-	return g.Names
+	return g
 }
 
-// AsksForMembers reports whether an entry of Test.Nemesis names a fault that needs to change the members.
-func AsksForMembers(entry string) bool {
+// asksForGroups reports whether an entry of Test.Nemesis is a fault that needs several Raft groups.
+func asksForGroups(entry string) bool {
+	fault, known := schedule.Named(entry)
+	return known && fault.About().ChangesGroup()
+}
+
+// suitsOneGroup reports whether a fault of the members can leave all Raft groups but one alone.
+func suitsOneGroup(fault string) bool { return fault == "transfer" || asksForGroups(fault) }
+
+// AsksForNodes is like [asksForMembers], but false for an entry that the changes of one Raft group can satisfy.
+func AsksForNodes(entry string) bool {
+	isScenario := slices.Contains(schedule.ScenarioNames(), entry)
+	return asksForMembers(entry) && (isScenario || !slices.ContainsFunc(schedule.FaultsIn(entry), suitsOneGroup))
+}
+
+// asksForMembers reports whether an entry of Test.Nemesis names a fault that needs to change the members.
+func asksForMembers(entry string) bool {
 	return entry != schedule.AllGroups && slices.ContainsFunc(schedule.FaultsIn(entry), func(name string) bool {
 		fault, _ := schedule.Named(name)
 		return fault.About().ChangesMembers()
@@ -43,14 +75,20 @@ func AsksForMembers(entry string) bool {
 }
 
 // aim lets half of the lanes aim at other groups than the main one, which may be idle.
-func aim(d dice, steps []schedule.Step, groups []string) {
+func aim(d dice, steps []schedule.Step, groups Groups) {
 	lanes := make(map[int]string) // the steps of scenarios have lane 0, so they aim at the same group
 	for i := range steps {
 		step := &steps[i]
 		if _, drawn := lanes[step.Lane]; !drawn {
-			lanes[step.Lane] = pick(d, []string{"", pick(d, groups)})
+			lanes[step.Lane] = pick(d, []string{"", pick(d, groups.Names)})
 		}
 		step.Group = lanes[step.Lane]
+		if asksForGroups(step.Fault) {
+			if slices.Contains(groups.Keyless, step.Group) {
+				step.Group = ""
+			}
+			continue
+		}
 		if step.Lane != 0 && step.Target == schedule.Leader && d.chance(weights.atBusiest) {
 			step.Target = schedule.Busiest
 		}

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -23,7 +24,7 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 			}
 			continue
 		}
-		if test.Groups > 8 || test.Workload == "lock" || test.Schedule.Needs(schedule.Membership) {
+		if test.Groups > 8 || test.Workload == "lock" || test.Schedule.Needs(schedule.Removal) {
 			t.Errorf("seed %d: the system cannot run %+v", seed, test)
 		}
 		for _, step := range test.Schedule.Steps {
@@ -38,5 +39,26 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 	}
 	if len(counts) < 5 || aimed == 0 || busiest == 0 {
 		t.Errorf("numbers of groups %v; %d steps name a group, and %d the busiest node", counts, aimed, busiest)
+	}
+}
+
+func TestOnlyGroupsWithKeysMoveAndOnlyIfTheSystemCan(t *testing.T) {
+	system := System{MaxGroups: 8, Groups: func(count int, _ string) Groups {
+		return Groups{Names: NodeNames(count), Keyless: []string{"n1"}, FixedMembers: count > 1}
+	}}
+	unable := system
+	unable.Works = func(fault schedule.Fault, _ schedule.Params) bool { return !fault.About().ChangesGroup() }
+	for seed := range uint64(40) {
+		test := Draw(seed, system, Test{Nemesis: []string{"move-group"}})
+		misses := func(step schedule.Step) bool { return step.Group == "n1" || step.Target == schedule.Busiest }
+		if test.Groups < 2 || !test.Schedule.Uses("move-group") || slices.ContainsFunc(test.Schedule.Steps, misses) {
+			t.Errorf("seed %d: %+v", seed, test)
+		}
+		if Draw(seed, unable, Test{Groups: 4}).Schedule.Needs(schedule.Membership) {
+			t.Errorf("seed %d changes members that are fixed", seed)
+		}
+		if Draw(seed, system, Test{Groups: 1}).Schedule.Needs(schedule.GroupMembers) {
+			t.Errorf("seed %d moves the only group", seed)
+		}
 	}
 }

@@ -71,7 +71,7 @@ func (t *test) circumstances() libraries.Circumstances {
 			continue
 		}
 		about := schedule.Planned{Fault: events[i].Fault.Name}.About()
-		if about.IsEmergency() {
+		if about.IsEmergency() || about.ChangesGroup() { // a replica may begin again under its old ID
 			earliest(&c.DataChanged, events[i].Time)
 		}
 		if about.Effect.Rejoins {

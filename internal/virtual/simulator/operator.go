@@ -51,6 +51,7 @@ func (t *test) procedures() faults.Procedures {
 	byFault["maintain"] = t.phases.Maintenance().ProcedureWithin(t.system.Can.AdminTimeout, isDown)
 	// A simulated host ends with the checker, so it needs no actions of its own to heal a fault.
 	maps.Copy(byFault, t.phases.Custom(func(context.Context, string, string, []clusters.Action) error { return nil }))
+	maps.Copy(byFault, t.phases.GroupChanges())
 	maps.Copy(byFault, t.phases.Emergencies(t.members.Operators(t.stopInOrder)))
 	return faults.Procedures{
 		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,

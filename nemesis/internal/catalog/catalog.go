@@ -51,6 +51,7 @@ func init() {
 		Readdress{},
 		restoreBackup{}, rebuildCluster{},
 		customFault{},
+		shrinkGroup, growGroup, moveGroup, recreateGroup{},
 	} {
 		schedule.Register(fault)
 	}

@@ -1,0 +1,97 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// preloads is what a search knows of its tests with a large state. It cannot know which amount a system takes, so it
+// begins with a moderate one, and doubles that while such tests pass quickly.
+type preloads struct {
+	drawn      int
+	amount     harness.Bytes // of the next test; 0 before the first
+	wasRefused bool          // the system did not take some amount
+	took       time.Duration // by all of them
+}
+
+const (
+	preloadAt    = 4 // the position among each [basicEvery] tests
+	preloadShare = 4 // they get at most one part in this many of the time
+
+	firstPreload        = 64 << 20
+	largestPreload      = 256 << 20 // several clusters must fit into the memory of the machine
+	firstPreloadSeconds = 5         // of small writes, which bound the number of keys
+	fewestPreloadKeys   = 256
+	mostPreloadKeys     = 1 << 20
+)
+
+// wantSnapshots lets every second test have frequent snapshots. The others have a long log to replay.
+func (p *preloads) wantSnapshots() bool { return p.drawn%2 == 0 }
+
+// nextPreload returns the amount with which the next test begins; 0 for most. In virtual time a large state takes no
+// longer to recover than a small one.
+func (s *search) nextPreload() harness.Bytes {
+	p := &s.preloads
+	isPossible := s.timing.wallClock && !s.set[plankey.Preload] && s.system.PreloadEntrySize > 0
+	hasTime := s.Budget >= minBudgetForProbes && s.left() > time.Minute && p.took <= time.Since(s.started)/preloadShare
+	if !isPossible || !hasTime || !s.isDue(preloadAt) {
+		return 0
+	}
+	if p.drawn == 0 {
+		rate := int64(cmp.Or(s.timing.backlogRate, s.system.Throughput))
+		keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
+		p.amount = harness.Bytes(min(keys*s.system.PreloadEntrySize, firstPreload))
+	}
+	return p.amount
+}
+
+// addPreload gives a test a drawn amount, unless that is 0. With any preload its nodes get the time to recover it.
+func (s *search) addPreload(plan *harness.Plan, amount harness.Bytes) {
+	if amount > 0 {
+		plan.Preload = amount
+		s.preloads.drawn++
+	}
+	allowance := plan.PreloadAllowance()
+	if !s.set[plankey.ReadyLimit] {
+		plan.ReadyLimit += allowance
+	}
+	if !s.set[plankey.RecoveryLimit] {
+		plan.RecoveryLimit += allowance
+	}
+}
+
+// measurePreload adapts the next amount to the outcome of a test.
+func (s *search) measurePreload(o *outcome) {
+	p := &s.preloads
+	amount := o.plan.Preload
+	if amount == 0 || s.set[plankey.Preload] {
+		return
+	}
+	p.took += o.took
+	isQuick := o.took < s.Budget/(2*preloadShare)
+	if o.decided() && isQuick && !p.wasRefused {
+		p.amount = min(2*amount, largestPreload, harness.Bytes(mostPreloadKeys*s.system.PreloadEntrySize))
+	}
+}
+
+// narrowPreload lowers the amount after the system has not taken one, which it has never promised.
+func (s *search) narrowPreload(amount harness.Bytes) bool {
+	if s.set[plankey.Preload] {
+		return false
+	}
+	s.preloads.wasRefused = true
+	s.preloads.amount = amount / 4
+	s.tally.LeaveOut(fmt.Sprintf("a preload of %s, which the system did not accept in time", amount))
+	return true
+}
+
+// lacksPreload reports whether the nodes have started, but have not accepted the whole preload.
+func (o *outcome) lacksPreload() bool {
+	return slices.ContainsFunc(o.facts.Failures, func(p rundir.Problem) bool { return p.Kind == rundir.PreloadFailed })
+}

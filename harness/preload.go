@@ -1,0 +1,94 @@
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/marks"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+)
+
+const (
+	maxPreload     = 8 << 30
+	maxPreloadKeys = 2 << 20 // with these two, the raised limits stay below an hour
+	// preloadValueSize is large enough to load a gigabyte in minutes, and far below the usual limits of a request.
+	preloadValueSize = 32 << 10
+	// smallEntrySize is what a key with an integer counts for.
+	smallEntrySize = 32
+
+	// A correct node replays or receives at least this much in a second, even beside other nodes on a small machine.
+	recoveredBytes = 4 << 20
+	recoveredKeys  = 2000
+	// loadFactor is the time for all writes, as a multiple of the limit for a node to start with them.
+	loadFactor = 10
+)
+
+// preload returns the keys that make up the amount of the plan.
+func (p *resolvedPlan) preload() phases.Preload {
+	size := p.preloadEntrySize()
+	if p.Preload <= 0 || size == 0 {
+		return phases.Preload{}
+	}
+	preload := phases.Preload{Keys: (int64(p.Preload) + size - 1) / size, Limit: loadFactor * p.ReadyLimit}
+	if size > smallEntrySize {
+		preload.ValueSize = int(size)
+	}
+	return preload
+}
+
+// preloadEntrySize returns the bytes of each preloaded key; 0 if the system cannot look up such keys.
+func (p *resolvedPlan) preloadEntrySize() int64 {
+	own := marks.In(p.system.file.MainWorkload(), p.system.file.Queues())
+	switch {
+	case !own.CanFind() || own.SharesKey() || p.system.isExercise:
+		return 0
+	case !own.InRegisters():
+		return smallEntrySize
+	}
+	return min(max(p.system.maxValueSize, p.system.maxPutSize, smallEntrySize), preloadValueSize)
+}
+
+func (p *resolvedPlan) validatePreload() error {
+	switch most := Bytes(min(maxPreload, maxPreloadKeys*p.preloadEntrySize())); {
+	case p.Preload > 0 && most == 0:
+		return InvalidValue("preload", p.Preload, "none: the clients of "+p.system.title+" cannot write and read new keys")
+	case p.Preload < 0 || p.Preload > most:
+		return InvalidValue("preload", p.Preload, fmt.Sprintf("at most %s for %s, whose keys have %s each", most,
+			p.system.title, Bytes(p.preloadEntrySize())))
+	}
+	return nil
+}
+
+// PreloadAllowance returns the time that the preload of a valid plan may add to the start or the recovery of a node.
+func (p *Plan) PreloadAllowance() time.Duration {
+	if p.Preload == 0 {
+		return 0
+	}
+	resolved, err := p.resolve()
+	if err != nil {
+		return 0
+	}
+	return time.Duration(int64(p.Preload)/recoveredBytes+resolved.preload().Keys/recoveredKeys) * time.Second
+}
+
+// allowForPreload raises the limits that still have their defaults, which are meant for a cluster with little data.
+func (p *resolvedPlan) allowForPreload() {
+	allowance := p.PreloadAllowance()
+	if allowance == 0 {
+		return
+	}
+	usual := DefaultPlan()
+	if p.ReadyLimit == cmp.Or(p.system.file.ReadyLimit, usual.ReadyLimit) {
+		p.ReadyLimit += allowance
+	}
+	if p.RecoveryLimit == usual.RecoveryLimit {
+		p.RecoveryLimit += allowance
+	}
+	if p.ServeWithin == "" && p.system.promises.ServeWithin > 0 {
+		p.ServeWithin = min(p.system.promises.ServeWithin+allowance, time.Hour).String()
+		system := *p.system
+		system.promises = p.override(system.promises)
+		p.system = &system
+	}
+}

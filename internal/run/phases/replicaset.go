@@ -1,0 +1,255 @@
+package phases
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// replicaSet changes the replicas of one Raft group. It always compares the listed members with its goal before it
+// sends a request, so it does not matter what became of earlier requests. It is for one step at a time.
+type replicaSet struct {
+	run   *Run
+	group string
+
+	home     []string // the voters before the first change, to which each step returns
+	learners []string // of that time, which are left alone
+	voters   []string // as they were listed last
+	size     int      // that the system has last agreed to, if it chooses the nodes; 0: unknown
+
+	isSettled  bool          // the last change has reached its goal
+	settledAt  time.Duration // on the clock of the history
+	isUnsure   bool          // some request may still take effect, so nothing is demanded of the members any more
+	needsWrite bool          // the group has accepted no write since such a request
+
+	accepted   systems.GroupRequest // the last request of this change that was acknowledged
+	acceptedAt time.Duration
+}
+
+// replicaGoal is the result of a change.
+type replicaGoal struct {
+	voters      []string
+	leaving     string // the node whose replica moves, if the system chooses the nodes; of voters only the number counts
+	removeFirst bool
+}
+
+// repeatAfter is how long a system may work on a change that it has acknowledged, before it is asked again.
+const repeatAfter = 5 * time.Second
+
+var errChanging = errors.New("the change is not complete")
+
+func (r *Run) replicaSetOf(group string) *replicaSet {
+	s, _ := r.replicaSets.LoadOrStore(group, &replicaSet{run: r, group: group})
+	return s.(*replicaSet)
+}
+
+// begin finds the present voters.
+func (s *replicaSet) begin(ctx context.Context) error {
+	s.demandKept(ctx)
+	return s.run.repeatCall(ctx, func() error {
+		_, list, err := s.agreed(ctx)
+		if err != nil {
+			return fmt.Errorf("group %s: %w", s.group, err)
+		}
+		if s.home == nil {
+			s.home = s.voters
+			s.learners = schedule.Without(nodesIn(list), s.home)
+			s.size = len(s.home)
+		}
+		return nil
+	})
+}
+
+// goalOf returns the goal for the next stage of a step.
+func (s *replicaSet) goalOf(voters []string, step schedule.Planned) replicaGoal {
+	goal := replicaGoal{voters: voters, removeFirst: step.Params["first"] == "remove" && len(voters) > minGroupVoters}
+	if len(voters) == len(s.voters) {
+		// The system may have chosen other nodes than the earlier stages have planned.
+		candidates := slices.Concat(step.Nodes, schedule.Without(s.voters, voters), s.voters)
+		goal.leaving = lists.Filter(candidates, func(node string) bool { return slices.Contains(s.voters, node) })[0]
+	}
+	return goal
+}
+
+// restore returns to the first voters, or to their number if the system chooses the nodes.
+func (s *replicaSet) restore(ctx context.Context) error {
+	s.demandKept(ctx)
+	s.needsWrite = s.isUnsure
+	return s.reach(ctx, replicaGoal{voters: s.home})
+}
+
+// reach sends one request after the other until the group has the members of a goal.
+func (s *replicaSet) reach(ctx context.Context, goal replicaGoal) error {
+	s.accepted = systems.GroupRequest{}
+	err := s.run.repeatCall(ctx, func() error { return s.advance(ctx, goal) })
+	s.isSettled = err == nil
+	s.settledAt = s.run.History.Elapsed()
+	if err != nil {
+		s.isUnsure = true
+		return fmt.Errorf("group %s, with the voters %s: %w", s.group, lists.And(s.voters), err)
+	}
+	return nil
+}
+
+// advance sends at most one request, and returns nil if none is needed any more.
+func (s *replicaSet) advance(ctx context.Context, goal replicaGoal) error {
+	r := s.run
+	leader, list, err := s.agreed(ctx)
+	if err != nil {
+		return err
+	}
+	call, request := s.next(list, goal)
+	if call == nil && !s.needsWrite {
+		return nil
+	}
+	if call == nil { // a change that is in the log takes effect before a later write
+		err := r.writeToGroup(ctx, s.group, s.voters)
+		s.needsWrite = err != nil && !errors.Is(err, errUndecided)
+		return cmp.Or(err, errChanging)
+	}
+	request.Group = s.group
+	isRepeated := request == s.accepted
+	if isRepeated && r.Clock.Now() < s.acceptedAt+repeatAfter {
+		return errChanging
+	}
+	addressed := request
+	addressed.Leader = leader
+	isOpen, err := r.callGroup(ctx, call, addressed)
+	if isOpen || isRepeated && err == nil {
+		s.isUnsure = true
+		s.needsWrite = true
+	}
+	if isOpen && request.Voters > 0 {
+		s.size = 0
+	}
+	if err != nil {
+		return err
+	}
+	s.size = cmp.Or(request.Voters, s.size)
+	s.accepted = request
+	s.acceptedAt = r.Clock.Now()
+	return errChanging
+}
+
+// next returns the request that brings the members closer to a goal; no call if they are there.
+func (s *replicaSet) next(list []clusters.Member, goal replicaGoal) (systems.GroupCall, systems.GroupRequest) {
+	can := s.run.Can.GroupChanges
+	about := func(node string) systems.GroupRequest {
+		request := systems.GroupRequest{Node: node, RemoveFirst: goal.removeFirst}
+		if at := slices.Index(nodesIn(list), node); at >= 0 {
+			request.Listed = list[at]
+		}
+		return request
+	}
+	if can.Resize != nil {
+		switch size := len(goal.voters); {
+		case slices.Contains(s.voters, goal.leaving):
+			return can.Move, about(goal.leaving)
+		case s.size != size || len(s.voters) != size:
+			return can.Resize, systems.GroupRequest{Voters: size}
+		}
+		return nil, systems.GroupRequest{}
+	}
+	missing := schedule.Without(goal.voters, s.voters)
+	surplus := schedule.Without(nodesIn(list), slices.Concat(goal.voters, s.learners))
+	unpromoted := schedule.Without(surplus, s.voters)
+	switch {
+	case len(unpromoted) > 0: // many systems allow only one learner at a time
+		return can.Remove, about(unpromoted[0])
+	case len(surplus) > 0 && (len(missing) == 0 || goal.removeFirst):
+		return can.Remove, about(surplus[0])
+	case len(missing) > 0:
+		return can.Add, about(missing[0])
+	}
+	return nil, systems.GroupRequest{}
+}
+
+// agreed returns the leader and its members, if a majority of the voters lists the same. It updates s.voters.
+func (s *replicaSet) agreed(ctx context.Context) (leader string, list []clusters.Member, err error) {
+	leader, err = s.run.groupLeader(ctx, s.group)
+	if err != nil {
+		return "", nil, err
+	}
+	list, err = s.run.Can.GroupChanges.Members(ctx, s.run.Hosts, s.group, leader)
+	if err != nil {
+		return "", nil, err
+	}
+	voters := slices.Sorted(slices.Values(votersOf(list)))
+	if isJoint(list) || 2*s.countLists(ctx, voters).same <= len(voters) {
+		return "", nil, fmt.Errorf("no majority confirms the members that %s lists: %s", leader, describeMembers(list))
+	}
+	s.voters = voters
+	return leader, list, nil
+}
+
+// listCount says how many voters list exactly themselves as the voters, and what the others list.
+type listCount struct {
+	same   int
+	others []string
+}
+
+// countLists asks the voters at the same time, because a paused one takes long.
+func (s *replicaSet) countLists(ctx context.Context, voters []string) (count listCount) {
+	listed := make([][]string, len(voters))
+	_ = clock.Each(ctx, s.run.Clock, voters, func(ctx context.Context, node string) error { // it returns nil
+		listed[slices.Index(voters, node)] = votersOf(s.run.listGroup(ctx, s.group, node))
+		return nil
+	})
+	for i, own := range listed {
+		if slices.Equal(own, voters) {
+			count.same++
+		} else if own != nil {
+			count.others = append(count.others, voters[i]+" lists "+lists.And(own))
+		}
+	}
+	return count
+}
+
+// demandKept demands that the voters are still those of the last change, before the next one hides the difference. Any
+// voter may list earlier members after its restart, but not the leader that has committed a later write. So all of them
+// must keep listing other voters while the group accepts writes.
+func (s *replicaSet) demandKept(ctx context.Context) {
+	const writes = 3
+	r := s.run
+	if !s.isSettled || s.isUnsure || r.Traits.IsSelfManaged() {
+		return
+	}
+	demand := histories.Event{Key: histories.ReplicasKept, Group: s.group, Since: s.settledAt}
+	for written := 0; ; written++ {
+		count := s.countLists(ctx, s.voters)
+		switch {
+		case count.same > 0:
+			r.recordProbe(demand, nil)
+			return
+		case len(count.others) < len(s.voters):
+			return
+		case written == writes:
+			s.isUnsure = true
+			listed := strings.Join(count.others, "; ")
+			r.recordProbe(demand, fmt.Errorf("the voters were %s after the last change, but %s", lists.And(s.voters), listed))
+			return
+		}
+		if !clock.Sleep(ctx, r.Clock, changeGrace) || r.writeToGroup(ctx, s.group, s.voters) != nil {
+			return
+		}
+	}
+}
+
+func (s *replicaSet) describe() string {
+	return fmt.Sprintf("in group %s a majority of the voters lists %s", s.group, lists.And(s.voters))
+}
+
+func nodesIn(list []clusters.Member) []string {
+	return lists.Map(list, func(m clusters.Member) string { return m.Node })
+}
