@@ -124,7 +124,7 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 // checkersOfTheEnd are unknown if a run lacks its last phases.
 var checkersOfTheEnd = []string{
 	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
-	"writes-after-healing", "membership", "progress", "limits", "restore-and-rebuild",
+	"writes-after-healing", "membership", "progress", "limits", "preload", "restore-and-rebuild",
 }
 
 // waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search
