@@ -50,7 +50,8 @@ func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
 	} {
 		o := simulated(2, registers(t, register.Usual), 2*time.Second)
 		o.Schedule = schedule.Schedule{}
-		o.Groups = Groups(phases.GroupsOf(groups, load.NewPlacement(groups, o.Seed, "register", 5)))
+		placed := phases.GroupsOf(groups, load.NewPlacement(groups, o.Seed, "register", 5))
+		o.Groups = Groups{Count: placed.Count, Main: placed.Main, Of: placed.Of, Keys: placed.Keys}
 		c := newCluster(o)
 		c.warmUp()
 		config := c.phases()

@@ -150,7 +150,11 @@ func (r *Run) readStates(ctx context.Context, report func(string, histories.Stat
 }
 
 func (r *Run) stateOf(ctx context.Context, node string) (histories.State, error) {
-	ctx, cancel := r.Clock.WithTimeout(ctx, max(stateTimeout, r.Can.AdminTimeout))
+	timeout := max(stateTimeout, r.Can.AdminTimeout)
+	if r.Preload.Keys > 0 { // that limit has grown with the amount
+		timeout = max(timeout, r.RecoveryLimit)
+	}
+	ctx, cancel := r.Clock.WithTimeout(ctx, timeout)
 	defer cancel()
 	state, err := r.Can.State(ctx, r.Hosts, node)
 	maps.DeleteFunc(state.Groups, func(group string, _ histories.State) bool { return r.isAmbiguous(group) })
