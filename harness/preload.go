@@ -21,7 +21,7 @@ const (
 	recoveredBytes = 4 << 20
 	recoveredKeys  = 2000
 	// loadFactor is the time for all writes, as a multiple of the limit for a node to start with them.
-	loadFactor = 10
+	loadFactor = 5
 )
 
 // preload returns the keys that make up the amount of the plan.

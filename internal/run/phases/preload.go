@@ -61,7 +61,10 @@ func (r *Run) preload(ctx context.Context) error {
 		writers.Go(func(ctx context.Context) error {
 			w := r.newWriter()
 			defer w.open.Close()
-			nodes := r.leaderFirst(r.nodesFrom(position))
+			nodes := r.nodesFrom(position)
+			if _, leader := r.followers.result(); leader != "" { // the others refuse writes
+				nodes = r.nodesFrom(slices.Index(r.Nodes, leader))
+			}
 			for i := taken.Add(1) - 1; i < p.Keys; i = taken.Add(1) - 1 {
 				if err := w.offer(ctx, nodes, r.ReadyLimit, r.storeOf(p.at(i))); err != nil {
 					return err

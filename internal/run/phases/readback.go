@@ -66,6 +66,7 @@ func (r *Run) readBack(ctx context.Context, nodes []string, values []stored, lim
 				return err
 			}
 			right.Add(1)
+			r.activity.Note()
 		}
 		return nil
 	}).Await(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/payload"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -240,6 +241,21 @@ func TestARecreatedGroupHasOnlyItsNewValues(t *testing.T) {
 			}
 			run.demandScratch(t.Context())
 			wantProbes(t, run, want)
+		})
+	}
+}
+
+func TestAReplicaThatReturnsIsDoubtedOnlyIfTheSystemMayManageItsMembers(t *testing.T) {
+	for _, manages := range []*bool{nil, new(false)} {
+		synctest.Test(t, func(t *testing.T) {
+			run, s := newShardedRun("", "n1 n2 n3")
+			run.Hosts = struct{ clusters.Cluster }{}
+			run.Traits.ManagesMembers = manages
+			performStep(t, run, "shrink-group", schedule.Params{"replicas": "1"}, func() { s.voters = run.Nodes[:3] })
+			isDoubt := func(e histories.Event) bool { return e.F == evidence.MembersUnasked }
+			if doubted := slices.ContainsFunc(eventsOf(run), isDoubt); doubted != (manages == nil) {
+				t.Errorf("doubted: %v", doubted)
+			}
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -235,14 +236,24 @@ func (s *replicaSet) demandKept(ctx context.Context) {
 		case len(count.others) < len(s.voters):
 			return
 		case written == writes:
-			s.isUnsure = true
-			listed := strings.Join(count.others, "; ")
-			r.recordProbe(demand, fmt.Errorf("the voters were %s after the last change, but %s", lists.And(s.voters), listed))
+			s.recordUnasked(demand, count.others)
 			return
 		}
 		if !clock.Sleep(ctx, r.Clock, changeGrace) || r.writeToGroup(ctx, s.group, s.voters) != nil {
 			return
 		}
+	}
+}
+
+// recordUnasked records that the voters have changed, and a doubt if the system may move its replicas by itself.
+func (s *replicaSet) recordUnasked(demand histories.Event, listed []string) {
+	r := s.run
+	s.isUnsure = true
+	err := fmt.Errorf("the voters were %s after the last change, but %s", lists.And(s.voters), strings.Join(listed, "; "))
+	r.recordProbe(demand, err)
+	if r.mayManageMembers() {
+		text := "nobody has asked for the change of group " + s.group
+		Observed(r.History, histories.Event{F: evidence.MembersUnasked, Since: demand.Since, Error: text})
 	}
 }
 
