@@ -15,6 +15,12 @@ var (
 	deniesSnapshot = lazy.Compile(`(?i)snapshots?\W{1,4}(false|no|none|nil|null|off|disabled|0)(\s|[,;)}]|$)|` +
 		`\b(no|not|never|without|skip\w*)\b[^/]{0,30}snapshot`)
 	failsSnapshot = lazy.Compile(`(?i)\b(fail\w*|abort\w*|cannot|unable)\b`)
+	// A structured logger also prints the field of an error that did not occur.
+	deniesError = lazy.Compile(`(?i)\b(err\w*|fail\w*|abort\w*)"?\s*[=:]\s*("?(<nil>|nil|null|none|false|0)"?|"")` +
+		`(?P<next>\s*[,;)}]|\s*$|\s[\w.-]+[=:])|\b(no|0|without( an| any)?) (error|failure)s?\b`)
+	// What a node receives may be the order to take a snapshot of its own.
+	ordersSnapshot = lazy.Compile(`(?i)\b(request|signal|command|ask)\w*[^/]{0,30}\bto (take|create|make|save|trigger)\b|` +
+		`\breceiv\w*[^/]{0,20}\b(take|create|trigger|user|manual)[ _-]?snapshot`)
 
 	path          = lazy.Compile(`\S*/(\S*)`)
 	namesError    = lazy.Compile(`(?i)\b(error|panic|fatal|corrupt\w*|no such file)\b`)
@@ -32,7 +38,13 @@ var (
 type SnapshotLine string
 
 func (l SnapshotLine) namesSnapshot() bool {
-	return strings.Contains(strings.ToLower(string(l)), "snapshot") && !deniesSnapshot.MatchString(string(l))
+	return strings.Contains(strings.ToLower(string(l)), "snapshot") && !deniesSnapshot.MatchString(l.withoutDenials()) &&
+		!ordersSnapshot.MatchString(string(l))
+}
+
+// withoutDenials returns the line without the words which say that no error has occurred.
+func (l SnapshotLine) withoutDenials() string {
+	return deniesError.ReplaceAllString(string(l), "${next}")
 }
 
 // IsAboutTransfer reports whether the line is about a snapshot that goes from one node to another.
@@ -47,7 +59,7 @@ func (l SnapshotLine) MayReceive() bool { return receivesSnapshot.MatchString(st
 func (l SnapshotLine) MaySend() bool { return sendsSnapshot.MatchString(string(l)) }
 
 // Fails reports whether the line says that something has failed.
-func (l SnapshotLine) Fails() bool { return failsSnapshot.MatchString(string(l)) }
+func (l SnapshotLine) Fails() bool { return failsSnapshot.MatchString(l.withoutDenials()) }
 
 // Action is what a node does with a snapshot. Histories have these values.
 type Action string
@@ -66,7 +78,7 @@ func (l SnapshotLine) Action() Action {
 	if !l.namesSnapshot() {
 		return ""
 	}
-	line := path.ReplaceAllString(string(l), "$1") // the words in the names of directories say nothing
+	line := path.ReplaceAllString(l.withoutDenials(), "$1") // the words in the names of directories say nothing
 	switch l = SnapshotLine(line); {
 	case !l.namesSnapshot():
 		return ""

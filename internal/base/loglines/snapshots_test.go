@@ -19,6 +19,14 @@ func TestALineSaysWhatItsNodeDoesWithASnapshot(t *testing.T) {
 		"state: receiving snapshot: false":                    "",
 		"starting with snapshot 5":                            "",
 		"data is in /srv/install/snapshots/n1":                "",
+		"installed snapshot index=40 error=<nil>":             Installs,
+		`{"msg":"installed snapshot","error":null}`:           Installs,
+		"took snapshot 9 without errors, failed=false":        Takes,
+		`installed snapshot index=40 error="disk full"`:       Fails,
+		"installing snapshot: error: nil pointer":             Fails,
+		"received request to take snapshot":                   "",
+		"received TakeSnapshot":                               "",
+		"received request to install snapshot":                Installs,
 		"became leader":                                       "",
 	} {
 		if got := line.Action(); got != want {
