@@ -211,7 +211,7 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	}
 	began := time.Now()
 	fmt.Fprintf(progress, "building %s for virtual time\n", node.describe())
-	main, err := all.writeCopies(work, sources)
+	main, err := all.writeCopies(work, sources, p.delve != "")
 	if err != nil {
 		return blameOlderGo(err, hooks.Version)
 	}
@@ -285,7 +285,7 @@ func (p *Program) load(
 }
 
 // writeCopies writes the copies of all programs below a directory, and returns the main package that links them.
-func (all parts) writeCopies(dir string, sources []*rewrite.Program) (main string, err error) {
+func (all parts) writeCopies(dir string, sources []*rewrite.Program, debug bool) (main string, err error) {
 	var helpers []string
 	if all.adapter != (adapterFunction{}) {
 		link, err := all.adapter.write(dir)
@@ -297,7 +297,7 @@ func (all parts) writeCopies(dir string, sources []*rewrite.Program) (main strin
 	for i, source := range sources {
 		options := rewrite.Options{
 			Simulator: simulatorPackage, Standard: overlay.ProcessVariables, Helper: all.mains[i].helper,
-			Strings: all.flags.variables,
+			Strings: all.flags.variables, Debug: debug,
 		}
 		if options.Helper == "" {
 			options.Helpers = helpers

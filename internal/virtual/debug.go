@@ -2,10 +2,12 @@ package virtual
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
@@ -38,11 +40,51 @@ func (p *Program) compilerFlags(linker []string) []string {
 	return []string{"-ldflags=" + copies, "-gcflags=" + rewrite.Prefix + "...=-N -l"}
 }
 
+// delveCommands adds the command node to Delve. It is in Starlark, where a parameter named args gets the text.
+const delveCommands = `
+process = "runtime.curg.capsize.process"
+
+def command_node(args):
+    """Prints the node of the goroutine, or that node's copy of a package variable.
+
+    node
+    node term
+    node store.entries"""
+    if eval(None, "runtime.curg.goid").Variable.Value == 0 or eval(None, process + " == nil").Variable.Value:
+        print("This goroutine belongs to no node.")
+    elif args == "":
+        print(eval(None, process + ".name").Variable.Value)
+    else:
+        print_variable(args)
+
+def print_variable(name):
+    kind = eval(None, name).Variable.Type
+    number = eval(None, name + "` + rewrite.NumberSuffix + `").Variable.Value
+    address = eval(None, "%s.variables[%d]" % (process, number)).Variable.Children[0].Addr
+    own = '*(*"%s")(0x%x)' % (kind.replace('"', '\\"'), address)
+    if address == 0:  # the node has not used it, so it is as empty as the declared one
+        own = name
+    print(own, "=")
+    dlv_command("print " + own)
+`
+
+const debugAdvice = `Each node has its own package variables, so "print" and "vars" show them as empty.
+At a breakpoint, "node" prints the name of the node, and "node NAME" prints its variable NAME.
+`
+
 // debug performs a job under Delve, and returns when the person has left that.
 func (p *Program) debug(ctx context.Context, job Job) (result Result, err error) {
 	signal.Ignore(os.Interrupt) // with Ctrl-C a person halts the program in Delve
+	commands := filepath.Join(filepath.Dir(job.History), "delve.star")
+	start := filepath.Join(filepath.Dir(job.History), "delve.init")
+	commandsErr := os.WriteFile(commands, []byte(delveCommands), 0o644)
+	startErr := os.WriteFile(start, []byte("source "+commands+"\n"), 0o644)
+	if err := errors.Join(commandsErr, startErr); err != nil {
+		return result, fmt.Errorf("write the commands for Delve: %w", err)
+	}
+	fmt.Fprint(os.Stderr, debugAdvice)
 	process, err := child.Start(ctx, child.Command{
-		Path: p.delve, Args: []string{"exec", p.path, "--", DebuggedArgument},
+		Path: p.delve, Args: []string{"exec", "--init", start, p.path, "--", DebuggedArgument},
 		Interactive: true, Stdout: os.Stdout, Stderr: os.Stderr,
 	})
 	if err != nil {

@@ -37,7 +37,12 @@ type Options struct {
 	Library string
 	// Strings has the values that the linker's flag -X gives to variables, by "importpath.name".
 	Strings map[string]string
+	// Debug adds a constant with the number of each variable, whose name is that of the variable with [NumberSuffix].
+	Debug bool
 }
+
+// NumberSuffix is for a debugger: see [Options].Debug.
+const NumberSuffix = "_capsizeNumber"
 
 // prefix precedes the import paths of the copies. Each helper has copies of its own, because its module can have other
 // versions of the same packages.
@@ -251,8 +256,23 @@ func (c *copier) copy(pkg *checked, dir string) error {
 		}
 		head, tail = c.entryPoint(pkg.listed, own)
 	}
-	text := fmt.Sprintf(initFile, head, c.nameOf(pkg.listed), &imports, own, &calls, tail)
+	text := fmt.Sprintf(initFile, head, c.nameOf(pkg.listed), &imports, own, &calls, tail+c.numberConstants(pkg))
 	return writeFile(filepath.Join(dir, "capsize.init.go"), []byte(text))
+}
+
+// numberConstants returns the declarations by which a debugger finds the variables of a package in a process.
+func (c *copier) numberConstants(pkg *checked) string {
+	if !c.Debug {
+		return ""
+	}
+	var text strings.Builder
+	scope := c.types[pkg.ImportPath].Scope()
+	for _, name := range scope.Names() {
+		if number, isSeparate := c.numbers[scope.Lookup(name)]; isSeparate {
+			fmt.Fprintf(&text, "const %s%s = %d\n", name, NumberSuffix, number)
+		}
+	}
+	return text.String()
 }
 
 // entryPoint returns what a main package gets before and after the rest of its initFile. init is its number there.
