@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
+	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -31,13 +33,17 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 	if needsAll {
 		interval = leaderLogPoll
 	}
+	started := d.record.Facts().Started
 	var readers []func(ctx context.Context, old bool)
+	arrivals := make(map[string]*logtime.Arrivals)
 	for _, node := range d.Cluster.Nodes() {
 		read := d.logReader(node, needsAll)
 		var previous time.Time
+		arrivals[node] = new(logtime.Arrivals)
 		readers = append(readers, func(ctx context.Context, old bool) {
 			began := time.Now()
-			read(ctx, func(line string) { d.Phases.Logged(node, line, old, time.Since(previous)) })
+			size := read(ctx, func(line string) { d.Phases.Logged(node, line, old, time.Since(previous)) })
+			arrivals[node].Add(size, cmp.Or(previous, started), time.Now())
 			previous = began
 		})
 	}
@@ -59,22 +65,42 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 			})
 		}
 		reading.Wait()
+		d.saveArrivals(arrivals)
 	}
+}
+
+// saveArrivals saves when the lines of each node were seen, unless hiding secrets will move these lines.
+func (d *Deployment) saveArrivals(byNode map[string]*logtime.Arrivals) {
+	if secrets.HasKept() {
+		return
+	}
+	for node, arrivals := range byNode {
+		if err := arrivals.Save(d.copyOfLog(node)); err != nil {
+			d.record.Note("the times of the log of %s were not saved: %v", node, err)
+		}
+	}
+}
+
+// copyOfLog returns the path of a node's log in the run directory.
+func (d *Deployment) copyOfLog(node string) string {
+	return filepath.Join(d.record.Dir.Node(node), d.Process(node).Name+".log")
 }
 
 // LogReader returns a function that reads the lines which a node has logged since the previous call.
 func (d *Deployment) LogReader(node string) func(ctx context.Context, each func(line string)) {
-	return d.logReader(node, true)
+	read := d.logReader(node, true)
+	return func(ctx context.Context, each func(string)) { read(ctx, each) }
 }
 
-// logReader is like [Deployment.LogReader]. Without needsAll, it skips a backlog of lines.
-func (d *Deployment) logReader(node string, needsAll bool) func(ctx context.Context, each func(line string)) {
+// logReader is like [Deployment.LogReader], and its function returns the offset up to which it has come. Without
+// needsAll, it skips a backlog of lines.
+func (d *Deployment) logReader(node string, needsAll bool) func(ctx context.Context, each func(line string)) int64 {
 	request := agent.Lines{Process: d.Process(node).Name}
-	return func(ctx context.Context, each func(string)) {
+	return func(ctx context.Context, each func(string)) int64 {
 		for more := true; more; {
 			reply, err := control.Call(ctx, d.Controller, node, request)
 			if err != nil {
-				return // the controller reports a lost agent
+				break // the controller reports a lost agent
 			}
 			for _, line := range reply.Lines {
 				each(line)
@@ -85,6 +111,7 @@ func (d *Deployment) logReader(node string, needsAll bool) func(ctx context.Cont
 				request.From = reply.Size
 			}
 		}
+		return request.From
 	}
 }
 
@@ -95,7 +122,7 @@ func (d *Deployment) fetchLog(ctx context.Context, node string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	local := filepath.Join(d.record.Dir.Node(node), process.Name+".log")
+	local := d.copyOfLog(node)
 	if err := host.Get(ctx, name, local); err != nil || !secrets.InUse() {
 		return local, err
 	}

@@ -53,7 +53,7 @@ type File struct {
 
 	file    *tracefile.Text
 	size    int64
-	clock   logtime.Clock
+	clock   *logtime.Clock
 	silent  bool  // its lines have no timestamps
 	counted int64 // bytes
 	lines   int   // that end in them
@@ -65,8 +65,12 @@ func Open(path string, began, ended time.Time) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log or trace: %w", err)
 	}
-	f := &File{file: file, size: file.Size(), clock: logtime.Clock{Began: began}}
+	f := &File{file: file, size: file.Size(), clock: &logtime.Clock{Began: began}}
 	f.learnZone(ended)
+	if arrivals := logtime.LoadArrivals(path); arrivals.AreExact() || f.silent && len(arrivals) > 0 {
+		f.clock.Arrivals = arrivals
+		f.silent = false
+	}
 	return f, nil
 }
 
@@ -88,6 +92,10 @@ func (f *File) learnZone(ended time.Time) {
 
 // Timed reports whether the file's lines have timestamps. Without them an excerpt is the end of the file.
 func (f *File) Timed() bool { return !f.silent }
+
+// HasRunTimes reports whether the times of the lines are those at which the harness saw them, and not those of the
+// node's clock.
+func (f *File) HasRunTimes() bool { return len(f.clock.Arrivals) > 0 }
 
 // Around returns the lines from one time to another.
 func (f *File) Around(from, to time.Duration) Part {
@@ -114,7 +122,7 @@ func (f *File) Around(from, to time.Duration) Part {
 		if line.at >= end {
 			break
 		}
-		now, timed := f.clock.Since(line.text)
+		now, timed := f.clock.Of(line.text, line.at)
 		if timed {
 			at = now
 		}
@@ -173,7 +181,7 @@ func (f *File) before(place, room int64) []Line {
 		if line.at >= place {
 			break
 		}
-		now, timed := f.clock.Since(line.text)
+		now, timed := f.clock.Of(line.text, line.at)
 		if timed {
 			at = now
 		}
@@ -196,7 +204,7 @@ func (f *File) find(from time.Duration) int64 {
 		next := middle
 		for line := range f.from(middle, min(maxGap, high-middle)) {
 			next = line.end
-			if at, timed := f.clock.Since(line.text); timed {
+			if at, timed := f.clock.Of(line.text, line.at); timed {
 				earlier = at < from
 				break
 			}
@@ -208,7 +216,7 @@ func (f *File) find(from time.Duration) int64 {
 		}
 	}
 	for line := range f.from(low, maxGap) {
-		if at, timed := f.clock.Since(line.text); timed && at >= from {
+		if at, timed := f.clock.Of(line.text, line.at); timed && at >= from {
 			return line.at
 		}
 		low = line.end

@@ -111,8 +111,11 @@ func TestALineIsToldWithoutItsTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"2026/12/17 18:34:53.115488 node 3 cannot be reached": "node 3 cannot be reached",
 		"[2026/12/17 18:34:53.115 +08:00] [INFO] ready":       "[INFO] ready",
-		"[1234] 2026/12/17 18:34:53.115 [INF] ready":          "[1234] 2026/12/17 18:34:53.115 [INF] ready",
-		"panic: boom": "panic: boom",
+		"[1234] 2026/12/17 18:34:53.115 [INF] ready":          "[1234] [INF] ready",
+		"raft2026/12/17 18:34:53 INFO: ready":                 "raft INFO: ready",
+		"time=2026-12-17T18:34:53.115Z level=INFO":            "level=INFO",
+		"lease ends at 2026/12/17 18:34:53":                   "lease ends at 2026/12/17 18:34:53",
+		"panic: boom":                                         "panic: boom",
 		`{"level":"warn","ts":"2026-12-17T18:34:53.115Z","caller":"raft.go:1","msg":"lost leader","term":3}`: `warn lost leader caller="raft.go:1" term=3`,
 		`{"level":"warn","ts":"2026`: `{"level":"warn","ts":"2026`,
 		`{}`:                         "",

@@ -29,11 +29,27 @@ func Untimed(text string) string {
 		return ofJSON(text)
 	}
 	for _, stamp := range logtime.Formats {
-		if place := stamp.FindStringIndex(text[:min(len(text), logtime.MaxHead)]); place != nil && place[0] <= 1 {
-			return strings.TrimLeft(text[place[1]:], " \t]|:-")
+		if place := stamp.FindStringIndex(text[:min(len(text), logtime.MaxHead)]); place != nil {
+			return withoutStamp(text, place[0], place[1])
 		}
 	}
 	return text
+}
+
+// withoutStamp removes a time that begins a line, or that follows only one word, such as the prefix of a logger. A
+// later one belongs to the message.
+func withoutStamp(text string, from, to int) string {
+	prefix := strings.TrimSpace(text[:from])
+	rest := strings.TrimLeft(text[to:], " \t]|:-")
+	switch {
+	case from <= 1:
+		return rest
+	case strings.ContainsAny(prefix, " \t"):
+		return text
+	case strings.Contains(prefix, "="): // the key of the time
+		return strings.TrimLeft(rest, `" `)
+	}
+	return strings.TrimSuffix(prefix, "[") + " " + rest
 }
 
 func ofJSON(text string) string {

@@ -14,6 +14,8 @@ import (
 type Clock struct {
 	Began time.Time
 	Zone  time.Duration // of times that name none, east of UTC
+	// Arrivals are those of the log whose lines [Clock.Of] gets. There may be none.
+	Arrivals Arrivals
 }
 
 // Since returns when a line was written, since the run began.

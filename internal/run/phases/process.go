@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
@@ -15,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/openbugs"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -82,6 +84,7 @@ type Log struct {
 	process *logfile.Writer // nil before the first process
 	cut     logfile.Cut     // by the processes that have ended
 	line    []byte          // is used again for each line
+	arrived logtime.Arrivals
 }
 
 // NewLog returns a log that writes to out.
@@ -110,6 +113,8 @@ func (l *Log) Print(line string) string {
 	if l.process != nil {
 		l.line = append(append(l.line[:0], line...), '\n')
 		_, _ = l.process.Write(l.line) // it never fails
+		now := time.Now()
+		l.arrived.Add(l.out.size, now, now)
 	}
 	return line
 }
@@ -121,6 +126,9 @@ func (l *Log) Finish() logfile.Cut {
 	l.endProcess()
 	return l.cut
 }
+
+// Arrivals returns when the lines of a finished log were written.
+func (l *Log) Arrivals() logtime.Arrivals { return l.arrived }
 
 func (l *Log) endProcess() {
 	if l.process != nil {

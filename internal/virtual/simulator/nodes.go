@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/keyscan"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -138,7 +139,11 @@ func (n *node) closeLog() (logfile.Cut, error) {
 	cut := n.log.Finish()
 	flushErr := n.buffer.Flush()
 	closeErr := n.file.Close()
-	return cut, errors.Join(flushErr, closeErr)
+	var timesErr error
+	if !secrets.HasKept() { // hiding them moves the lines
+		timesErr = n.log.Arrivals().Save(n.file.Name())
+	}
+	return cut, errors.Join(flushErr, closeErr, timesErr)
 }
 
 // saveArtifact copies a file such as a trace to the results, if the node has written it.
