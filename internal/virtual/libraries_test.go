@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/peerlog"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -67,6 +69,15 @@ func invariantsAfterRestarts(t *testing.T, system string) (harness.Status, strin
 	result, err := harness.RunOptions{Out: io.Discard, Faults: &faults, OmitReports: true}.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
+	}
+	_, messages := peerlog.Load(result.Report.Dir)
+	for _, kind := range []string{"Vote", "App", "Resp"} {
+		isBetweenNodes := func(m peerlog.Message) bool {
+			return strings.Contains(m.Text, kind) && m.From != m.To && m.From[0] == 'n' && m.To[0] == 'n'
+		}
+		if !slices.ContainsFunc(messages, isBetweenNodes) {
+			t.Errorf("none of %d messages has %s", len(messages), kind)
+		}
 	}
 	for _, r := range result.Judgement.Results {
 		if r.Checker == "raft-invariants" {

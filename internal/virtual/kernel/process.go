@@ -210,6 +210,9 @@ func (p *Process) completeLines(text []byte) string {
 	return lines
 }
 
+// Node returns the name of the process's host.
+func (p *Process) Node() string { return p.host.name }
+
 // Variables returns the addresses of the process's package variables, by their numbers.
 func (p *Process) Variables() []unsafe.Pointer { return p.variables }
 

@@ -135,5 +135,5 @@ func (c foundCopy) editedFiles(dir, version string) (texts edit.Files, notes []s
 		}
 		texts = more
 	}
-	return texts, notes
+	return withMessages(texts, dir, l), notes
 }

@@ -30,6 +30,7 @@ func (t *test) save() error {
 		problems = append(problems, fmt.Errorf("save what the Raft library has done: %w", err))
 	}
 	t.saveKeys()
+	t.saveMessages()
 	if err := files.Replace(t.History, 0o644, t.writeHistory); err != nil {
 		problems = append(problems, fmt.Errorf("save the history: %w", err))
 	}

@@ -143,6 +143,7 @@ func (t *test) run() error {
 	t.origin = time.Now().Round(0) // each process has a monotonic clock of its own
 	t.phases = t.newPhases()
 	t.observeLibraries()
+	t.observeMessages()
 	host, err := t.network.NewHost(clusters.Client, filepath.Join(t.Scratch, clusters.Client), "", t.Pace.Seed)
 	if err != nil {
 		return err

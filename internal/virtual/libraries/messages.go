@@ -1,0 +1,217 @@
+package libraries
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/base/peerlog"
+	"github.com/capsize-raft/capsize/internal/virtual/observed"
+)
+
+// withMessages adds the hooks that record messages to the hooked files of a library in a directory. No check needs
+// them, so a library that lacks their places only has no record.
+func withMessages(texts edit.Files, dir string, l library) edit.Files {
+	edits, source := etcdRaftMessageEdits, etcdRaftMessages
+	if l.source == etcdRaft36.source {
+		source = withoutGetters(source)
+	}
+	if l.importPath == hashicorpRaft {
+		edits, source = hashicorpMessageEdits, hashicorpMessages
+	}
+	more, err := edit.Apply(texts, dir, edits)
+	if err != nil {
+		return texts
+	}
+	if !bytes.Contains(more[filepath.Join(dir, "raft.go")], []byte("RequestPreVoteRequest")) { // before v1.7
+		source = strings.Replace(source, hashicorpPreVotes, "", 1)
+	}
+	more[filepath.Join(dir, "capsize.messages.go")] = []byte(source + messageHelpers)
+	return more
+}
+
+// MessageLog returns the text of a [peerlog.File]. origin is the time 0 of the history, as a time of the messages, and
+// nodeOf returns the node of a process. It returns nil if two nodes have the same ID, as in different Raft groups.
+func MessageLog(messages []*observed.Message, origin int64, nodeOf func(process any) string) []byte {
+	nodes := make(map[observed.ID]string)
+	members := make(peerlog.Members)
+	for _, m := range messages {
+		node := nodeOf(m.Process)
+		if cmp.Or(nodes[m.Own], node) != node {
+			return nil
+		}
+		nodes[m.Own] = node
+	}
+	for id, node := range nodes {
+		if id.Number != 0 {
+			members[strconv.FormatUint(id.Number, 16)] = node
+		}
+	}
+	log := members.Append(nil)
+	for _, m := range messages {
+		line := peerlog.Message{
+			At: time.Duration(m.Time - origin), IsReceived: m.IsReceived, From: nodes[m.Own],
+			To: cmp.Or(nodes[m.Peer], "unknown"), Text: describeMessage(m),
+		}
+		if m.IsReceived {
+			line.From, line.To = line.To, line.From
+		}
+		log = line.Append(log)
+	}
+	return log
+}
+
+// describeMessage returns the type of a message, and those of its values that are not 0. A label that ends with a
+// question mark is that of a boolean.
+func describeMessage(m *observed.Message) string {
+	text := append(make([]byte, 0, 128), m.Type...)
+	switch {
+	case m.Type != "":
+	case m.Number >= 0 && int(m.Number) < len(etcdRaftTypes):
+		text = append(text, etcdRaftTypes[m.Number]...)
+	default:
+		text = fmt.Appendf(text, "Msg%d", m.Number)
+	}
+	values := m.Values[:]
+	for label := range strings.SplitSeq(m.Labels, " ") {
+		name, isBoolean := strings.CutSuffix(label, "?")
+		if values[0] != 0 {
+			text = append(append(text, ' '), name...)
+		}
+		if values[0] != 0 && !isBoolean {
+			text = strconv.AppendUint(append(text, '='), values[0], 10)
+		}
+		values = values[1:]
+	}
+	return string(text)
+}
+
+// etcdRaftTypes has the names of raftpb.MessageType. Its method String takes locks, so a hook must not call it.
+var etcdRaftTypes = strings.Fields(`MsgHup MsgBeat MsgProp MsgApp MsgAppResp MsgVote MsgVoteResp MsgSnap MsgHeartbeat
+	MsgHeartbeatResp MsgUnreachable MsgSnapStatus MsgCheckQuorum MsgTransferLeader MsgTimeoutNow MsgReadIndex
+	MsgReadIndexResp MsgPreVote MsgPreVoteResp`)
+
+// time.Now would be a step of the goroutine, and would read the clock of the node. The two functions of the runtime
+// return the time of the simulation, and leave the count of steps as it was.
+const messageHelpers = `
+func capsizeTrueTime() int64 {
+	now, steps := runtime.CapsizeResetSteps()
+	runtime.CapsizeForgetSteps(now, steps)
+	return now
+}
+
+func capsizeBit(isSet bool) uint64 {
+	if isSet {
+		return 1
+	}
+	return 0
+}
+`
+
+var etcdRaftMessageEdits = []edit.Edit{
+	edit.Before(hookFile, "traceSendMessage(r, m)", "r.capsizeExchanged(m, false)"),
+	edit.Before(hookFile, "traceReceiveMessage(r, m)", "r.capsizeExchanged(m, true)"),
+}
+
+const etcdRaftMessages = `package raft
+
+import (
+	"runtime"
+
+	"github.com/capsize-raft/capsize/internal/virtual/observed"
+	pb "github.com/capsize-raft/capsize/simulated/go.etcd.io/raft/v3/raftpb"
+)
+
+func (r *raft) capsizeExchanged(m *pb.Message, isReceived bool) {
+	peer := m.GetTo()
+	if isReceived {
+		peer = m.GetFrom()
+	}
+	isLocal := peer == None || peer == r.id || peer == LocalAppendThread || peer == LocalApplyThread
+	// The field From of these names the member that they are about.
+	isAboutPeer := m.GetType() == pb.MsgUnreachable || m.GetType() == pb.MsgSnapStatus ||
+		m.GetType() == pb.MsgTransferLeader
+	if isLocal || isAboutPeer {
+		return
+	}
+	index, logTerm := m.GetIndex(), m.GetLogTerm()
+	if s := m.GetSnapshot(); s != nil {
+		index, logTerm = s.GetMetadata().GetIndex(), s.GetMetadata().GetTerm()
+	}
+	observed.Exchanged(&observed.Message{
+		Time: capsizeTrueTime(), IsReceived: isReceived, Number: int32(m.GetType()),
+		Own: observed.ID{Number: r.id}, Peer: observed.ID{Number: peer},
+		Labels: "term index logTerm entries commit rejected? hint",
+		Values: [7]uint64{
+			m.GetTerm(), index, logTerm, uint64(len(m.GetEntries())), m.GetCommit(), capsizeBit(m.GetReject()),
+			m.GetRejectHint(),
+		},
+	})
+}
+`
+
+// Each transport sends in its own way, so a request is recorded when it arrives, and a response when it is sent.
+var hashicorpMessageEdits = []edit.Edit{
+	edit.Before("raft.go", "switch cmd := rpc.Command.(type) {", "r.capsizeExchanged(rpc.Command, nil)"),
+	edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeExchanged(rpc.Command, resp)"),
+}
+
+const hashicorpMessages = `package raft
+
+import (
+	"runtime"
+
+	"github.com/capsize-raft/capsize/internal/virtual/observed"
+)
+
+// capsizeExchanged records a response, or else its request.
+func (r *Raft) capsizeExchanged(request, response interface{}) {
+	m := &observed.Message{Time: capsizeTrueTime(), IsReceived: response == nil, Own: observed.ID{Name: string(r.localID)}}
+	capsizeDescribe(m, request)
+	capsizeDescribe(m, response)
+	if m.Type != "" {
+		observed.Exchanged(m)
+	}
+}
+
+func capsizeDescribe(m *observed.Message, message interface{}) {
+	set := func(name, labels string, values ...uint64) {
+		m.Type, m.Labels = name, labels
+		copy(m.Values[:], values)
+	}
+	switch c := message.(type) {
+	case *AppendEntriesRequest:
+		m.Peer.Name = string(c.ID)
+		set("AppendEntries", "term prevIndex prevTerm entries commit", c.Term, c.PrevLogEntry, c.PrevLogTerm,
+			uint64(len(c.Entries)), c.LeaderCommitIndex)
+	case *AppendEntriesResponse:
+		set("AppendEntriesResponse", "term lastIndex rejected?", c.Term, c.LastLog, capsizeBit(!c.Success))
+	case *RequestVoteRequest:
+		m.Peer.Name = string(c.ID)
+		set("RequestVote", "term lastIndex lastTerm transfer?", c.Term, c.LastLogIndex, c.LastLogTerm,
+			capsizeBit(c.LeadershipTransfer))
+	case *RequestVoteResponse:
+		set("RequestVoteResponse", "term rejected?", c.Term, capsizeBit(!c.Granted))
+	case *InstallSnapshotRequest:
+		m.Peer.Name = string(c.ID)
+		set("InstallSnapshot", "term lastIndex lastTerm", c.Term, c.LastLogIndex, c.LastLogTerm)
+	case *InstallSnapshotResponse:
+		set("InstallSnapshotResponse", "term rejected?", c.Term, capsizeBit(!c.Success))
+	case *TimeoutNowRequest:
+		m.Peer.Name = string(c.ID)
+		set("TimeoutNow", "")` + hashicorpPreVotes + `
+	}
+}
+`
+
+const hashicorpPreVotes = `
+	case *RequestPreVoteRequest:
+		m.Peer.Name = string(c.ID)
+		set("RequestPreVote", "term lastIndex lastTerm", c.Term, c.LastLogIndex, c.LastLogTerm)
+	case *RequestPreVoteResponse:
+		set("RequestPreVoteResponse", "term rejected?", c.Term, capsizeBit(!c.Granted))`
