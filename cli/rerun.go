@@ -90,6 +90,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	counted := tallyOfVariants(search)
 	verdict := counted.Verdict()
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "variants: %s%s\n", verdict.Reason, wanted.shortfall(search))
+	fmt.Fprintf(r.cmd.ErrOrStderr(), "help: if you have not fixed the bug, see %s\n", reports.Troubleshooting)
 	if judgement.Status.Worse(verdict.Status) != judgement.Status {
 		overrule(judgement, report, verdict)
 	}

@@ -42,7 +42,7 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 			result, err := shrink.Run(cmd.Context(), dir, options, progressTo(cmd, cmd.ErrOrStderr()))
 			if errors.Is(err, shrink.ErrNotAgain) {
 				*status = harness.StatusUnknown
-				return showShrunk(cmd, shrunkTest{Reason: err.Error()}, err.Error()+"\n")
+				return showShrunk(cmd, shrunkTest{Reason: err.Error()}, err.Error()+"\nhelp    "+reports.Troubleshooting+"\n")
 			}
 			if err != nil {
 				return err

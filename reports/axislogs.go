@@ -40,9 +40,12 @@ func (f *nodeFiles) logsOf(around time.Duration) (logs []logScene) {
 		}
 		for _, line := range lines {
 			at, _ := wall.At(node, f.run.Started.Add(line.At)) // the script lists times outside of the run at its ends
+			if file.HasRunTimes() {
+				at = line.At
+			}
 			log.Times, log.Timed = append(log.Times, pictures.Micros(at)), append(log.Timed, line.Timed)
 			log.Numbers = append(log.Numbers, line.Number)
-			log.Texts = append(log.Texts, safeLine(excerpt.Untimed(line.Text), 2*lineText))
+			log.Texts = append(log.Texts, safeLine(f.members.Name(excerpt.Untimed(line.Text)), 2*lineText))
 		}
 		logs = append(logs, log)
 	}

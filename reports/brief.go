@@ -80,9 +80,14 @@ func (t *terminal) rerun(command string) {
 	}
 }
 
-// troubleshooting names the page with remedies, unless the verdict is valid or invalid.
-func (t *terminal) troubleshooting(verdict string) {
-	if verdict != string(Valid) && verdict != string(Invalid) {
-		t.item("help", "docs/troubleshooting.md in Capsize's repository")
+// troubleshooting names the page with remedies, if a reader needs any.
+func (t *terminal) troubleshooting(isNeeded bool) {
+	if isNeeded {
+		t.item("help", Troubleshooting)
 	}
 }
+
+// Troubleshooting names the page that says what to do about a result which decides nothing.
+const Troubleshooting = "docs/troubleshooting.md in Capsize's repository"
+
+func isUndecided(verdict string) bool { return verdict != string(Valid) && verdict != string(Invalid) }

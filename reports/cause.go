@@ -21,7 +21,7 @@ func (r *Run) Cause() causes.Cause {
 	r = r.inGroup(r.shownGroup(r.deciding()))
 	c := (&causes.Run{
 		Results: r.Results, Violations: evidence.Violations(r.Results), History: r.History, Faults: r.Faults,
-		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation, Keys: r.Keys, Timeline: r.timeline(),
+		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation, Keys: r.Keys, Timeline: r.timeline(), Shared: r.Shared,
 	}).Likely()
 	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
 	if at < 0 {
@@ -112,6 +112,7 @@ func (d *pageData) explain(files *nodeFiles) {
 	}
 	d.Conditions = d.conditions()
 	d.Story = viewStory(d.failureStory())
+	d.Traffic = files.peerTraffic()
 	d.Setup = d.setupProblems()
 	for i := range d.Broken {
 		if d.isDeciding(d.Broken[i].result) {

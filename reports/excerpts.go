@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/peerlog"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -30,9 +31,11 @@ type excerptView struct {
 	From, To time.Duration
 	Detailed time.Duration // from then on the rows are shorter, and the traces are shown
 	Cut      time.Duration // when the proof began, if that is before From; otherwise 0
-	Nodes    []excerptNode
-	Rows     []excerptRow
-	group    string // the Raft group whose part of the traces is shown; empty: all
+	// Zero is the time of day in the files at the time 0, if the logs have the times at which the harness saw the lines.
+	Zero  string
+	Nodes []excerptNode
+	Rows  []excerptRow
+	group string // the Raft group whose part of the traces is shown; empty: all
 }
 
 // Traced reports whether any node has a trace.
@@ -91,10 +94,15 @@ type nodeFiles struct {
 	errors map[string]string
 	// changes are the events of faults and of the nodes' status, which are few.
 	changes []histories.Event
+	// Only an observed library has members and messages.
+	members  peerlog.Members
+	messages []peerlog.Message
 }
 
 func newNodeFiles(r *Run) *nodeFiles {
-	return &nodeFiles{run: r, open: make(map[string]*excerpt.File), errors: make(map[string]string)}
+	f := &nodeFiles{run: r, open: make(map[string]*excerpt.File), errors: make(map[string]string)}
+	f.members, f.messages = peerlog.Load(r.Dir)
+	return f
 }
 
 func (f *nodeFiles) close() {
@@ -170,12 +178,22 @@ func (f *nodeFiles) around(scope excerptScope) *excerptView {
 	for _, node := range f.run.Nodes {
 		head := excerptNode{Name: node, Log: f.link(f.run.Logs[node]), Trace: f.link(f.run.Traces[node])}
 		log, before := f.readLog(&head, v, scope.crash)
+		for _, entries := range [][]entry{log, before, head.last} {
+			f.reword(entries)
+		}
 		trace, started := f.readTrace(&head, v, scope.events)
 		v.Nodes = append(v.Nodes, head)
 		columns, earlier = append(columns, slices.Concat(log, trace)), append(earlier, slices.Concat(before, started))
 	}
 	v.lay(columns, earlier)
 	return v
+}
+
+// reword removes the timestamps from lines of a log, and gives the nodes in them the names that the report uses.
+func (f *nodeFiles) reword(lines []entry) {
+	for i := range lines {
+		lines[i].Text = f.members.Name(excerpt.Untimed(lines[i].Text))
+	}
 }
 
 // fileOf returns the log or the trace of a node, or nil. It notes in the heading why lines are missing.
@@ -205,6 +223,9 @@ func (f *nodeFiles) readLog(head *excerptNode, v *excerptView, shown *crash) (li
 	file := f.fileOf(head, "log", f.run.Logs)
 	if file == nil {
 		return nil, nil
+	}
+	if file.HasRunTimes() {
+		v.Zero = f.run.Started.UTC().Format("15:04:05.000")
 	}
 	if shown != nil && shown.Node == head.Name {
 		file = file.Before(shown.texts())
@@ -349,11 +370,8 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 	}
 }
 
-// brief shortens a line for its column, and removes its timestamp.
+// brief shortens a line for its column.
 func (e entry) brief() entry {
-	if e.Kind == "log" {
-		e.Text = excerpt.Untimed(e.Text)
-	}
 	e.Text = short(oneLine(e.Text), lineText)
 	return e
 }

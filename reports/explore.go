@@ -121,6 +121,7 @@ type Failure struct {
 	Shrunk   string        `json:"shrunk,omitempty"`        // size of the smallest test
 	Hint     string        `json:"hint,omitempty"`          // how to go past it; it has several lines
 	LookAt   string        `json:"lookAt,omitempty"`        // a sentence that names the code of its likely cause
+	Shared   string        `json:"shared,omitempty"`        // a line for each event that its tests have in common
 	Rule     string        `json:"rule,omitempty" mask:"-"` // whose script has found it
 	Run      *Run          `json:"-" mask:"-"`
 }
@@ -331,7 +332,9 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	if !strings.HasSuffix(t.String(), "\n\n") { // as after a hint
 		t.line("")
 	}
-	t.troubleshooting(e.Verdict)
+	// A search that has found a failure has not tried to reach the other rules.
+	missesRules := e.Rules.Count(RuleNotReached) > 0 && (e.OnlyRules || len(e.Failures) == 0)
+	t.troubleshooting(isUndecided(e.Verdict) || missesRules)
 	t.item("page", e.Page())
 	_, err := io.WriteString(w, t.String())
 	return err

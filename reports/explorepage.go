@@ -54,7 +54,7 @@ type searchView struct {
 	Tables   []countTable
 	Curve    *statesCurve
 	Untested []untestedRow
-	Findings []Field // the known ones
+	Findings []knownRow
 	Remarks  []string
 	Details  []Field
 }
@@ -73,7 +73,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		},
 		Curve:    e.curve(),
 		Untested: e.untestedRows(),
-		Findings: e.knownFields(),
+		Findings: e.knownRows(),
 		Remarks:  e.remarks(),
 		Details:  e.details(),
 	}

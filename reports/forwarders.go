@@ -16,8 +16,8 @@ func Headline(status string, results []checkers.Result) string {
 	return verdict.Headline(status, results)
 }
 
-// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1 while it was partitioned". The
-// kind, such as "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
+// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1". The kind, such as
+// "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
 // Both are empty unless a checker has made the run invalid or unknown.
 func TitleOf(r *Run) (title, kind string) {
 	run := &checkers.Run{Started: r.Started, Nodes: r.Nodes, History: r.History, Faults: r.Faults}

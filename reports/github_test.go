@@ -12,7 +12,7 @@ func TestGitHubGetsACommandForEachCheckerThatIsNotSatisfied(t *testing.T) {
 		want []string // how each line begins
 	}{
 		"valid":          {validRun(100), nil},
-		"invalid":        {invalidRun(100), []string{"::error title=raftnode-register%3A Non-linearizable read on n1 or n3 while n1 was partitioned::key k17: read at 13.320 s"}},
+		"invalid":        {invalidRun(100), []string{"::error title=raftnode-register%3A Non-linearizable read on n1 or n3::key k17: read at 13.320 s"}},
 		"unknown":        {unknownRun(100), []string{"::warning title=raftnode-register%3A linearizability::key k3", "::warning title=raftnode-register%3A faults::of 6"}},
 		"harness failed": {failedRun(), []string{"::error title=raftnode-register%3A the harness failed::start n3", "::error title=raftnode-register%3A the harness failed::n3: last"}},
 		"nothing known":  {&Run{Verdict: "unknown", Headline: "100% unclear"}, []string{"::error title=Capsize::100%25 unclear"}},

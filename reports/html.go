@@ -82,6 +82,7 @@ type pageData struct {
 	Conditions []Field
 	Setup      []string // the mistakes of the system file
 	Story      *storyView
+	Traffic    *trafficView
 	Facts      []fact
 	Contents   []Field // headings and their anchors
 	Timeline   *timeAxis

@@ -5,10 +5,22 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/known/shipped"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// knownFields describes how often the tests of a search have met each known finding.
-func (e *Exploration) knownFields() (fields []Field) {
+// knownRow says how often the tests of a search have met a known finding.
+type knownRow struct {
+	Text   string
+	Report string // of the run that was kept; empty: none was
+}
+
+func (e *Exploration) knownFields() []Field {
+	return lists.Map(e.knownRows(), func(row knownRow) Field {
+		return Field{"known", strings.TrimSuffix(row.Text+"\n"+row.Report, "\n")}
+	})
+}
+
+func (e *Exploration) knownRows() (rows []knownRow) {
 	for _, c := range e.Known {
 		if c.Count == 0 && shipped.Has(c.Entry) {
 			continue
@@ -20,12 +32,9 @@ func (e *Exploration) knownFields() (fields []Field) {
 		if c.Note != "" {
 			text += " (" + oneLine(c.Note) + ")"
 		}
-		if c.Report != "" {
-			text += "\n" + c.Report
-		}
-		fields = append(fields, Field{"known", text})
+		rows = append(rows, knownRow{text, c.Report})
 	}
-	return fields
+	return rows
 }
 
 // hint writes how to go past a finding. Its lines are not indented, so that those in YAML can be pasted.

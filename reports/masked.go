@@ -41,6 +41,7 @@ func (r *Run) masked() *Run {
 	shown.Notes = secrets.Rewrite(r.Notes, hide)
 	shown.Advice = secrets.Rewrite(r.Advice, hide)
 	shown.Conditions = secrets.Rewrite(r.Conditions, hide)
+	shown.Shared = secrets.Rewrite(r.Shared, hide)
 	shown.Results = secrets.Rewrite(r.Results, hide)
 	copied := false
 	for i := range r.History {

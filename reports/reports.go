@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -39,16 +40,17 @@ type Run struct {
 	Environment []Field
 	Nodes       []string
 	Seed        uint64
-	Verdict     string      // "valid", "invalid", "unknown", "harness failed"
-	Title, Kind string      // of a failure; empty: those of [TitleOf]
-	Headline    string      // one sentence
-	Harness     []string    // what failed in the harness itself
-	Warnings    []string    // what is alarming about the system, although it proves no violation
-	Notes       []string    // what a reader must know to interpret the results
-	Advice      []string    // those of Notes that say what to correct in the system file
-	Conditions  []Condition // of the plan, without which shrinking has tried the test
-	Hint        string      // how to go past the violation; it has several lines
-	HasKnown    bool        // the run has met a known finding of its system file
+	Verdict     string                 // "valid", "invalid", "unknown", "harness failed"
+	Title, Kind string                 // of a failure; empty: those of [TitleOf]
+	Headline    string                 // one sentence
+	Harness     []string               // what failed in the harness itself
+	Warnings    []string               // what is alarming about the system, although it proves no violation
+	Notes       []string               // what a reader must know to interpret the results
+	Advice      []string               // those of Notes that say what to correct in the system file
+	Conditions  []Condition            // of the plan, without which shrinking has tried the test
+	Shared      []evidence.SharedEvent // with the tests of a search that have failed in the same way
+	Hint        string                 // how to go past the violation; it has several lines
+	HasKnown    bool                   // the run has met a known finding of its system file
 	Results     []checkers.Result
 	Limits      checkers.Limits // of the checkers
 	History     []histories.Event

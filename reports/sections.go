@@ -168,6 +168,7 @@ func (d *pageData) contents() []Field {
 	add(len(d.Violations) > 0, "Why", "why-1")
 	add(len(d.Invariants) > 0, "Why", "invariant-1")
 	add(len(d.Broken) > 0, "Why", "broken-0")
+	add(d.Traffic != nil, "Messages", "traffic")
 	unchecked := len(d.Unchecked) > 0
 	add(unchecked && !d.Decided(), "Not checked", "unchecked")
 	add(d.Timeline != nil, "Timeline", "timeline")

@@ -20,11 +20,8 @@ func (r *Run) failureStory() story.Story {
 	}
 	cause := r.Cause()
 	failure := story.Failure{
-		Result: *result, Title: r.Title, Mechanism: cause.Mechanism, At: evidence.Untimed,
-		Node: cause.Node, Origin: cause.Origin,
-	}
-	if cause.Checker == result.Checker {
-		failure.At = cause.At
+		Result: *result, Title: r.Title, Mechanism: cause.Mechanism, At: cause.Began,
+		Node: cause.Node, Origin: cause.Origin, Shared: r.Shared,
 	}
 	if all := evidence.Violations([]checkers.Result{*result}); len(all) > 0 && cause.Mechanism == evidence.DeniedWrite {
 		failure.Denied, _ = causes.HiddenWrite(all[0], r.History)

@@ -93,6 +93,15 @@ func (x *execution) do(id int, words []string) {
 			Time: at, Since: at, Process: histories.Observer, Type: histories.Info, F: evidence.SnapshotEvent, Key: verb,
 			Node: node, Error: "snapshot " + verb,
 		})
+	case "interrupts":
+		x.History = append(x.History, histories.Event{
+			Time: at, Process: histories.Observer, Type: histories.Info, F: evidence.ScriptEvent, Key: verb,
+			Error: strings.Join(words[2:], " "),
+		})
+	case "transfer":
+		e := evidence.Request(verb, node)
+		e.Time, e.Process, e.Type = at, histories.Observer, histories.Info
+		x.History = append(x.History, e)
 	case "exits": // with the rest as its last words
 		exit := &histories.Exit{Code: 1, Tail: []string{strings.Join(words[3:], " ")}}
 		x.History = append(x.History, histories.Event{
@@ -117,7 +126,7 @@ func (x *execution) request(process int, verb, node string, key follow.Key, call
 	value := histories.Int(int64(key))
 	invoke := histories.Event{Time: call, Process: process, Type: histories.Invoke, F: "read", Key: key.String(), Node: node}
 	invoke.Final = strings.HasPrefix(verb, "finally-")
-	if verb == "acknowledges" || verb == "accepts" {
+	if verb == "acknowledges" || verb == "accepts" || verb == "denies" {
 		invoke.F, invoke.Value = "write", value
 	}
 	if verb == "deletes" {
@@ -128,6 +137,8 @@ func (x *execution) request(process int, verb, node string, key follow.Key, call
 	switch verb {
 	case "accepts":
 		answer.Type = histories.Info
+	case "denies":
+		answer.Type = histories.Fail
 	case "returns", "finally-returns":
 		answer.Value = value
 	}
@@ -186,7 +197,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a second leader that no poll shows": {
 			"30 follows n1 2; 50 leads n2 2; 120 kill n3 150; " + committed + "900 leads n2 3" + missedByN2, evidence.ForgottenVote,
-			"n3 restarted after its crash", "n3 restarts",
+			"n3 restarted after its crash", "has a second leader",
 		},
 		"no fsync": {
 			committed + "230 power-failure n3 400; 240 gone n3 1; 300 isolate n1; 900 leads n2 2" + missedByN2, evidence.Unsynced,
@@ -198,7 +209,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a buffer": {
 			"100 isolate n2; 200 acknowledges n1 1 220; 210 stored n1 1; 230 kill n3 400; 900 leads n2 2" + missedByN2,
-			evidence.LostAtRestart, "n3 could have received it", "n3 restarts",
+			evidence.LostAtRestart, "n3 could have received it", "n2 answers a read",
 		},
 		"a follower truncates": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 300 gone n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,

@@ -28,6 +28,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 	if cause := r.furtherCause(); cause != "" {
 		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
 	}
+	writeShared(&b, r.Shared)
 	if conditions := r.conditions(); len(conditions) > 0 {
 		b.WriteString("\n")
 		writeList(&b, conditions, 500)

@@ -135,7 +135,7 @@ func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 		t.item("groups", groups)
 	}
 	t.hint(r.Hint)
-	t.troubleshooting(r.Verdict)
+	t.troubleshooting(isUndecided(r.Verdict))
 	t.reproduction(r)
 }
 
@@ -192,6 +192,7 @@ func (t *terminal) explanation(r *Run, steps []story.Step) {
 		}
 		t.sentences("look at", strings.TrimSuffix(strings.TrimPrefix(c.Advice(), "Look at "), "."))
 	}
+	t.sharedEvents(r.Shared)
 	for _, condition := range r.conditions() {
 		t.item(condition.Key, condition.Value)
 	}
@@ -204,7 +205,11 @@ func (t *terminal) explanation(r *Run, steps []story.Step) {
 		if step.IsWrong {
 			mark = "✗"
 		}
-		return fmt.Sprintf("%*s %s %s", width, clock(step.At), mark, safeLine(step.Text, maxLine))
+		text := safeLine(step.Text, maxLine)
+		if step.IsShared { // its line of a log comes last, and must not be cut off
+			text = strings.Join(breakLines(safeLine(step.Text, 2*maxLine)), "\n"+strings.Repeat(" ", width+3))
+		}
+		return fmt.Sprintf("%*s %s %s", width, clock(step.At), mark, text)
 	}))
 }
 

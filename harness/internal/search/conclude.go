@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -156,6 +157,9 @@ func isTransactional(workload string) bool {
 // shrinkConfidence is lower than that of checker shrink, since a search has little time for many cases.
 const shrinkConfidence = 0.75
 
+// At least one part in variantsShare of the time for a failure remains for its variants.
+const variantsShare = 4
+
 // shrinkAll repeats and shrinks the failures, each in an equal part of the time that is left. A failure that does not
 // happen again remains one, since its run has the evidence.
 func (s *search) shrinkAll(ctx context.Context) {
@@ -171,25 +175,43 @@ func (s *search) shrinkAll(ctx context.Context) {
 		}
 		s.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
 		options := shrink.Options{
-			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
-			Each: testOptions,
+			Confidence: shrinkConfidence, Budget: budget - budget/variantsShare, Runs: s.Plan.Runs, Checker: f.Checker,
+			Parallel: s.Parallel, Each: testOptions,
 		}
 		if s.timed[f.Checker] && s.timing.wallClock {
 			options.Parallel = 1 // the load of other runs could make a smaller test fail
 		}
+		varying, cancel := context.WithTimeout(ctx, budget)
 		first := f.Run.Dir
 		f.Repeated = s.shrink(ctx, f, options)
-		others, _ := os.ReadDir(filepath.Dir(first)) // what remains only takes space
-		for _, other := range others {
-			dir := filepath.Join(filepath.Dir(first), other.Name())
-			showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
-			isKept := dir == first || dir == f.Run.Dir || slices.ContainsFunc(s.result.Known, showsKnown)
-			if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.started.Truncate(time.Second)) {
+		made := s.runsBeside(first)
+		s.compareShrunk(made)
+		for _, dir := range made {
+			if dir != f.Run.Dir { // what remains only takes space
 				discard(dir)
 			}
 		}
+		s.compareVariants(varying, f)
+		cancel()
 	}
 }
+
+// runsBeside returns the directories of the runs that shrinking has made of a test.
+func (s *search) runsBeside(first string) (dirs []string) {
+	others, _ := os.ReadDir(filepath.Dir(first)) // none is needed
+	for _, other := range others {
+		dir := filepath.Join(filepath.Dir(first), other.Name())
+		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
+		isKept := dir == first || slices.ContainsFunc(s.result.Known, showsKnown)
+		if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.started.Truncate(time.Second)) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// seeTroubleshooting ends the text about a failure that does not repeat.
+const seeTroubleshooting = "; see " + reports.Troubleshooting
 
 // shrink replaces the run of a failure by the smallest one that fails, and says how the repetitions went.
 func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
@@ -197,21 +219,18 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 	if smallest == nil && ctx.Err() != nil {
 		return ""
 	}
+	if errors.Is(err, shrink.ErrNotAgain) {
+		return reports.Lines(err.Error()) + seeTroubleshooting
+	}
 	if smallest == nil {
 		return reports.Lines(err.Error())
 	}
 	if smallest.Otherwise != "" {
 		return "it failed again only in another way, so it was not made smaller: " + reports.Lines(smallest.Otherwise)
 	}
-	var o outcome
-	dir := harness.Directory(filepath.Dir(smallest.Report))
-	if o.judgement, o.run, err = harness.Redraw(dir); err != nil {
+	if err := redescribe(f, harness.Directory(filepath.Dir(smallest.Report))); err != nil {
 		return reports.Lines(err.Error())
 	}
-	if o.facts, err = harness.LoadFacts(dir); err != nil {
-		return reports.Lines(err.Error())
-	}
-	describe(f, &o)
 	f.Before, f.Shrunk = smallest.Before.String(), smallest.After.String()
 	how := fmt.Sprintf("the smallest test failed in run %d, after %s in all", smallest.Runs,
 		reports.Plural(smallest.Trials, "run"))
@@ -219,6 +238,19 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 		how += "; the time ended before every smaller test was tried, and checker shrink continues"
 	}
 	return how
+}
+
+// redescribe writes the reports of a run again, and makes it the one that shows a failure.
+func redescribe(f *reports.Failure, dir harness.Directory) (err error) {
+	var o outcome
+	if o.judgement, o.run, err = harness.Redraw(dir); err != nil {
+		return err
+	}
+	if o.facts, err = harness.LoadFacts(dir); err != nil {
+		return err
+	}
+	describe(f, &o)
+	return nil
 }
 
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.

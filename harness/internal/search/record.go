@@ -8,6 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -29,6 +31,7 @@ func (s *search) record(o *outcome) bool {
 		return false
 	}
 	seen := observe(o, s.lowSettingsOf(o))
+	s.addToComparison(o, seen, false)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
@@ -157,6 +160,7 @@ func describe(f *reports.Failure, o *outcome) {
 	f.Command = o.run.Command
 	f.Hint = o.judgement.Hint
 	f.LookAt = o.run.Cause().Advice()
+	f.Shared = lists.Join(o.run.Shared, "\n", evidence.SharedEvent.String)
 	if o.facts.Program != nil {
 		f.Real = o.facts.Program.Real
 	}

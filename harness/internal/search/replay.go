@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -27,6 +28,8 @@ func (s *search) replayAll(ctx context.Context) {
 			return
 		case err != nil:
 			f.Repeated = reports.Lines("the test could not be repeated: " + err.Error())
+		case !comparison.Exact:
+			f.Repeated = comparison.Text + seeTroubleshooting
 		default:
 			f.Repeated = comparison.Text
 		}
@@ -36,16 +39,12 @@ func (s *search) replayAll(ctx context.Context) {
 // replayFailure runs the saved plan of a failure, as its printed command does.
 func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
 	dir := harness.Directory(f.Run.Dir)
-	plan, err := harness.LoadPlan(dir.Plan())
+	saved, err := savedTest(dir)
 	if err != nil {
 		return replay.Comparison{}, err
 	}
-	if plan.SystemFile != "" {
-		plan.SystemFile = dir.System()
-	}
-	plan.Schedule = dir.Schedule()
 	virtual.EndSimulators()
-	result, err := testOptions.Run(ctx, plan)
+	result, err := testOptions.Run(ctx, saved.plan)
 	if err != nil {
 		return replay.Comparison{}, err
 	}
@@ -60,6 +59,20 @@ func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, 
 		return replay.Comparison{}, err
 	}
 	return replay.Compare(first, second, again.violation([]string{f.Checker}) != nil), nil
+}
+
+// savedTest returns the test of a run directory.
+func savedTest(dir harness.Directory) (t test, err error) {
+	t.plan, err = harness.LoadPlan(dir.Plan())
+	if err != nil {
+		return t, err
+	}
+	if t.plan.SystemFile != "" {
+		t.plan.SystemFile = dir.System()
+	}
+	t.plan.Schedule = dir.Schedule()
+	t.faults, err = schedule.Load(t.plan.Schedule)
+	return t, err
 }
 
 func recordIn(dir harness.Directory) (replay.Record, error) {

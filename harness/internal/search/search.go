@@ -28,6 +28,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/contrast"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
@@ -41,7 +42,7 @@ type Options struct {
 	IsSet func(key string) bool
 
 	Budget   time.Duration // for the calibration and the tests; building the system does not count
-	Shrink   time.Duration // for repeating and shrinking all failures, after the budget; 0: they are only reported
+	Shrink   time.Duration // for repeating, shrinking and varying failures, after the budget; 0: they are only reported
 	Parallel int           // concurrent tests; 0: one for each processor, and more while the machine has room
 	Tests    int           // after the calibration; 0: as many as the budget allows
 	Collect  bool          // continue after a violation
@@ -80,6 +81,8 @@ type search struct {
 	stopped     <-chan struct{}    // is closed by stop, but not by the end of the budget
 	answers     sync.Map           // see [search.worksOnce]
 	startTests  sync.Map           // the values with which one has begun
+
+	compared compared
 
 	ignoresIndexes atomic.Bool // see [search.learnIndexes]
 	indexWarning   sync.Once
@@ -169,6 +172,7 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 		return nil, err
 	}
 	s.shrinkAll(ctx)
+	s.explainAll()
 	s.replayAll(ctx)
 	return &s.result, s.tally.Absorb(&s.result, s.save())
 }
@@ -191,6 +195,7 @@ func newSearch(o Options) *search {
 		timed:   make(map[string]bool),
 		line:    &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
 	}
+	s.compared.failed = make(map[string]*contrast.Tests)
 	s.Parallel, s.followsLoad = s.concurrency()
 	judged := s.Parallel
 	if s.followsLoad {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/loglines"
@@ -24,18 +25,27 @@ func templateOf(line string) string {
 // countTemplates adds the lines of a log to the counts of their templates. It omits lines with obvious secrets, since
 // templates are saved in schedules. A log that cannot be read adds nothing.
 func countTemplates(path string, counts map[string]int) {
+	eachLine(path, func(line string, _ int64) {
+		template := templateOf(line)
+		if counts[template] > 0 || template != "" && len(counts) < maxTemplates && templateOf(mask.Text(line)) == template {
+			counts[template]++
+		}
+	})
+}
+
+// eachLine calls do with the first lines of a log, and with the offsets at which they begin.
+func eachLine(path string, do func(line string, offset int64)) {
 	file, err := os.Open(path)
 	if err != nil {
 		return
 	}
 	defer func() { _ = file.Close() }() // only read
-	lines := bufio.NewScanner(io.LimitReader(file, maxLogBytes))
-	lines.Buffer(nil, maxLogBytes)
-	for lines.Scan() {
-		template := templateOf(lines.Text())
-		if counts[template] > 0 ||
-			template != "" && len(counts) < maxTemplates && templateOf(mask.Text(lines.Text())) == template {
-			counts[template]++
-		}
+	lines := bufio.NewReader(io.LimitReader(file, maxLogBytes))
+	var offset int64
+	for err == nil {
+		var line string
+		line, err = lines.ReadString('\n')
+		do(strings.TrimRight(line, "\r\n"), offset)
+		offset += int64(len(line))
 	}
 }

@@ -19,6 +19,7 @@ type timing struct {
 	absencesAt      []uint64      // the positions of the tests with absences among each [basicEvery] tests
 
 	testsPerRepetition int // the number of other tests for each rule that is repeated
+	comparedFailures   int // the number of failed variants that are enough for a comparison
 }
 
 var realTime = timing{
@@ -32,6 +33,7 @@ var realTime = timing{
 	absencesAt: []uint64{2, 5},
 	// A rule takes about as long as another test.
 	testsPerRepetition: 8,
+	comparedFailures:   5,
 }
 
 var virtualTime = timing{
@@ -50,6 +52,7 @@ var virtualTime = timing{
 	absencesAt:      []uint64{5, 6},
 	// A rule has few requests, so it takes less than half of the time of another test.
 	testsPerRepetition: 3,
+	comparedFailures:   16,
 }
 
 func timingOf(cluster string) timing {

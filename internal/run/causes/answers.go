@@ -73,8 +73,8 @@ func (r *Run) failedWrite() Cause {
 	}
 	value, _ := written(write)
 	c := Cause{
-		Text: fmt.Sprintf("%s reported a definite failure for the operation that writes %d, but the write took effect.",
-			checkers.NodeOf(write), value),
+		Text: fmt.Sprintf("%s reported a definite failure for the operation that writes %d, but %s returned that value.",
+			checkers.NodeOf(write), value, checkers.NodeOf(v.Core[reader])),
 		Certainty: "proven by the history: no other operation wrote that value",
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
 		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite, Node: write.Node,
@@ -84,16 +84,31 @@ func (r *Run) failedWrite() Cause {
 		describe := func(a histories.Attempt) string { return fmt.Sprintf("%s (%.80s)", a.Node, a.Error) }
 		c.Text = fmt.Sprintf("the write of %d took effect, although it was redirected by %s, and then failed on %s.",
 			value, lists.And(lists.Map(redirects, describe)), checkers.NodeOf(write))
-		c.Node = redirects[0].Node
+		c.Node = ""
+		c.suspect = redirects[0].Node
 		c.Certainty = "likely: no other operation wrote that value, but any node that received it may have executed it"
 		c.LookAt = "whether a node redirects a request that it has already proposed or forwarded; in a system file, the " +
 			"statuses 307 and 308 mean not-leader unless a rule says otherwise"
+	case !r.isInCluster(write, v.Core[reader]):
+		c.Node = ""
+		c.suspect = write.Node
+		c.Certainty = "possible: that answer was right if the node which returned the value has a wrong state"
+		if write.Refused {
+			return c.in(part("whether both nodes have the same state, and "+retries, stateMachine, sessions))
+		}
 	case write.Refused && write.Attempts > 1:
 		return c.in(part(retries, sessions))
 	case write.Refused:
 		return c.in(part("whether a refused operation changes the state, and "+retries, stateMachine, sessions))
 	}
 	return c
+}
+
+// isInCluster reports whether the value of a write, which a reader has seen, cannot be that of one other node with a
+// wrong state. That is so if the node of the write, or a majority, has returned it.
+func (r *Run) isInCluster(write, reader histories.Operation) bool {
+	nodes := evidence.NodesOf(append(r.Timeline.Completed(timeline.EffectOf(write).IsSeenBy), reader))
+	return reader.Node == write.Node || slices.Contains(nodes, write.Node) || r.Timeline.IsMajorityAt(nodes, reader.Return)
 }
 
 // redirectsOf returns the answers of the nodes that received an operation before the one that completed it.
@@ -127,7 +142,7 @@ func needsQuorum(op histories.Operation) bool {
 // minorityWrite: a node acknowledged a write while a partition kept it from every majority. A client may have
 // followed the redirect of a follower, so a follower counts only if it has also given the wrong answer in its minority.
 func (r *Run) minorityWrite() Cause {
-	if len(r.Violations) == 0 || r.Timeline.ChangesMembers() {
+	if len(r.Violations) == 0 {
 		return Cause{}
 	}
 	v := r.Violations[0]
@@ -236,25 +251,8 @@ func (r *Run) oldValue() Cause {
 			return c.in(part("whether a new leader commits an entry of its own term before it answers a read", reads, server))
 		}
 	}
-	next := r.Timeline.OriginOf(who, op.Return, op.Return+time.Second)
-	if next != nil && next.Kind == timeline.Installation {
-		c.Text += " It was behind, and installed a snapshot by " + checkers.Clock(next.At) + "."
-		return c.in(part("whether a read waits until its node has caught up, also while it installs a snapshot", reads,
-			snapshot))
-	}
 	return c.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
 		"acknowledged before its commit", reads, server))
-}
-
-// diverged: nodes gave different answers until the end, which no lag explains.
-func (r *Run) diverged() Cause {
-	if len(r.Violations) == 0 || r.Violations[0].Anomaly != checkers.DivergedReplica || r.tracesAreCorrect() {
-		return Cause{}
-	}
-	return Cause{
-		Text: "the nodes have applied different entries.", At: r.Violations[0].At,
-		Certainty: "likely: they still answered differently after all faults had ended",
-	}.in(part("how entries are compared, replaced and committed", replication))
 }
 
 // catchesUp reports whether the node of a stale read has later observed a value that had overwritten the stale one.
@@ -331,55 +329,4 @@ func (r *Run) tracesAreCorrect() bool {
 		e, is := result.Evidence.(*checkers.InvariantsEvidence)
 		return is && result.Verdict == checkers.Valid && len(e.Nodes) > 0
 	})
-}
-
-// oneNode: all violations end with an answer of the same node, although others served at the same time. The newest
-// leader is never meant: if it differs from the others, it is they who are wrong.
-func (r *Run) oneNode() Cause {
-	const fewest = 3              // with five nodes, chance agrees in one case of 25
-	keys := make(map[string]bool) // the violations of one key are not independent
-	nodes := make(map[string]bool)
-	var last histories.Operation
-	for _, v := range r.Violations {
-		last, _ = evidence.Subject(v)
-		keys[v.Key] = true
-		nodes[last.Node] = true
-		for _, op := range evidence.Suspects(v) {
-			nodes[op.Node] = true
-		}
-	}
-	e, _ := violated[*checkers.FindingsEvidence](r)
-	hasUnlisted := e != nil && e.More > 0
-	allOnOneNode := len(nodes) == 1 && last.Node != "" && !hasUnlisted
-	if len(keys) < fewest || !allOnOneNode || r.isNewestLeader(last.Node) || !r.othersServeBeside(last.Node) {
-		return Cause{}
-	}
-	return Cause{
-		Text: last.Node + " answers differently from the other nodes.", At: r.Violations[0].At,
-		Certainty: fmt.Sprintf("likely: all %d violations end with an answer of this node", len(r.Violations)),
-	}
-}
-
-// isNewestLeader reports whether a node led the highest term during the violations. A poll may show that a moment late.
-func (r *Run) isNewestLeader(name string) bool {
-	return slices.ContainsFunc([]time.Duration{0, time.Second}, func(delay time.Duration) bool {
-		nodes := r.Timeline.ReportsUntil(r.Violations[0].At + delay)
-		isNewer := func(other timeline.Report) bool { return other.Term > nodes[name].Term && other.Role == "leader" }
-		return nodes[name].Role == "leader" && !slices.ContainsFunc(slices.Collect(maps.Values(nodes)), isNewer)
-	})
-}
-
-// othersServeBeside reports whether, after the first violation, another node has answered and then this one again.
-// Otherwise it may be the only node that serves, and so the only one that can show what the cluster has lost.
-func (r *Run) othersServeBeside(name string) bool {
-	other := false
-	for i := range r.History {
-		if e := &r.History[i]; e.Process >= 0 && e.Type == histories.OK && e.Time >= r.Violations[0].At {
-			if other && e.Node == name {
-				return true
-			}
-			other = other || e.Node != name
-		}
-	}
-	return false
 }

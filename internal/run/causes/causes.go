@@ -1,6 +1,7 @@
 // Package causes names the likely cause of an invalid run. A checker reports a symptom, such as a stale read. The cause
-// is the earliest finding about a node or, without one, a pattern in the answers of the nodes. A cause never changes a
-// verdict, and says how sure it is.
+// is the earliest finding about a node or, without one, a pattern in the answers of the nodes. If neither shows a
+// mechanism, it is the event that the failed tests of a search have in common. A cause never changes a verdict, does
+// not follow the beginning of its violation, and says how sure it is.
 package causes
 
 import (
@@ -34,8 +35,12 @@ type Cause struct {
 	Mechanism evidence.Mechanism
 	// Node is the node that went wrong in the failure of the title; empty: the evidence singles out none.
 	Node string
-	// Origin is the last change of a node's state that bears on that failure; nil: there is none.
+	// Origin is the change of a node's state on which the cause rests; nil: there is none.
 	Origin *timeline.Origin
+	// Began is when the violation began, or the latest time at which it can have.
+	Began time.Duration
+
+	suspect string // the node that a pattern suggests, although another one may have gone wrong
 }
 
 // The layers of an implementation, as mutants declare them.
@@ -80,6 +85,8 @@ type Run struct {
 	Keys   *follow.Record // where the keys of a script were stored; may be nil
 	// Timeline is that of the history; nil: [Run.Likely] builds it.
 	Timeline *timeline.Timeline
+	// Shared is what the tests that failed in this way have in common. Only a search knows any.
+	Shared []evidence.SharedEvent
 }
 
 // Likely returns the likely cause.
@@ -88,13 +95,20 @@ func (r *Run) Likely() Cause {
 	if own.Timeline == nil {
 		own.Timeline = timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
 	}
-	return own.withOrigin(own.likely())
+	c := own.likely()
+	s := own.symptom(c)
+	c = own.acrossSnapshot(c, s)
+	c.Node = s.node
+	c.Began = s.began
+	if c.Checker != "" && c.Checker != s.checker { // an earlier finding is the cause
+		c.Began = min(c.Began, c.At)
+	}
+	return own.withShared(c, s)
 }
 
 func (r *Run) likely() Cause {
 	first := r.firstFinding()
-	late := first.At != Untimed && first.At > r.noticed()
-	if first.Text != "" && !late && !r.isSymptomOfLoss(first) {
+	if first.Text != "" && !r.isSymptomOfLoss(first) {
 		return first
 	}
 	for _, pattern := range []func() Cause{
@@ -105,13 +119,9 @@ func (r *Run) likely() Cause {
 			return c
 		}
 	}
-	if first.Text != "" {
-		first.Certainty = "possible: this happened after the first wrong answer, and may be another symptom"
-		return first
-	}
 	for _, pattern := range []func() Cause{
-		r.differentStatesOfOneLog, r.diverged, r.oldValue, r.wrongResult, r.unfollowedWrite, r.lostInElection,
-		r.differentStates, r.oneNode, r.stall, r.neededFollower,
+		r.differentStatesOfOneLog, r.oldValue, r.wrongResult, r.unfollowedWrite, r.lostInElection,
+		r.differentStates, r.stall, r.neededFollower,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c
@@ -132,14 +142,10 @@ func (r *Run) noticed() time.Duration {
 	if e, _ := violated[*checkers.AgreementEvidence](r); e != nil && len(e.States) > 0 {
 		at = min(at, e.States[0].Time)
 	}
+	if s := r.symptom(Cause{}); s.kind == stall {
+		at = min(at, s.began)
+	}
 	return at
-}
-
-// isUnrelated reports whether an exit explains nothing, because it came after the violation. It still does if the node
-// complains of entries that are lost or replaced, which may have happened much earlier.
-func (r *Run) isUnrelated(end checkers.ProcessEnd) bool {
-	text := r.exit(end).Text
-	return end.Time > r.noticed() && !missingEntries.MatchString(text) && !replacedEntry.MatchString(text)
 }
 
 // isOfLaterExit reports whether a line of a log is the crash of a node whose first exit came after the violation.
@@ -160,17 +166,20 @@ func (c Cause) in(p place) Cause {
 	return c
 }
 
-// firstFinding returns the earliest finding about a node. The time until a client sees its effect has no limit: a lost
-// entry can be read much later.
+// firstFinding returns the earliest finding about a node, unless the violation came before it. The time until a client
+// sees its effect has no limit: a lost entry can be read much later.
 func (r *Run) firstFinding() Cause {
 	var found []Cause
+	noticed := r.noticed()
 	for _, result := range r.Results {
 		if result.Verdict != checkers.Invalid {
 			continue
 		}
 		for _, c := range r.findings(result) {
 			c.Checker = result.Checker
-			found = append(found, c)
+			if c.At == Untimed || c.At <= noticed {
+				found = append(found, c)
+			}
 		}
 	}
 	if len(found) == 0 {
@@ -191,7 +200,7 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
 				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
 				At:        r.TimeOf(v), Finding: v.Explanation, Mechanism: r.mechanismOf(v),
-			}.in(r.placeOf(v)))
+			}.in(r.placeOf(v, r.TimeOf(v))))
 		}
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts {
@@ -199,7 +208,7 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 		}
 	case *checkers.ExitsEvidence:
 		for _, end := range e.Ends {
-			if end.Excused == "" && !r.isUnrelated(end) {
+			if end.Excused == "" {
 				found = append(found, r.exit(end))
 			}
 		}
@@ -231,7 +240,7 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 	c := Cause{
 		Text:      fmt.Sprintf("%s were leaders of the same term %d.", nodes, conflict.Term),
 		Certainty: "proven by the nodes' own reports", At: Untimed,
-	}.in(r.placeOf(invariants.Violation{Invariant: invariants.ElectionSafety}))
+	}
 	first := ""
 	for i := range r.History {
 		if e := &r.History[i]; conflict.IsClaim(e.Status) {
@@ -241,8 +250,9 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 			}
 		}
 	}
+	c = c.in(r.placeOf(invariants.Violation{Invariant: invariants.ElectionSafety}, c.At))
 	claims := r.Timeline.LeadersOf(conflict.Term)
-	if len(claims) < 2 || r.Timeline.ChangesMembers() {
+	if len(claims) < 2 || !r.Timeline.KeepsVoters(0, claims[1].At) {
 		return c
 	}
 	return r.withVotes(c, claims[0].At, claims[1].At)
@@ -250,11 +260,11 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 
 // secondLeader: before the first wrong answer, a term had a second leader that no poll shows.
 func (r *Run) secondLeader() Cause {
-	if len(r.Violations) == 0 || r.Timeline.ChangesMembers() {
+	if len(r.Violations) == 0 {
 		return Cause{}
 	}
 	for _, e := range r.Timeline.ElectionsIn(0, r.Violations[0].At) {
-		if !e.IsUnpolled {
+		if !e.IsUnpolled || !r.Timeline.KeepsVoters(0, e.At) {
 			continue
 		}
 		first := r.Timeline.LeadersOf(e.Term)[0]
@@ -274,7 +284,7 @@ func (r *Run) withVotes(c Cause, first, second time.Duration) Cause {
 	for _, crash := range slices.Backward(crashes) {
 		c.Mechanism = evidence.ForgottenVote
 		if !slices.ContainsFunc(crashes, func(other timeline.Crash) bool { return other.Node != crash.Node }) {
-			c.Node = crash.Node
+			c.suspect = crash.Node
 		}
 		c.Text += fmt.Sprintf(" Between their elections, %s restarted after its %s at %s.", crash.Node, crashName(crash),
 			checkers.Clock(crash.At))
@@ -313,10 +323,11 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
 		Certainty: "likely: the first exit that no fault explains",
 	}
-	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil && stop.Damages() {
-		c.Mechanism = evidence.FailedStart
+	c = c.in(r.placeOfExit(text, end.Time))
+	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil {
+		return r.failedStart(c, end.Node, stop)
 	}
-	return c.in(r.placeOfExit(text))
+	return c
 }
 
 // violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // stale returns a violation for each node, whose read returned an old value at 10 s.
@@ -38,7 +39,6 @@ func TestTheLikelyCause(t *testing.T) {
 			Exit: &histories.Exit{Code: 2, Tail: []string{"panic: no entry", "  main.go:7"}},
 		}}})
 	}
-	others := events{{Time: time.Minute, Type: histories.OK, Node: "n2"}, {Time: time.Minute, Type: histories.OK, Node: "n1"}}
 	silent := invalid(&checkers.LivenessEvidence{HealedAt: time.Second, Bound: 10 * time.Second, Silent: []string{"n1"}})
 	killed := histories.Event{Time: time.Second, Fault: &histories.Fault{Name: "kill", Phase: histories.TookEffect, Nodes: []string{"n1"}}}
 	for name, c := range map[string]struct {
@@ -59,17 +59,11 @@ func TestTheLikelyCause(t *testing.T) {
 		"an old leader that was killed": {Run{
 			Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), killed, status(2, "n2", "leader", 3)},
 			Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}},
-		}, "n1 restarted at 1.000 s", "possible"},
+		}, "", ""},
 		"a stale read under one leader": {Run{Violations: stale("n2"), History: events{status(0, "n1", "leader", 2)}}, "n2 answered before it had applied", "likely"},
-		"one node behind":               {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 answers differently", "likely"},
-		"the new leader differs":        {Run{Violations: stale("n1", "n1", "n1"), History: append(events{status(0, "n2", "leader", 1), status(9, "n1", "leader", 2)}, others...)}, "", ""},
-		"the others served before":      {Run{Violations: stale("n1", "n1", "n1"), History: append(events{{Type: histories.OK, Node: "n2"}}, others[1])}, "", ""},
-		"one key on one node":           {Run{Violations: slices.Repeat(stale("n1"), 3), History: others}, "", ""},
 		"a write took effect twice":     {Run{Violations: []checkers.Violation{{Anomaly: checkers.AppliedTwice}}}, "executed twice", "proven"},
 		"a value with those words":      {Run{Violations: []checkers.Violation{{Explanation: `a stale read of "it took effect twice: no"`}}}, "", ""},
 		"a write may have":              {Run{Violations: []checkers.Violation{{Explanation: "4 was lost, unless the write of 3 took effect twice"}}}, "", ""},
-		"several nodes behind":          {Run{Violations: stale("n1", "n1", "n2"), History: others}, "", ""},
-		"the only node that answers":    {Run{Violations: stale("n1", "n1", "n1")}, "", ""},
 		"different states": {Run{Results: invalid(&checkers.AgreementEvidence{Differences: []checkers.Difference{
 			{Part: "content", Held: map[string][]string{"a": {"n1", "n3"}, "b": {"n2"}}},
 		}})}, "content: n1 n3 | n2", "proven"},
@@ -155,9 +149,6 @@ func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 		"the silent node has caught up":    {stall(9, 9), [2]string{reads, server}},
 		"the leader is behind":             {stall(4, 9), [2]string{}},
 		"the silent node reported nothing": {stall(9, 0), [2]string{}},
-		"replicas diverge": {
-			Run{Violations: []checkers.Violation{{Anomaly: checkers.DivergedReplica}}}, [2]string{replication},
-		},
 	} {
 		if got := c.run.Likely(); got.Text == "" || got.Layers != c.want {
 			t.Errorf("%s: %+v", name, got)
@@ -180,7 +171,7 @@ func TestAStallPointsToElectionsIfItsLeaderHearsNoQuorum(t *testing.T) {
 	}
 }
 
-func TestAnExitAfterTheViolationIsItsCauseOnlyIfItShowsLostEntries(t *testing.T) {
+func TestAnExitAfterTheViolationIsNotItsCause(t *testing.T) {
 	run := func(second time.Duration, line, kind string) *Run {
 		return &Run{
 			Violations: stale("n2"), History: []histories.Event{status(0, "n1", "leader", 2)},
@@ -201,7 +192,7 @@ func TestAnExitAfterTheViolationIsItsCauseOnlyIfItShowsLostEntries(t *testing.T)
 		"before":                 {run(9, "panic: nil map", "panic"), "n3: panic: nil map"},
 		"after":                  {run(11, "panic: nil map", "panic"), "n2 answered before it had applied"},
 		"after a stall":          {noService, "n1 was the leader, but nodes did not serve"},
-		"after, of lost entries": {run(11, "panic: tocommit(9) is out of range", "panic"), "n3: panic: tocommit"},
+		"after, of lost entries": {run(11, "panic: tocommit(9) is out of range", "panic"), "n2 answered before it had applied"},
 		"a race of unknown time": {run(11, "WARNING: DATA RACE", "data race"), "n3 logged: WARNING"},
 	} {
 		if got := c.run.Likely(); !strings.Contains(got.Text, c.text) {
@@ -267,6 +258,52 @@ func TestADeposedLeaderIsBlamedAlthoughAnotherReadCompletesTheViolation(t *testi
 		}
 		if got := r.Likely(); !strings.Contains(got.Text, text) || text == "" && got.Text != "" {
 			t.Errorf("%t: %+v", dependsOnIt, got)
+		}
+	}
+}
+
+func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
+	power := fault(1, "power-failure", "", "n1")
+	served := histories.Event{Time: 3 * time.Second, Node: "n1", Type: histories.OK}
+	for name, c := range map[string]struct {
+		history []histories.Event
+		belongs bool
+	}{
+		"a late start":            {[]histories.Event{power}, true},
+		"it has served since":     {[]histories.Event{power, served}, false},
+		"another node lost power": {[]histories.Event{fault(1, "power-failure", "", "n3")}, false},
+	} {
+		r := missed(c.history...)
+		r.Results = invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 9 * time.Second}}})
+		if got := r.Likely(); strings.Contains(got.Text, "power failure") != c.belongs {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestTheCauseOfAStallPrecedesItsBeginning(t *testing.T) {
+	for second, isCause := range map[time.Duration]bool{3: true, 30: false} {
+		silence := checkers.Silence{From: 4 * time.Second, To: 34 * time.Second, Quorum: []string{"n1", "n2"}}
+		exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n3", Time: second * time.Second, Text: "boom"}}}
+		r := Run{
+			History: []histories.Event{status(0, "n1", "leader", 2)},
+			Results: append(invalid(&checkers.ServingEvidence{Silent: []checkers.Silence{silence}}), invalid(exit)...),
+		}
+		if got := r.Likely(); strings.Contains(got.Text, "boom") != isCause || got.Text == "" || got.At > silence.From {
+			t.Errorf("with an exit at %d s: %+v", second, got)
+		}
+	}
+}
+
+func TestAMajorityOfEqualStatesBlamesANodeOnlyIfOneOfThemWasNeverRestored(t *testing.T) {
+	installs := func(node string) histories.Event {
+		return histories.Event{Process: histories.Observer, F: evidence.SnapshotEvent, Key: "installed", Node: node}
+	}
+	for want, history := range map[string][]histories.Event{"n1": {installs("n2")}, "": {installs("n2"), installs("n3")}} {
+		held := map[string][]string{"a": {"n1"}, "b": {"n2", "n3"}}
+		r := Run{History: history, Results: invalid(&checkers.AgreementEvidence{Differences: []checkers.Difference{{Held: held}}})}
+		if got := r.Likely().Node; got != want {
+			t.Errorf("%q is blamed, want %q", got, want)
 		}
 	}
 }

@@ -93,6 +93,7 @@ func (r *Run) stall() Cause {
 	if text := r.commonError(silent, from, c.At); text != "" {
 		c.Text += " The most frequent error: " + text
 	}
+	c.At = from
 	return c
 }
 

@@ -5,184 +5,151 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
-// withOrigin completes a cause by the node that went wrong, and by the last change of its state.
-func (r *Run) withOrigin(c Cause) Cause {
-	s := r.symptom(c)
-	o := r.originOf(s)
-	c.Node = ""
-	if len(s.nodes) == 1 && !s.isGuess {
-		c.Node = s.nodes[0]
-	}
-	if o == nil || !explains(o, c, s) {
+// withShared lets a cause follow from what the failed tests have in common, unless the run itself shows the mechanism.
+func (r *Run) withShared(c Cause, s symptom) Cause {
+	decisive := lists.Filter(r.Shared, evidence.SharedEvent.IsDecisive)
+	if len(decisive) == 0 {
 		return c
 	}
-	c.Origin = o
-	if s.kind == wrongAnswer && slices.Contains(s.nodes, o.Node) {
-		c.Node = o.Node
+	e, isOfTimeline := evidence.DecisiveEvent(decisive)
+	if !isOfTimeline {
+		e = decisive[0]
 	}
-	if c.Checker != "" && c.Checker != s.checker {
-		return c // an earlier finding is the cause
-	}
-	if c.Mechanism == evidence.ForgottenVote { // its text has the restart, and no snapshot has a vote
-		o.Snapshot = nil
+	isFinding := c.Checker != "" && (c.Checker != s.checker || s.kind == otherSymptom)
+	showsMechanism := s.kind != stall && !slices.Contains(symptomatic, c.Mechanism)
+	if isFinding && c.LookAt != "" || showsMechanism {
 		return c
 	}
-	return rewrite(c, s)
+	before := fmt.Sprintf("%s logged %q at %s.", e.LoggedBy, words.Short(e.Line, maxQuote), checkers.Clock(e.At))
+	if isOfTimeline {
+		before = fmt.Sprintf("%s %s at %s.", e.Node, e.Did, checkers.Clock(e.At))
+		c.Origin = r.originAt(e)
+	}
+	if s.kind == crash && !isFinding { // a report has its output above the cause
+		c.Text = ""
+	}
+	c.Text = strings.TrimSpace(before + " " + r.sentence(c.Text))
+	c.Finding = ""
+	c.Certainty = "likely: nearly all failed tests have such an event before their violation, and most others have none"
+	c.At = e.At
+	if c.Origin != nil {
+		return c.in(placeAfter(c.Origin, c, s))
+	}
+	lookAt := "what the nodes do after " + e.Kind
+	if e.Line != "" {
+		lookAt = fmt.Sprintf("what follows the code that logs %q", words.Short(e.Line, maxQuote))
+	}
+	if c.LookAt != "" && s.kind != stall { // the advice for a stall follows only from the roles
+		lookAt += ", and at " + c.LookAt
+	}
+	return c.in(part(lookAt))
 }
 
-// originOf returns the change that a symptom follows; nil if there is none. Of several nodes that have stalled
-// together, the one with the latest change is meant. Of several that may have answered wrongly, only one may have any.
-func (r *Run) originOf(s symptom) *timeline.Origin {
-	var origins []*timeline.Origin
-	for _, node := range s.nodes {
-		if o := r.Timeline.OriginOf(node, s.from, s.until); o != nil {
-			origins = append(origins, o)
-		}
+// symptomatic are the mechanisms that say only what the answers show, which bugs in many places can cause.
+var symptomatic = []evidence.Mechanism{"", evidence.RepeatedWrite, evidence.EarlyRead, evidence.NotApplied}
+
+// maxQuote is the number of characters of a log line in a cause.
+const maxQuote = 100
+
+// sentence capitalizes a text, unless it begins with the name of a node.
+func (r *Run) sentence(text string) string {
+	if text == "" || slices.ContainsFunc(r.Nodes, func(node string) bool { return strings.HasPrefix(text, node) }) {
+		return text
 	}
-	var o *timeline.Origin
-	if len(origins) == 1 || len(origins) > 1 && s.kind != wrongAnswer {
-		o = slices.MaxFunc(origins, func(a, b *timeline.Origin) int { return cmp.Compare(a.At, b.At) })
-	}
-	if s.kind == crash {
-		o = r.originOfCrash(s, o)
-	}
-	// Every node applies a change of the members, and every quorum depends on it.
-	since := s.from
-	if s.kind == crash {
-		since = s.until - nearCrash
-	}
-	changes := r.Timeline.MemberChangesIn(since, s.until)
-	if o != nil || len(changes) == 0 || s.kind == otherSymptom || s.kind == wrongAnswer {
-		return o
-	}
-	return &timeline.Origin{Change: changes[len(changes)-1]}
+	return words.Capitalized(text)
 }
 
-// nearCrash is how long before a crash an ordinary change still counts as its origin.
-const nearCrash = 2 * time.Second
-
-var namesSnapshot = lazy.Compile(`(?i)snap|compact`)
-
-// originOfCrash corrects the last change of a node, which may be nil, for its crash. A node with a low threshold has
-// always just taken a snapshot, so that counts only if it is rare, or if the node speaks of snapshots.
-func (r *Run) originOfCrash(s symptom, o *timeline.Origin) *timeline.Origin {
-	const routine = 3 // snapshots in the period
-	node := s.nodes[0]
-	isNamed := namesSnapshot.MatchString(s.output)
-	isStarting := r.Timeline.StoppedBy(node, s.until) != nil
-	own := lists.Filter(r.Timeline.ChangesOf(node, s.until), func(c timeline.Change) bool {
-		return c.At >= s.from && (c.Kind == timeline.OwnSnapshot || c.Kind == timeline.SentSnapshot)
-	})
-	if o != nil {
-		if o.Snapshot != nil && o.Snapshot.Kind == timeline.OwnSnapshot && !isNamed && len(own) >= routine {
+// originAt returns the change that an event is; nil if it is none.
+func (r *Run) originAt(e evidence.SharedEvent) *timeline.Origin {
+	if o := r.Timeline.OriginOf(e.Node, 0, e.At); o != nil && o.Kind == timeline.Restart && o.At == e.At {
+		if e.Did != timeline.RestartedFromSnapshot {
 			o.Snapshot = nil
 		}
-		isLatent := o.Kind == timeline.Damage || o.Damage != nil || o.Fault != nil && o.Fault.LosesPower
-		if !isStarting && !isLatent && o.At < s.until-nearCrash && !(isNamed && o.Kind.IsSnapshot()) {
-			o = nil
-		}
-	}
-	if len(own) == 0 {
 		return o
 	}
-	last := own[len(own)-1]
-	last.At = min(last.At, s.until)
-	isRare := len(own) < routine && last.At > s.until-timeline.PollDelay
-	if (isNamed || isRare) && (o == nil || o.At < last.After-timeline.PollDelay) {
-		return &timeline.Origin{Change: last}
+	for _, change := range slices.Backward(r.Timeline.ChangesOf(e.Node, e.At)) {
+		if change.Did() == e.Did {
+			return &timeline.Origin{Change: change}
+		}
 	}
-	return o
+	return nil
 }
 
-// explains reports whether an origin bears on a cause. It does not if the run shows a mechanism that needs none.
-func explains(o *timeline.Origin, c Cause, s symptom) bool {
-	switch c.Mechanism {
-	case evidence.ForgottenVote:
-		return o.Kind == timeline.Restart
-	case "", evidence.FailedStart, evidence.ForgottenTerm, evidence.LostAtRestart, evidence.Unsynced,
-		evidence.UnsyncedSnapshot, evidence.RepeatedWrite, evidence.NotApplied, evidence.EntryRemoved,
-		evidence.EarlyRead:
-		return true
-	case evidence.OutdatedLeader:
-		return o.Kind == timeline.Installation
+// failedStart completes the cause of an exit by the fault after which its node has not served again.
+func (r *Run) failedStart(c Cause, node string, stop *timeline.Fault) Cause {
+	if stop.Damages() {
+		c.Mechanism = evidence.FailedStart
 	}
-	return s.kind == stall
+	c.Origin = r.Timeline.OriginOf(node, stop.Inject, c.At)
+	if c.Origin == nil {
+		return c
+	}
+	c.Text = c.Origin.Describe() + " It exited at " + checkers.Clock(c.At) + ", before it had served again."
+	if c.LookAt != "" {
+		return c
+	}
+	return c.in(placeAfter(c.Origin, c, symptom{kind: crash}))
 }
 
-// rewrite adds the origin of a cause to its text, and lets the advice follow from it.
-func rewrite(c Cause, s symptom) Cause {
-	o := c.Origin
-	before := o.Describe()
-	hasSnapshot := o.Kind == timeline.Installation || o.Snapshot != nil
-	isProven := strings.HasPrefix(c.Certainty, "proven")
-	switch {
-	case c.Text == "" || s.kind == wrongAnswer && !isProven && (c.Mechanism == "" && o.Node == c.Node || hasSnapshot):
-		// The patterns of a lost write know nothing of snapshots, so their text would mislead.
-		c.Text = strings.TrimSpace(describeSymptom(s, c.Node) + " " + before)
-		c.Certainty = "possible: it is the last change that the run shows of " + o.Node
-		c.Checker, c.At = s.checker, s.until
-	case s.kind == crash: // a report has its output above the cause
-		c.Text = before + " It exited at " + checkers.Clock(s.until) + "."
-	case c.Mechanism == evidence.Unsynced && !hasSnapshot: // the text has the power failure
-	default:
-		c.Text = strings.TrimSuffix(c.Text, ".") + ". " + before
+// hiddenBySnapshot are the mechanisms that a faulty snapshot can be mistaken for.
+var hiddenBySnapshot = []evidence.Mechanism{
+	"", evidence.LostAtRestart, evidence.Unsynced, evidence.UnsyncedSnapshot, evidence.NotApplied, evidence.EntryRemoved,
+	evidence.EarlyRead,
+}
+
+// acrossSnapshot replaces a cause if a snapshot has become the state of a node between a write and the answer in which
+// that node missed it. The patterns follow a write only through logs, so their text would mislead.
+func (r *Run) acrossSnapshot(c Cause, s symptom) Cause {
+	w := s.write
+	if w == nil || c.Checker != "" && c.At != Untimed || !slices.Contains(hiddenBySnapshot, c.Mechanism) {
+		return c
 	}
-	hasCaughtUp := s.write == nil || slices.Contains(s.write.ReturnedLater(), s.write.Missed.Node)
+	o := r.Timeline.OriginOf(cmp.Or(c.Node, c.suspect, w.Missed.Node), w.Op.Call, w.Missed.Return)
+	if o == nil || o.Kind != timeline.Installation && o.Snapshot == nil {
+		return c
+	}
+	mechanism := evidence.LostAtRestart
 	switch {
-	case s.kind != wrongAnswer && s.kind != wrongState, c.Mechanism == evidence.EarlyRead && hasCaughtUp, !hasSnapshot:
+	case c.Mechanism == evidence.EarlyRead && slices.Contains(w.ReturnedLater(), w.Missed.Node):
+		mechanism = evidence.EarlyRead
 	case o.Kind == timeline.Installation:
-		c.Mechanism = evidence.InstalledSnapshot
+		mechanism = evidence.InstalledSnapshot
 	case o.Fault.LosesPower:
-		c.Mechanism = evidence.UnsyncedSnapshot
-	case c.Mechanism != evidence.RepeatedWrite:
-		c.Mechanism = evidence.LostAtRestart
+		mechanism = evidence.UnsyncedSnapshot
 	}
-	if p, follows := placeAfter(o, c, s); follows {
-		c = c.in(p)
+	c = Cause{
+		Text: fmt.Sprintf("%s answered at %s without %s, which had taken effect by %s. %s", w.Missed.Node,
+			checkers.Clock(w.Missed.Return), w.Name(), checkers.Clock(w.Shown.Return), o.Describe()),
+		Certainty: "possible: a snapshot became the state of " + o.Node + " in between",
+		At:        o.At, Mechanism: mechanism, Origin: o,
 	}
-	return c
+	return c.in(placeAfter(o, c, s))
 }
 
-// describeSymptom returns the sentence that precedes the origin in a cause; "" if the title has said all.
-func describeSymptom(s symptom, node string) string {
-	switch w := s.write; {
-	case w != nil:
-		return fmt.Sprintf("%s answered at %s without %s, which had taken effect by %s.", w.Missed.Node,
-			checkers.Clock(w.Missed.Return), w.Name(), checkers.Clock(w.Shown.Return))
-	case s.kind == wrongAnswer && node != "":
-		return fmt.Sprintf("%s gave a wrong answer at %s.", node, checkers.Clock(s.until))
-	}
-	return ""
-}
-
-// placeAfter returns the part of an implementation that handles an origin, unless the cause has better advice.
-func placeAfter(o *timeline.Origin, c Cause, s symptom) (p place, follows bool) {
-	isOrdinary := o.Kind == timeline.Restart && o.Damage == nil && o.Snapshot == nil
-	switch {
-	case s.kind == otherSymptom, isOrdinary && c.Mechanism != "" && c.LookAt != "", isOrdinary && s.kind == stall:
-		return place{}, false
-	case o.Kind == timeline.MemberChange && c.LookAt != "" && s.kind != stall:
-		return place{}, false
-	case o.Kind == timeline.MemberChange:
+// placeAfter returns the part of an implementation that handles an origin.
+func placeAfter(o *timeline.Origin, c Cause, s symptom) place {
+	switch o.Kind {
+	case timeline.MemberChange:
 		return part("how a node applies a change of the members, and which members it then connects to and counts",
-			membership), true
-	case o.Kind == timeline.Installation:
-		return placeOfInstallation(c, s), true
-	case o.Kind == timeline.OwnSnapshot:
-		return part("how a node takes a snapshot and compacts its log", snapshot, replication), true
-	case o.Kind == timeline.SentSnapshot:
-		return part("how a leader sends a snapshot", snapshot), true
+			membership)
+	case timeline.Installation:
+		return placeOfInstallation(c, s)
+	case timeline.OwnSnapshot:
+		return part("how a node takes a snapshot and compacts its log", snapshot, replication)
+	case timeline.SentSnapshot:
+		return part("how a leader sends a snapshot", snapshot)
+	case timeline.FailedSnapshot:
+		return part("what the nodes do after a snapshot has failed", snapshot, replication)
 	}
-	return placeOfRecovery(o, c), true
+	return placeOfRecovery(o, c)
 }
 
 func placeOfInstallation(c Cause, s symptom) place {

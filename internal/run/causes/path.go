@@ -51,7 +51,7 @@ func (r *Run) unfollowedWrite() Cause { return r.lostWrite(false) }
 // lostWrite follows a write that a node has missed for good: who stored it, who acknowledged it, and who was elected
 // without it.
 func (r *Run) lostWrite(isFollowed bool) Cause {
-	if len(r.Violations) == 0 || r.Timeline.ChangesMembers() {
+	if len(r.Violations) == 0 {
 		return Cause{}
 	}
 	v := r.Violations[0]
@@ -59,7 +59,7 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if !found || w.Effect.Kind == timeline.Removes || w.IsFollowed != isFollowed {
 		return Cause{}
 	}
-	if slices.Contains(w.ReturnedLater(), w.Missed.Node) {
+	if !r.Timeline.KeepsVoters(w.Op.Call, w.Missed.Return) || slices.Contains(w.ReturnedLater(), w.Missed.Node) {
 		return Cause{}
 	}
 	mayOnlyLag := v.Anomaly == checkers.StaleRead && !w.IsSkipped() && !w.IsLost()
@@ -77,6 +77,12 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if w.IsFollowed {
 		c.Text = describeStores(w) + " " + c.Text
 		c.Certainty = "likely: the nodes' files were searched for the key, and their roles were polled"
+	} else {
+		c.suspect = c.Node
+		c.Node = ""
+	}
+	if c.Origin != nil {
+		return c.in(placeAfter(c.Origin, c, symptom{}))
 	}
 	return c.in(mechanismPlaces[c.Mechanism])
 }
@@ -133,7 +139,7 @@ func describeElection(e timeline.Election) string {
 // prematureAnswer: the write was not committed when a node acknowledged or returned it.
 func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 	answer := r.describeAnswer(w)
-	hadMajority := w.IsFollowed && r.Timeline.IsMajority(timeline.NodesOf(w.Stores(w.Shown.Return)))
+	hadMajority := w.IsFollowed && r.Timeline.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
 	if r.Timeline.IsIsolated(w.Leader, w.Op.Call, w.Shown.Return) && !hadMajority {
 		return r.withoutMajority(w, answer+", although it could reach no majority.")
 	}
@@ -192,14 +198,14 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 		until = successor.At
 	}
 	holders := timeline.NodesOf(w.Stores(until))
-	if !r.Timeline.IsMajority(holders) {
+	if !r.Timeline.IsMajorityAt(holders, until) {
 		return r.neverStored(w, holders)
 	}
 	for _, loss := range w.Losses() {
 		// A running node drops the entry rightly if the new leader lacks it, and a poll may show that leader late.
 		isOwnLoss := loss.Crash != nil && loss.Crash.At <= until || loss.At <= until && loss.Node == w.Missed.Node
 		holders = lists.Filter(holders, func(node string) bool { return !isOwnLoss || node != loss.Node })
-		if isOwnLoss && (!r.Timeline.IsMajority(holders) || loss.Node == w.Missed.Node) {
+		if isOwnLoss && (!r.Timeline.IsMajorityAt(holders, until) || loss.Node == w.Missed.Node) {
 			c := describeLoss(loss)
 			c.Text = answer + ". " + c.Text
 			return c
@@ -216,13 +222,13 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 		if tail, hasTail := r.Timeline.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
 			text += fmt.Sprintf(" The log of %s ended with uncommitted writes of term %d.", tail.Node, tail.Term)
 		}
-		c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, Node: successor.Node, Text: text}
+		c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, suspect: successor.Node, Text: text}
 		return r.unlessOvertaken(w, c)
 	}
 	if w.IsOn(w.Missed.Node, w.Missed.Call) != follow.Yes {
 		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}
 		if len(r.Timeline.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
-			c.Mechanism = evidence.OutdatedLeader
+			c = Cause{Mechanism: evidence.OutdatedLeader, At: w.Missed.Return, suspect: w.Missed.Node}
 		}
 		c.Text = fmt.Sprintf("%s. %s did not store it, and went on without it.", answer, w.Missed.Node)
 		return r.unlessOvertaken(w, c)
@@ -238,10 +244,11 @@ func (r *Run) forgetfulVoter(w *timeline.Write, successor timeline.Election, hol
 	if len(changed) != 1 {
 		return Cause{}
 	}
+	o := r.Timeline.OriginOf(changed[0], w.Shown.Return, successor.At)
 	return Cause{
-		Mechanism: evidence.LostAtRestart, At: successor.At, Node: changed[0],
-		Text: fmt.Sprintf("%s. %s without it, although %s, which had stored it, could vote.", r.describeAnswer(w),
-			describeElection(successor), changed[0]),
+		Mechanism: evidence.LostAtRestart, At: successor.At, Origin: o, suspect: changed[0],
+		Text: fmt.Sprintf("%s. %s without it, although %s, which had stored it, could vote. %s", r.describeAnswer(w),
+			describeElection(successor), changed[0], o.Describe()),
 	}
 }
 
@@ -275,7 +282,7 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 		if slices.Contains(holders, crash.Node) || !r.Timeline.Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
 			continue
 		}
-		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At, Node: crash.Node}
+		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At, suspect: crash.Node}
 		if crash.LosesPower {
 			c.Mechanism = evidence.Unsynced
 		}

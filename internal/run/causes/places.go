@@ -47,8 +47,8 @@ var checkerPlaces = map[string]place{
 	new(checkers.AppliedEntries).Name(): part("which entries a node commits, keeps and applies"),
 }
 
-// placeOf refines the place of an invariant by the events that violate it.
-func (r *Run) placeOf(v invariants.Violation) place {
+// placeOf refines the place of an invariant by the events that violate it at a time.
+func (r *Run) placeOf(v invariants.Violation, at time.Duration) place {
 	if r.fellWhileRunning(v) {
 		return part("where a running node sets its term, which no old message may lower, and which term it reports",
 			consensus)
@@ -64,7 +64,7 @@ func (r *Run) placeOf(v invariants.Violation) place {
 	}
 	switch v.Invariant {
 	case invariants.ElectionSafety, invariants.VoteQuorum, invariants.CommitRule:
-		if r.Timeline.ChangesMembers() {
+		if !r.Timeline.KeepsVoters(0, at) {
 			return part(p.lookAt+", also while the members change", membership, p.layers[0])
 		}
 	case invariants.Durability:
@@ -126,11 +126,11 @@ var (
 
 // placeOfExit concludes a place from an error that says which invariant is broken. Other errors have none, because they
 // only reveal damage that any layer can have done.
-func (r *Run) placeOfExit(message string) place {
+func (r *Run) placeOfExit(message string, at time.Duration) place {
 	switch {
 	case missingEntries.MatchString(message):
 		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
-	case replacedEntry.MatchString(message) && r.Timeline.ChangesMembers():
+	case replacedEntry.MatchString(message) && !r.Timeline.KeepsVoters(0, at):
 		return part("which majorities commit and elect while the members change", replication, membership)
 	case replacedEntry.MatchString(message):
 		return part("when an entry counts as committed, and how voters compare logs", replication, consensus)

@@ -16,11 +16,12 @@ func (r *Run) neededFollower() Cause {
 	if !isUnmet || len(r.Violations) > 0 {
 		return Cause{}
 	}
-	others := lists.Filter(r.Nodes, func(node string) bool { return node != demand.Node })
+	voters := lists.Union(r.Timeline.VotersAt(demand.Since))
+	others := lists.Filter(voters, func(node string) bool { return node != demand.Node })
 	c := Cause{
 		Text: fmt.Sprintf("Capsize had taken %s away from the healed cluster, and %s did not form a working quorum.",
 			demand.Node, lists.And(others)),
-		Certainty: "possible: the cluster had accepted a write with " + demand.Node, At: demand.Time,
+		Certainty: "possible: the cluster had accepted a write with " + demand.Node, At: demand.Since,
 	}
 	applied := r.lastApplied()
 	var newest uint64

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 func TestAFailedWriteWithoutANodeNamesTheFollowerThatLags(t *testing.T) {
@@ -16,6 +17,7 @@ func TestAFailedWriteWithoutANodeNamesTheFollowerThatLags(t *testing.T) {
 		Nodes:   []string{"n1", "n2", "n3"},
 		History: []histories.Event{state("n1", 9), state("n2", 9), state("n3", 4), demand},
 	}
+	r.Timeline = timeline.New(r.History, r.Nodes, nil, nil)
 	if c := r.neededFollower(); c.Text != "" {
 		t.Errorf("a demand that was met has the cause %q", c.Text)
 	}

@@ -17,10 +17,10 @@ func TestAFailedWriteThatTookEffectNamesEachNodeThatReceivedIt(t *testing.T) {
 		failure.SetEarlier([]histories.Attempt{histories.AttemptOf("n2", first)})
 		run := Run{
 			History:    []histories.Event{{F: "write", Node: "n2", Value: histories.Int(7)}, failure},
-			Violations: []checkers.Violation{{Core: []histories.Operation{{F: "read", Output: histories.Int(7)}}}},
+			Violations: []checkers.Violation{{Core: []histories.Operation{{F: "read", Node: "n3", Output: histories.Int(7)}}}},
 		}
 		certainty, text, _ := strings.Cut(want, ": ")
-		if c := run.failedWrite(); !strings.HasPrefix(c.Certainty, certainty) || !strings.Contains(c.Text, text) {
+		if c := run.Likely(); !strings.HasPrefix(c.Certainty, certainty) || !strings.Contains(c.Text, text) {
 			t.Errorf("after %v: %+v", first, c)
 		}
 	}

@@ -123,9 +123,9 @@ func (r *Run) unsynced() Cause {
 		Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect,
 	}
 	if len(nodes) == 1 {
-		c.Node = nodes[0]
+		c.suspect = nodes[0]
 	}
-	if 2*len(nodes) > len(r.Nodes) {
+	if r.Timeline.IsMajorityAt(nodes, c.At) {
 		c.Certainty = "likely: a power failure discards only what was not synced"
 		c.Mechanism = evidence.Unsynced
 	}

@@ -83,6 +83,22 @@ func CommonName(phenomenon string) string { return commonNames[phenomenon] }
 // previous status and in this one.
 const SnapshotEvent = "snapshot"
 
+// RequestEvent is F in the events of the observer that say what a script or a probe has requested for Node without the
+// nemesis. Their Key is one of the constants below.
+const RequestEvent = "requested"
+
+// The keys of a [RequestEvent].
+const (
+	TransferRequested = "transfer"
+	RemovalRequested  = "remove"
+	RestartRequested  = "restart"
+)
+
+// Request returns a [RequestEvent].
+func Request(key, node string) histories.Event {
+	return histories.Event{F: RequestEvent, Key: key, Node: node}
+}
+
 // MembersDiffer is F in the events of the observer that say that two nodes, each of which counts the other as a member,
 // have listed different members from Since on. Error has their lists.
 const MembersDiffer = "members-differ"

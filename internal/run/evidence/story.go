@@ -20,6 +20,8 @@ const (
 	ScriptSerial   = "serial"    // it continues with one request at a time, because concurrent ones got no answer
 	ScriptWitness  = "witness"   // it cannot continue, because only a node that never leads could win an election
 
+	ScriptInterrupts = "interrupts" // it begins to interrupt a stage of a procedure
+
 	ScriptConfirmed  = "confirmed"   // it has observed a condition of its situation
 	ScriptUnobserved = "unobserved"  // it could not observe one
 	ScriptRefuted    = "refuted"     // it has observed that one does not hold

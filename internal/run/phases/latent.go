@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -133,6 +134,9 @@ func (p *prober) setAbsent(ctx context.Context, node string, how absence, absent
 	case paused:
 		return p.Cluster.SetPaused(ctx, node, absent)
 	case killed:
+		if !absent {
+			Observed(p.History, evidence.Request(evidence.RestartRequested, node))
+		}
 		return p.Cluster.SetKilled(ctx, node, absent)
 	}
 	var cuts []faultspec.Pair

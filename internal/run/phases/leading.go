@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -83,6 +84,7 @@ func (p *prober) request(ctx context.Context, limit time.Duration, send func(con
 }
 
 func (p *prober) transferWithin(ctx context.Context, node string, limit time.Duration) error {
+	Observed(p.History, evidence.Request(evidence.TransferRequested, node))
 	return p.request(ctx, limit, func(ctx context.Context) error { return p.Members().Transfer(ctx, node) })
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // Facts is run.json: what the harness observed during the run. It is written when the run starts and
@@ -70,6 +71,8 @@ type Facts struct {
 	Failures []Problem `json:"failures,omitempty"`
 	// Conditions are those without which shrinking has tried this test.
 	Conditions []Condition `json:"conditions,omitempty"`
+	// Shared has what the tests of a search that failed like this one have in common, the most telling event first.
+	Shared []evidence.SharedEvent `json:"shared,omitempty"`
 	// Promises are what the run has demanded of its system. Runs of earlier releases do not have them.
 	Promises *Promises `json:"promises,omitempty"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.

@@ -41,7 +41,7 @@ func (w *write) events(f Failure) (events []event) {
 	}
 	hasIt := w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes
 	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt) ||
-		m == evidence.NotApplied && !w.c.IsMajority(timeline.NodesOf(w.Stores(w.Shown.Return)))
+		m == evidence.NotApplied && !w.c.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
 	showing := w.showing(name)
 	add(w.Shown.Return, w.Shown.Node, showing, essential, isPremature)
 	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
@@ -112,15 +112,15 @@ func (w *write) showing(name string) string {
 		return text + ", which no node has stored"
 	case len(holders) == len(w.c.Nodes):
 		return text + ", which all nodes have stored"
-	case w.c.IsMajority(holders):
+	case w.c.IsMajorityAt(holders, w.Shown.Return):
 		return text + ", which " + lists.And(holders) + " have stored"
 	}
 	return text + ", which is stored only on " + lists.And(holders)
 }
 
 // ending returns the last events of a failure that is not about one write. A run without a script has them only for a
-// stall, two leaders, or a failure of a known node, because nothing selects the faults that matter to another
-// one.
+// stall, two leaders, a failure of a known node, or one with shared events, because nothing selects the faults that
+// matter to another one.
 func (c *teller) ending(f Failure) []event {
 	last := event{at: min(f.At, c.End()), text: f.Title, importance: essential, isWrong: true}
 	if f.Node != "" {
@@ -160,7 +160,7 @@ func (c *teller) ending(f Failure) []event {
 			}
 		}
 	}
-	if _, isScript := c.Beginning(last.at); !isScript && f.Origin == nil && (f.Node == "" || f.At == evidence.Untimed) {
+	if _, isScript := c.Beginning(last.at); !isScript && len(f.Shared) == 0 && f.Node == "" {
 		return nil
 	}
 	return []event{last}
@@ -176,9 +176,9 @@ func (c *teller) denial(f Failure, v checkers.Violation) []event {
 	return []event{
 		{
 			at: f.Denied.Return, text: f.Denied.Node + " says that " + name + " has had no effect",
-			nodes: []string{f.Denied.Node}, importance: essential, isWrong: true,
+			nodes: []string{f.Denied.Node}, importance: essential, isWrong: f.Node != "",
 		},
-		{at: v.At, text: checkers.NodeOf(reader) + " returns that value", importance: essential},
+		{at: v.At, text: checkers.NodeOf(reader) + " returns that value", importance: essential, isWrong: f.Node == ""},
 	}
 }
 
@@ -221,7 +221,7 @@ func (c *teller) background(events []event, w *write, failure Failure) (more []e
 	m := failure.Mechanism
 	first := slices.MinFunc(events, func(a, b event) int { return int(a.at - b.at) }).at
 	last := events[len(events)-1]
-	since, _ := c.Beginning(first)
+	since, _ := c.Beginning(min(first, failure.At))
 	importanceAt := func(at time.Duration) importance {
 		if at < first {
 			return earlier
@@ -243,24 +243,15 @@ func (c *teller) background(events []event, w *write, failure Failure) (more []e
 			more = append(more, e)
 		}
 	}
-	changes := c.MemberChangesIn(since, last.at)
-	if failure.Origin != nil { // a node that was down has restarted before it installs a snapshot
-		changes = append(changes, lists.Filter(c.ChangesOf(failure.Origin.Node, last.at), func(change timeline.Change) bool {
-			return change.Kind == timeline.Restart && change.At >= since
-		})...)
-	}
-	for _, change := range changes {
-		if e := changeEvent(change, importanceAt(change.At)); !slices.ContainsFunc(events, e.isSame) {
-			more = append(more, e)
-		}
-	}
 	for i := range c.Faults {
 		f := &c.Faults[i]
 		if slices.ContainsFunc(events, func(told event) bool { return told.fault == f && told.at == f.TookEffect }) {
 			continue
 		}
-		e := event{at: f.TookEffect, text: c.describeFault(f), nodes: f.Nodes, isChange: true}
+		at, hasBegun := timeline.BeginningOf(f)
+		e := event{at: at, text: c.describeFault(f), nodes: f.Nodes, isChange: true}
 		e.importance = importanceAt(e.at)
+		e.isCrash = c.Effects.Of(f.Kind).Process == histories.ProcessEnded
 		if slices.ContainsFunc(f.Nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
 			e.importance++
 		}
@@ -274,9 +265,22 @@ func (c *teller) background(events []event, w *write, failure Failure) (more []e
 		if w != nil {
 			e = w.aboutFault(e, m)
 		}
-		if f.HasEffect && e.text != "" && since <= e.at && e.at <= last.at {
+		if hasBegun && e.text != "" && since <= e.at && e.at <= last.at {
 			more = slices.DeleteFunc(more, func(told event) bool { return told.text == e.text && told.importance < relevant })
 			more = append(more, e)
+		}
+	}
+	var failed []string
+	if w == nil { // otherwise the path of the write needs the room
+		failed = last.nodes
+	}
+	for _, e := range c.changesIn(since, failure.At, failed) {
+		e.importance = importanceAt(e.at)
+		if slices.Contains(last.nodes, e.nodes[0]) {
+			e.importance++
+		}
+		if !slices.ContainsFunc(events, e.isSame) {
+			more = append(slices.DeleteFunc(more, e.isSame), e)
 		}
 	}
 	return more
@@ -362,6 +366,6 @@ var faultSentences = map[string]string{
 	"host-clock":      "The clock of %s is changed",
 	"disk":            "The disk of %s returns errors",
 	"file":            "The files of %s are changed",
-	"transfer":        "The leadership is transferred to %s",
+	"transfer":        "A transfer of the leadership to %s begins",
 	"maintain":        "The maintenance of %s begins",
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -24,11 +25,12 @@ type Story struct {
 
 // Step is one event, with the state of the cluster right after it.
 type Step struct {
-	At      time.Duration
-	Text    string   // one or two sentences
-	IsWrong bool     // a correct cluster would not have taken it
-	Nodes   []Node   // in the order of the cluster
-	Cut     []string // as in [histories.Fault]
+	At       time.Duration
+	Text     string   // one or two sentences
+	IsWrong  bool     // a correct cluster would not have taken it
+	IsShared bool     // the failed tests of a search have it in common
+	Nodes    []Node   // in the order of the cluster
+	Cut      []string // as in [histories.Fault]
 }
 
 // Node is the state of a node in a [Step].
@@ -56,10 +58,11 @@ type Failure struct {
 	Result    checkers.Result // that has the violation
 	Title     string
 	Mechanism evidence.Mechanism
-	At        time.Duration       // of its cause, or [evidence.Untimed]
-	Node      string              // that went wrong; empty: unknown
-	Origin    *timeline.Origin    // the change that bears on it; nil: none
-	Denied    histories.Operation // a write that has failed and yet took effect; zero: none
+	At        time.Duration          // at which it began
+	Node      string                 // that went wrong; empty: unknown
+	Origin    *timeline.Origin       // the change on which its cause rests; nil: none
+	Shared    []evidence.SharedEvent // with the other failed tests of a search
+	Denied    histories.Operation    // a write that has failed and yet took effect; zero: none
 }
 
 // teller words the events of a timeline.
@@ -94,8 +97,9 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 		return Story{}
 	}
 	last := events[len(events)-1]
-	events = slices.Insert(events, 0, c.changes(f, last)...)
-	events = mostImportant(blaming(f.Node, append(events, c.background(events, w, f)...)))
+	events = slices.Concat(origin(f, last), events)
+	events = slices.Concat(c.interruption(f.At), c.background(events, w, f), events)
+	events = mostImportant(blaming(f.Node, withShared(events, f.Shared)))
 	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at)) > 0 })
 	if !isEventful {
 		return Story{}
@@ -125,17 +129,32 @@ type event struct {
 	nodes      []string
 	importance importance
 	isWrong    bool
+	isCrash    bool // its restart, which may have the same time, is another event
+	isShared   bool
+	isExtra    bool            // it takes the room of no other event, up to maxExtra
+	line       string          // a sentence that quotes a log; text may then be empty
 	isChange   bool            // it is an election, a fault or a change of a node's state
 	fault      *timeline.Fault // that it tells of; may be nil
 	seenAt     time.Duration   // when its effect on the nodes was seen, if that was later
 }
 
+func (e event) sentences() string {
+	if e.text == "" || e.line == "" {
+		return e.text + e.line + "."
+	}
+	return e.text + ". " + e.line + "."
+}
+
+// maxExtra is the number of steps that a script and a comparison of tests can add to a story.
+const maxExtra = 2
+
 // mostImportant sorts events by their times, and drops the least important ones, of those the earliest first.
 func mostImportant(events []event) []event {
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+	extra := min(len(lists.Filter(events, func(e event) bool { return e.isExtra })), maxExtra)
 	for {
 		least := slices.MinFunc(events, func(a, b event) int { return cmp.Compare(a.importance, b.importance) })
-		if len(events) <= int(least.importance) {
+		if len(events) <= int(least.importance)+extra {
 			return events
 		}
 		at := slices.IndexFunc(events, func(e event) bool { return e.importance == least.importance })
@@ -147,7 +166,7 @@ func mostImportant(events []event) []event {
 func (c *teller) steps(events []event, w *write) (steps []Step) {
 	links := c.describeLinks(nil)
 	for i, e := range events {
-		step := Step{At: e.at, Text: e.text + ".", IsWrong: e.isWrong, Cut: c.CutAt(e.at)}
+		step := Step{At: e.at, Text: e.sentences(), IsWrong: e.isWrong, IsShared: e.isShared, Cut: c.CutAt(e.at)}
 		if now := c.describeLinks(step.Cut); now != links {
 			links = now
 			step.Text = c.describeLinksAt(e.at) + ". " + step.Text

@@ -94,8 +94,7 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		case f.HasEffect:
 			add(MemberChange, f.Inject, deeds[0])
 		case f.Course.Began(): // the request may have been enough for a bug
-			rest := strings.TrimPrefix(deeds[0].did, "was ")
-			add(MemberChange, f.Inject, deed{"is to be " + rest, "was to be " + rest})
+			add(MemberChange, f.Inject, requested(f.Kind))
 		}
 		if f.HasEffect && f.HasHeal && deeds[1] != (deed{}) && !t.isHealedOutOfOrder(f, node) {
 			add(MemberChange, f.Heal, deeds[1])
@@ -116,6 +115,12 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		add(Restart, t.lastReturn(node, f.TookEffect+1, running), restartAfter(f))
 	}
 	return changes
+}
+
+// requested returns the words for a change of a member that was not seen to take effect.
+func requested(fault string) deed {
+	goal := cmp.Or(map[string]string{"add": "join", "demote": "stop voting", "promote": "vote"}[fault], "leave")
+	return deed{"is asked to " + goal, "was asked to " + goal}
 }
 
 // isHealedOutOfOrder reports whether a change of a member overlaps with another one, and the earlier of the two is
@@ -148,7 +153,7 @@ func (t *Timeline) lastReturn(node string, from, until time.Duration) time.Durat
 func restartAfter(f *Fault) deed {
 	switch {
 	case f.LosesPower:
-		return deed{"restarts after its power failure", "restarted after a power failure"}
+		return deed{"restarts after its power failure", "restarted from a power failure"}
 	case f.Kind == "amnesia":
 		return deed{"restarts with an empty disk", "restarted with an empty disk"}
 	case f.Kind == "upgrade":
@@ -211,10 +216,7 @@ func (o *Origin) Describe() string {
 // OriginOf returns the last change in a period that has replaced the state of a node, or its place in the cluster; nil
 // if there is none. A snapshot that the node takes or sends leaves its state as it is.
 func (t *Timeline) OriginOf(node string, from, until time.Duration) *Origin {
-	changes := lists.Filter(t.ChangesOf(node, until), func(c Change) bool {
-		// A poll may have seen a change that came after the end of the period, unless the node has exited then.
-		return c.After+(c.At-c.After)/2 <= until || t.exitsAt(node, until)
-	})
+	changes := t.changesBefore(node, until)
 	lastOf := func(since, before time.Duration, kinds ...ChangeKind) *Change {
 		for _, c := range slices.Backward(changes) {
 			if since <= c.At && c.After <= before && slices.Contains(kinds, c.Kind) {
@@ -235,6 +237,14 @@ func (t *Timeline) OriginOf(node string, from, until time.Duration) *Origin {
 		o.Snapshot = lastOf(from, o.Fault.TookEffect, Installation, OwnSnapshot)
 	}
 	return o
+}
+
+// changesBefore is like [Timeline.ChangesOf], without the changes that a poll has seen, and that have probably come
+// later. None has if the node has exited at that time.
+func (t *Timeline) changesBefore(node string, until time.Duration) []Change {
+	return lists.Filter(t.ChangesOf(node, until), func(c Change) bool {
+		return c.After+(c.At-c.After)/2 <= until || t.exitsAt(node, until)
+	})
 }
 
 func (t *Timeline) exitsAt(node string, at time.Duration) bool {

@@ -109,7 +109,9 @@ func (f *Fault) IsHealing(at time.Duration) bool { return f.activeUntil() <= at 
 // Damages reports whether the fault can leave other files behind than a process that is killed.
 func (f *Fault) Damages() bool { return f.LosesPower || f.Kind == "disk" || f.Kind == "file" }
 
-// ChangesMembers reports whether the members may have changed, so that the size of a majority is unknown.
+// ChangesMembers reports whether the members may have changed at any time.
+//
+// Deprecated: use [Timeline.KeepsVoters]. This method stays because it was released.
 func (t *Timeline) ChangesMembers() bool {
 	return t.managedSince != histories.Forever || slices.ContainsFunc(t.Faults, func(f Fault) bool {
 		return t.Effects[f.Kind].Rejoins || f.ChangesMembers()

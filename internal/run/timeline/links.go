@@ -38,13 +38,10 @@ func (t *Timeline) IsIsolated(node string, from, to time.Duration) bool {
 // LeavesMinority is like [Isolates] for the voters at a time. A vote that is unsure counts in favour of the node.
 func (t *Timeline) LeavesMinority(cut []string, node string, at time.Duration) bool {
 	reached := reachedFrom(node, cut, t.Nodes)
-	isReached := func(other string) bool { return slices.Contains(reached, other) }
-	voters, unsure := t.VotersAt(at)
-	if len(unsure) == len(t.Nodes) {
+	if _, unsure := t.VotersAt(at); len(unsure) == len(t.Nodes) {
 		return len(reached) == 1 && len(t.Nodes) > 1
 	}
-	voters = append(voters, lists.Filter(unsure, isReached)...)
-	return slices.Contains(t.Nodes, node) && 2*len(lists.Filter(voters, isReached)) <= len(voters)
+	return slices.Contains(t.Nodes, node) && !t.IsMajorityAt(reached, at)
 }
 
 // Reaches reports whether the messages of one node may have arrived at another at some time of a period.

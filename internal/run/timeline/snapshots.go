@@ -19,12 +19,22 @@ var snapshotDeeds = map[ChangeKind]deed{
 	FailedSnapshot: {"reports an error with a snapshot", "reported an error with a snapshot"},
 }
 
-// readSnapshots collects the events about snapshots.
+// readSnapshots collects the events about snapshots. The line in which a node gives the reason for its exit is none.
 func (t *Timeline) readSnapshots() {
+	var exits []*histories.Event
 	for i := range t.history {
-		if e := &t.history[i]; e.Process == histories.Observer && e.F == evidence.SnapshotEvent {
+		switch e := &t.history[i]; {
+		case e.Process == histories.Observer && e.F == evidence.SnapshotEvent:
 			t.snapshots = append(t.snapshots, e)
+		case e.F == histories.Exited && e.Exit != nil:
+			exits = append(exits, e)
 		}
+	}
+	for _, exit := range exits {
+		output := evidence.CrashOutputOf(exit.Exit, exit.Time)
+		t.snapshots = slices.DeleteFunc(t.snapshots, func(e *histories.Event) bool {
+			return e.Node == exit.Node && e.Since <= exit.Time && output.Has(e.Error, e.Time)
+		})
 	}
 }
 

@@ -37,9 +37,9 @@ type Timeline struct {
 func New(history []histories.Event, nodes []string, effects histories.FaultEffects, keys *follow.Record) *Timeline {
 	t := &Timeline{Nodes: nodes, Faults: faultsIn(history), Effects: effects, history: history, keys: keys}
 	t.faults = lists.Filter(t.Faults, func(f Fault) bool { return f.HasEffect })
+	t.readMembers() // the time of an election depends on the voters
 	t.readPolls()
 	t.readSnapshots()
-	t.readMembers()
 	return t
 }
 
@@ -51,7 +51,9 @@ func (t *Timeline) End() time.Duration {
 	return t.history[len(t.history)-1].Time
 }
 
-// IsMajority reports whether some nodes are more than half of all, so it is for runs whose members stay.
+// IsMajority reports whether some nodes are more than half of all.
+//
+// Deprecated: use [Timeline.IsMajorityAt]. This method stays because it was released.
 func (t *Timeline) IsMajority(nodes []string) bool { return 2*len(nodes) > len(t.Nodes) }
 
 // Completed returns the completed operations that match, in the order of their completions. Unlike
@@ -90,6 +92,8 @@ func (t *Timeline) Beginning(at time.Duration) (since time.Duration, isScript bo
 
 // LastProbe returns when the healed cluster last passed a probe before a time; 0 if it has passed none. Probes stop and
 // isolate nodes too, so an earlier fault does not explain a later failure.
+//
+// Deprecated: Capsize no longer calls it. It stays because it was released.
 func (t *Timeline) LastProbe(before time.Duration) (at time.Duration) {
 	for i := 0; i < len(t.history) && t.history[i].Time < before; i++ {
 		if e := &t.history[i]; e.Process == histories.Observer && e.F == histories.Probed && e.Error == "" {

@@ -34,6 +34,22 @@ func (t *Timeline) VotersAt(at time.Duration) (voters, unsure []string) {
 	return voters, unsure
 }
 
+// IsMajorityAt reports whether some nodes may have been more than half of the voters at a time. A vote that is unsure
+// counts in their favour.
+func (t *Timeline) IsMajorityAt(nodes []string, at time.Duration) bool {
+	isAmong := func(node string) bool { return slices.Contains(nodes, node) }
+	voters, unsure := t.VotersAt(at)
+	voters = append(voters, lists.Filter(unsure, isAmong)...)
+	return 2*len(lists.Filter(voters, isAmong)) > len(voters)
+}
+
+// KeepsVoters reports whether the voters are known, and the same, for all of a period.
+func (t *Timeline) KeepsVoters(from, to time.Duration) bool {
+	_, unsureBefore := t.VotersAt(from)
+	_, unsureAfter := t.VotersAt(to)
+	return len(unsureBefore)+len(unsureAfter)+len(t.MemberChangesIn(from, to)) == 0
+}
+
 // voteUnder says whether a node votes while a change of it is active. That varies during the other changes.
 var voteUnder = map[string]bool{"remove": false, "remove-running": false, "demote": false, "promote": true}
 

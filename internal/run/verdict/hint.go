@@ -79,7 +79,7 @@ func removalHint(result checkers.Result, run *judged, o Options) string {
 		return ""
 	}
 	at := slices.IndexFunc(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
-	if at < 0 || exits.Ends[at].Exit == nil || outsideCluster(run, exits.Ends[at].Node, exits.Ends[at].Time) == "" {
+	if at < 0 || exits.Ends[at].Exit == nil || !isOutsideCluster(run, exits.Ends[at].Node, exits.Ends[at].Time) {
 		return ""
 	}
 	exit := exits.Ends[at].Exit
@@ -114,6 +114,14 @@ func isNothingLost(results []checkers.Result, run *judged) bool {
 	}
 	write, found := run.timeline.DecisiveWrite(violations[0])
 	return found && write.IsKept()
+}
+
+// isOutsideCluster reports whether a node was leaving or joining the cluster at a time.
+func isOutsideCluster(r *judged, node string, at time.Duration) bool {
+	return slices.ContainsFunc(r.timeline.Faults, func(fault timeline.Fault) bool {
+		isActive := fault.Inject <= at && at <= fault.End(histories.Forever) && (fault.HasEffect || fault.Trouble == "")
+		return r.Faults[fault.Kind].Rejoins && isActive && slices.Contains(fault.Nodes, node)
+	})
 }
 
 // faultBefore returns the fault to which an entry restricts a failure. Of those that took effect before it, that is one

@@ -63,7 +63,7 @@ func TestStaleReadsAreOfferedOnlyIfNothingWasLost(t *testing.T) {
 
 func TestAnExitAfterARemovalLeadsToItsKey(t *testing.T) {
 	for name, c := range map[string]struct{ fault, output, want string }{
-		"a removal":    {"remove-running", "node 7 was removed", "on n1 after its removal\n"},
+		"a removal":    {"remove-running", "node 7 was removed", "If a node may exit when it is no member"},
 		"its key":      {"remove-running", "node 7 was removed", "members:\n  exits: 'node \\d+ was removed'"},
 		"a panic":      {"remove-running", "panic: no such peer", "{kind: crash, match: 'panic: no such peer'}"},
 		"another step": {"partition", "node 7 was removed", "{kind: crash, "},

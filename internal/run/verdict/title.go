@@ -47,8 +47,8 @@ func titleOfNodes(problem rundir.Problem) string {
 // maxTitle is the number of characters of the longest title.
 const maxTitle = 80
 
-// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1 while it was partitioned". The
-// kind, such as "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
+// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1". The kind, such as
+// "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
 // Both are empty unless a checker has made the run invalid or unknown.
 // keys may be nil.
 func TitleOf(verdict string, results []checkers.Result, run *checkers.Run, keys *follow.Record) (title, kind string) {
@@ -71,7 +71,7 @@ func titleOf(verdict string, results []checkers.Result, run *judged) (title, kin
 	if group != "" {
 		f.place = " in group " + histories.GroupName(group) + f.place
 	}
-	when := circumstance(run, f, cause)
+	when := ""
 	if result.Beyond != "" {
 		when = " after a fault beyond Raft's assumptions"
 	}

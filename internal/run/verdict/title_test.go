@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // withFault returns a history with a fault between two seconds.
@@ -37,23 +38,19 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 		history     []histories.Event
 	}{
 		{"Stale read on n1", "stale-read", stale, nil},
-		{"Stale read on n1 while it was partitioned", "stale-read", stale, withFault(isolated("n1", "n2", "n3"), 9, 11)},
-		{"Stale read on n1 after it was partitioned", "stale-read", stale, withFault(isolated("n1", "n2", "n3"), 5, 8)},
-		{"Stale read on n1", "stale-read", stale, withFault(isolated("n2", "n1", "n3"), 9, 11)},
-		{"Stale read on n1 after its restart", "stale-read", stale, withFault(kill("n1"), 5, 8)},
-		{"Stale read on n1", "stale-read", stale, withFault(kill("n2"), 9, 11)},
-		{"Stale read on n1", "stale-read", stale, withFault(kill("n1"), 11, 12)},
+		{"Stale read on n1", "stale-read", stale, withFault(isolated("n1", "n2", "n3"), 9, 11)},
+		{"Stale read on n1", "stale-read", stale, withFault(kill("n1"), 5, 8)},
 		{"Stale read of key k", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, ""), nil},
 		{"Stale read", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, strings.Repeat("n", 70)), nil},
-		{"A write was applied twice to key k after n1's restart", "applied-twice", read(checkers.Violation{Anomaly: checkers.AppliedTwice}, "n1"), withFault(kill("n1"), 5, 8)},
+		{"A write was applied twice to key k", "applied-twice", read(checkers.Violation{Anomaly: checkers.AppliedTwice}, "n1"), withFault(kill("n1"), 5, 8)},
 		{"Lost write", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"), nil},
-		{"Lost write on n1 after a power failure", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"),
+		{"Lost write", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"),
 			withFault(histories.Fault{Name: "power-failure", Nodes: []string{"n1"}}, 2, 3)},
 		{"Non-linearizable read on n1", "not-linearizable", read(checkers.Violation{Explanation: "a stale read"}, "n1"), nil},
 		{"Wrong total on n1", "wrong-total", read(checkers.Violation{Kind: "wrong total"}, "n1"), nil},
 		{"Write skew (G2-item-realtime) on n1", "g2-item", read(checkers.Violation{Kind: "G2-item-realtime"}, "n1"), nil},
 		{"Two leaders in term 4: n1 and n2", "two-leaders", &checkers.LeadersEvidence{Conflicts: []checkers.LeaderConflict{{Term: 4, Claims: []checkers.Leadership{{Node: "n1"}, {Node: "n2"}}}}}, nil},
-		{"Term went back on n2 after its restart", "invariant-I5", &checkers.InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{{Invariant: invariants.TermMonotone, Node: "n2", At: at}}}}, withFault(kill("n2"), 5, 9)},
+		{"Term went back on n2", "invariant-I5", &checkers.InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{{Invariant: invariants.TermMonotone, Node: "n2", At: at}}}}, withFault(kill("n2"), 5, 9)},
 		{"Diverged state on n2", "diverged-state", &checkers.AgreementEvidence{Differences: []checkers.Difference{{Held: map[string][]string{"a": {"n1", "n3"}, "b": {"n2"}}}}}, nil},
 		{"Unexpected exit on n2", "crash", &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Excused: "a fault"}, {Node: "n2"}}}, nil},
 		{"Data race on n3", "data-race", &checkers.LogsEvidence{Found: []checkers.LogLine{{Node: "n3", Kind: "data race"}}}, nil},
@@ -126,8 +123,8 @@ func TestATitleNamesOneNodeOnlyIfTheProofSinglesItOut(t *testing.T) {
 	second := request(1, "n2", "write", 2, 4, 5)
 	stale, fresh := request(2, "n1", "read", 1, 6, 8), request(3, "n2", "read", 2, 9, 10)
 	for want, first := range map[string][]histories.Event{
-		"Stale read on n1 after it was paused":       request(0, "n1", "write", 1, 0, 1),
-		"Stale read on n1 or n2 after n1 was paused": request(0, "n1", "write", 1, 1, 7), // so it may be the later one
+		"Stale read on n1":       request(0, "n1", "write", 1, 0, 1),
+		"Stale read on n1 or n2": request(0, "n1", "write", 1, 1, 7), // so it may be the later one
 	} {
 		if got := titleOfHistory(t, paused, first, second, stale, fresh); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -165,47 +162,30 @@ func TestConflictsWithoutACulpritNameAllTheirNodesOrNone(t *testing.T) {
 	}
 }
 
-func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
-	on := func(id int, name, node string, from, to time.Duration) []histories.Event {
-		return withFault(histories.Fault{ID: id, Name: name, Nodes: []string{node}, MayEnd: name == "disk"}, from, to)
+func TestATitleNamesAnEventOnlyIfTheComparisonSupportsIt(t *testing.T) {
+	event := func(kind string, failed, passed int) []evidence.SharedEvent {
+		return []evidence.SharedEvent{{
+			Kind: kind, Node: "n2", Did: "restarted",
+			Failed: evidence.Share{With: failed, Of: 10}, Passed: evidence.Share{With: passed, Of: 10},
+		}}
 	}
-	power, packet := on(1, "power-failure", "n1", 1, 2), on(3, "packet", "n2", 8, 30)
-	missed := on(1, "kill-at", "n1", 1, 2)
-	missed[0].Fault.Phase = histories.Inject
-	missed[1].Fault.Phase = histories.Missed
-	for name, c := range map[string]struct {
-		history []histories.Event
-		when    string
+	decisive := event("a node restarted", 10, 1)
+	for _, c := range []struct {
+		title  string
+		shared []evidence.SharedEvent
+		added  string
 	}{
-		"a late start":             {slices.Concat(power, packet), "after a power failure"},
-		"under another own fault":  {slices.Concat(power, on(3, "packet", "n1", 8, 30)), "after a power failure"},
-		"killed again while down":  {slices.Concat(power, on(2, "kill", "n1", 3, 4), packet), "after a power failure"},
-		"a torn write":             {slices.Concat(on(1, "disk", "n1", 1, 2), packet), "after its disk fault"},
-		"a kill":                   {slices.Concat(on(1, "kill", "n1", 1, 2), packet), "after its restart"},
-		"it has served since":      {slices.Concat(power, request(0, "n1", "read", 1, 3, 4), packet), ""},
-		"another node lost power":  {slices.Concat(on(1, "power-failure", "n3", 1, 2), packet), ""},
-		"the fault did not happen": {slices.Concat(missed, packet), ""},
+		{"Stale read on n2", decisive, " after it restarted"},
+		{"Stale read on n1", decisive, " after n2 restarted"},
+		{"Stale read on n2", nil, ""},
+		{"Stale read on n2", event("a node restarted", 8, 1), ""},
+		{"Stale read on n2", event("a node restarted", 10, 6), ""},
+		{"Stale read on n2", event("", 10, 1), ""}, // a title does not quote a log
+		{"No write was accepted by a quorum that needs n2", decisive, ""},
+		{strings.Repeat("long ", 14), decisive, ""},
 	} {
-		exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 10 * time.Second}}}
-		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
-		if got, _ := TitleOf("invalid", results, runWith(c.history), nil); got != strings.TrimSpace("Unexpected exit on n1 "+c.when) {
-			t.Errorf("%s: %q", name, got)
-		}
-	}
-}
-
-func TestAFailureAfterAProbeDoesNotBelongToTheLastFault(t *testing.T) {
-	power := withFault(histories.Fault{ID: 1, Name: "power-failure", Nodes: []string{"n1"}}, 5, 6)
-	served := slices.Concat(power, request(0, "n1", "read", 1, 6, 7))
-	exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 10 * time.Second}}}
-	for probed, want := range map[time.Duration]string{
-		8 * time.Second:  "Unexpected exit on n1",
-		12 * time.Second: "Unexpected exit on n1 after a power failure",
-	} {
-		probe := histories.Event{Time: probed, Process: histories.Observer, Type: histories.Info, F: histories.Probed}
-		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
-		if got, _ := TitleOf("invalid", results, runWith(append(slices.Clone(served), probe)), nil); got != want {
-			t.Errorf("with a probe at %s: %q, want %q", probed, got, want)
+		if got := WithSharedEvent(c.title, c.shared); got != c.title+c.added {
+			t.Errorf("%q, want %q", got, c.title+c.added)
 		}
 	}
 }

@@ -79,6 +79,9 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	Conclude(j)
 	tried.addCaveats(j)
 	setTitle(j, timed)
+	if j.Status == rundir.StatusInvalid {
+		j.Title = WithSharedEvent(j.Title, facts.Shared)
+	}
 	familiar.describe(j)
 	j.Warnings = warningsOf(j, timed, ruleOf(run))
 	j.Advice = unmatched(run, o)

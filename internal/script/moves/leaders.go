@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -162,6 +163,7 @@ func (s *Player) Transfer(to string, elections float64) (accepted func() Observa
 	}
 	began := s.now()
 	s.tell("a transfer of the leadership to %s is requested", to)
+	s.cluster.Record(evidence.Request(evidence.TransferRequested, to))
 	s.work.Go(func(ctx context.Context) error {
 		ctx, cancel := s.cluster.Clock.WithTimeout(ctx, s.timeOf(elections))
 		defer cancel()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // interceptLimit is how long a request may take to become ready, in elections.
@@ -57,6 +58,7 @@ func (s *Player) Propose(p *Proposals, node string) {
 		return
 	}
 	s.tell("the leader is asked to remove %s", node)
+	s.cluster.Record(evidence.Request(evidence.RemovalRequested, node))
 	p.nodes = append(p.nodes, node)
 	s.work.Go(func(ctx context.Context) error {
 		ctx, cancel := s.cluster.Clock.WithTimeout(ctx, s.timeOf(proposalTime))

@@ -273,6 +273,11 @@ func (s *Player) isActive() bool {
 // tell adds a sentence to the story of an attempt that continues.
 func (s *Player) tell(format string, args ...any) { s.tellAs(evidence.ScriptMoved, format, args...) }
 
+// Interrupts records with what, and at which stage, the next moves interrupt a procedure.
+func (s *Player) Interrupts(how string) {
+	s.tellAs(evidence.ScriptInterrupts, "the script causes %s", how)
+}
+
 func (s *Player) tellAs(key, format string, args ...any) {
 	if s.isActive() {
 		s.record(key, fmt.Sprintf(format, args...))

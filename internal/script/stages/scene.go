@@ -2,6 +2,7 @@ package stages
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -21,6 +22,7 @@ const serveLimit = 5
 type scene struct {
 	*moves.Player
 	by      interruption
+	when    string  // see [stage]
 	overlap overlap // the zero one if there is no second procedure
 
 	nodes        []string
@@ -79,6 +81,7 @@ func (sc *scene) interrupt(observed ...moves.Observation) {
 
 func (sc *scene) strike() {
 	sc.beginOverlap()
+	sc.Interrupts(strings.ReplaceAll(sc.by.what+" "+sc.when, "the node", sc.node))
 	sc.by.strike(sc)
 	sc.reunite(new(moves.Fault))
 }

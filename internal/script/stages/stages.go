@@ -125,6 +125,7 @@ func newCell(p procedure, st stage, by interruption) Cell {
 	}
 	c.Play = func(s *moves.Player) {
 		sc := newScene(s, by, p.overlaps)
+		sc.when = st.when
 		defer sc.completeProposal()
 		reach(sc)
 		sc.exposeInvolved()

@@ -1,0 +1,110 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/search/contrast"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// This file reads the events by which tests are compared.
+
+func timelineOf(run *reports.Run) *timeline.Timeline {
+	return timeline.New(run.History, run.Nodes, run.Faults, run.Keys)
+}
+
+// kindsOfPassed returns the kinds of all events of a test. They include the lines of the first start, so those that a
+// node logs at every start separate no tests.
+func kindsOfPassed(run *reports.Run, seen observation) (kinds []string) {
+	t := timelineOf(run)
+	for _, e := range timeline.EventsOf(t, t.End()) {
+		kinds = append(kinds, e.Kind)
+	}
+	for trigger := range seen.events {
+		if trigger.Log != "" {
+			kinds = append(kinds, trigger.Log)
+		}
+	}
+	return kinds
+}
+
+// eventsBefore returns the events of a failed test until its violation began, in their order.
+func eventsBefore(run *reports.Run, began time.Duration) (events []contrast.Event) {
+	for _, node := range run.Nodes {
+		events = append(events, linesBefore(run, node, began)...)
+	}
+	for _, e := range timeline.EventsOf(timelineOf(run), began) {
+		events = append(events, contrast.Event{Event: e})
+	}
+	slices.SortStableFunc(events, func(a, b contrast.Event) int { return cmp.Compare(a.At, b.At) })
+	return events
+}
+
+// linesBefore returns the last line of each template that a node has logged from the start of the clients until a time.
+// It omits the output of a crash, which is the violation itself, and what a fault causes in any system.
+func linesBefore(run *reports.Run, node string, until time.Duration) (events []contrast.Event) {
+	lines := withoutCrash(timedLines(run, node, until), run.Results, node)
+	seen := map[string]bool{"": true}
+	for _, e := range slices.Backward(lines) {
+		e.Kind = templateOf(e.Line)
+		if !seen[e.Kind] && !isOfFault(e.Line) && templateOf(mask.Text(e.Line)) == e.Kind {
+			events = append(events, e)
+		}
+		seen[e.Kind] = true
+	}
+	slices.Reverse(events)
+	return events
+}
+
+// timedLines returns the lines of a node from the start of the clients until a time, without their kinds.
+func timedLines(run *reports.Run, node string, until time.Duration) (lines []contrast.Event) {
+	clock := logtime.Clock{Began: run.Started, Arrivals: logtime.LoadArrivals(run.Logs[node])}
+	at := time.Duration(-1) // a line without a time has that of the line before
+	eachLine(run.Logs[node], func(line string, offset int64) {
+		if now, isTimed := clock.Of([]byte(line), offset); isTimed {
+			at = now
+		}
+		if 0 <= at && at <= until {
+			lines = append(lines, contrast.Event{Event: timeline.Event{Node: node, At: at}, Line: line})
+		}
+	})
+	return lines
+}
+
+// withoutCrash cuts off the lines of a node at the reason for its unexpected exit, if it has had one.
+func withoutCrash(lines []contrast.Event, results []checkers.Result, node string) []contrast.Event {
+	exits := checkers.Find[*checkers.ExitsEvidence](results...)
+	if exits == nil {
+		return lines
+	}
+	for _, end := range exits.Ends {
+		if end.Node != node || end.Excused != "" || end.Exit == nil {
+			continue
+		}
+		output := evidence.CrashOutputOf(end.Exit, end.Time)
+		at := slices.IndexFunc(lines, func(e contrast.Event) bool { return output.Has(e.Line, e.At) })
+		if at >= 0 {
+			return lines[:at]
+		}
+	}
+	return lines
+}
+
+// ofConnection matches what a node logs because a fault has cut, ended or restored a connection, and Capsize's marks.
+var ofConnection = lazy.Compile(`(?i)connect|\bdial|\bEOF\b|broken pipe|i/o timeout|deadline exceeded|no route|` +
+	`context cancell?ed|unreachable|be reached|to (contact|heartbeat)|transport (is )?(shut|clos)|\bsocket\b|` +
+	`peer became (in)?active|\bcapsize:`)
+
+// isOfFault reports whether a fault causes a line by itself, so that it says nothing about the system.
+func isOfFault(line string) bool {
+	return ofConnection.MatchString(line) || faultspec.NamesInjectedError(line)
+}

@@ -1,0 +1,216 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/peerlog"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/contrast"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/reports/excerpt"
+)
+
+// compared has the tests of a search for [contrast.Shared]. It is safe for concurrent use.
+type compared struct {
+	mu      sync.Mutex
+	passed  contrast.Tests
+	similar int                        // of the passed tests, those that were made to resemble a failed one
+	failed  map[string]*contrast.Tests // by the kind and the cause of their failure
+}
+
+// like returns the tests with a failure. The caller holds c.mu.
+func (c *compared) like(f *reports.Failure) *contrast.Tests {
+	key := f.Kind + " " + f.Cause
+	if c.failed[key] == nil {
+		c.failed[key] = new(contrast.Tests)
+	}
+	return c.failed[key]
+}
+
+// counts returns the number of tests with a failure, and of those that have passed.
+func (c *compared) counts(f *reports.Failure) (failed, passed int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.like(f).Len(), c.passed.Len()
+}
+
+// addToComparison adds a test that has failed, or that has passed to its end and without a known finding. A checklist
+// compares nothing, because its failures of one kind can be of different bugs.
+func (s *search) addToComparison(o *outcome, seen observation, isSimilar bool) {
+	c := &s.compared
+	switch violation := s.violationOf(o); {
+	case s.only != nil || o.suspect(violation):
+	case violation != nil:
+		kinds := lists.Map(eventsBefore(o.run, o.run.Cause().Began), func(e contrast.Event) string { return e.Kind })
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.like(new(tally.FailureOf(o.judgement, violation))).Add(kinds)
+	case o.decided() && !o.facts.Interrupted && !o.hasKnown():
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.passed.IsFull() || isSimilar && c.similar >= max(minSimilar, c.passed.Len()/similarPart) {
+			return
+		}
+		if isSimilar {
+			c.similar++
+		}
+		c.passed.Add(kindsOfPassed(o.run, seen))
+	}
+}
+
+// The variants of a rare failure have its situation, and mostly pass. So that they do not make that situation look
+// ordinary, they are at most one in similarPart of the passed tests, or minSimilar.
+const similarPart, minSimilar = 4, 3
+
+// maxShrunkRuns bounds the runs of shrinking that are compared. They resemble each other, so more would outweigh the
+// other tests.
+const maxShrunkRuns = 24
+
+// compareShrunk adds some of the runs that shrinking has left in directories, evenly from the first to the last.
+func (s *search) compareShrunk(dirs []string) {
+	wanted := min(len(dirs), maxShrunkRuns)
+	for i := range wanted {
+		dir := rundir.Directory(dirs[i*len(dirs)/wanted])
+		run, runErr := rundir.Load(dir)
+		judgement, judgementErr := rundir.LoadJudgement(dir)
+		if runErr == nil && judgementErr == nil { // otherwise the end of the time has cut it short
+			o := &outcome{judgement: judgement, run: publish.Report(run, judgement), facts: run.Facts}
+			s.addToComparison(o, observe(o, nil), true)
+		}
+	}
+}
+
+// compareVariants runs tests for the comparison with a failure, until it has enough or ctx ends. They are not part of
+// the result, and an error only ends them.
+func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
+	original, err := savedTest(harness.Directory(f.Run.Dir))
+	if err != nil || s.only != nil || !original.faults.HasFaults() { // then every test can fail
+		return
+	}
+	original.plan.Runs = s.Plan.Runs
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wanted := s.timing.comparedFailures
+	before, _ := s.compared.counts(f) // those of shrinking may all have one seed
+	for n := 0; n < variantsPerFailure*wanted && s.testers.await(ctx); n++ {
+		failed, passed := s.compared.counts(f)
+		lacksFailed, lacksPassed := failed < before+wanted, passed < passedPerFailure*wanted
+		if !lacksFailed && !lacksPassed {
+			break
+		}
+		isSimilar := !lacksPassed || lacksFailed && n%turns != drawnTurn || s.result.Calibration == nil
+		next, err := s.nextToCompare(original, f.Rule, n, isSimilar)
+		if err != nil {
+			break
+		}
+		s.testers.start(func() error {
+			o, err := s.run(ctx, next)
+			if err != nil {
+				cancel()
+				return nil
+			}
+			s.addToComparison(o, observe(o, nil), isSimilar)
+			discard(o.run.Dir)
+			return nil
+		})
+	}
+	_ = s.testers.group.Wait() // an error is that of the search, which its result has
+}
+
+// For each failed test that a comparison wants, it wants passedPerFailure others, and runs at most variantsPerFailure.
+const (
+	passedPerFailure   = 2
+	variantsPerFailure = 6
+)
+
+// Among each three tests for a comparison, one may be a neighbour, and one a drawn test. The others are variants.
+const neighbourTurn, drawnTurn, turns = 1, 2, 3
+
+// nextToCompare returns the nth test for the comparison with a failed one, which has played a script unless that is
+// empty. The variants of a script have all its moves in common, so only its neighbours in the table of cells show which
+// of them matter.
+func (s *search) nextToCompare(failed test, script string, n int, isSimilar bool) (test, error) {
+	if !isSimilar {
+		return s.draw()
+	}
+	if n%turns == neighbourTurn {
+		if neighbour, has := s.neighbourOf(script); has {
+			return neighbour, nil
+		}
+	}
+	keepsSeed := n/turns%similarShare == 1
+	return s.variantOf(failed, keepsSeed), nil
+}
+
+// neighbourOf returns the test of a cell that has either the stage or the interruption of a script.
+func (s *search) neighbourOf(script string) (t test, has bool) {
+	own, _ := rules.Named(script)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	neighbours := lists.Filter(s.cells, func(c *cell) bool {
+		if own.Cell == nil {
+			return false
+		}
+		sharesStage := c.Cell.Procedure == own.Cell.Procedure && c.Cell.Stage == own.Cell.Stage
+		return sharesStage != (c.Cell.Interruption == own.Cell.Interruption)
+	})
+	if len(neighbours) == 0 {
+		return t, false
+	}
+	seed := s.nextScriptSeed()
+	random := rand.New(rand.NewPCG(seed, 0))
+	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
+}
+
+// explainAll adds to the run of each failure what its tests have in common, and writes its reports again.
+func (s *search) explainAll() {
+	for i := range s.result.Failures {
+		f := &s.result.Failures[i]
+		if f.Checker == startChecker {
+			continue
+		}
+		cause := f.Run.Cause()
+		shared := contrast.Shared(eventsBefore(f.Run, cause.Began), cause.Node, s.compared.like(f), &s.compared.passed)
+		if len(shared) == 0 {
+			continue
+		}
+		if err := saveShared(harness.Directory(f.Run.Dir), shared); err != nil {
+			s.note("what the failed tests have in common was not saved: %v", err)
+		} else if err := redescribe(f, harness.Directory(f.Run.Dir)); err != nil {
+			s.note("a report was not written: %v", err)
+		}
+	}
+}
+
+// maxSharedLine is the number of characters of a line that a run keeps.
+const maxSharedLine = 200
+
+// saveShared adds events to the facts of a run, and to its title.
+func saveShared(dir harness.Directory, shared []evidence.SharedEvent) error {
+	facts, factsErr := rundir.LoadFacts(dir)
+	judgement, judgementErr := rundir.LoadJudgement(dir)
+	if err := errors.Join(factsErr, judgementErr); err != nil {
+		return err
+	}
+	members, _ := peerlog.Load(string(dir))
+	hidden := mask.Of(dir.Plan(), dir.System())
+	for i := range shared {
+		line := excerpt.Untimed(hidden.Text(excerpt.Plain(shared[i].Line)))
+		shared[i].Line = words.SafeLine(members.Name(line), maxSharedLine)
+	}
+	facts.Shared = shared
+	judgement.Title = verdict.WithSharedEvent(judgement.Title, shared)
+	return errors.Join(facts.Save(dir), rundir.SaveJudgement(dir, judgement))
+}

@@ -1,0 +1,63 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
+)
+
+// SharedEvent is an event of a failed run that has preceded the violation in nearly all tests of a search which failed
+// in that way, and that few of its valid tests have. It has a Kind, a Line or both.
+type SharedEvent struct {
+	Node string        `json:"node" mask:"-"`
+	At   time.Duration `json:"at"`
+	// Kind is that of a timeline's event, such as "a transfer began".
+	Kind string `json:"kind,omitempty" mask:"-"`
+	// Does and Did complete a sentence about Node, if the event has a Kind.
+	Does string `json:"does,omitempty" mask:"-"`
+	Did  string `json:"did,omitempty" mask:"-"`
+	// Line is what LoggedBy has logged at the event, without its timestamp.
+	Line     string `json:"line,omitempty"`
+	LoggedBy string `json:"loggedBy,omitempty" mask:"-"`
+
+	Failed Share `json:"failed"`
+	Passed Share `json:"passed"`
+}
+
+// Share is the number of tests with an event, among all that were compared.
+type Share struct {
+	With int `json:"with"`
+	Of   int `json:"of"`
+}
+
+// Fraction returns the share as a number from 0 to 1.
+func (s Share) Fraction() float64 { return float64(s.With) / float64(max(s.Of, 1)) }
+
+// IsDecisive reports whether the event separates the tests so well that a title or a cause may rest on it.
+func (e SharedEvent) IsDecisive() bool {
+	return e.Failed.Fraction() >= 0.9 && e.Passed.Fraction() <= 0.5
+}
+
+// Counts says how many tests have the event.
+func (e SharedEvent) Counts() string {
+	return fmt.Sprintf("%d of %d failed tests, %d of %d others", e.Failed.With, e.Failed.Of, e.Passed.With, e.Passed.Of)
+}
+
+// String returns the event with its counts, on one line.
+func (e SharedEvent) String() string {
+	return cmp.Or(words.SafeLine(e.Kind, 80), `a line like "`+words.SafeLine(e.Line, 80)+`"`) + ": " + e.Counts()
+}
+
+// DecisiveEvent returns the first of some events that is decisive and has a Kind, unless a line before it separates
+// the tests far better.
+func DecisiveEvent(events []SharedEvent) (event SharedEvent, found bool) {
+	const margin = 0.2
+	for _, e := range events {
+		if e.Kind != "" && e.IsDecisive() && e.Passed.Fraction() <= events[0].Passed.Fraction()+margin {
+			return e, true
+		}
+	}
+	return SharedEvent{}, false
+}

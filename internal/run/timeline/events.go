@@ -1,0 +1,164 @@
+package timeline
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// Event is something that has happened to a node. Its kind names no node and no time, so that runs can be compared.
+type Event struct {
+	Kind      string // a sentence, such as "a transfer began"
+	Node      string
+	At        time.Duration
+	Does, Did string // complete a sentence about the node
+}
+
+// wording has the words for a kind of event.
+type wording struct {
+	kind string
+	deed
+}
+
+const membersChanged = "a change of the members began"
+
+// requestEvents has the keys of an [evidence.RequestEvent].
+var requestEvents = map[string]wording{
+	evidence.TransferRequested: faultEvents["transfer"],
+	evidence.RemovalRequested:  {membersChanged, requested("remove")},
+	evidence.RestartRequested:  {"a node " + restarts.did, restarts},
+}
+
+// faultEvents has the faults that change no state by themselves, but that a node must react to.
+var faultEvents = map[string]wording{
+	"transfer":   {"a transfer began", deed{"is asked to take over as leader", "was asked to take over"}},
+	"pause":      {"a node was paused", deed{"is paused", "was paused"}},
+	"clock":      {"a clock was changed", clockChanged},
+	"host-clock": {"a clock was changed", clockChanged},
+	"maintain":   {"a maintenance began", deed{"begins its maintenance", "began its maintenance"}},
+}
+
+// RestartedFromSnapshot is Did in the event of a node that restarts, and has had a snapshot before.
+const RestartedFromSnapshot = "restarted from a snapshot"
+
+var (
+	clockChanged         = deed{"has its clock changed", "had its clock changed"}
+	restartsFromSnapshot = deed{"restarts from a snapshot", RestartedFromSnapshot}
+	cutOff               = deed{"is cut off from the majority", "was cut off"}
+	elected              = deed{"is elected", "was elected"}
+	electedAgain         = deed{"is elected again", "was elected again"}
+)
+
+// EventsOf returns the events of a timeline until a time, in their order. What has happened can be of a general and of
+// a special kind, as a restart after a power failure is, and is then listed once for each.
+func EventsOf(t *Timeline, until time.Duration) []Event {
+	events := slices.Concat(t.eventsOfFaults(), t.eventsOfElections(), RequestsOf(t))
+	for _, node := range t.Nodes {
+		events = append(events, t.eventsOfChanges(node, until)...)
+	}
+	events = lists.Filter(events, func(e Event) bool { return e.At <= until })
+	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
+	return events
+}
+
+// RequestsOf returns the events that a script or a probe has caused without a fault.
+func RequestsOf(t *Timeline) (events []Event) {
+	for i := range t.history {
+		e := &t.history[i]
+		if e.Process != histories.Observer || e.F != evidence.RequestEvent {
+			continue
+		}
+		if w, has := requestEvents[e.Key]; has {
+			events = append(events, w.event(w.kind, e.Node, e.Time))
+		}
+	}
+	return events
+}
+
+func (d deed) event(kind, node string, at time.Duration) Event {
+	return Event{Kind: kind, Node: node, At: at, Does: d.does, Did: d.did}
+}
+
+func (t *Timeline) eventsOfChanges(node string, until time.Duration) (events []Event) {
+	hasSnapshot := false
+	for _, c := range t.changesBefore(node, until) {
+		at := min(c.At, until)
+		add := func(d deed) { events = append(events, d.event("a node "+d.did, node, at)) }
+		add(c.deed)
+		switch c.Kind {
+		case Installation, OwnSnapshot:
+			hasSnapshot = true
+		case MemberChange:
+			events = append(events, c.deed.event(membersChanged, node, at))
+		case Restart:
+			if c.deed != restarts {
+				add(restarts)
+			}
+			if hasSnapshot && c.Fault.Kind != "amnesia" {
+				add(restartsFromSnapshot)
+			}
+		}
+	}
+	return events
+}
+
+// BeginningOf returns when a fault took effect. For a transfer that is its request, because it may never end.
+func BeginningOf(f *Fault) (at time.Duration, hasBegun bool) {
+	if f.Kind == "transfer" {
+		return f.Inject, f.HasEffect || f.Course.Began()
+	}
+	return f.TookEffect, f.HasEffect
+}
+
+func (t *Timeline) eventsOfFaults() (events []Event) {
+	for i := range t.Faults {
+		f := &t.Faults[i]
+		at, hasBegun := BeginningOf(f)
+		if e, has := faultEvents[f.Kind]; has && hasBegun {
+			for _, node := range f.Nodes {
+				events = append(events, e.event(e.kind, node, at))
+			}
+		}
+		if !f.HasEffect || len(f.Cut) == 0 {
+			continue
+		}
+		for _, node := range t.Nodes {
+			if leads(t.StatusAt(node, at)) && t.IsIsolated(node, at, at) && !t.IsIsolated(node, at-1, at-1) {
+				events = append(events, cutOff.event("a leader was cut off", node, at))
+			}
+		}
+	}
+	return events
+}
+
+// eventsOfElections omits the first election, which every run has.
+func (t *Timeline) eventsOfElections() (events []Event) {
+	hasLed := make(map[string]bool)
+	for i, e := range t.Elections {
+		if i > 0 {
+			events = append(events, elected.event("a new leader was elected", e.Node, e.At))
+		}
+		if hasLed[e.Node] {
+			events = append(events, electedAgain.event("a former leader was elected again", e.Node, e.At))
+		}
+		hasLed[e.Node] = true
+	}
+	return events
+}
+
+// LastInterruption returns the last move until a time with which the script of a run has interrupted a procedure.
+func LastInterruption(t *Timeline, until time.Duration) (last evidence.Move, found bool) {
+	for _, attempt := range evidence.Attempts(t.history) {
+		for _, move := range attempt.With(evidence.ScriptInterrupts) {
+			if move.At <= until {
+				last = move
+				found = true
+			}
+		}
+	}
+	return last, found
+}

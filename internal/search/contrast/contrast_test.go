@@ -1,0 +1,84 @@
+package contrast
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
+)
+
+// tests returns a number of tests, of which the first ones have each kind.
+func tests(count int, with map[string]int) *Tests {
+	t := new(Tests)
+	for i := range count {
+		t.Add(lists.Filter(slices.Collect(maps.Keys(with)), func(kind string) bool { return i < with[kind] }))
+	}
+	return t
+}
+
+func event(kind, node string, second time.Duration) Event {
+	return Event{Event: timeline.Event{Kind: kind, Node: node, At: second * time.Second}}
+}
+
+func line(text, node string, second time.Duration) Event {
+	e := event(text, node, second)
+	e.Line = text
+	return e
+}
+
+func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		failedWith, failed, passedWith, passed int
+		isShown                                bool
+	}{
+		"it separates":               {42, 42, 6, 106, true},
+		"just enough tests":          {4, 4, 0, 8, true},
+		"too few have failed":        {3, 3, 0, 100, false},
+		"too few have passed":        {40, 40, 0, 7, false},
+		"many failures lack it":      {30, 42, 0, 106, false},
+		"most others have it too":    {42, 42, 80, 106, false},
+		"chance explains the counts": {4, 4, 4, 10, false},
+	} {
+		failed, passed := tests(c.failed, map[string]int{"x": c.failedWith}), tests(c.passed, map[string]int{"x": c.passedWith})
+		if got := Shared([]Event{event("x", "n1", 1)}, "", failed, passed); (len(got) > 0) != c.isShown {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestTheLinesOfOneEventAreShownWithItAndOnTheNodeThatWentWrong(t *testing.T) {
+	events := []Event{
+		event("a transfer began", "n2", 1), line("transferring", "n1", 1), line("timeout now", "n2", 1),
+		event("a transfer began", "n3", 5), line("compacted", "n3", 7),
+	}
+	failed := tests(42, map[string]int{"a transfer began": 42, "transferring": 42, "timeout now": 40, "compacted": 42})
+	passed := tests(106, map[string]int{"a transfer began": 6, "transferring": 6, "timeout now": 5, "compacted": 30})
+	got := Shared(events, "n2", failed, passed)
+	want := `[a transfer began: 42 of 42 failed tests, 6 of 106 others a line like "compacted": 42 of 42 failed tests, 30 of 106 others]`
+	if fmt.Sprint(got) != want || got[0].Node != "n2" || got[0].Line != "transferring" || got[0].LoggedBy != "n1" {
+		t.Errorf("%#v", got)
+	}
+}
+
+func TestAtMostThreeEventsAreShownAndOneIsOfTheTimeline(t *testing.T) {
+	events := []Event{line("a", "n1", 1), line("b", "n1", 2), line("c", "n1", 3), line("d", "n1", 4), event("e", "n1", 5)}
+	failed := tests(20, map[string]int{"a": 20, "b": 20, "c": 20, "d": 20, "e": 20})
+	passed := tests(100, map[string]int{"a": 2, "b": 1, "c": 3, "d": 4, "e": 20})
+	got := lists.Join(Shared(events, "", failed, passed), "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
+	if got != "bae" {
+		t.Errorf("the events are %q", got)
+	}
+}
+
+func TestTheChanceIsThatOfFishersExactTest(t *testing.T) {
+	c := candidate{failed: evidence.Share{With: 3, Of: 4}, passed: evidence.Share{With: 1, Of: 4}}
+	if got := c.chance(); math.Abs(got-17.0/70) > 1e-9 {
+		t.Errorf("%f, want 17/70", got)
+	}
+}
