@@ -174,10 +174,12 @@ const labGrace = 10 * time.Second
 // test runs the checklist. The flags of the user override those before them.
 func (l *labPackage) test(cmd *cobra.Command, flags []string) (harness.Status, error) {
 	args := []string{"test", labTag, "-vet=off", "-timeout=1h", "-v", "-run=^TestCapsizeRules$"}
+	var count labCount
 	_, err := child.Run(cmd.Context(), child.Command{
 		Path: "go", Args: append(args, flags...), Dir: l.dir, Env: l.environment(), Stop: os.Interrupt, Grace: labGrace,
-		Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(),
+		Stdout: io.MultiWriter(cmd.OutOrStdout(), &count), Stderr: cmd.ErrOrStderr(),
 	}, 0)
+	fmt.Fprint(cmd.OutOrStdout(), count.summary())
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	switch {
 	case cmd.Context().Err() != nil:

@@ -13,11 +13,15 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 const statusAdvice = "a method Status of the server with its role and term (see simulation.Reporter)"
@@ -27,6 +31,7 @@ type ruleResults struct {
 	checklist.Count
 	warnings      []string
 	foundExpected bool
+	shown         map[string]string // by the kind of a failure: the rule that has printed one
 }
 
 // testRules runs the script of each rule in a subtest.
@@ -35,7 +40,7 @@ func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	if !checkSetup(t, *plan, start) {
 		return
 	}
-	plan.checklist = new(ruleResults)
+	plan.checklist = &ruleResults{shown: make(map[string]string)}
 	for _, rule := range rules.All {
 		if plan.checklist.foundExpected {
 			return
@@ -53,12 +58,15 @@ func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	isSearch := os.Getenv(simulatorVariable) == "" && os.Getenv(seedVariable) == ""
 	results := plan.checklist
 	switch {
-	case !isSearch || t.Failed() || results.foundExpected:
+	case !isSearch || results.foundExpected:
+	case t.Failed():
+		t.Log(results.Count)
 	case plan.Expect != "":
 		t.Errorf("%s found no violation of a rule, but was expected to", plan.Expect)
 	case results.Count == (checklist.Count{}): // -run has selected none
 	case !results.IsEnough():
-		t.Errorf("too few rules were reached: %s; -v says why, and Plan.Election may help", results.Count)
+		t.Errorf("too few rules were reached: %s; -v says why, and Plan.Election may help; see %s", results.Count,
+			reports.Troubleshooting)
 	default:
 		t.Log(results.Count)
 	}
@@ -113,13 +121,10 @@ func (s *searching) finishRule(failure message) {
 		s.t.Logf("violated:\n%s", failure.Failure)
 		return
 	case failure.Failure != "":
-		rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
-		if failure.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Kind}) {
-			s.t.Log("the run has failed, but not by what this rule forbids")
-		}
-		s.t.Fatal(s.explain(failure))
+		s.failRule(failure)
 	}
 	if obstacle := s.tally.Obstacle(); obstacle != "" && s.plan.Expect == "" {
+		list.Add(checklist.Line{Result: checklist.NotReached})
 		s.t.Fatal(obstacle)
 	}
 	line, reach := s.ruleLine()
@@ -134,6 +139,34 @@ func (s *searching) finishRule(failure message) {
 	default:
 		s.t.Skip(strings.ReplaceAll(string(line.Result), "-", " ") + ": " + line.Why)
 	}
+}
+
+// failRule ends the subtest of a rule whose run has failed. One bug fails many rules, so only the first failure of a
+// kind is printed in full.
+func (s *searching) failRule(failure message) {
+	s.t.Helper()
+	list := s.plan.checklist
+	rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
+	result := checklist.Violated
+	if failure.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Kind}) {
+		result = checklist.NotReached
+		s.t.Log("the run has failed, but not by what this rule forbids")
+	}
+	list.Add(checklist.Line{Result: result})
+	if first, isShown := list.shown[failure.signature()]; isShown {
+		s.t.Fatalf("it fails in the same way as %s\nrepeat: %s", first, repeatLine(s.t, s.plan, failure.Seed))
+	}
+	list.shown[failure.signature()] = rule.Name
+	s.t.Fatal(s.explain(failure))
+}
+
+// signature is the same for the failures that one bug probably causes. Crashes and hangs differ by their first words.
+func (m message) signature() string {
+	if m.Kind != "" && !known.IsCrash(m.Kind) {
+		return m.Kind
+	}
+	lines := strings.SplitN(m.Failure, "\n", 3)
+	return fmt.Sprint(loglines.Words(m.Why), lists.Map(lines[:min(len(lines), 2)], loglines.Words))
 }
 
 // ruleLine returns the result of a rule without a violation. One seed is enough for it to hold.

@@ -56,7 +56,8 @@ func (s *searching) explain(m message) string {
 		return m.Failure
 	}
 	if s.shrinkBudget > 0 { // the log of a test is lost if something ends its process
-		fmt.Fprintf(os.Stderr, "%s: seed %d has failed, and is now made smaller:\n%s\n", s.t.Name(), m.Seed, m.Failure)
+		fmt.Fprintf(os.Stderr, "%s: seed %d has failed, and is now made smaller; to repeat it: %s\n", s.t.Name(), m.Seed,
+			repeatLine(s.t, s.plan, m.Seed))
 	}
 	ctx, cancel := s.until(0)
 	defer cancel()
