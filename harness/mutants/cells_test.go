@@ -2,10 +2,12 @@ package mutants
 
 import (
 	"os/exec"
+	"path/filepath"
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
 // mutantOfCell has, for cells that a short search plays first, a mutant that the script of the cell must find.
@@ -28,18 +30,41 @@ var mutantOfCell = map[string]string{
 	"forward.committed.new-leader":            "forwarded-replies-out-of-step",
 }
 
-func TestTheLikelyCellsFindTheirMutantsAndDoNotAccuseTheCorrectNode(t *testing.T) {
+// buildFieldMutants builds the correct node, and the mutants that were written from public bug reports.
+func buildFieldMutants(t *testing.T) *builds {
+	root, err := harness.SourceRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	corpus, err := Load(filepath.Join(root, "ci", "mutants", "field"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	built, err := buildAll(t.Context(), append(corpus, Mutant{Name: correct}), root, t.TempDir(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return built
+}
+
+func TestEachLikelyCellIsValidForTheCorrectNodeAndFindsItsMutant(t *testing.T) {
 	testenv.Nightly(t)
-	_, built := buildFieldMutants(t)
-	for cell, mutant := range mutantOfCell {
-		for selected, isFaulty := range map[string]bool{mutant: true, "": false} {
-			command := exec.CommandContext(t.Context(), built.checker(mutant), "simulate", "--rule="+cell, "--seed=1",
-				"--seeds=3", "--runs="+t.TempDir())
-			command.Env = []string{environment(selected)}
-			out, err := command.CombinedOutput()
-			if isInvalid := command.ProcessState.ExitCode() == int(harness.StatusInvalid); isInvalid != isFaulty {
-				t.Errorf("%s with the mutant %q: %v\n%s", cell, selected, err, out)
-			}
+	built := buildFieldMutants(t)
+	play := func(cell, mutant string, want harness.Status) {
+		command := exec.CommandContext(t.Context(), built.checker(mutant), "simulate", "--rule="+cell, "--seed=1",
+			"--seeds=3", "--runs="+t.TempDir())
+		command.Env = []string{environment(mutant)}
+		out, err := command.CombinedOutput()
+		if command.ProcessState.ExitCode() != int(want) {
+			t.Errorf("%s with the mutant %q: %v, want %s\n%s", cell, mutant, err, want, out)
 		}
+	}
+	for _, rule := range rules.Cells() {
+		if rule.Cell.IsLikely {
+			play(rule.Name, correct, harness.StatusValid)
+		}
+	}
+	for cell, mutant := range mutantOfCell {
+		play(cell, mutant, harness.StatusInvalid)
 	}
 }

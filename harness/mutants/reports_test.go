@@ -1,251 +1,148 @@
 package mutants
 
 import (
+	"bytes"
 	"cmp"
-	"maps"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports/causes"
+	"github.com/capsize-raft/capsize/reports"
 )
 
-// rightReport is what the report of a bug must name.
-type rightReport struct {
-	// nodes returns those that may have gone wrong. Their names differ from run to run, so they follow from their parts.
-	nodes func(*rundir.Run, *rundir.Judgement) []string
-	event string // a pattern for the title, the cause or the story
+// faultyNode is the only node that runs a mutant, so the others are innocent whatever a report concludes.
+const faultyNode = "n2"
+
+// eventOfMutant has a pattern for the event that each mutant in testdata/reports needs. It follows from the patch.
+var eventOfMutant = map[string]string{
+	"write-after-install-skipped":      installation,
+	"write-after-own-snapshot-skipped": restart,
+	"write-during-snapshot-dropped":    `took a snapshot`,
+	"install-never-ends":               installation,
+	"failed-snapshot-crashes-sender":   `error with a snapshot|snapshot.*failed`,
+	"takeover-crashes":                 transfer,
+	"handover-blocks-reads":            transfer,
+	"second-leadership-drops-writes":   `elected again`,
+	"removal-crashes-follower":         memberChange,
+	"write-after-removal-skipped":      memberChange,
+	"former-leader-reads-locally":      `cut off`,
+	"started-node-reads-locally":       restart,
 }
 
-// The events.
+// The events of several mutants.
 const (
-	installation = `install\w* a snapshot`
-	anySnapshot  = `(took|takes|sent|sends|install\w*) a snapshot`
-	restart      = `restart|A crash ends`
-	powerFailure = `power`
-	tornWrite    = `torn`
-	memberChange = `(is|was) (added|removed|promoted|demoted|replaced)|(add|remove|promote|demote|replace|churn) fault`
-	cut          = `cut off|partition|cannot reach|reach only`
-	election     = `elected|both n\d and n\d`
-	clockChange  = `clock`
-	stall        = `did not serve|No operation succeeds`
-	denial       = `definite failure`
-	earlierTerm  = `earlier term`
-	removal      = `remove[sd] (it|the write)`
-	ownTail      = `uncommitted`
-	noMajority   = `(no|without a) majority`
-	replacement  = `replaced`
+	installation = `installed a snapshot|received the snapshot`
+	restart      = `restarted`
+	transfer     = `a transfer began|asked to take over`
+	memberChange = `was (removed|replaced|asked to leave)|change of the members`
 )
 
-// rightReports was written from the patches, before any of their reports was read; only the node of
-// commit-not-capped was corrected later. The mutants of the server in Rust are not in this repository, so they count only if CAPSIZE_MUTANT_RUNS has their runs.
-var rightReports = map[string]rightReport{
-	"campaign-during-snapshot-crashes":    {exited, installation},
-	"delivered-snapshot-not-repeated":     {stalled, restart + "|" + installation},
-	"dropped-change-reported-as-done":     {anyNode, memberChange},
-	"duplicate-snapshot-stops-follower":   {exited, installation},
-	"forwarded-replies-out-of-step":       {proving, cut},
-	"future-watch-crashes-restored-node":  {exited, installation + "|" + restart},
-	"joining-node-removes-itself":         {changedMember, memberChange},
-	"large-entry-never-sent":              {anyNode, stall},
-	"lease-outlasts-transfer":             {reader, election},
-	"log-behind-snapshot-blocks-start":    {exited, restart},
-	"lost-read-answer-crashes":            {exited, cut},
-	"pre-candidate-forgets-vote":          {anyNode, election},
-	"read-during-snapshot-is-stale":       {reader, installation},
-	"removed-address-stays-closed":        {changedMember, memberChange},
-	"repeated-compaction-crashes":         {exited, anySnapshot},
-	"replaced-entry-reported-as-failure":  {denier, denial},
-	"replaced-snapshot-stops-leader":      {exited, anySnapshot},
-	"snapshot-has-previous-configuration": {anyNode, installation + "|" + restart},
-	"snapshot-keeps-stale-term":           {stalled, installation},
-	"watch-misses-event-at-boundary":      {proving, anySnapshot},
+// accusedNode matches a title that names a single node as the place or the cause of its failure.
+var accusedNode = regexp.MustCompile(`(?:on|caused by) (n\d)(?:$| after| took)`)
 
-	"read-no-quorum":     {reader, cut},
-	"read-check-quorum":  {reader, cut},
-	"read-before-noop":   {reader, election},
-	"wall-clock-lease":   {reader, clockChange},
-	"vote-not-persisted": {anyNode, restart},
-	"term-not-persisted": {restarted, restart},
-	"vote-by-length":     {reader, election},
-	"stale-vote-reply":   {reader, election},
-	"figure-8":           {proving, earlierTerm},
-	"always-truncate":    {reader, removal},
-	"commit-not-capped":  {writer, ownTail},
-	"stale-append-reply": {writer, noMajority},
-	"next-index-stuck":   {stalled, stall},
-	"answer-by-index":    {writer, replacement},
-	"ack-before-fsync":   {restarted, powerFailure},
-	"snapshot-no-fsync":  {restarted, powerFailure},
-	"stale-snapshot":     {reader, installation},
-	"torn-tail-panic":    {exited, tornWrite + "|" + powerFailure},
-}
-
-func anyNode(run *rundir.Run, _ *rundir.Judgement) []string { return run.Facts.Nodes }
-
-func exited(_ *rundir.Run, j *rundir.Judgement) []string { return nodesOfFinding(j) }
-
-func stalled(_ *rundir.Run, j *rundir.Judgement) []string { return nodesOfFinding(j) }
-
-// nodesOfFinding returns the nodes of the finding that decides a run.
-func nodesOfFinding(j *rundir.Judgement) []string {
-	for _, f := range evidence.Deciding(j.Verdict, j.Results).Findings() {
-		if f.Excuse == nil {
-			return f.Nodes
-		}
-	}
-	return nil
-}
-
-// inProof returns the nodes of those operations of the first proof that match. A bug that a trace reveals first has the
-// nodes of that finding.
-func inProof(j *rundir.Judgement, matches func(checkers.Violation, histories.Operation) bool) []string {
-	all := evidence.Violations(j.Results)
-	if len(all) == 0 {
-		return nodesOfFinding(j)
-	}
-	return evidence.NodesOf(lists.Filter(all[0].Core, func(op histories.Operation) bool {
-		return op.Node != "" && matches(all[0], op)
-	}))
-}
-
-func proving(_ *rundir.Run, j *rundir.Judgement) []string {
-	return inProof(j, func(checkers.Violation, histories.Operation) bool { return true })
-}
-
-func reader(_ *rundir.Run, j *rundir.Judgement) []string {
-	return inProof(j, func(v checkers.Violation, op histories.Operation) bool { return op.Return == v.At })
-}
-
-func writer(_ *rundir.Run, j *rundir.Judgement) []string {
-	return inProof(j, func(_ checkers.Violation, op histories.Operation) bool { return histories.IsUpdate(op.F, op.Input) })
-}
-
-func denier(run *rundir.Run, j *rundir.Judgement) (nodes []string) {
-	for _, v := range evidence.Violations(j.Results) {
-		write, _ := causes.HiddenWrite(v, run.History.Events)
-		return []string{write.Node}
-	}
-	return nil
-}
-
-func targetsOf(run *rundir.Run, matches func(histories.FaultEffect) bool) (nodes []string) {
-	for _, e := range run.History.Events {
-		if e.Fault != nil && matches(schedule.FaultEffects()[e.Fault.Name]) {
-			nodes = lists.Union(nodes, e.Fault.Nodes)
-		}
-	}
-	return nodes
-}
-
-func restarted(run *rundir.Run, _ *rundir.Judgement) []string {
-	return targetsOf(run, func(e histories.FaultEffect) bool { return e.Process == histories.ProcessEnded })
-}
-
-func changedMember(run *rundir.Run, _ *rundir.Judgement) []string {
-	return targetsOf(run, func(e histories.FaultEffect) bool { return e.Rejoins })
-}
-
-var (
-	nodeName    = regexp.MustCompile(`\bn\d\b`)
-	accusedNode = regexp.MustCompile(`(?:on|because of) (n\d)\b`)
-	// explanation matches the lines of a summary with the cause, without its advice, and with the story.
-	explanation = regexp.MustCompile(`(?m)^Likely cause: .*?(Look at|$)|^\d+\. At .*`)
-)
-
-// score reads a report as it was saved, so the runs of any release can be scored.
-func (want rightReport) score(t *testing.T, dir rundir.Directory) (title string, isRight, blamesInnocent bool) {
-	run, runErr := rundir.Load(dir)
-	j, judgementErr := rundir.LoadJudgement(dir)
-	summary, summaryErr := os.ReadFile(dir.Summary())
-	if err := cmp.Or(runErr, judgementErr, summaryErr); err != nil {
-		t.Fatal(err)
-	}
-	guilty := want.nodes(run, j)
-	isGuilty := func(node string) bool { return slices.Contains(guilty, node) }
-	accused := accusedNode.FindStringSubmatch(j.Title)
-	blamesInnocent = accused != nil && !isGuilty(accused[1])
-	text := j.Title + strings.Join(explanation.FindAllString(string(summary), -1), "\n")
-	namesNode := slices.ContainsFunc(nodeName.FindAllString(j.Title, -1), isGuilty)
-	return j.Title, namesNode && !blamesInnocent && regexp.MustCompile(want.event).MatchString(text), blamesInnocent
-}
-
-// CAPSIZE_MUTANT_RUNS may name a directory that has a failed run for each of some mutants, under its name. Otherwise the
-// test simulates those of the reference node.
+// A report is right if its title, its cause or its shared events name the faulty node and the event, and if it blames
+// no other node. The story does not count, because it has most events of a short test. CAPSIZE_MUTANT_RUNS may name a
+// directory that keeps the runs.
 func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 	testenv.Nightly(t)
-	runs := make(map[string]string)
-	leastPercent := 75
-	if saved := os.Getenv("CAPSIZE_MUTANT_RUNS"); saved == "" {
-		runs = simulateFieldMutants(t)
-		leastPercent = 40 // a trace often reveals the bug first, and the title then names its invariant instead of an event
-	} else {
-		for name := range rightReports {
-			runs[name] = filepath.Join(saved, name)
-		}
-	}
+	dir := cmp.Or(os.Getenv("CAPSIZE_MUTANT_RUNS"), t.TempDir())
+	plan := harness.DefaultPlan()
+	plan.SystemFile = writeBlackBox(t, filepath.Join("testdata", "reports"), dir)
+	plan.Cluster = "virtual"
+	plan.Seed = 1
 	all, right := 0, 0
-	for _, name := range slices.Sorted(maps.Keys(runs)) {
-		if _, err := os.Stat(runs[name]); err != nil {
-			continue
-		}
-		title, isRight, blamesInnocent := rightReports[name].score(t, rundir.Directory(runs[name]))
-		t.Logf("%s: right: %t: %s", name, isRight, title)
-		if blamesInnocent {
-			t.Errorf("%s: the title blames an innocent node: %s", name, title)
-		}
-		all++
-		if isRight {
-			right++
-		}
+	for _, name := range sortedKeys(eventOfMutant) {
+		t.Run(name, func(t *testing.T) {
+			all++
+			plan.Runs = filepath.Join(dir, "runs", name)
+			plan.Settings = []string{"mutant=" + name}
+			search, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: 2 * time.Minute, Shrink: 30 * time.Second})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(search.Failures) == 0 {
+				t.Skip("not found, which counts as a wrong report: " + search.Headline)
+			}
+			if isRight(t, search.Failures[0].Run, eventOfMutant[name]) {
+				right++
+			}
+		})
 	}
 	t.Logf("%d of %d reports are right", right, all)
-	if all == 0 || 100*right < leastPercent*all {
-		t.Errorf("want at least %d %%", leastPercent)
+	if all == 0 || 4*right < 3*all {
+		t.Error("want at least three quarters")
 	}
 }
 
-// buildFieldMutants builds the mutants that were written from public bug reports.
-func buildFieldMutants(t *testing.T) ([]Mutant, *builds) {
-	root, err := harness.SourceRoot()
-	if err != nil {
-		t.Fatal(err)
+func isRight(t *testing.T, report *reports.Run, event string) bool {
+	cause := report.Cause()
+	text := report.Title + "\n" + cause.Text
+	for _, e := range report.Shared {
+		text += fmt.Sprintf("\n%s: %s %s", e.Node, e, e.Line)
 	}
-	corpus, err := Load(filepath.Join(root, "ci", "mutants", "field"), nil)
-	if err != nil {
-		t.Fatal(err)
+	accused := accusedNode.FindStringSubmatch(report.Title)
+	if accused != nil && accused[1] != faultyNode || cmp.Or(cause.Node, faultyNode) != faultyNode {
+		t.Errorf("an innocent node is blamed:\n%s", text)
+		return false
 	}
-	built, err := buildAll(t.Context(), corpus, root, t.TempDir(), false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return corpus, built
+	// A list of nodes, such as a quorum, singles out none.
+	namesNode := strings.Contains(listOfNodes.ReplaceAllString(text, ""), faultyNode)
+	namesEvent := regexp.MustCompile(event).MatchString(text)
+	t.Logf("node: %t, event: %t\n%s", namesNode, namesEvent, text)
+	return namesNode && namesEvent
 }
 
-// simulateFieldMutants returns the first failed run of each mutant that a simulation finds.
-func simulateFieldMutants(t *testing.T) map[string]string {
-	corpus, built := buildFieldMutants(t)
-	runs := make(map[string]string)
+var listOfNodes = regexp.MustCompile(`\(n\d[^)]*\)|n\d((,| and| or| \|)? n\d)+`)
+
+// correct is the name of a mutant without a change, by which a program with several mutants runs the correct node.
+const correct = "correct"
+
+// writeBlackBox writes a module with the node and all mutants of a directory, and returns its system file. The setting
+// mutant selects that of [faultyNode].
+func writeBlackBox(t *testing.T, mutants, dir string) (systemFile string) {
+	root, rootErr := harness.SourceRoot()
+	corpus, corpusErr := Load(mutants, nil)
+	if err := errors.Join(rootErr, corpusErr); err != nil {
+		t.Fatal(err)
+	}
+	patches := map[string]map[string][]byte{correct: nil}
 	for _, m := range corpus {
-		if m.realOnly() {
-			continue
-		}
-		dir := t.TempDir()
-		saveFailures(t, built, &m, 1, dir)
-		if found, _ := filepath.Glob(filepath.Join(dir, "0", "[0-9]*")); len(found) > 0 { // the pattern is valid
-			runs[m.Name] = found[0]
+		var err error
+		if patches[m.Name], err = m.patched(t.Context(), root); err != nil {
+			t.Fatal(err)
 		}
 	}
-	return runs
+	trees := distribute(root, patches, sortedKeys(patches), &builds{rejected: make(map[string]error)})
+	if len(trees) != 1 || len(trees[0].mutants) != len(patches) {
+		t.Fatal("the mutants do not fit into one program")
+	}
+	dir = filepath.Join(dir, "source")
+	problems := []error{os.RemoveAll(dir)}
+	for _, part := range append([]string{"internal/base"}, nodeSource...) {
+		problems = append(problems, os.CopyFS(filepath.Join(dir, part), os.DirFS(filepath.Join(root, part))))
+	}
+	texts := trees[0].files
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		problems = append(problems, err)
+		texts[name] = text
+	}
+	texts["raftnode.yaml"] = fmt.Appendf(bytes.Replace(blackBox, []byte("vary:\n"), []byte("vary:\n  mutant: [correct]\n"), 1),
+		"package: ./cmd/raftnode\nenv: {%s: '{{if eq .Node %q}}{{.Setting \"mutant\"}}{{else}}correct{{end}}'}\n",
+		selector, faultyNode)
+	for name, text := range texts {
+		problems = append(problems, os.WriteFile(filepath.Join(dir, name), text, 0o644))
+	}
+	if err := errors.Join(problems...); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "raftnode.yaml")
 }
