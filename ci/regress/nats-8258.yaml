@@ -2,7 +2,7 @@ about: >-
   A server that was removed from a stream answers its leader before it has learned of that. The leader takes it for a
   new peer, and adds it to the Raft group again, whose quorum then counts a server without a replica.
 link: https://github.com/nats-io/nats-server/pull/8258
-found: "in the first run"
+found: "in each of two runs"
 by: [membership]
 signs:
   - {files: history.jsonl, has: 'after the last change, but'}

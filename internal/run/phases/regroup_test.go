@@ -197,12 +197,15 @@ func TestASystemThatChoosesTheNodesGetsItsNumberOfVotersBack(t *testing.T) {
 func TestARemovedReplicaMustNotReturnWithoutARequest(t *testing.T) {
 	for bug, want := range map[string]string{
 		"returns": "invalid in group g: the members have changed without a request",
-		"replays": "valid", "unanswered": "nothing",
+		"replays": "valid", "unanswered": "nothing", "a node has left": "nothing",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			run, s := newShardedRun(bug, "n1 n2 n3")
 			performStep(t, run, "shrink-group", schedule.Params{"replicas": "1"}, func() {
 				s.voters = []string{"n1", "n2", "n3"}
+				if bug == "a node has left" {
+					run.requested.begin([]clusters.MemberChange{{Op: clusters.RemoveMember, Node: "n4"}})()
+				}
 				if bug == "replays" {
 					time.AfterFunc(3*time.Second, func() { s.locked(func() { s.voters = []string{"n1", "n3"} }) })
 				}

@@ -223,7 +223,8 @@ func (s *replicaSet) countLists(ctx context.Context, voters []string) (count lis
 func (s *replicaSet) demandKept(ctx context.Context) {
 	const writes = 3
 	r := s.run
-	if !s.isSettled || s.isUnsure || r.Traits.IsSelfManaged() {
+	mayMove := r.Traits.IsSelfManaged() || r.requested.hasBegun() // the replicas of a removed node go to others
+	if !s.isSettled || s.isUnsure || mayMove {
 		return
 	}
 	demand := histories.Event{Key: histories.ReplicasKept, Group: s.group, Since: s.settledAt}

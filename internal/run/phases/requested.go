@@ -123,6 +123,13 @@ func (r *requestedMembers) summary() (changed []string, hadLearner bool) {
 	return slices.Sorted(maps.Keys(r.last)), r.hadLearner
 }
 
+// hasBegun reports whether any change was requested, whatever became of it.
+func (r *requestedMembers) hasBegun() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.open != nil
+}
+
 func (r *requestedMembers) is(node string, state faultspec.State) bool {
 	return slices.Equal(r.states(node), []faultspec.State{state})
 }
