@@ -1,0 +1,210 @@
+// Package jsondiff compares two JSON documents by their structure.
+//
+// The order of the members of an object never matters, and neither does the form of a number. Null equals an empty
+// array and an empty object, because most encodings of snapshots do not tell them apart.
+package jsondiff
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Parse decodes a document. Several JSON values become an array, and so do the lines of any other text.
+func Parse(data []byte) (document any, isJSON bool) {
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	var values []any
+	for {
+		var value any
+		err := decoder.Decode(&value)
+		switch {
+		case err == nil:
+			values = append(values, value)
+		case !errors.Is(err, io.EOF):
+			return linesOf(data), false
+		case len(values) == 1:
+			return values[0], true
+		default:
+			return values, true
+		}
+	}
+}
+
+func linesOf(data []byte) any {
+	var lines []any
+	for line := range strings.Lines(string(data)) {
+		lines = append(lines, strings.TrimRight(line, "\r\n"))
+	}
+	if len(lines) == 1 {
+		return lines[0]
+	}
+	return lines
+}
+
+// Missing stands for a document or a member that does not exist.
+type Missing struct{}
+
+// Compare returns all differences between two results of [Parse], in the order of their fields.
+func Compare(a, b any) []Difference { return compare(nil, Path{}, a, b) }
+
+func compare(found []Difference, path Path, a, b any) []Difference {
+	objectA, isObjectA := a.(map[string]any)
+	objectB, isObjectB := b.(map[string]any)
+	arrayA, isArrayA := a.([]any)
+	arrayB, isArrayB := b.([]any)
+	switch {
+	case (isObjectA || a == nil) && (isObjectB || b == nil):
+		names := slices.AppendSeq(slices.Collect(maps.Keys(objectA)), maps.Keys(objectB))
+		slices.Sort(names)
+		for _, name := range slices.Compact(names) {
+			found = compare(found, path.member(name), memberOf(objectA, name), memberOf(objectB, name))
+		}
+		return found
+	case (isArrayA || a == nil) && (isArrayB || b == nil):
+		return compareArrays(found, path, arrayA, arrayB)
+	case isSameScalar(a, b):
+		return found
+	case a == Missing{} || b == Missing{}:
+		return append(found, Difference{path, Presence, textOf(a), textOf(b)})
+	}
+	return append(found, Difference{path, Value, textOf(a), textOf(b)})
+}
+
+func memberOf(object map[string]any, name string) any {
+	if value, has := object[name]; has {
+		return value
+	}
+	return Missing{}
+}
+
+// isSameScalar needs values of which at most one is an object, and at most one an array.
+func isSameScalar(a, b any) bool {
+	numberA, isNumberA := a.(json.Number)
+	numberB, isNumberB := b.(json.Number)
+	if a == b || !isNumberA || !isNumberB || !strings.ContainsAny(string(numberA+numberB), ".eE") {
+		return a == b
+	}
+	floatA, errA := numberA.Float64()
+	floatB, errB := numberB.Float64()
+	return errA == nil && errB == nil && floatA == floatB
+}
+
+func compareArrays(found []Difference, path Path, a, b []any) []Difference {
+	if len(a) != len(b) {
+		return append(found, Difference{path, Length, strconv.Itoa(len(a)), strconv.Itoa(len(b))})
+	}
+	inPlace := compareElements(nil, path, a, b)
+	if len(inPlace) == 0 {
+		return found
+	}
+	reordered := inOrderOf(a, b)
+	if reordered == nil {
+		return append(found, inPlace...)
+	}
+	found = append(found, Difference{path, Order, textOf(a), textOf(b)})
+	return compareElements(found, path, a, reordered)
+}
+
+func compareElements(found []Difference, path Path, a, b []any) []Difference {
+	for i := range a {
+		found = compare(found, path.element(i), a[i], b[i])
+	}
+	return found
+}
+
+// inOrderOf returns the elements of b in the order of a. It recognizes an element by those of its members that have the
+// same values in both arrays. It returns nil if the elements have that order already, or are other ones.
+func inOrderOf(a, b []any) []any {
+	identify := unorderedText
+	if first, isObject := a[0].(map[string]any); isObject {
+		stable := lists.Filter(slices.Sorted(maps.Keys(first)), func(name string) bool {
+			return unorderedText(column(a, name)) == unorderedText(column(b, name))
+		})
+		identify = func(element any) string {
+			object, _ := element.(map[string]any)
+			return lists.Join(stable, ",", func(name string) string { return unorderedText(object[name]) })
+		}
+	}
+	idsA, idsB := lists.Map(a, identify), lists.Map(b, identify)
+	if slices.Equal(idsA, idsB) {
+		return nil
+	}
+	unused := make(map[string][]any)
+	for i, id := range idsB {
+		unused[id] = append(unused[id], b[i])
+	}
+	var reordered []any
+	for _, id := range idsA {
+		if len(unused[id]) == 0 {
+			return nil
+		}
+		reordered = append(reordered, unused[id][0])
+		unused[id] = unused[id][1:]
+	}
+	return reordered
+}
+
+// column returns one member of each element.
+func column(elements []any, name string) []any {
+	return lists.Map(elements, func(element any) any {
+		object, _ := element.(map[string]any)
+		return object[name]
+	})
+}
+
+// unorderedText is the same for values that differ only in the order of their arrays.
+func unorderedText(value any) string {
+	var parts []string
+	switch value := value.(type) {
+	case nil:
+	case []any:
+		parts = lists.Map(value, unorderedText)
+	case map[string]any:
+		for name, member := range value {
+			parts = append(parts, strconv.Quote(name)+":"+unorderedText(member))
+		}
+	default:
+		return textOf(value)
+	}
+	slices.Sort(parts)
+	return "[" + strings.Join(parts, ",") + "]"
+}
+
+func textOf(value any) string {
+	switch value := value.(type) {
+	case Missing:
+		return "missing"
+	case string:
+		return strconv.Quote(value) // JSON would make all bytes that are not UTF-8 equal
+	}
+	text, _ := json.Marshal(value) // it was decoded from JSON
+	return string(text)
+}
+
+// Scalars calls visit with each string, number and boolean of a document.
+func Scalars(document any, visit func(path Path, text string)) { scalars(Path{}, document, visit) }
+
+func scalars(path Path, value any, visit func(Path, string)) {
+	switch value := value.(type) {
+	case nil, Missing:
+	case []any:
+		for i, element := range value {
+			scalars(path.element(i), element, visit)
+		}
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			scalars(path.member(name), value[name], visit)
+		}
+	default:
+		visit(path, textOf(value))
+	}
+}
