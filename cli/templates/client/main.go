@@ -41,8 +41,8 @@ func (c *client) close() error { return c.connection.Close() }
 //
 // Return errRefused, notLeader or errFailed only if the operation had no effect and never will. After any other error
 // its result is unknown. For a further workload, add its operations here and its name to `workloads` in the system
-// file.
-func (c *client) perform(workload, f, key string, value any) (result any, err error) {
+// file. args has what some of them need besides their value, such as the token of a lock.
+func (c *client) perform(workload, f, key string, value any, args map[string]any) (result any, err error) {
 	path := "/kv/" + url.PathEscape(key)
 	switch workload + " " + f {
 	case "register read":
@@ -132,6 +132,7 @@ type request struct {
 	ID               int
 	Workload, F, Key string
 	Value            any // its numbers are of the type json.Number
+	Args             map[string]any
 }
 
 type answer struct {
@@ -163,7 +164,7 @@ func (s *session) outcome(r request) answer {
 	if r.F == "status" {
 		success.Role, success.Term, err = s.client.status()
 	} else {
-		success.Value, err = s.client.perform(cmp.Or(r.Workload, "register"), r.F, r.Key, r.Value)
+		success.Value, err = s.client.perform(cmp.Or(r.Workload, "register"), r.F, r.Key, r.Value, r.Args)
 	}
 	var leader notLeader
 	switch {
