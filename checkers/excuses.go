@@ -155,6 +155,8 @@ var excuseRules = []excuseRule{
 		"system [may have changed its members](administration.md#a-system-that-manages-its-members) by itself."),
 	doubtRule(doubts.UnknownQuorum, onlyLiveness, "Some nodes do not serve, but they may be no quorum, because the "+
 		"members have changed without a request."),
+	doubtRule(doubts.UnrepeatedChange, onlySafety, "An [answer of an application](application.md#how-the-answers-are-"+
+		"compared) changed in a failover, but not when that was repeated."),
 	doubtRule(doubts.UnprovenObservation, onlySafety, "A script saw [what its rule forbids](rules.md#results), but a "+
 		"late status, an incomplete cut or another kind of quorum may explain that."),
 }

@@ -119,6 +119,7 @@ func excusingCases() []excusingCase {
 		{rule: doubts.UncheckedIndexes, setup: doubting(doubts.UncheckedIndexes), ofSafety: ownDuring},
 		{rule: doubts.UnknownVoters, setup: doubting(doubts.UnknownVoters), ofSafety: ownDuring, ofLiveness: ownDuring},
 		{rule: doubts.UnknownQuorum, setup: doubting(doubts.UnknownQuorum), ofLiveness: ownDuring},
+		{rule: doubts.UnrepeatedChange, setup: doubting(doubts.UnrepeatedChange), ofSafety: ownDuring},
 		{rule: doubts.UnprovenObservation, setup: doubting(doubts.UnprovenObservation), ofSafety: ownDuring},
 		{rule: "not-ready", crash: stop{inSetup: true}, ofCrash: always},
 		{rule: "machine", crash: stop{exit: killed}, ofCrash: always},

@@ -68,6 +68,9 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.ReadsAgain: {
 		progressChecker, "NODE answered the final reads again", "the node NODE no longer answers the final reads",
 	},
+	histories.ReadsAnswered: {
+		progressChecker, "the reads were answered after each failover", "a read gets no answer after a failover",
+	},
 	histories.WriteAbsent: {
 		progressChecker, "writes were accepted without NODE", "no write was accepted while NODE was absent",
 	},

@@ -21,6 +21,9 @@ const (
 	NeedMoreWrites   Need = "more-writes"
 	NeedErrors       Need = "expected-errors"
 	NeedIndexes      Need = "indexes"
+	NeedSnapshots    Need = "snapshots"
+	NeedLease        Need = "lease"
+	NeedReads        Need = "reads"
 )
 
 var needAdvice = map[Need]string{
@@ -36,6 +39,9 @@ var needAdvice = map[Need]string{
 	NeedMoreWrites:   "more writes (--rate, --time-limit)",
 	NeedErrors:       "the errors that the system documents (`expected-errors` in a system file)",
 	NeedIndexes:      "the last index and the commit index of each node (`last` and `commit` in `status`)",
+	NeedSnapshots:    "a restart from snapshots (a low threshold in `start`, or an action in `maintenance`)",
+	NeedReads:        "requests that show the state (`client.reads` in a system file)",
+	NeedLease:        "the time for which a lock is held (`client.lock.lease` in a system file)",
 }
 
 // Advice returns what a user must provide, as the object of "needs". For a need that this package does not define, it

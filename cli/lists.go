@@ -43,6 +43,8 @@ var aboutWorkloads = map[string]string{
 	"list-append":           "append to lists and read them",
 	"list-transactions":     "append to lists and read them in transactions",
 	"local-reads":           "as register, with reads of a node's local state",
+	"application":           "send an application's own requests, and compare the answers",
+	"plain-lock":            "acquire, renew and release locks",
 	"lock":                  "acquire a lock and write what it protects",
 	"members-register":      "as register, and move on from nodes that were removed",
 	"pn-counter":            "as g-counter, and subtract too (Maelstrom)",

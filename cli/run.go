@@ -21,8 +21,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 func newRun(status *harness.Status) *cobra.Command {
@@ -283,7 +285,10 @@ func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness
 	if judgement.Status != harness.StatusValid || wantsJSON(cmd) || isQuiet(cmd) || cmd.Flags().Changed("config") {
 		return nil
 	}
-	next := self.Command() + " rules"
+	next, purpose := self.Command()+" rules", "a short test for each rule of Raft"
+	if !marks.In(plan.DefaultWorkload(), systems.Queues{}).CanFind() { // no rule applies
+		next, purpose = self.Command()+" explore", "many different runs"
+	}
 	if plan.SystemFile != "" {
 		next += " --system " + rundir.ShellPath(plan.SystemFile)
 	} else if plan.System != harness.DefaultPlan().System {
@@ -292,7 +297,7 @@ func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness
 	if plan.SystemVersion != "" {
 		next += " --system-version " + words.Shell(plan.SystemVersion)
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "  next     %s    # a short test for each rule of Raft\n", next)
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "  next     %s    # %s\n", next, purpose)
 	return err
 }
 

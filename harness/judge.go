@@ -104,6 +104,7 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *Facts) (o verdict.Opti
 		Traits:   p.declaredTraits(),
 		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.hasSystemFile(),
 	}
+	o.Workload = append(o.Workload, p.lockCheckers()...)
 	o.RecoveryLimit += p.startAllowance()
 	if o.QuorumServes.Bound > 0 {
 		o.QuorumServes.Bound += p.startAllowance()

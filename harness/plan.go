@@ -65,6 +65,9 @@ type Plan struct {
 	Groups        int           `yaml:"groups,omitempty"` // the number of Raft groups; 0: the system's default
 	AgentBinary   string        `yaml:"agent-binary"`
 	ReadyLimit    time.Duration `yaml:"ready-limit"`
+	// LibrarySnapshots is the number of entries after which the Raft library of a simulated program takes a snapshot. Its
+	// state machines are compared then. 0: the library is left as it is.
+	LibrarySnapshots int `yaml:"library-snapshots,omitempty"`
 
 	Workload    string        `yaml:"workload"`
 	Concurrency int           `yaml:"concurrency"`

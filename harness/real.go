@@ -70,14 +70,19 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.LibrarySnapshots != 0 {
+		r.Note("--library-snapshots has no effect on real processes, so lower the settings of the program itself")
+	}
+	phasesPlan := p.phasesPlan()
+	phasesPlan.Failovers = r.failovers()
 	plan := deploy.Plan{
-		Plan: p.phasesPlan(),
+		Plan: phasesPlan,
 		System: phases.System{
 			Workload: workload, Generator: p.paced(workload.NewGenerator(p.Seed, p.Concurrency)),
 			Groups: phases.GroupsOf(p.system.groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
-		Upgrades:   p.UpgradeTo != "",
+		Upgrades:   p.UpgradeTo != "", FinalUpgrade: p.finalUpgrade(),
 		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
 			return p.makeRelease(ctx, release, installed)
 		},

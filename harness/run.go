@@ -47,6 +47,8 @@ type RunOptions struct {
 	// OmitReports leaves out the pages and pictures, which take longer than a simulation, and stops the nodes quickly.
 	// [Redraw] writes them later.
 	OmitReports bool
+	// OmitFailovers compares the answers of an application only between its nodes, for a run that only measures it.
+	OmitFailovers bool
 }
 
 // RunResult is a run that was judged.

@@ -202,7 +202,11 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 	if err != nil {
 		return complete, err
 	}
-	if r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(deploy.UpgradeFault) {
+	switch isFinal := r.plan.finalUpgrade() != ""; {
+	case isFinal && complete.Uses(deploy.UpgradeFault):
+		r.Note("the answers are not compared across the upgrade, because it is a fault of the schedule; without that " +
+			"fault, --upgrade-to upgrades the nodes when the clients have stopped")
+	case !isFinal && r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(deploy.UpgradeFault):
 		r.Note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, deploy.UpgradeFault)
 	}
 	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })

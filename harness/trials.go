@@ -104,7 +104,7 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result, ok bool) {
 	plan := *r.plan
 	plan.ReadyLimit = setup.ReadyLimit
-	trial, err := RunOptions{Installed: true, OmitReports: true}.open(&plan)
+	trial, err := RunOptions{Installed: true, OmitReports: true, OmitFailovers: true}.open(&plan)
 	if err != nil {
 		return result, false
 	}

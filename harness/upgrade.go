@@ -43,7 +43,7 @@ func (p *resolvedPlan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule,
 
 // randomFaults returns what random schedules choose from. A release to upgrade to adds the fault upgrade.
 func (p *Plan) randomFaults() []string {
-	if p.UpgradeTo == "" || slices.ContainsFunc(p.Nemesis, func(name string) bool {
+	if p.UpgradeTo == "" || p.finalUpgrade() != "" || slices.ContainsFunc(p.Nemesis, func(name string) bool {
 		return slices.Contains(schedule.FaultsIn(name), deploy.UpgradeFault)
 	}) {
 		return p.Nemesis
@@ -59,7 +59,7 @@ func (p *resolvedPlan) validateUpgrade() error {
 		}
 		return nil
 	}
-	if p.Faultless() {
+	if p.Faultless() && p.finalUpgrade() == "" {
 		return InvalidValue("upgrade-to", p.UpgradeTo, "--nemesis upgrade, or other faults")
 	}
 	if err := p.validateRelease(p.UpgradeTo); err != nil {

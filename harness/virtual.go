@@ -43,6 +43,8 @@ func (virtualTime) validate(p *resolvedPlan) error {
 	switch {
 	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):
 		return InvalidValue("workload", p.Workload, "a built-in one, since the clients of a simulation are another process")
+	case p.LibrarySnapshots < 0:
+		return InvalidValue("library-snapshots", p.LibrarySnapshots, "a number of entries, or 0")
 	case p.UpgradeTo != "":
 		return &UsageError{Reason: "upgrade-to cannot be simulated: use checker run"}
 	}
@@ -181,13 +183,14 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	}
 	if cluster, err := system.RealCluster(p.DefaultCluster(), complete); err != nil {
 		r.Note("real processes cannot repeat this test, because %v", err)
-	} else {
+	} else if p.LibrarySnapshots == 0 {
 		facts.SetReal(r.Dir, cluster)
 	}
 	result, err := built.Run(ctx, r.virtualJob(complete))
 	r.code = result.Code
 	facts.Virtual = result.Virtual
 	facts.Observed = result.Observed
+	facts.HasMachines = result.HasMachines
 	facts.Limits = append(facts.Limits, result.Limits...)
 	r.Update(func(f *Facts) {
 		f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits)
@@ -214,7 +217,9 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 		Plan: p.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
 		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
 		History: r.Dir.History(), NodeDir: make(map[string]string), StrictNames: p.StrictNames,
+		Start: p.system.file.VirtualStart(), LibrarySnapshots: p.LibrarySnapshots,
 	}
+	job.Failovers = r.failovers()
 	if p.hasSystemFile() {
 		job.System = r.Dir.System()
 	}

@@ -31,6 +31,7 @@ func (p *resolvedPlan) loadOptions() load.Options {
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
 		Swapless: p.hasSystemFile() && !p.system.file.Swaps(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
 		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
+		Requests: p.system.file.OwnRequests(), Lock: p.system.file.Locks(),
 	}
 }
 

@@ -119,6 +119,7 @@ const (
 
 	IdleCatchUp    = "idle-catch-up"   // Node catches up, and serves a read, although nobody writes
 	ReadsAgain     = "reads-again"     // Node answers the final reads again
+	ReadsAnswered  = "reads-answered"  // the reads of an application are answered after a failover
 	WriteAbsent    = "write-absent"    // the cluster accepts a write while Node is absent
 	WriteNeeding   = "write-needing"   // likewise when Node has returned, and is needed for the quorum
 	WriteRestarted = "write-restarted" // likewise after a restart of all nodes

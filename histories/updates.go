@@ -5,7 +5,7 @@ import "slices"
 // updates are the operations that change a system.
 var updates = []string{
 	"write", "cas", "put", "delete", "add", "add-and-get", "append", "w", "transfer", "enqueue", "send",
-	"broadcast", "acquire",
+	"broadcast", "acquire", "change",
 }
 
 // IsUpdate reports whether an operation of a built-in workload changes the system. A transaction does only if one of

@@ -138,7 +138,7 @@ func TestThePageOnClientProgramsHasEveryOperationAsAProgramGetsIt(t *testing.T) 
 		if _, is := w.(*register.Workload); is {
 			name = register.Usual
 		}
-		if name != "watch" { // it has a page of its own
+		if !slices.Contains([]string{"watch", "application", "plain-lock"}, name) { // they have pages of their own
 			requireAllOperations(t, w, shown[name])
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
@@ -186,7 +187,9 @@ func (s *search) testOf(c Case) test {
 	t.plan.Rate = c.Rate
 	t.plan.Runs = s.options.Runs
 	t.plan.Nemesis = []string{"none"}
-	t.plan.UpgradeTo = "" // the steps name their releases
+	if t.plan.Workload != requests.Application { // which ends with an upgrade
+		t.plan.UpgradeTo = "" // the steps name their releases
+	}
 	t.plan.Schedule = ""
 	t.options.Faults = nil
 	if len(c.Steps) > 0 || s.script != nil {

@@ -41,6 +41,8 @@ type Plan struct {
 	Spec        *command.Spec // the system file; nil for any other system
 	Upgrades    bool          // random steps may upgrade the nodes
 	Module      string        // the Go module under test; empty: that of the program
+	// FinalUpgrade is the release in which the answers of an application are compared, unless a step upgrades the nodes.
+	FinalUpgrade string
 	// OrderedTraces is true if the times in the traces give the order of their events, as long as the nodes share a clock.
 	OrderedTraces bool
 

@@ -28,7 +28,7 @@ const (
 // only the report needs the lines, for their snapshots, a node that logs much has most of them skipped.
 func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Context)) {
 	awaitsKnown := d.plan.Known.HasLogs() || len(d.plan.Known.Causes()) > 0
-	needsAll := d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots() || awaitsKnown
+	needsAll := d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots() || d.Phases.ComparesAnswers() || awaitsKnown
 	interval := snapshotLogPoll
 	if needsAll {
 		interval = leaderLogPoll

@@ -70,7 +70,7 @@ func (s Snapshot) line(term string) string {
 	}
 	fail := fmt.Sprint(s.fail)
 	if s.refused > 0 {
-		fail += fmt.Sprintf(" (cas mismatch %d)", s.refused)
+		fail += fmt.Sprintf(" (refused %d)", s.refused)
 	}
 	return fmt.Sprintf("%2.0f/%.0fs  %4.0f ops/s  ok %d  fail %s  info %d  %s  %s",
 		s.elapsed.Seconds(), s.limit.Seconds(), s.perSecond, s.ok, fail, s.info, leader, faults)

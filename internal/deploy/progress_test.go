@@ -32,7 +32,7 @@ func TestTheProgressLineFitsTheTerminal(t *testing.T) {
 		if width >= 80 && !strings.Contains(line, "leader n3  partition") && !strings.Contains(line, "term 12  partition") {
 			t.Errorf("%d columns: want leader and fault: %q", width, line)
 		}
-		if width == 300 && (line != now.String() || !strings.Contains(line, "fail 1234 (cas mismatch 1200)")) {
+		if width == 300 && (line != now.String() || !strings.Contains(line, "fail 1234 (refused 1200)")) {
 			t.Errorf("a wide terminal lacks a part: %q", line)
 		}
 	}

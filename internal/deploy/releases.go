@@ -52,6 +52,9 @@ type nodeRelease struct {
 // installReleases builds the releases to which the schedule upgrades the nodes, and copies them to the hosts.
 func (d *Deployment) installReleases(ctx context.Context) error {
 	names := ReleasesIn(d.schedule)
+	if d.finalUpgrade() != nil {
+		names = []string{d.plan.FinalUpgrade}
+	}
 	if len(names) == 0 {
 		return nil
 	}
@@ -95,6 +98,14 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 	d.releases = r
 	d.built = time.Now()
 	return nil
+}
+
+// finalUpgrade returns the hook Upgrade of the phases, or nil.
+func (d *Deployment) finalUpgrade() func(node string) {
+	if d.plan.FinalUpgrade == "" || d.schedule.Uses(UpgradeFault) {
+		return nil
+	}
+	return func(node string) { d.releases.Use(node, d.plan.FinalUpgrade) }
 }
 
 // releasesDir has a directory for each release but the first, below the host's directory.

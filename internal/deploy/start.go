@@ -62,7 +62,7 @@ func (d *Deployment) newPhases() *phases.Run {
 		Observer: phases.NewObserver(d.record.Recorder, system.Groups.Main),
 		Hooks: phases.Hooks{
 			Say: d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
-			ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces,
+			ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces, Upgrade: d.finalUpgrade(),
 			AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
 			AfterFinalReads: func(_ time.Duration, timedOut bool) {
 				if timedOut {

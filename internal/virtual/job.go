@@ -31,6 +31,9 @@ type Job struct {
 	Schedule    schedule.Schedule // without random steps
 	LinkDelay   time.Duration
 	StrictNames bool
+	Start       time.Time // of virtual time; zero: that of a bubble
+	// LibrarySnapshots is the number of entries after which the Raft library takes a snapshot; 0: as the program says.
+	LibrarySnapshots int
 
 	Workload string
 	Load     load.Options // without the placement, which has a function of the adapter
@@ -52,6 +55,7 @@ type Result struct {
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
 	Observed      bool          // the traces of the nodes are those of hooks in their Raft library
+	HasMachines   bool          // that library has hooks which can compare their state machines
 	Last          bool          // the simulator exits after this job
 
 	// Code is what the nodes have run of the program's own packages. A simulator sends the functions only once.

@@ -152,20 +152,29 @@ func (c *client) completed(o operation) (_ operation, err error) {
 }
 
 // perform sends a request once, after the steps before it, and applies the answer rules.
-func (c *client) perform(ctx context.Context, r *Request, o operation) (reply histories.Reply, err error) {
+func (c *client) perform(ctx context.Context, r *Request, o operation) (histories.Reply, error) {
+	reply, _, err := c.exchange(ctx, r, o)
+	return reply, err
+}
+
+// exchange is like perform, and also returns the answer.
+func (c *client) exchange(
+	ctx context.Context, r *Request, o operation,
+) (reply histories.Reply, answer httpAnswer, err error) {
 	o, err = c.completed(o)
 	if err != nil {
-		return histories.Reply{}, histories.InHarness(err)
+		return reply, answer, histories.InHarness(err)
 	}
 	err = c.afterSteps(ctx, r, o, o, func(request *http.Request, o operation) error {
 		response, data, err := c.web.Exchange(request)
 		if err != nil {
 			return err
 		}
-		reply, err = c.applyRules(r, response, httpAnswer{data: data, header: response.Header, to: o})
+		answer = httpAnswer{data: data, header: response.Header, status: response.StatusCode, to: o}
+		reply, err = c.applyRules(r, response, answer)
 		return err
 	})
-	return reply, err
+	return reply, answer, err
 }
 
 // applyRules returns the outcome according to the first matching rule.
@@ -259,7 +268,7 @@ func (a *Answer) reply(answer httpAnswer, returns result) (reply histories.Reply
 			return reply, fmt.Errorf("revision at %s: %w", a.Revision, err)
 		}
 	}
-	if a.Means == meansNotFound || a.value.steps == nil {
+	if a.Means == meansNotFound || a.value.steps == nil || returns == lockToken {
 		return reply, nil
 	}
 	reply.Value, err = a.value.value(answer, returns)

@@ -33,6 +33,8 @@ type System struct {
 	roster        *roster
 	runCommand    atomic.Pointer[systems.RunCommand]
 	kept          *keptStore
+	keptByKey     *keptStore // by the requests of an application
+	tokens        *lockTokens
 	formed        atomic.Bool // the steps of form have succeeded
 
 	failure       firstError // of a template for a command, a file or a call
@@ -66,7 +68,10 @@ func newSystem(spec *Spec) (s *System, err error) {
 			return nil, fmt.Errorf("files: %s: %w", t.Name, err)
 		}
 	}
-	s = &System{spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore()}
+	s = &System{
+		spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore(),
+		keptByKey: newKeptStore(), tokens: &lockTokens{byOwner: make(map[int64]string)},
+	}
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)
 	return s, err
@@ -268,7 +273,7 @@ func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
 	}
 	argv, argvErr := fillAll(s.spec.Client.program, view)
 	return &programClient{
-		spec: s.spec, node: node, cluster: c, argv: argv, nodeAt: s.nodeAt(c),
+		spec: s.spec, system: s, node: node, cluster: c, argv: argv, nodeAt: s.nodeAt(c),
 		ready: s.readyAt(c, node), tlsDir: view.tlsDir, unusable: cmp.Or(err, argvErr), omitted: &s.omitted,
 	}
 }

@@ -65,7 +65,7 @@ func (s *Spec) compile() (err error) {
 	}
 	for _, compile := range []func() error{
 		s.compileSettings, s.compileNode, s.checkStartAfter, s.compileLines, s.compileGroups,
-		s.compileReady, s.compileEmergencies, s.checkKnown,
+		s.compileReady, s.compileEmergencies, s.checkKnown, s.checkLock, s.checkVirtualDate,
 	} {
 		if err := compile(); err != nil {
 			return err
@@ -90,6 +90,23 @@ func (s *Spec) compile() (err error) {
 		}
 	}
 	return s.compileRequests()
+}
+
+// VirtualStart returns the time of virtual-date; zero if the file has none.
+func (s *Spec) VirtualStart() time.Time {
+	for _, layout := range []string{time.DateOnly, time.RFC3339} {
+		if start, err := time.Parse(layout, s.VirtualDate); err == nil {
+			return start.UTC()
+		}
+	}
+	return time.Time{}
+}
+
+func (s *Spec) checkVirtualDate() error {
+	if year := s.VirtualStart().Year(); s.VirtualDate != "" && (year < 2000 || year > 2099) {
+		return fmt.Errorf("virtual-date: %q: want a day of the years 2000 to 2099, such as 2026-01-01", s.VirtualDate)
+	}
+	return nil
 }
 
 func (s *Spec) checkStartAfter() error {
@@ -128,6 +145,9 @@ func (s *Spec) compileRequests() (err error) {
 		return err
 	}
 	if err := s.compileMaintenance(); err != nil {
+		return err
+	}
+	if err := s.compileApplication(); err != nil {
 		return err
 	}
 	if err := s.checkDeclared(); err != nil {
@@ -326,7 +346,8 @@ func (r *Request) compileAnswers(name string) (err error) {
 		if a.Leader != "" && a.Means != meansNotLeader {
 			return fmt.Errorf("%s.leader: only a rule with means: not-leader can select the leader", where)
 		}
-		if a.Means == meansOK && returns != nothing && returns != changes && name != "client.cas" && a.Value == "" {
+		needsValue := returns != nothing && returns != changes && returns != lockToken && name != "client.cas"
+		if a.Means == meansOK && needsValue && a.Value == "" {
 			return fmt.Errorf("%s.value: want the path of the value in the answer", where)
 		}
 		if a.Value != "" && returns == nothing {

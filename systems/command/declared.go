@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -14,7 +15,8 @@ import (
 // mainWorkloads are the workloads that can take the place of registers. Those whose reads show most come first.
 var mainWorkloads = []string{
 	"set", "list-append", queueWorkload, "list-transactions", "register-transactions", "bank", "ranges", "counter",
-	kafkaWorkload, lockWorkload, "unique-ids", "g-set", "broadcast", "g-counter", "pn-counter", "echo",
+	kafkaWorkload, requests.Application, lockWorkload, requests.PlainLock, "unique-ids", "g-set", "broadcast",
+	"g-counter", "pn-counter", "echo",
 }
 
 // registerWorkloads need only get, put and cas, so a file does not have to list them.
@@ -29,16 +31,19 @@ const (
 
 // hasRegisters reports whether clients can read and write registers.
 func (c *Requests) hasRegisters() bool {
-	if len(c.Program) > 0 {
-		return c.Registers == nil || *c.Registers
+	switch {
+	case len(c.Program) == 0:
+		return c.Get != nil || c.Put != nil
+	case c.Registers == nil:
+		return len(c.Changes) == 0
 	}
-	return c.Get != nil || c.Put != nil
+	return *c.Registers
 }
 
 // declares reports whether clients perform the operations of a workload by their names.
 func (c *Requests) declares(workload string) bool {
 	listed := slices.Contains(c.Workloads, workload) && !slices.Contains(registerWorkloads, workload)
-	return listed || c.Operations[workload] != nil
+	return listed || c.Operations[workload] != nil || workload == requests.Application && len(c.Changes) > 0
 }
 
 // MainWorkload returns the workload that takes the place of registers; "" if the system has registers.
@@ -70,8 +75,8 @@ func (s *Spec) checkDeclared() error {
 		return errors.New("client.registers: only a program has this key; without get and put there are no registers")
 	case !isProgram && (c.Get == nil) != (c.Put == nil):
 		return errors.New("client: want get and put, or neither if the system has only operations")
-	case !isProgram && c.Get == nil && len(c.Operations) == 0:
-		return errors.New("client: want get and put, or a program, or operations")
+	case !isProgram && c.Get == nil && len(c.Operations) == 0 && len(c.Changes) == 0:
+		return errors.New("client: want get and put, or a program, or operations, or changes and reads")
 	case isProgram && !c.hasRegisters() && s.MainWorkload() == "":
 		return fmt.Errorf("client.registers: false needs one of these in client.workloads: %s",
 			strings.Join(mainWorkloads, ", "))

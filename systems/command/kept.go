@@ -65,6 +65,9 @@ func withKept(view any, values *kept) any {
 	case actionView:
 		v.nodeView = withKept(v.nodeView, values).(*nodeView)
 		return v
+	case ownView:
+		v.nodeView = withKept(v.nodeView, values).(*nodeView)
+		return v
 	case operation:
 		v.kept = values
 		return v
@@ -249,6 +252,9 @@ func (s *Spec) visibleInOrder(formed []string) map[string][]string {
 	for i, step := range s.AfterRestart {
 		visible[fmt.Sprintf("after-restart[%d]", i)] = names
 		names = step.addNamesTo(names)
+	}
+	for _, r := range s.Client.own {
+		visible[keyOfOwn(r)] = slices.Concat(formed, r.Needs)
 	}
 	for name, fault := range s.Faults {
 		visible["faults."+name+".heal"] = fault.Inject.addNamesTo(formed)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -14,12 +15,13 @@ import (
 type result int
 
 const (
-	number  result = iota
-	list           // of numbers
-	numbers        // a transaction: the result of each read is a number
-	lists          // a transaction: the result of each read is a list
-	changes        // of a watch
-	entries        // of a range or a log
+	number    result = iota
+	list             // of numbers
+	numbers          // a transaction: the result of each read is a number
+	lists            // a transaction: the result of each read is a list
+	changes          // of a watch
+	entries          // of a range or a log
+	lockToken        // optional, and of any form
 	nothing
 )
 
@@ -33,32 +35,36 @@ var operations = map[string]map[string]result{
 	"unique-ids":            {"generate": number},
 	"list-transactions":     {"txn": lists},
 	"register-transactions": {"txn": numbers},
+	requests.PlainLock:      {requests.Acquire: lockToken, requests.Renew: lockToken, requests.Release: nothing},
 }
 
 // compileOperations validates the requests of the other workloads. Each workload needs all of its operations.
 func (c *Requests) compileOperations() error {
 	for _, workload := range slices.Sorted(maps.Keys(c.Operations)) {
-		where, requests := "client.operations."+workload, c.Operations[workload]
+		where, written := "client.operations."+workload, c.Operations[workload]
 		want, known := operations[workload]
 		if !known {
+			if workload == requests.Application {
+				return fmt.Errorf("%s: want these requests in client.changes and client.reads", where)
+			}
 			if slices.Contains(mainWorkloads, workload) {
 				return fmt.Errorf("%s: only a client program can perform this workload (docs/client-programs.md)", where)
 			}
 			return fmt.Errorf("client.operations: unknown workload %q; %s",
 				workload, mistakes.Suggest(workload, slices.Sorted(maps.Keys(operations))))
 		}
-		for _, f := range slices.Sorted(maps.Keys(requests)) {
+		for _, f := range slices.Sorted(maps.Keys(written)) {
 			if _, known := want[f]; !known {
 				return fmt.Errorf("%s: unknown operation %q; %s", where, f, mistakes.Suggest(f, slices.Sorted(maps.Keys(want))))
 			}
 		}
 		for _, f := range slices.Sorted(maps.Keys(want)) {
-			r := requests[f]
+			r := written[f]
 			isQueueRead := workload == queueWorkload && f == "read"
 			switch {
 			case isQueueRead && c.Queue.Drain && r != nil:
 				return fmt.Errorf("%s.read: it would never be sent, because client.queue.drain is true", where)
-			case isQueueRead && c.Queue.Drain:
+			case isQueueRead && c.Queue.Drain, f == requests.Renew && r == nil:
 				continue
 			case isQueueRead && r == nil:
 				return fmt.Errorf("%s: want a request for read too, or queue: {drain: true} in client", where)
@@ -82,8 +88,13 @@ func (c *client) PerformsAll(workload string) bool {
 func (c *client) PerformByName(
 	ctx context.Context, workload, f, key string, value histories.Value,
 ) (histories.Reply, error) {
-	if workload == watchWorkload && c.spec.Watches() {
+	switch {
+	case workload == watchWorkload && c.spec.Watches():
 		return performOnSpace(ctx, c, f, key, value)
+	case workload == requests.Application:
+		return c.own().perform(ctx, f, key, value)
+	case workload == requests.PlainLock:
+		return c.system.performOnPlainLock(ctx, c.sendToLock, f, key, value)
 	}
 	r := c.spec.Client.Operations[workload][f]
 	if r == nil {

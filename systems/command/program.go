@@ -98,6 +98,7 @@ const (
 // its start-up time must not count as the latency of the system under test.
 type programClient struct {
 	spec     *Spec
+	system   *System
 	node     string
 	cluster  clusters.Cluster
 	argv     []string
@@ -266,7 +267,7 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	c.lastLine = line
 	var a answer
 	var decoded any = &operationAnswer{answer: &a}
-	if r.F == "status" || r.F == "state" {
+	if r.Workload == "" && (r.F == "status" || r.F == "state") {
 		decoded = &a
 	}
 	if err := json.Unmarshal(line, decoded); err != nil {
@@ -281,6 +282,7 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	if c.last = a; a.Attempts > 0 {
 		c.attempts = a.Attempts
 	}
+	c.omitted.noteOnLock(r, a)
 	value, err := answerValue(r, a.Value)
 	if err == nil && a.Type == meansOK {
 		value, err = resultOf(r, value)

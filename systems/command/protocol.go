@@ -6,10 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/payload"
+	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -46,8 +49,13 @@ func (c *programClient) PerformsAll(workload string) bool {
 func (c *programClient) PerformByName(
 	ctx context.Context, workload, f, key string, value histories.Value,
 ) (histories.Reply, error) {
-	if workload == watchWorkload && c.spec.Watches() {
+	switch {
+	case workload == watchWorkload && c.spec.Watches():
 		return performOnSpace(ctx, c, f, key, value)
+	case workload == requests.Application:
+		return c.own().perform(ctx, f, key, value)
+	case workload == requests.PlainLock:
+		return c.system.performOnPlainLock(ctx, c.sendToLock, f, key, value)
 	}
 	r := request{Workload: workload, F: f, Key: key, Value: value}
 	if workload == lockWorkload {
@@ -63,6 +71,9 @@ func (c *programClient) performOnLock(ctx context.Context, r request) (histories
 		return c.perform(ctx, r)
 	case "acquire", "steal":
 		reply, err := c.perform(ctx, r)
+		if err != nil && r.F == "steal" && c.omitted.hasOnlyFailed(r) {
+			return reply, fmt.Errorf("%s. %w", lockNeeds(r.F), err)
+		}
 		if err != nil {
 			return reply, err
 		}
@@ -103,9 +114,9 @@ var programResults = map[string]map[string]result{
 	"echo":        {"echo": number},
 }
 
-// answerValue decodes the value in an answer, which may be absent.
+// answerValue decodes the value in an answer, which may be absent. A number may be text.
 func answerValue(r request, text json.RawMessage) (value histories.Value, err error) {
-	if text == nil {
+	if text == nil || r.Workload == requests.Application || r.Workload == requests.PlainLock { // these take any JSON
 		return histories.Nil, nil
 	}
 	var large string
@@ -115,7 +126,40 @@ func answerValue(r request, text json.RawMessage) (value histories.Value, err er
 		}
 	}
 	err = json.Unmarshal(text, &value)
-	return value, err
+	if err != nil && r.Workload == lockWorkload && r.F != "read" {
+		_, err = parseToken(string(text))
+	}
+	return withNumbers(value), err
+}
+
+// withNumbers replaces the texts in a value that are integers in their usual form.
+func withNumbers(value histories.Value) histories.Value {
+	number := func(word int64) int64 {
+		text, _ := histories.TextOf(word)
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
+			return n
+		}
+		return word
+	}
+	if n, is := value.Int(); is {
+		return histories.Int(number(n))
+	}
+	if elements, is := value.Ints(); is {
+		elements = slices.Clone(elements)
+		for i := range elements {
+			elements[i] = number(elements[i])
+		}
+		return histories.Ints(elements...)
+	}
+	steps, is := value.Micros()
+	if !is {
+		return value
+	}
+	steps = slices.Clone(steps)
+	for i := range steps {
+		steps[i].Value = withNumbers(steps[i].Value)
+	}
+	return histories.Micros(steps...)
 }
 
 // resultOf returns the result of an operation that has succeeded. A value of the wrong type is a mistake of the

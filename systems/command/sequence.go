@@ -274,6 +274,13 @@ func (s *System) sendAndKeep(
 	if err != nil {
 		return nil, err
 	}
+	values, err := step.valuesIn(answer)
+	maps.Copy(in.about.values, values)
+	return values, err
+}
+
+// valuesIn returns the values that a step keeps of its answer.
+func (step *SequenceStep) valuesIn(answer httpAnswer) (map[string]string, error) {
 	rule := step.ruleFor(&answer)
 	values := make(map[string]string)
 	for _, k := range step.keep {
@@ -283,7 +290,6 @@ func (s *System) sendAndKeep(
 		}
 		values[k.name] = value
 	}
-	maps.Copy(in.about.values, values)
 	return values, nil
 }
 

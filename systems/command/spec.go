@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
@@ -35,6 +36,8 @@ type Spec struct {
 	Packages map[string]string `yaml:"packages,omitempty"`
 	// BuildFlags are flags of the go command for Package and Packages. Without -tags among them, those of Install apply.
 	BuildFlags []string `yaml:"build-flags,omitempty"`
+	// VirtualDate is the day on which virtual time begins, such as 2026-01-01. Empty: 2000-01-01.
+	VirtualDate string `yaml:"virtual-date,omitempty"`
 	// Image is a container image with the node's program. It is started as the image says, unless Start or Args is set.
 	Image string `yaml:"image,omitempty"`
 	// Args replace the image's CMD, the arguments of its entry point. They are templates like Start.
@@ -200,10 +203,13 @@ type Requests struct {
 	// Workloads are the workloads that the program supports besides those with reads, writes and
 	// compare-and-swaps of registers.
 	Workloads []string `yaml:"workloads"`
-	// Registers is false if the program performs only its Workloads, and no reads and writes of registers. Nil: true.
+	// Registers is false if the program performs only its Workloads, and no reads and writes of registers. Nil: true,
+	// unless there are Changes.
 	Registers *bool `yaml:"registers,omitempty"`
 	// Queue adapts the workload "queue" to the system.
 	Queue Queue `yaml:"queue,omitempty"`
+	// Lock adapts the workloads "plain-lock" and "lock" to the system.
+	Lock Lock `yaml:"lock,omitempty"`
 	// Swaps says whether the program performs compare-and-swaps. Nil: it gets none, and a run says so.
 	Swaps *bool `yaml:"swaps,omitempty"`
 	// Deletes and Watches are true if the program deletes keys, and if it watches them.
@@ -229,6 +235,11 @@ type Requests struct {
 	// Operations are the requests for the operations of other workloads, by the names of the workload and of the
 	// operation in a history.
 	Operations map[string]map[string]*Request `yaml:"operations,omitempty"`
+	// Changes and Reads are the requests of an application, by names of your choice, for the workload "application".
+	Changes map[string]*OwnRequest `yaml:"changes,omitempty"`
+	Reads   map[string]*OwnRequest `yaml:"reads,omitempty"`
+
+	own []requests.Request
 }
 
 // Queue is what the queues of a system cannot do.

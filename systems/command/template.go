@@ -302,6 +302,7 @@ type operation struct {
 	Group    string // the name of the Raft group of the key, or of a request that is sent for each group
 	Value    any    // what is written: an int64, its text in a run with large values, or a transaction
 	Expected any    // of cas
+	Token    string // of the owner of a plain lock
 	Request  int64  // a unique number of the request in the run
 	*kept
 }

@@ -77,6 +77,7 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 		return nil
 	}
 	defer time.AfterFunc(s.left(), s.stop).Stop()
+	s.hasMachines.Store(calm.facts.Program != nil && calm.facts.Program.HasMachines)
 	plan := calm.plan
 	count(s.reach.sizes, plan.Nodes, true) // it serves, even if this run was too short for a verdict
 	operations := calm.operations()

@@ -16,13 +16,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/known"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 // confirmations is how often a violation on an overloaded machine is repeated.
@@ -133,7 +134,7 @@ func (s *search) advice() (advice []string) {
 		"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
 	add(len(s.system.Settings) > 0 && r.Coverage.Snapshots == 0 && described,
 		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
-	add(described && !s.set[plankey.Workload] && len(lists.Filter(s.system.Workloads, isTransactional)) == 0,
+	add(described && !s.set[plankey.Workload] && !slices.ContainsFunc(s.system.Workloads, needsOperations),
 		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
 	for _, need := range slices.Sorted(maps.Keys(s.coverage.needs)) {
 		// A search itself lets a fault last for as long as the system does not serve.
@@ -150,8 +151,9 @@ func (s *search) advice() (advice []string) {
 	return advice
 }
 
-func isTransactional(workload string) bool {
-	return workload == "list-append" || workload == "list-transactions"
+// needsOperations reports whether a system file must describe more than registers for a workload.
+func needsOperations(workload string) bool {
+	return !marks.In(workload, systems.Queues{}).InRegisters()
 }
 
 // shrinkConfidence is lower than that of checker shrink, since a search has little time for many cases.

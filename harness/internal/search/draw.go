@@ -79,6 +79,7 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	}
 	s.scaleLimits(&plan, seed)
 	s.addPreload(&plan, preload)
+	s.lowerSnapshots(&plan, librarySnapshots[s.next%uint64(len(librarySnapshots))])
 	if !s.set[plankey.CheckTimeout] { // one history must not take the rest of the budget, or exceed it by much
 		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
 	}

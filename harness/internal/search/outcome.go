@@ -56,6 +56,7 @@ var testOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
 func (t *test) options() harness.RunOptions {
 	options := testOptions
+	options.OmitFailovers = t.role == calibration
 	if t.faults.HasFaults() {
 		options.Faults = &t.faults
 	}

@@ -45,6 +45,9 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
 	plan.Settings = slices.Concat(plan.Settings, settings)
 	plan.MinOK = 1
+	if rule.Snapshots {
+		s.lowerSnapshots(&plan, minThreshold)
+	}
 	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault }) // for its readers
 	reset := moves.Reset.Step()
 	partition, _ := schedule.Named(reset.Fault)

@@ -87,6 +87,8 @@ type search struct {
 	ignoresIndexes atomic.Bool // see [search.learnIndexes]
 	indexWarning   sync.Once
 
+	hasMachines atomic.Bool // the hooks of a library can compare the state machines
+
 	mu       sync.Mutex // guards the fields below
 	result   reports.Exploration
 	tally    tally.Tally

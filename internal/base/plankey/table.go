@@ -135,6 +135,9 @@ var (
 			"a YAML file with a list of entries")
 	IgnoreIndexes = add("ignore-indexes", CheckGroup, InProgram,
 		"do not use last and commit of the statuses; unless it is given, a search sets it when a test has refuted them")
+	LibrarySnapshots = add("library-snapshots", CheckGroup, InProgram,
+		"in virtual time, let hashicorp/raft or dragonboat take a snapshot after this many entries, and compare the state "+
+			"machines; unless it is given, a search sets it in most tests")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,
 		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven")
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/doubts"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/foreign/stores"
+	"github.com/capsize-raft/capsize/internal/checks/exclusion"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads/locks"
 )
@@ -55,7 +55,7 @@ func (h *History) leaseMention() string {
 
 // lockCheckers returns the checkers of the workloads mutex and reentrant-mutex.
 func (h *History) lockCheckers() ([]checkers.Checker, error) {
-	all := stores.LocksOf(h.events)
+	all := exclusion.LocksOf(h.events)
 	switch lease := h.options.Lease; {
 	case lease == UnknownLease && !h.content.revised:
 		return []checkers.Checker{undecidable{
@@ -70,12 +70,12 @@ func (h *History) lockCheckers() ([]checkers.Checker, error) {
 		if err != nil || length <= 0 {
 			return nil, invalid("--lease", lease, "a duration with a unit, such as 2s, or "+UnknownLease)
 		}
-		exclusion := all.LeaseChecker(length)
+		holders := all.LeaseChecker(length)
 		if !h.hasTimes() {
-			exclusion = undecidable{name: exclusion.Name(), why: "the file does not have the times of its operations, so a " +
+			holders = undecidable{name: holders.Name(), why: "the file does not have the times of its operations, so a " +
 				"lease cannot be checked; --lease " + UnknownLease + " checks only that the tokens rise"}
 		}
-		return append(all.OwnerCheckers(), exclusion, all.FencingChecker()), nil
+		return append(all.OwnerCheckers(), holders, all.FencingChecker()), nil
 	case h.report.Workload == reentrantMutex:
 		return append(h.reentrantCheckers(), all.FencingChecker()), nil
 	}
@@ -121,7 +121,7 @@ func (h *History) reentrantCheckers() []checkers.Checker {
 			e.Value = histories.Nil
 		}
 	}
-	return stores.LocksOf(h.events).ReentrantCheckers(h.options.Limits)
+	return exclusion.LocksOf(h.events).ReentrantCheckers(h.options.Limits)
 }
 
 // judgeIfReentrant is for a history with a violation. If an owner acquires its lock again, the file does not say
@@ -130,7 +130,7 @@ func (h *History) judgeIfReentrant(ctx context.Context, strict *rundir.Judgement
 	if h.report.Workload != mutex || h.options.Workload != "" || h.options.Lease != "" {
 		return strict, nil
 	}
-	reentry := stores.LocksOf(h.events).Reentry()
+	reentry := exclusion.LocksOf(h.events).Reentry()
 	if reentry == "" {
 		return strict, nil
 	}

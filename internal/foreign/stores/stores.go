@@ -1,5 +1,5 @@
 // Package stores has the models and checkers for the stores that other projects test: the key-value store of MIT
-// 6.5840, etcd with its watches, and locks with owners.
+// 6.5840, and etcd with its watches.
 package stores
 
 import (

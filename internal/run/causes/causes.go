@@ -98,6 +98,9 @@ func (r *Run) Likely() Cause {
 	c := own.likely()
 	s := own.symptom(c)
 	c = own.acrossSnapshot(c, s)
+	if seen := own.inApplication(); seen.Text != "" {
+		c = seen
+	}
 	c.Node = s.node
 	c.Began = s.began
 	if c.Checker != "" && c.Checker != s.checker { // an earlier finding is the cause

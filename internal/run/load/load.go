@@ -3,6 +3,9 @@
 package load
 
 import (
+	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/internal/run/application"
+	"github.com/capsize-raft/capsize/internal/run/plainlock"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/collections"
@@ -28,6 +31,8 @@ type Options struct {
 	ValueSize       int64
 	Watch           ranges.WatchOptions
 	Queue           queue.Options
+	Requests        []requests.Request // of an application
+	Lock            requests.Lock
 	Placement       *Placement `json:"-"` // nil: the system has one Raft group
 }
 
@@ -62,6 +67,9 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	eventual.PNCounter: func(Options) (workloads.Workload, error) { return eventual.NewCounters(eventual.PNCounter), nil },
 	"kafka":            func(o Options) (workloads.Workload, error) { return kafka.New(o.limits()) },
 	"unique-ids":       func(Options) (workloads.Workload, error) { return example.Workload{}, nil },
+
+	requests.Application: func(o Options) (workloads.Workload, error) { return application.New(o.Requests, o.Keys), nil },
+	requests.PlainLock:   func(o Options) (workloads.Workload, error) { return plainlock.Workload{Lock: o.Lock}, nil },
 }
 
 func registers(name string) func(Options) (workloads.Workload, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -37,6 +38,9 @@ var kinds = map[string]kind{
 
 	"kafka": {write: stepWithValue("send", "send"), read: pollFromStart}, // a message may become visible late
 	"lock":  {write: withoutValue("steal"), read: withKey("read")},
+
+	requests.Application: {write: withoutValue(requests.Change), read: withKey(requests.Read)},
+	requests.PlainLock:   {write: withoutValue(requests.Probe), read: withKey(requests.Probe)},
 
 	// These have no keys, so a mark must not disturb the workload.
 	"unique-ids": {write: constantWrite("generate", histories.Nil), read: constantRead("generate", histories.Nil)},

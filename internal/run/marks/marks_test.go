@@ -3,6 +3,7 @@ package marks
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -99,6 +100,9 @@ func TestEveryWorkloadCanTakeThePlaceOfRegisters(t *testing.T) {
 			continue
 		}
 		file := "{name: x, ports: {client: {number: 1}}, start: [x], client: {program: [y], registers: false, workloads: ["
+		if name == "application" {
+			file = strings.Replace(file, "registers: false", "changes: {a: {program: true}}", 1)
+		}
 		spec, err := command.Parse("x.yaml", []byte(file+name+"]}}"), ".")
 		if err != nil || In(spec.MainWorkload(), spec.Queues()).Workload() != name {
 			t.Errorf("%s: %v", name, err)

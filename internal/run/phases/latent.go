@@ -27,6 +27,7 @@ import (
 // that leaves it open what may be demanded.
 type prober struct {
 	*Run
+	faults []string
 	random *rand.Rand
 	stalls clock.StallMeter
 
@@ -53,9 +54,13 @@ var (
 
 // probeLatent makes the demands of [Plan].ProbeFaults.
 func (r *Run) probeLatent(ctx context.Context, steps func(*prober, context.Context) bool) bool {
+	return r.probeWith(ctx, r.ProbeFaults, steps)
+}
+
+func (r *Run) probeWith(ctx context.Context, faults []string, steps func(*prober, context.Context) bool) bool {
 	p := &prober{
 		Run: r, random: rand.New(rand.NewPCG(r.ProbeSeed, 0x70726f6265)), stalls: clock.StallMeter{Clock: r.Clock},
-		absent: make(map[string]absence), hasLed: make(map[string]bool),
+		faults: faults, absent: make(map[string]absence), hasLed: make(map[string]bool),
 	}
 	stopMeasuring := p.stalls.Start()
 	defer stopMeasuring()
@@ -74,7 +79,7 @@ func (p *prober) probeAll(ctx context.Context) bool {
 		p.probeFewVoters(ctx) && p.probeLimits(ctx)
 }
 
-func (p *prober) may(fault string) bool { return slices.Contains(p.ProbeFaults, fault) }
+func (p *prober) may(fault string) bool { return slices.Contains(p.faults, fault) }
 
 // absences returns the ways in which the probes may take a node away.
 func (p *prober) absences() []absence {

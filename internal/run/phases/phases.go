@@ -128,6 +128,8 @@ type Plan struct {
 	// [faultspec.ProbeFaults]. ProbeSeed determines their order and their nodes, and the sample of old keys.
 	ProbeFaults []string
 	ProbeSeed   uint64
+	// Failovers are like ProbeFaults, for the comparison of the answers of an application.
+	Failovers []string
 	// MembersMayDiffer is true if the nemesis changes the members in another way than through [Run.Members].
 	MembersMayDiffer bool
 
@@ -169,6 +171,8 @@ type Hooks struct {
 	AfterFinalReads func(took time.Duration, timedOut bool)
 	// AfterUnmetDemand is called when a probe has failed, while the nodes are still as it has left them.
 	AfterUnmetDemand func()
+	// Upgrade lets a node start in the new release from now on.
+	Upgrade func(node string)
 }
 
 // Cluster is where the nodes run and the faults happen.
@@ -315,6 +319,9 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 		return nil
 	}
 	r.recordWatch(ctx, healed)
+	if r.ComparesAnswers() && healed && reads == answered && r.mayProbe(ctx) && !r.compareAnswers(ctx) {
+		return nil
+	}
 	if r.mayProbe(ctx) {
 		r.probe(ctx, healed, reads == answered, lags)
 	}

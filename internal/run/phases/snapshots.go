@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -86,6 +87,18 @@ func (s *snapshotRecorder) polled(node string, status histories.Status) {
 	}
 	indexes := histories.Ints(int64(before.index), int64(now.index))
 	s.record(action, histories.Event{Node: node, Value: indexes, Since: before.at})
+}
+
+// has reports whether a node was seen to do one of some things since a time of the history.
+func (s *snapshotRecorder) has(node string, since time.Duration, actions ...loglines.Action) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for kind, at := range s.recorded {
+		if kind.node == node && at >= since && slices.Contains(actions, kind.action) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *snapshotRecorder) record(action loglines.Action, e histories.Event) {

@@ -88,6 +88,8 @@ type Program struct {
 	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated or observed
 	// Observed: the nodes wrote no traces themselves, but hooks in their Raft library did.
 	Observed bool `json:"observed,omitempty"`
+	// HasMachines: the Raft library has hooks that can compare the state machines.
+	HasMachines bool `json:"hasMachines,omitempty"`
 	// RealCluster is the cluster in Real. Runs of earlier releases do not have it.
 	RealCluster string `json:"realCluster,omitempty"`
 }

@@ -38,6 +38,10 @@ func hintFor(j *rundir.Judgement, run *judged, rule string, o Options, listed kn
 	case entry.Validate() != nil:
 		return ""
 	case entry.Match != "":
+	case entry.Kind == evidence.AnswersEvent:
+		return "If this field may change, list it under ignore in its read in the system file, as in ignore: [NAME].\n" +
+			"If the order of a list may change, set unordered: true there."
+	case entry.Kind == evidence.MachinesEvent:
 	case entry.Kind == string(checkers.StaleRead) && isNothingLost(j.Results, run):
 		// Every weaker consistency model would give up more than reads.
 		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else.\nTo do so"

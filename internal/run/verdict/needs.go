@@ -92,6 +92,7 @@ func newTrial(run *rundir.Run, line *timeline.Timeline, o Options) *trial {
 	}
 	t.usage = usageOf(t.operations)
 	t.declared = o.Declared.judge(t.usage, len(run.Traces) > 0)
+	maps.Copy(t.declared, t.ownRequests())
 	if o.HasSystemFile {
 		t.unmatched = t.countUnmatched()
 	}
@@ -124,7 +125,7 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 // checkersOfTheEnd are unknown if a run lacks its last phases.
 var checkersOfTheEnd = []string{
 	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
-	"writes-after-healing", "membership", "progress", "limits", "preload", "restore-and-rebuild",
+	"writes-after-healing", "membership", "progress", "limits", "preload", "restore-and-rebuild", "answers",
 }
 
 // waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search
@@ -174,6 +175,7 @@ func (t *trial) addCaveats(j *rundir.Judgement) {
 		j.Caveats = append(j.Caveats, caveat)
 	}
 	t.noteUnmatched(j)
+	t.noteUncompared(j)
 	if j.Status == rundir.StatusValid {
 		t.noteLateFault(j)
 		t.notePassedOn(j)

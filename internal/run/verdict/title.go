@@ -152,7 +152,9 @@ func Headline(verdict string, results []checkers.Result) string {
 		return "The run is " + verdict + ", and no checker gives a reason."
 	}
 	for _, r := range results {
-		if checkers.Find[*checkers.LinearizabilityEvidence](r) != nil || checkers.Find[*checkers.FindingsEvidence](r) != nil {
+		isOfAnswers := r.Checker == evidence.AnswersEvent && !r.Skipped()
+		if checkers.Find[*checkers.LinearizabilityEvidence](r) != nil ||
+			checkers.Find[*checkers.FindingsEvidence](r) != nil || isOfAnswers {
 			return "No violation found: " + words.OneLine(r.Summary) + "."
 		}
 	}

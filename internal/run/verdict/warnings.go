@@ -32,6 +32,9 @@ func warningsOf(j *rundir.Judgement, run *judged, rule string) (warnings []rundi
 			add("stall", "a connected quorum did not serve: "+stall.Text)
 		}
 	}
+	for _, e := range unconfirmedDifferences(run.History) {
+		add(e.Key, e.Error+". If that is not intended, look at "+evidence.ApplicationFindingOf(e).LookAt)
+	}
 	if e := differentMembers(run); e != nil {
 		add("members", fmt.Sprintf("connected nodes listed different members for %s: %s",
 			words.Duration(e.Time-e.Since), e.Error))

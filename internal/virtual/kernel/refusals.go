@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 
@@ -50,6 +51,19 @@ func (p *Process) refuseWith(errno syscall.Errno, what string) error {
 		}
 	})
 	return errno
+}
+
+// Condensed replaces the refusals of several files that describe the machine by one sentence, because a library of
+// metrics asks for many of them.
+func Condensed(limits []string) []string {
+	isOfMachine := func(limit string) bool {
+		return strings.HasPrefix(limit, "the file /proc/") || strings.HasPrefix(limit, "the file /sys/")
+	}
+	files := lists.Filter(limits, isOfMachine)
+	if len(files) < 2 {
+		return limits
+	}
+	return append(slices.DeleteFunc(limits, isOfMachine), files[0]+", and so did other files in /proc or /sys")
 }
 
 // refuseOptional fails a call for which packages os and net have an alternative. It is a refusal only if the program

@@ -106,6 +106,7 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 		notes = append(notes, misfits...)
 		maps.Copy(files, edited)
 	}
+	notes = append(notes, hookMachines(files, dir, versionOf)...)
 	undo, err = files.Write()
 	return notes, undo, err
 }

@@ -50,6 +50,11 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 			return len(entries) == len(texts) && string(text) == texts["raft.go"]
 		}
 		notes, undo, err := Hook(dir, func(path string) (string, bool) { return c.version, path == hashicorpRaft })
+		if last := len(notes) - 1; strings.Contains(notes[last], "state machines on "+hashicorpRaft+" are not compared") {
+			notes = notes[:last]
+		} else {
+			t.Errorf("the source lacks the places of the hooks for state machines: %q", notes)
+		}
 		noted := len(notes) == 1 && strings.Contains(notes[0], c.cause) && strings.Contains(notes[0], "durability (I12)")
 		if hooked && (len(notes) != len(hashicorpExtras) || !strings.Contains(notes[0], "membership (I15) is lost")) {
 			t.Errorf("the source lacks the places of all extra hooks: %q", notes)

@@ -95,6 +95,9 @@ func (p *process) perform(t *test) error {
 	hooks.Seed(t.Pace.Seed)
 	stop := p.watch()
 	hooks.Run(func() {
+		if t.Start.After(time.Now()) {
+			time.Sleep(time.Until(t.Start))
+		}
 		hooks.Heartbeat(p.watchdog.Beat)
 		incomplete = t.run()
 	})

@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
+	"github.com/capsize-raft/capsize/internal/virtual/machines"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/nemesis/membership"
@@ -49,7 +50,8 @@ type test struct {
 	history   *phases.Memory
 	nemesis   *phases.Simulated
 	phases    *phases.Run
-	recording *observed.Recording     // nil if the Raft libraries are not observed
+	recording *observed.Recording // nil if the Raft libraries are not observed
+	machines  *machines.Recording
 	abort     context.CancelCauseFunc // ends the start of the cluster
 	processes *processes
 	members   *membership.Members
@@ -144,6 +146,7 @@ func (t *test) run() error {
 	t.phases = t.newPhases()
 	t.observeLibraries()
 	t.observeMessages()
+	t.machines = machines.Begin(uint64(t.LibrarySnapshots), t.history.HasBegun)
 	host, err := t.network.NewHost(clusters.Client, filepath.Join(t.Scratch, clusters.Client), "", t.Pace.Seed)
 	if err != nil {
 		return err
@@ -166,9 +169,10 @@ func (t *test) run() error {
 		problems = append(problems, n.host.Close())
 		t.result.Limits = append(t.result.Limits, n.host.Limits()...)
 	}
+	t.recordMachines()
 	t.result.Limits = append(t.result.Limits, host.Limits()...)
 	slices.Sort(t.result.Limits)
-	t.result.Limits = slices.Compact(t.result.Limits)
+	t.result.Limits = kernel.Condensed(slices.Compact(t.result.Limits))
 	problems = append(problems, host.Close())
 	return errors.Join(problems...)
 }

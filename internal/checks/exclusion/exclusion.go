@@ -1,4 +1,5 @@
-package stores
+// Package exclusion checks that a lock has one owner at a time, also if it has leases or can be acquired again.
+package exclusion
 
 import (
 	"cmp"
@@ -22,6 +23,8 @@ type Locks struct {
 	// answer of its process, or in the first one.
 	clients map[int]string
 	crashed map[int]int // by process: the invocation of its indeterminate operation
+	// mayBeLost reports whether something else than its lease or its owner can have ended a grant. It may be nil.
+	mayBeLost func(first, second *histories.Operation) bool
 }
 
 // anyClient stands for the client of a process that has had no answer with a name.
@@ -45,6 +48,25 @@ func LocksOf(events []histories.Event) *Locks {
 		if op.Type == histories.Info {
 			l.crashed[op.Process] = op.Invoked
 		}
+	}
+	return l
+}
+
+// OfRun returns the locks of one of Capsize's own runs, in which the argument of an operation may be its owner.
+// mayBeLost reports whether one of two grants can have been taken from its owner before the second one has completed.
+func OfRun(events []histories.Event, mayBeLost func(first, second *histories.Operation) bool) *Locks {
+	l := &Locks{clients: make(map[int]string), mayBeLost: mayBeLost}
+	for _, op := range histories.Operations(events) {
+		if !slices.Contains([]string{"acquire", "renew", "release"}, op.F) {
+			continue
+		}
+		if owner, isNamed := op.Input.Int(); isNamed {
+			l.clients[op.Invoked] = fmt.Sprint("owner ", owner)
+		}
+		if op.F == "release" { // the owner gives the lock up whatever the answer is, and never asks again
+			op.Type = histories.OK
+		}
+		l.operations = append(l.operations, op)
 	}
 	return l
 }
@@ -173,8 +195,11 @@ func (l *Locks) ReentrantCheckers(limits checkers.Limits) []checkers.Checker {
 			}
 			return true, next
 		},
-		DescribeOperation: describe,
-		DescribeState:     func(s any) string { return s.(reentrantLock).String() },
+		DescribeOperation: func(input, _ any) string {
+			op := input.(histories.Operation)
+			return fmt.Sprintf("%s by %s (%s)", op.F, l.nameOf(&op), op.Type)
+		},
+		DescribeState: func(s any) string { return s.(reentrantLock).String() },
 	}
 	return append(l.OwnerCheckers(), &linearizability.Checker{Model: model, Optional: true, Limits: limits})
 }

@@ -1,8 +1,9 @@
-package stores
+package exclusion
 
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// LeaseChecker returns the checker of a lock that its owner loses when a lease has passed since the grant. The events
-// must have their real times.
+// LeaseChecker returns the checker of a lock that its owner loses when a lease has passed since the grant or
+// its last renewal. The events must have their real times. A lease of 0 never ends.
 func (l *Locks) LeaseChecker(lease time.Duration) checkers.Checker { return leases{l, lease} }
 
 // leases finds two owners of which neither can have lost the lock before the other one was granted it.
@@ -26,8 +27,9 @@ func (leases) Name() string { return "leases" }
 // hold is the time for which an owner certainly kept a lock, if it had been granted.
 type hold struct {
 	grant   *histories.Operation
-	expires time.Duration // the lease began when the grant was requested, at the earliest
-	release int           // the invocation of the first release that may have ended it; -1: none
+	renewal *histories.Operation // the last one in time; nil: none
+	expires time.Duration        // the lease began when the grant was requested, at the earliest
+	release int                  // the invocation of the first release that may have ended it; -1: none
 }
 
 // lastsBeyond reports whether the hold cannot have ended when another grant completed.
@@ -37,7 +39,10 @@ func (h *hold) lastsBeyond(grant *histories.Operation) bool {
 
 // Check compares each grant with the holds that have not ended when it completes.
 func (l leases) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	const checked = "grants with a lease"
+	checked, lasting := "grants with a lease", fmt.Sprintf("had a lease of %s", l.lease)
+	if l.lease == 0 {
+		checked, lasting = "grants", "has no lease"
+	}
 	found := checkers.NewFindings(run, checked)
 	holds, lateReleases := l.holds()
 	found.Count(checked, len(holds))
@@ -51,10 +56,18 @@ func (l leases) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			if !h.lastsBeyond(other.grant) {
 				return false
 			}
-			if !l.takeRelease(lateReleases, other.grant, op) && !l.takeRelease(lateReleases, op, other.grant) {
+			switch {
+			case l.takeRelease(lateReleases, other.grant, op), l.takeRelease(lateReleases, op, other.grant):
+			case l.mayBeLost != nil && l.mayBeLost(other.grant, op):
+				found.Count("that may have ended early", 1)
+			default:
+				renewed := ""
+				if other.renewal != nil {
+					renewed = ", was renewed at " + checkers.Clock(other.renewal.Call) + ","
+				}
 				found.Add("lock overlap", []histories.Operation{*other.grant, *op},
-					"%s was granted %s %s after %s had asked for it, although that grant had a lease of %s and was not released",
-					l.nameOf(op), cmp.Or(op.Key, "the lock"), op.Return-other.grant.Call, l.nameOf(other.grant), l.lease)
+					"%s was granted %s %s after %s had asked for it, although that grant %s%s and was not released", l.nameOf(op),
+					cmp.Or(op.Key, "the lock"), op.Return-other.grant.Call, l.nameOf(other.grant), lasting, renewed)
 			}
 			return true
 		})
@@ -75,6 +88,9 @@ func (l leases) holds() (all []*hold, lateReleases map[string][]*histories.Opera
 		switch {
 		case op.F == "acquire" && op.Type == histories.OK:
 			h := &hold{grant: op, expires: op.Call + l.lease, release: -1}
+			if l.lease == 0 {
+				h.expires = histories.Forever
+			}
 			if r := lastRelease[own]; r != nil && r.Returned > op.Invoked {
 				h.release = r.Invoked
 			} else {
@@ -82,6 +98,13 @@ func (l leases) holds() (all []*hold, lateReleases map[string][]*histories.Opera
 			}
 			owners[own.owner] = true
 			all = append(all, h)
+		case op.F == "renew" && op.Type == histories.OK:
+			for _, h := range unreleased[own] {
+				if op.Return < h.expires { // a later one may have acquired the lock again
+					h.renewal = op
+					h.expires = max(h.expires, op.Call+l.lease)
+				}
+			}
 		case op.F == "release" && op.Type != histories.Fail:
 			if op.Type == histories.Info {
 				lateReleases[op.Key] = append(lateReleases[op.Key], op)

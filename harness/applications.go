@@ -1,0 +1,47 @@
+package harness
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/internal/run/plainlock"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// failovers returns the faults that must change no answer of an application. A user who has chosen faults that kill no
+// node may want to get past a bug in its restart, so none is killed then.
+func (r *run) failovers() []string {
+	p := r.plan
+	if r.options.OmitFailovers {
+		return nil
+	}
+	faults := []string{faultspec.ProbePause, faultspec.ProbeTransfer}
+	kills := func(entry string) bool {
+		named := schedule.FaultsIn(entry)
+		return slices.Contains(named, faultspec.ProbeKill) || slices.Contains(named, "power-failure")
+	}
+	if p.system.file.Data != "" && (slices.Contains(p.Nemesis, "none") || slices.ContainsFunc(p.Nemesis, kills)) {
+		faults = append(faults, faultspec.ProbeKill)
+	}
+	return faults
+}
+
+// finalUpgrade returns the release to which the nodes of an application are upgraded when the clients have stopped, or
+// "". The answers before and after an earlier upgrade could not be compared.
+func (p *Plan) finalUpgrade() string {
+	if p.Workload != requests.Application || p.fileDefaults().Data == "" {
+		return ""
+	}
+	return p.UpgradeTo
+}
+
+// lockCheckers returns the checker of the holders for the workload lock of a system file.
+func (p *resolvedPlan) lockCheckers() []checkers.Checker {
+	if p.Workload != "lock" || !p.hasSystemFile() {
+		return nil
+	}
+	lock := p.system.file.Locks()
+	return []checkers.Checker{plainlock.Holders{Lease: lock.Lease, IsUnstated: !lock.IsStated}}
+}

@@ -1,0 +1,78 @@
+package causes
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// inApplication returns the cause if a function of the application was seen to go wrong. A violated invariant of Raft
+// would explain that too, so there is none then.
+func (r *Run) inApplication() Cause {
+	if e, _ := violated[*checkers.InvariantsEvidence](r); e != nil {
+		return Cause{}
+	}
+	if exits, checker := violated[*checkers.ExitsEvidence](r); exits != nil {
+		return r.crashInApplication(exits, checker)
+	}
+	const unconfirmed = "likely: it was seen in the state machine itself, but a correct one can do that too"
+	for _, c := range []struct {
+		f, key    string
+		explains  checkers.Class
+		certainty string
+	}{
+		{evidence.MachinesEvent, evidence.SnapshotTooNew, checkers.ClassSafety, unconfirmed},
+		{evidence.MachinesEvent, evidence.RestoreDiffers, checkers.ClassSafety, unconfirmed},
+		{evidence.MachinesEvent, evidence.MachinesDiverged, checkers.ClassSafety, "proven by the results and the states"},
+		{evidence.MachinesEvent, evidence.StatesDiffer, checkers.ClassSafety, unconfirmed},
+		{evidence.AnswersEvent, evidence.AnswerChanged, checkers.ClassSafety, "likely: it does not change without that step"},
+		{evidence.MachinesEvent, evidence.MachineBlocked, checkers.ClassLiveness, "likely: the node was stuck at that time"},
+	} {
+		found := evidence.Observations(r.History, c.f, c.key)
+		if len(found) > 0 && r.canExplain(found[0], c.explains) {
+			cause := Cause{Text: found[0].Error + ".", Certainty: c.certainty, At: found[0].Since}
+			if c.explains == checkers.ClassLiveness { // the stacks do not say since when
+				cause.At = Untimed
+			}
+			if c.key == evidence.MachinesDiverged || c.key == evidence.AnswerChanged {
+				cause.Checker = c.f
+				cause.Finding = found[0].Error
+			}
+			return cause.in(part(evidence.ApplicationFindingOf(found[0]).LookAt, stateMachine))
+		}
+	}
+	return Cause{}
+}
+
+// canExplain reports whether the run has violations of a class, and no wrong answer that precedes an event.
+func (r *Run) canExplain(e *histories.Event, class checkers.Class) bool {
+	var findings []checkers.Finding
+	for _, result := range r.Results {
+		findings = append(findings, result.Findings()...)
+	}
+	isEarlier := func(f checkers.Finding) bool {
+		return f.Excuse == nil && f.Class == checkers.ClassSafety && f.To < e.Since
+	}
+	isOfClass := func(f checkers.Finding) bool { return f.Excuse == nil && f.Class == class }
+	return slices.ContainsFunc(findings, isOfClass) && !slices.ContainsFunc(findings, isEarlier)
+}
+
+// crashInApplication returns the first exit, if it is a panic in a function that the Raft library has called.
+func (r *Run) crashInApplication(exits *checkers.ExitsEvidence, checker string) Cause {
+	at := slices.IndexFunc(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
+	if at < 0 || exits.Ends[at].Exit == nil || exits.Ends[at].Time > r.noticed() {
+		return Cause{}
+	}
+	_, stack, _ := strings.Cut(strings.Join(exits.Ends[at].Exit.Tail, "\n"), "\ngoroutine ")
+	stack, _, _ = strings.Cut(stack, "\ngoroutine ")
+	function := evidence.MachineFunction(stack)
+	if function == "" {
+		return Cause{}
+	}
+	c := r.exit(exits.Ends[at]).in(part(function+", which the Raft library had called", stateMachine))
+	c.Checker = checker
+	return c
+}

@@ -1,0 +1,69 @@
+package evidence
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// AnswersEvent is F in the events of the observer about the answers to the reads of an application, and the name of
+// their checker. The Error of such an event is a sentence, and its Key is one of the constants below.
+const AnswersEvent = "answers"
+
+// The results of a comparison of answers.
+const (
+	AnswersSame       = "same"
+	AnswersDiffer     = "different"    // it is not confirmed yet
+	AnswerChanged     = "confirmed"    // it is a violation
+	AnswerChangedOnce = "not-repeated" // it may be one
+	AnswersLeftOut    = "left-out"     // a field varies without faults
+	AnswersUntested   = "untested"     // a situation was not reached
+	AnswersRestored   = "restored"     // the steps have included a restart from snapshots
+	AnswersComplete   = "complete"
+	AnswersIncomplete = "incomplete"
+)
+
+// MachinesEvent is like [AnswersEvent] for what the hooks of a Raft library have seen of the state machines.
+const MachinesEvent = "state-machines"
+
+// The results of a comparison of state machines. Only the first one is a violation.
+const (
+	MachinesDiverged = "diverged" // their results differ, and their states confirm that
+	MachineBlocked   = "blocked"
+	SnapshotTooNew   = "snapshot-too-new"
+	RestoreDiffers   = "restore-differs"
+	StatesDiffer     = "states-differ"
+	ResultsDiffer    = "results-differ"
+	MachinesCompared = "compared"
+)
+
+// ApplicationFinding is the value of one of these events that reports something wrong.
+type ApplicationFinding struct {
+	Title  string
+	LookAt string // the function of the application
+}
+
+// Value returns the finding as the value of an event.
+func (f ApplicationFinding) Value() histories.Value {
+	return histories.Ints(histories.Word(f.Title), histories.Word(f.LookAt))
+}
+
+// ApplicationFindingOf is the inverse of [ApplicationFinding.Value].
+func ApplicationFindingOf(e *histories.Event) (f ApplicationFinding) {
+	if texts, _ := e.Value.Ints(); len(texts) == 2 {
+		f.Title, _ = histories.TextOf(texts[0])
+		f.LookAt, _ = histories.TextOf(texts[1])
+	}
+	return f
+}
+
+// Observations returns the events of the observer with an F, and with one of some keys if there are any.
+func Observations(events []histories.Event, f string, keys ...string) (found []*histories.Event) {
+	for i := range events {
+		e := &events[i]
+		if e.Process == histories.Observer && e.F == f && (len(keys) == 0 || slices.Contains(keys, e.Key)) {
+			found = append(found, e)
+		}
+	}
+	return found
+}

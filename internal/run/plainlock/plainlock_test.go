@@ -1,0 +1,120 @@
+package plainlock
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+type history []histories.Event
+
+func (h *history) add(e histories.Event) histories.Event {
+	e.Index = len(*h)
+	*h = append(*h, e)
+	return e
+}
+
+func (h *history) perform(at time.Duration, op workloads.Op, outcome histories.Type) histories.Operation {
+	invoke := h.add(histories.Event{Time: at, Process: len(*h), F: op.F, Key: op.Key, Value: op.Value})
+	done := invoke
+	done.Type = outcome
+	return histories.OperationOf(invoke, h.add(done))
+}
+
+// parse reads steps such as "500 acquire 2 ok", which begin with their milliseconds. A fault has no owner.
+func parse(steps string) (h history) {
+	for step := range strings.SplitSeq(steps, ",") {
+		var at time.Duration
+		var f, outcome string
+		var owner int64
+		_, err := fmt.Sscan(step, &at, &f, &owner, &outcome)
+		at *= time.Millisecond
+		if err != nil {
+			h.add(histories.Event{Time: at, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: f}})
+			continue
+		}
+		done, _ := histories.ParseType(outcome)
+		h.perform(at, workloads.Op{F: f, Key: "a", Value: histories.Int(owner)}, done)
+	}
+	return h
+}
+
+func TestTwoHoldersAreAViolationUnlessTheFirstCanHaveLostTheLock(t *testing.T) {
+	leased, unstated := Holders{Lease: time.Second}, Holders{IsUnstated: true}
+	for _, c := range []struct {
+		holders Holders
+		between string
+		second  int
+		isValid bool
+	}{
+		{Holders{}, "1 clock", 99000, false},
+		{Holders{}, "1 release 1 ok", 2, true},
+		{Holders{}, "1 release 1 info", 2, true},
+		{Holders{}, "1 acquire 3 info", 2, false},
+		{Holders{}, "1 steal 3 info", 2, true},
+		{Holders{}, "1 steal 3 fail", 2, false},
+		{leased, "1 kill", 999, false},
+		{leased, "1 kill", 1000, true},
+		{leased, "1 clock", 999, true},
+		{leased, "900 renew 1 ok", 1800, false},
+		{leased, "900 renew 1 info", 1800, true},
+		{unstated, "1 acquire 3 fail", 50, false},
+		{unstated, "1 acquire 3 fail", 500, true},
+		{unstated, "1 kill", 50, true},
+	} {
+		steps := fmt.Sprintf("0 acquire 1 ok,%s,%d acquire 2 ok", c.between, c.second)
+		result := c.holders.Check(t.Context(), &checkers.Run{History: parse(steps)})
+		if result.Verdict == checkers.Unknown || (result.Verdict == checkers.Valid) != c.isValid {
+			t.Errorf("%+v, %s: %s: %s", c.holders, steps, result.Verdict, result.Summary)
+		}
+	}
+}
+
+// serve runs the workload on a service in which every 50th answer is lost.
+func serve(w Workload, bug string) (h history) {
+	g := w.NewGenerator(1, 1)
+	expires := make(map[string]time.Duration)
+	for i := range 4000 {
+		now := time.Duration(i) * 10 * time.Millisecond
+		if bug == "forgets" && i%1000 == 0 {
+			clear(expires)
+		}
+		op, _ := g.Next(workloads.Moment{Now: now}).Op()
+		outcome := histories.OK
+		switch {
+		case op.F == requests.Release:
+			delete(expires, op.Key)
+		case op.F == requests.Acquire && now < expires[op.Key]:
+			outcome = histories.Fail
+		case op.F == requests.Acquire || bug != "ignores renewals":
+			expires[op.Key] = now + cmp.Or(w.Lease, time.Hour)
+		}
+		if i%50 == 0 {
+			outcome = histories.Info
+		}
+		g.Completed(h.perform(now, op, outcome))
+	}
+	return h
+}
+
+func TestTheWorkloadHoldsLocksLongEnoughToSeeThemLost(t *testing.T) {
+	renewed := Workload{requests.Lock{Lease: time.Second, Renews: true}}
+	for _, c := range []struct {
+		workload Workload
+		bug      string
+	}{{Workload{}, ""}, {Workload{}, "forgets"}, {renewed, ""}, {renewed, "ignores renewals"}} {
+		result := c.workload.Checkers(checkers.Limits{})[0].Check(t.Context(), &checkers.Run{History: serve(c.workload, c.bug)})
+		var grants int
+		_, _ = fmt.Sscan(result.Summary, &grants) // the summary of a violation has no count
+		if c.bug == "" && grants < 500 || c.bug != "" && result.Verdict != checkers.Invalid {
+			t.Errorf("%+v: %s: %s", c, result.Verdict, result.Summary)
+		}
+	}
+}

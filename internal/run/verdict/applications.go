@@ -1,0 +1,65 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/run/application"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// ownRequests returns whether each request of an application has worked. One with a wrong path would only make the test
+// weaker, because "not found" is an answer too.
+func (t *trial) ownRequests() rundir.Features {
+	features := make(rundir.Features)
+	failures := make(map[string]int)
+	serves := false // the latest change has succeeded, so an error is not that of an outage
+	for i := range t.operations {
+		op := &t.operations[i]
+		name := application.RequestOf(op)
+		feature := "request " + name
+		switch {
+		case name == "":
+			continue
+		case application.HasWorked(op):
+			features[feature] = rundir.Feature{Worked: 1}
+		case features[feature].Worked > 0:
+		case op.Type == histories.OK || op.Refused || serves && !answers.Lost.MatchString(op.Error):
+			failures[name]++
+			if failures[name] >= minSample {
+				doubt := fmt.Sprintf("the request %s has not worked in %d attempts, so correct it or its rules; the last "+
+					"result was: %s", name, failures[name], cmp.Or(op.Error, "not found"))
+				features[feature] = rundir.Feature{Doubted: 1, Doubt: doubt}
+			}
+		}
+		if isUpdate(*op) {
+			serves = op.Type == histories.OK
+		}
+	}
+	return features
+}
+
+// noteUncompared lists the fields and the situations that the comparison of the answers has left out. A search repeats
+// only the fields, because its other tests may have reached the situations.
+func (t *trial) noteUncompared(j *rundir.Judgement) {
+	for _, e := range evidence.Observations(t.events, evidence.AnswersEvent) {
+		switch {
+		case slices.Contains(j.Notes, e.Error):
+		case e.Key == evidence.AnswersLeftOut:
+			j.Notes = append(j.Notes, e.Error)
+			j.Caveats = append(j.Caveats, e.Error)
+		case e.Key == evidence.AnswersUntested:
+			j.Notes = append(j.Notes, e.Error)
+		}
+	}
+}
+
+// unconfirmedDifferences returns what a state machine has done that is usually a bug, but not always.
+func unconfirmedDifferences(events []histories.Event) []*histories.Event {
+	return evidence.Observations(events, evidence.MachinesEvent,
+		evidence.SnapshotTooNew, evidence.RestoreDiffers, evidence.StatesDiffer, evidence.ResultsDiffer)
+}

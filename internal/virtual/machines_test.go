@@ -1,0 +1,101 @@
+//go:build linux
+
+package virtual_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// withRestart runs a plan with frequent snapshots, in which a follower is killed once. It returns the status, and what
+// the comparison of the state machines has recorded.
+func withRestart(t *testing.T, plan harness.Plan) (status harness.Status, recorded string) {
+	t.Helper()
+	plan.Seed = 1
+	plan.Nodes = 3
+	plan.Rate = 100
+	plan.TimeLimit = 10 * time.Second
+	plan.LibrarySnapshots = 20
+	plan.Workload = plan.DefaultWorkload()
+	faults := schedule.Schedule{Steps: []schedule.Step{
+		{At: 3 * time.Second, Duration: time.Second, Fault: "kill", Target: "follower"},
+	}}
+	options := harness.RunOptions{Out: io.Discard, Faults: &faults, OmitReports: true, OmitFailovers: true}
+	result, err := options.Run(t.Context(), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorded = result.Judgement.Headline
+	for _, e := range evidence.Observations(result.Report.History, evidence.MachinesEvent) {
+		recorded += "\n" + e.Key + ": " + evidence.ApplicationFindingOf(e).LookAt + ": " + e.Error
+	}
+	return result.Judgement.Status, recorded
+}
+
+// trackerBugs are pairs of texts that give the example of docs/application.md the bug in the variable BUG.
+var trackerBugs = []string{
+	`"maps"`, `"maps"; "os"; "sync"; "time"`,
+	"switch {", `if os.Getenv("BUG") == "clock" { c.Time = time.Now().UnixMicro() }; switch {`,
+	"*t = *newTracker()", `*t = *newTracker(); if os.Getenv("BUG") == "restore" { return nil }`,
+	"data, err :=", `var mu sync.Mutex; for os.Getenv("BUG") == "lock" { mu.Lock() }; data, err :=`,
+}
+
+func TestTheStateMachinesOnHashicorpRaftAreCompared(t *testing.T) {
+	testenv.Long(t)
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../../docs/examples/application")); err != nil {
+		t.Fatal(err)
+	}
+	for name, pairs := range map[string][]string{
+		"tracker.go": trackerBugs, "tracker.yaml": {"package: .", "package: .\nvirtual-date: 2026-01-01", "[50, ", "["},
+	} {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, name), []byte(strings.NewReplacer(pairs...).Replace(string(text))), 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for bug, want := range map[string]string{
+		"none":    `\A.*\ncompared: .*\z`,
+		"clock":   `diverged: tracker.Apply, .*Opened is 17672256`, // the first seconds of 2026
+		"restore": `diverged: tracker.Restore, `,
+		"lock":    `blocked: the lock in tracker.Snapshot \(tracker.go`,
+	} {
+		plan := virtualPlan(t, filepath.Join(dir, "tracker.yaml"))
+		plan.NodeEnv = []string{"BUG=" + bug}
+		status, recorded := withRestart(t, plan)
+		wanted := harness.StatusInvalid
+		if bug == "none" {
+			wanted = harness.StatusValid
+		}
+		if status != wanted || !regexp.MustCompile(want).MatchString(recorded) {
+			t.Errorf("%s: %s: %s", bug, status, recorded)
+		}
+	}
+}
+
+func TestTheStateMachinesOnDragonboatAreCompared(t *testing.T) {
+	testenv.Nightly(t)
+	system := silentStore(t, "dragonboat", "machine.go", `"io"`, `"io"; "os"`,
+		"return m.store.Restore(data)", `if os.Getenv("BUG") != "" { return nil }; return m.store.Restore(data)`)
+	plan := virtualPlan(t, system)
+	if status, recorded := withRestart(t, plan); status != harness.StatusValid || strings.Count(recorded, "\n") != 1 {
+		t.Errorf("%s: %s", status, recorded)
+	}
+	plan.NodeEnv = []string{"BUG=restore"}
+	if status, recorded := withRestart(t, plan); !strings.Contains(recorded, "diverged: machine.RecoverFromSnapshot, ") {
+		t.Errorf("with a restore that loads nothing: %s: %s", status, recorded)
+	}
+}

@@ -1,0 +1,138 @@
+package command
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+func clientOf(t *testing.T, system systems.System, cluster pair) systems.KV {
+	t.Helper()
+	client, err := system.Open(cluster, "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
+func TestARequestOfAnApplicationGetsWhatWasKeptForItsKey(t *testing.T) {
+	s := newScriptedServer(t, withoutClient+`client:
+  changes:
+    close: {command: [close, '{{.Kept "id"}}']}
+    open: {method: POST, path: '/open/{{.Key}}', body: '{{.Value}}', keep: {id: id}}
+  reads:
+    show: {method: GET, path: '/show/{{.Key}}'}
+`, map[string]string{"/open/k1": `201 {"id": "a7"}`, "/open/k2": "409 full", "/show/k2": "404 none"})
+	client := clientOf(t, s, s.cluster).(requests.Client)
+	if _, err := client.Send(t.Context(), "open", "k1", 5); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := client.Send(t.Context(), "open", "k2", 6); !errors.As(err, new(*histories.Refusal)) {
+		t.Errorf("409: %v", err)
+	}
+	if _, err := client.Send(t.Context(), "close", "k2", 7); !errors.Is(err, requests.ErrNotKept) {
+		t.Errorf("without an ID: %v", err)
+	}
+	if answer, err := client.Send(t.Context(), "show", "k2", 0); err != nil || answer.Found {
+		t.Errorf("404: %+v, %v", answer, err)
+	}
+	_, err := client.Send(t.Context(), "close", "k1", 8)
+	if want := []string{"/open/k1 5", "/open/k2 6", "/show/k2", "n1 close a7"}; err != nil || !slices.Equal(s.got, want) {
+		t.Errorf("%q, %v", s.got, err)
+	}
+}
+
+func TestAProgramAnswersTheRequestsOfAnApplicationWithAnyJSON(t *testing.T) {
+	system, err := New(t.Context(), loaded(t, withoutClient+`client:
+  program: [sh, -c, 'echo ready; for id in 1 2; do read -r r; echo "{\"id\":$id,\"type\":\"ok\",\"value\":$r}"; done']
+  changes: {open: {program: true, keep: {ticket: value}}}
+  reads: {status: {program: true}}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := clientOf(t, system, pair{}).(requests.Client)
+	if _, err := client.Send(t.Context(), "open", "k1", 5); err != nil {
+		t.Fatal(err)
+	}
+	answer, err := client.Send(t.Context(), "status", "k1", 0)
+	const want = `{"id":2,"workload":"application","f":"status","key":"k1","value":null,"args":{"ticket":"5"}}`
+	if err != nil || string(answer.Data) != want {
+		t.Errorf("%s, %v", answer.Data, err)
+	}
+}
+
+func TestTheOwnerOfAPlainLockReleasesItWithItsToken(t *testing.T) {
+	s := newScriptedServer(t, withoutClient+`client:
+  lock: {fencing: true}
+  operations:
+    plain-lock:
+      acquire: {method: PUT, path: '/{{.Key}}', answers: [{status: 200, means: ok, value: token}]}
+      release: {method: PUT, path: /release, body: '{{.Value}} {{.Token}}', answers: [{status: 200, means: ok}]}
+`, map[string]string{"/a": `200 {"token": "17"}`, "/b": `200 {"token": 17011662350295502848}`})
+	perform := func(f, lock string) (histories.Reply, error) {
+		client := clientOf(t, s, s.cluster).(workloads.ByName)
+		return client.PerformByName(t.Context(), requests.PlainLock, f, lock, histories.Int(3))
+	}
+	if reply, err := perform(requests.Acquire, "a"); err != nil || reply.Revision != 17 {
+		t.Errorf("%+v, %v", reply, err)
+	}
+	if _, err := perform(requests.Release, "a"); err != nil || s.got[1] != "/release 3 17" {
+		t.Errorf("%q, %v", s.got, err)
+	}
+	if _, err := perform(requests.Acquire, "b"); err == nil || !strings.Contains(err.Error(), "virtual-date") {
+		t.Errorf("a token beyond 63 bits: %v", err)
+	}
+}
+
+func TestMistakesInTheRequestsOfAnApplicationAndInLocksAreNamed(t *testing.T) {
+	for client, want := range map[string]string{
+		"{reads: {a: {command: [x]}}}": "want client.changes too",
+		"{changes: {a: }}":             "client.changes.a: want",
+		"{changes: {a: {command: [x]}}, reads: {a: {command: [x]}}}": "the same name",
+		`{changes: {a: {command: ['{{.Kept "b"}}'], keep: {b: b}}}}`: `no request that can precede it keeps "b"`,
+		"{changes: {a: {command: ['{{.Name}}']}}}":                   "client.changes.a.command",
+		"{changes: {a: {command: [x], ignore: [b]}}}":                "only a read has ignore",
+		"{program: [a], lock: {lease: 2s}}":                          "want the workload plain-lock or lock",
+		"{program: [a], workloads: [lock], lock: {lease: 2}}":        "a duration with a unit",
+		"{program: [a], workloads: [lock], lock: {renews: true}}":    "the length of the lease",
+		"{program: [a]}\nvirtual-date: 1999-12-31":                   "the years 2000 to 2099",
+	} {
+		if _, err := load(t, withoutClient+"client: "+client); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", client, err)
+		}
+	}
+}
+
+func TestAProgramMayReturnANumberAsTextInEveryWorkload(t *testing.T) {
+	for text, want := range map[string]string{
+		`"3"`: "3", `["3",4]`: "[3,4]", `[["r","x","3"]]`: `[["r","x",3]]`, `"03"`: `"03"`,
+	} {
+		value, err := answerValue(request{Workload: lockWorkload, F: "read"}, []byte(text))
+		if err != nil || value.String() != want {
+			t.Errorf("%s: %s, %v", text, value, err)
+		}
+	}
+}
+
+func TestALockWhoseProgramFailsEveryReadIsAMistake(t *testing.T) {
+	var o omissions
+	read := request{Workload: lockWorkload, F: "read", Key: "locked-0"}
+	for range 100 {
+		o.noteOnLock(read, answer{Type: meansFail})
+	}
+	if err := o.mistake(); err == nil || !strings.Contains(err.Error(), "plain-lock") {
+		t.Errorf("without any read: %v", err)
+	}
+	o.noteOnLock(read, answer{Type: meansOK})
+	if err := o.mistake(); err != nil {
+		t.Errorf("after a read: %v", err)
+	}
+}

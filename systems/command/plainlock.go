@@ -1,0 +1,157 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/requests"
+)
+
+// Lock is what a system promises for its locks.
+type Lock struct {
+	// Lease is how long a grant or a renewal lasts at least: a duration such as 2s, or "none" if a lock is held until it
+	// is released. The default of the workload plain-lock is none.
+	Lease string `yaml:"lease,omitempty"`
+	// Fencing is true if the tokens of the workload plain-lock are integers that rise with each grant of a lock.
+	Fencing bool `yaml:"fencing,omitempty"`
+	// Renews is true if the client program performs the operation renew of that workload.
+	Renews bool `yaml:"renews,omitempty"`
+}
+
+// Locks returns what the file says about its locks.
+func (s *Spec) Locks() requests.Lock {
+	own := s.Client.Lock
+	lease, _ := time.ParseDuration(own.Lease) // 0 for none
+	return requests.Lock{
+		IsStated: own.Lease != "", Lease: lease, Fencing: own.Fencing,
+		Renews: own.Renews || s.Client.Operations[requests.PlainLock][requests.Renew] != nil,
+	}
+}
+
+func (s *Spec) checkLock() error {
+	c := &s.Client
+	switch lock := s.Locks(); {
+	case c.Lock != Lock{} && !c.declares(requests.PlainLock) && !c.declares(lockWorkload):
+		return errors.New("client.lock: want the workload plain-lock or lock too, in client.workloads or client.operations")
+	case lock.IsStated && c.Lock.Lease != "none" && lock.Lease <= 0:
+		return fmt.Errorf("client.lock.lease: %q: want a duration with a unit, such as 2s, or none", c.Lock.Lease)
+	case c.Lock.Renews && len(c.Program) == 0:
+		return errors.New("client.lock.renews: only a program has this key; renew in client.operations is the request")
+	case lock.Renews && lock.Lease == 0:
+		return errors.New("client.lock.lease: want the length of the lease that renew extends, such as 2s")
+	}
+	return nil
+}
+
+// lockTokens has the token of each owner that has not released its lock. It is safe for concurrent use.
+type lockTokens struct {
+	mu      sync.Mutex
+	byOwner map[int64]string
+}
+
+func (t *lockTokens) of(owner int64) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byOwner[owner]
+}
+
+// set forgets the owner if the token is empty.
+func (t *lockTokens) set(owner int64, token string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if token == "" {
+		delete(t.byOwner, owner)
+	} else {
+		t.byOwner[owner] = token
+	}
+}
+
+// lockRequest sends an operation on a plain lock once, and returns the token in its answer, if there is one.
+type lockRequest func(ctx context.Context, f string, o operation) (token string, err error)
+
+// performOnPlainLock performs an operation of the workload plain-lock.
+func (s *System) performOnPlainLock(
+	ctx context.Context, send lockRequest, f, lock string, value histories.Value,
+) (reply histories.Reply, err error) {
+	if f == requests.Probe {
+		owner := histories.Int(s.probeValue())
+		lock += "-" + owner.String()
+		if _, err := s.performOnPlainLock(ctx, send, requests.Acquire, lock, owner); err != nil {
+			return reply, err
+		}
+		_, _ = s.performOnPlainLock(ctx, send, requests.Release, lock, owner) // nobody needs this lock again
+		return reply, nil
+	}
+	owner, _ := value.Int()
+	token, err := send(ctx, f, operation{Key: lock, Value: owner, Token: s.tokens.of(owner)})
+	switch {
+	case errors.As(err, new(*histories.Refusal)):
+		s.tokens.set(owner, "")
+		return reply, refusalWith{"refused"}
+	case err != nil:
+		return reply, err
+	case f == requests.Release:
+		s.tokens.set(owner, "")
+	case token != "":
+		s.tokens.set(owner, token)
+	}
+	if f != requests.Acquire || !s.spec.Client.Lock.Fencing {
+		return reply, nil
+	}
+	reply.Revision, err = parseToken(token)
+	s.failure.note(err)
+	return reply, err
+}
+
+// parseToken returns the number of a fencing token.
+func parseToken(text string) (int64, error) {
+	token, err := strconv.ParseInt(strings.Trim(text, `"`), 10, 64)
+	switch {
+	case errors.Is(err, strconv.ErrRange):
+		return 0, fmt.Errorf("the fencing token %s exceeds 63 bits; if it is made of the time, a simulation needs a later "+
+			"date than 2000, as in \"virtual-date: 2026-01-01\"", excerpt([]byte(text)))
+	case err != nil:
+		return 0, fmt.Errorf("the fencing token %q is no integer: the value of a grant must be its token",
+			excerpt([]byte(text)))
+	}
+	return token, nil
+}
+
+// sendToLock is the [lockRequest] of the requests in the file.
+func (c *client) sendToLock(ctx context.Context, f string, o operation) (token string, err error) {
+	r := c.spec.Client.Operations[requests.PlainLock][f]
+	_, answer, err := c.exchange(ctx, r, o)
+	if err != nil {
+		return "", err
+	}
+	rule := r.ruleFor(&answer)
+	if rule.Means == meansNotFound {
+		return "", new(histories.Refusal)
+	}
+	if rule.Value == "" {
+		return "", nil
+	}
+	token, err = keptSelector{selector: rule.value}.valueIn(answer)
+	if err != nil {
+		return "", fmt.Errorf("%s: the selector %q: %w: %s", rule.value.key, rule.Value, err, excerpt(answer.data))
+	}
+	return token, nil
+}
+
+// sendToLock is the [lockRequest] of the program, which gets each token as the JSON that it has returned.
+func (c *programClient) sendToLock(ctx context.Context, f string, o operation) (token string, err error) {
+	r := request{Workload: requests.PlainLock, F: f, Key: o.Key, Value: o.Value}
+	if o.Token != "" {
+		r.Args = map[string]any{"token": decode([]byte(o.Token))}
+	}
+	if _, err := c.perform(ctx, r); err != nil || string(c.last.Value) == "null" {
+		return "", err
+	}
+	return string(c.last.Value), nil
+}
