@@ -58,7 +58,7 @@ func TestTheDocsListEverySystemWorkloadAndChecker(t *testing.T) {
 
 func TestTheDocsExplainEveryKeyOfAFile(t *testing.T) {
 	texts := docTexts(t)
-	for _, linked := range []string{"administration", "client-programs", "groups", "workloads"} { // have the inner keys
+	for _, linked := range []string{"administration", "application", "client-programs", "groups", "workloads"} { // inner keys
 		texts["docs/system-file.md"] += texts["docs/"+linked+".md"]
 	}
 	for page, file := range map[string]reflect.Type{

@@ -283,13 +283,12 @@ func (s *Snapshot) Release() { s.machine.isSaving = false }
 
 // Restore calls load, which loads a snapshot from its argument.
 func (m *Machine) Restore(source io.Reader, load func(io.Reader) error) error {
-	var read buffer
-	copying := io.TeeReader(source, &read)
+	copying := &copyingReader{source: source}
 	err := load(copying)
 	m.RestoresUnseen()
 	if err == nil {
 		_, _ = io.Copy(io.Discard, io.LimitReader(copying, maxStateBytes)) // a decoder may leave the end unread
-		m.loaded = read.content()
+		m.loaded = copying.read.content()
 	}
 	return err
 }

@@ -38,6 +38,21 @@ func (b *buffer) content() []byte {
 	return data
 }
 
+// copyingReader keeps what it reads. It reads nothing after an error, because dragonboat's reader returns further bytes
+// after its end.
+type copyingReader struct {
+	source io.Reader
+	read   buffer
+	err    error
+}
+
+func (c *copyingReader) Read(data []byte) (n int, _ error) {
+	if c.err == nil {
+		n, c.err = io.TeeReader(c.source, &c.read).Read(data)
+	}
+	return n, c.err
+}
+
 // surplus returns for each byte how much more often one snapshot has it than another. That does not depend on the order
 // in which the entries of a map were written.
 func surplus(a, b []byte) (counts [256]int) {

@@ -101,5 +101,7 @@ func (m *capsizeMachine) Save(
 }
 
 func (m *capsizeMachine) Recover(source io.Reader, files []sm.SnapshotFile, done <-chan struct{}) error {
-	return m.machine.Restore(source, func(copying io.Reader) error { return m.IStateMachine.Recover(copying, files, done) })
+	return m.machine.Restore(source, func(copying io.Reader) error {
+		return m.IStateMachine.Recover(copying, files, done)
+	})
 }
