@@ -72,6 +72,8 @@ func conditionsOf(plan []Field) (names []string) {
 		switch delay, _ := time.ParseDuration(field.Value); {
 		case field.Key == "link-delay" && delay > 0:
 			names = append(names, rundir.LinkDelayCondition(delay))
+		case field.Key == "library-snapshots" && field.Value != "" && field.Value != "0":
+			names = append(names, rundir.LibrarySnapshotsCondition)
 		case field.Key == "settings" && field.Value != "":
 			names = append(names, strings.Split(field.Value, ",")...)
 		}

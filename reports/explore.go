@@ -302,7 +302,10 @@ func (f *Failure) details() []Field {
 		fields = append(fields, Field{"again", f.Repeated})
 	}
 	if f.Real != "" {
-		fields = append(fields, Field{"real", f.Real}, Field{"debug", f.Command + " --debug"})
+		fields = append(fields, Field{"real", f.Real})
+	}
+	if f.Real != "" || f.Run != nil && f.Run.Virtual {
+		fields = append(fields, Field{"debug", f.Command + " --debug"})
 	}
 	return fields
 }

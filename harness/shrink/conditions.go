@@ -17,8 +17,8 @@ type variant struct {
 	plan    harness.Plan
 }
 
-// variantsOf returns a plan without its link delay, its probes, its preload, its extra clients, and each of its
-// settings in turn.
+// variantsOf returns a plan without its link delay, its probes, its preload, its frequent snapshots, its extra clients,
+// and each of its settings in turn.
 func variantsOf(plan harness.Plan) (variants []variant) {
 	if plan.LinkDelay > 0 {
 		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
@@ -33,6 +33,11 @@ func variantsOf(plan harness.Plan) (variants []variant) {
 	if plan.Preload > 0 {
 		v := variant{"--preload", plan}
 		v.plan.Preload = 0
+		variants = append(variants, v)
+	}
+	if plan.LibrarySnapshots > 0 {
+		v := variant{rundir.LibrarySnapshotsCondition, plan}
+		v.plan.LibrarySnapshots = 0
 		variants = append(variants, v)
 	}
 	if plan.ExtraClients {

@@ -98,13 +98,17 @@ func (r *Run) Likely() Cause {
 	c := own.likely()
 	s := own.symptom(c)
 	c = own.acrossSnapshot(c, s)
-	if seen := own.inApplication(); seen.Text != "" {
-		c = seen
-	}
 	c.Node = s.node
 	c.Began = s.began
 	if c.Checker != "" && c.Checker != s.checker { // an earlier finding is the cause
 		c.Began = min(c.Began, c.At)
+	}
+	if seen := own.inApplication(); seen.Text != "" { // it was observed, which is better than what tests have in common
+		seen.Began = c.Began
+		if s.kind == crash {
+			seen.Node = c.Node
+		}
+		return seen
 	}
 	return own.withShared(c, s)
 }

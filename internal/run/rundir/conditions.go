@@ -11,3 +11,6 @@ type Condition struct {
 
 // LinkDelayCondition returns the name of the condition that the links have a delay.
 func LinkDelayCondition(delay time.Duration) string { return "a link delay of " + delay.String() }
+
+// LibrarySnapshotsCondition is the name of the condition that the plan has --library-snapshots.
+const LibrarySnapshotsCondition = "more frequent snapshots (--library-snapshots)"
