@@ -74,6 +74,8 @@ func conditionsOf(plan []Field) (names []string) {
 			names = append(names, rundir.LinkDelayCondition(delay))
 		case field.Key == "library-snapshots" && field.Value != "" && field.Value != "0":
 			names = append(names, rundir.LibrarySnapshotsCondition)
+		case field.Key == "preload":
+			names = append(names, rundir.PreloadCondition)
 		case field.Key == "settings" && field.Value != "":
 			names = append(names, strings.Split(field.Value, ",")...)
 		}

@@ -147,6 +147,8 @@ type Coverage struct {
 	States     int            `json:"states"`    // distinct abstract states of the cluster
 	Growth     []StatesAt     `json:"growth"`    // each time that their number grew
 	Untested   []Untested     `json:"untested,omitempty"`
+	// Preloaded is the number of tests that began with a large state.
+	Preloaded int `json:"preloaded,omitempty"`
 	// Listed has the first tests in the order in which they ended, and some later ones that were not valid.
 	Listed []ListedTest `json:"listed,omitempty"`
 	// Code has the program's own packages, if it is a Go program in virtual time.
@@ -241,6 +243,9 @@ func (e *Exploration) covered() []Field {
 				plural(c.Snapshots, "log line"), plural(c.Templates, "kind"))},
 			{"states", "distinct states of the cluster after each quarter of the time: " + strings.Join(growth, ", ")},
 		}...)
+	}
+	if c.Preloaded > 0 {
+		fields = append(fields, Field{"preload", plural(c.Preloaded, "test") + " began with a large state"})
 	}
 	fields = append(fields, c.codeFields()...)
 	fields = append(fields, e.knownFields()...)

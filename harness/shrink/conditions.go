@@ -31,7 +31,7 @@ func variantsOf(plan harness.Plan) (variants []variant) {
 		variants = append(variants, v)
 	}
 	if plan.Preload > 0 {
-		v := variant{"--preload", plan}
+		v := variant{rundir.PreloadCondition, plan}
 		v.plan.Preload = 0
 		variants = append(variants, v)
 	}

@@ -127,6 +127,9 @@ func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 	if o.began() {
 		t.Workload = o.plan.Workload
 	}
+	if o.began() && o.plan.Preload > 0 {
+		c.Preloaded++
+	}
 	before := c.Elections
 	c.Add(t, at)
 	if elections := c.Elections - before; elections > 0 { // they may be known from the logs alone

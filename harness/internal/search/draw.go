@@ -43,7 +43,7 @@ func (s *search) draw() (next test, err error) {
 func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	system := s.system
 	preload := s.nextPreload()
-	system.WantsAbsences = s.hasAbsences() || preload > 0 && s.preloads.wantSnapshots()
+	system.WantsAbsences = s.hasAbsences()
 	if scripted, due := s.randomMoves(seed); due && !system.WantsAbsences && preload == 0 {
 		return scripted
 	}
@@ -73,12 +73,15 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 		plan, faults = s.basic(seed, system.Throughput, basicLength)
 	case s.isDue(groupsAt) && system.MaxGroups > 1 && !s.set[plankey.RaftGroups]:
 		plan, faults = s.basicWithGroups(seed, system.Throughput, basicLength)
+	case preload > 0:
+		system.Length = basicLength
+		plan, faults = s.drawWithPreload(seed, system, preload)
 	case plan.TimeLimit < shortest || plan.TimeLimit > longest:
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 		plan, faults = s.drawPlan(seed, system)
 	}
 	s.scaleLimits(&plan, seed)
-	s.addPreload(&plan, preload)
+	s.allowForPreload(&plan)
 	s.lowerSnapshots(&plan, librarySnapshots[s.next%uint64(len(librarySnapshots))])
 	if !s.set[plankey.CheckTimeout] { // one history must not take the rest of the budget, or exceed it by much
 		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
@@ -197,6 +200,12 @@ func (s *search) basicWithGroups(seed uint64, rate float64, length time.Duration
 	plan, faults := s.basic(seed, min(rate*float64(groups), s.system.Throughput), length)
 	plan.Groups = groups
 	plan.ExtraClients = s.Plan.ExtraClients
+	s.lowerSnapshotSettings(&plan)
+	return plan, faults
+}
+
+// lowerSnapshotSettings gives a drawn plan the values that make snapshots frequent.
+func (s *search) lowerSnapshotSettings(plan *harness.Plan) {
 	for _, setting := range s.system.Settings {
 		if setting.Low != "" {
 			drawn := slices.IndexFunc(plan.Settings, func(entry string) bool {
@@ -205,7 +214,6 @@ func (s *search) basicWithGroups(seed uint64, rate float64, length time.Duration
 			plan.Settings[drawn] = setting.Name + "=" + setting.Low
 		}
 	}
-	return plan, faults
 }
 
 // nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a

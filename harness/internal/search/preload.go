@@ -7,8 +7,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // preloads is what a search knows of its tests with a large state. It cannot know which amount a system takes, so it
@@ -31,9 +34,6 @@ const (
 	mostPreloadKeys     = 1 << 20
 )
 
-// wantSnapshots lets every second test have frequent snapshots. The others have a long log to replay.
-func (p *preloads) wantSnapshots() bool { return p.drawn%2 == 0 }
-
 // nextPreload returns the amount with which the next test begins; 0 for most. In virtual time a large state takes no
 // longer to recover than a small one.
 func (s *search) nextPreload() harness.Bytes {
@@ -51,12 +51,28 @@ func (s *search) nextPreload() harness.Bytes {
 	return p.amount
 }
 
-// addPreload gives a test a drawn amount, unless that is 0. With any preload its nodes get the time to recover it.
-func (s *search) addPreload(plan *harness.Plan, amount harness.Bytes) {
-	if amount > 0 {
-		plan.Preload = amount
-		s.preloads.drawn++
+// drawWithPreload returns a test whose faults make nodes recover their state, and whose probes restart all of them. It
+// takes too long to leave that to chance. Every second one has frequent snapshots instead of a long log.
+func (s *search) drawWithPreload(
+	seed uint64, system explore.System, amount harness.Bytes,
+) (harness.Plan, schedule.Schedule) {
+	plan := s.Plan
+	plan.Preload = amount
+	plan.Nemesis = s.survivable([]string{"kill", "partition", powerFailure, "remove"})
+	system.MaxGroups = 0 // each would have only a part of the amount
+	plan, faults := plan.Draw(seed, system, s.set.With(plankey.Nemesis).HasNamed)
+	if slices.Contains(plan.Nemesis, "kill") && !s.set[plankey.ProbeFaults] {
+		plan.ProbeFaults = []string{faultspec.ProbeKill}
 	}
+	if s.preloads.drawn%2 == 0 {
+		s.lowerSnapshotSettings(&plan)
+	}
+	s.preloads.drawn++
+	return plan, faults
+}
+
+// allowForPreload gives the nodes of a test the time to recover its preload.
+func (s *search) allowForPreload(plan *harness.Plan) {
 	allowance := plan.PreloadAllowance()
 	if !s.set[plankey.ReadyLimit] {
 		plan.ReadyLimit += allowance

@@ -1,11 +1,13 @@
 package search
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -29,7 +31,11 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 		s.system.PreloadEntrySize = 32 << 10
 		s.next = preloadAt - 1
 		c.change(s)
-		if got := s.drawSeed(s.nextSeed(), 0).plan.Preload; got != c.want {
+		plan := s.drawSeed(s.nextSeed(), 0).plan
+		if c.want > 0 && !slices.Contains(plan.ProbeFaults, faultspec.ProbeKill) {
+			t.Errorf("%s: nothing restarts all nodes", name)
+		}
+		if got := plan.Preload; got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}

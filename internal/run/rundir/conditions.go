@@ -14,3 +14,6 @@ func LinkDelayCondition(delay time.Duration) string { return "a link delay of " 
 
 // LibrarySnapshotsCondition is the name of the condition that the plan has --library-snapshots.
 const LibrarySnapshotsCondition = "more frequent snapshots (--library-snapshots)"
+
+// PreloadCondition is the name of the condition that the plan has --preload.
+const PreloadCondition = "a large state (--preload)"

@@ -112,6 +112,7 @@ func (c *Counter) addStates(states map[string]bool, at time.Duration) {
 func Merge(parts []reports.Coverage) reports.Coverage {
 	sum := New().Coverage
 	for i, part := range parts {
+		sum.Preloaded += part.Preloaded
 		addCounts(sum.Workloads, part.Workloads)
 		addCounts(sum.Faults, part.Faults)
 		for _, t := range part.Listed {
