@@ -55,6 +55,7 @@ func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 	testenv.Nightly(t)
 	dir := cmp.Or(os.Getenv("CAPSIZE_MUTANT_RUNS"), t.TempDir())
 	plan := harness.DefaultPlan()
+	plan.System = "command"
 	plan.SystemFile = writeBlackBox(t, filepath.Join("testdata", "reports"), dir)
 	plan.Cluster = "virtual"
 	plan.Seed = 1
