@@ -37,7 +37,8 @@ func (s Share) Fraction() float64 { return float64(s.With) / float64(max(s.Of, 1
 
 // IsDecisive reports whether the event separates the tests so well that a title or a cause may rest on it.
 func (e SharedEvent) IsDecisive() bool {
-	return e.Failed.Fraction() >= 0.9 && e.Passed.Fraction() <= 0.5
+	const minFailed = 8 // fewer are mostly repetitions of one test, which share all its events
+	return e.Failed.With >= minFailed && e.Failed.Fraction() >= 0.9 && e.Passed.Fraction() <= 0.5
 }
 
 // Counts says how many tests have the event.
