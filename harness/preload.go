@@ -27,7 +27,7 @@ const (
 // preload returns the keys that make up the amount of the plan.
 func (p *resolvedPlan) preload() phases.Preload {
 	size := p.preloadEntrySize()
-	if p.Preload <= 0 || size == 0 {
+	if p.Preload == 0 || size == 0 {
 		return phases.Preload{}
 	}
 	preload := phases.Preload{Keys: (int64(p.Preload) + size - 1) / size, Limit: loadFactor * p.ReadyLimit}
@@ -53,7 +53,7 @@ func (p *resolvedPlan) validatePreload() error {
 	switch most := Bytes(min(maxPreload, maxPreloadKeys*p.preloadEntrySize())); {
 	case p.Preload > 0 && most == 0:
 		return InvalidValue("preload", p.Preload, "none: the clients of "+p.system.title+" cannot write and read new keys")
-	case p.Preload < 0 || p.Preload > most:
+	case p.Preload > most:
 		return InvalidValue("preload", p.Preload, fmt.Sprintf("at most %s for %s, whose keys have %s each", most,
 			p.system.title, Bytes(p.preloadEntrySize())))
 	}
