@@ -19,6 +19,8 @@ var Library = library.Library{
 		"joint":             {"auto", "implicit", "explicit"},
 		"demote-by-removal": {"false", "true"},
 		"tight-limits":      {"false", "false", "true"},
+		"raft-node":         {"false", "true"},
+		"repeat-reads":      {"false", "false", "true"},
 	},
 	ReleaseOf: releaseOf,
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
 
@@ -173,7 +172,7 @@ func TestABacklogWaitsUntilASnapshotArrives(t *testing.T) {
 	for _, restores := range []bool{false, true} {
 		var applied uint64
 		f.check(f.execute(t.Context(), call{
-			do: func(*raft.RawNode) error { applied = f.applied; return nil }, alone: never, restores: restores,
+			do: func(library) error { applied = f.applied; return nil }, alone: never, restores: restores,
 			done: make(chan error, 1),
 		}))
 		if (applied == 4) != restores {

@@ -12,13 +12,13 @@ const maxBatch = 256
 
 // driver gives the library's state machine to one goroutine, which executes the calls of the others.
 type driver struct {
-	raw   *raft.RawNode
+	raw   library
 	calls chan call
 }
 
 // call is executed by the goroutine that drives the library.
 type call struct {
-	do func(*raft.RawNode) error
+	do func(library) error
 	// alone reports whether the call may change the role, or replace entries, in a node of that term. Its effects are
 	// then in a Ready of their own: so the trace says in which role and term a node committed an entry.
 	alone    func(term uint64) bool
@@ -26,12 +26,26 @@ type call struct {
 	done     chan error // receives the result of do
 }
 
-func newDriver(settings *raft.Config) (*driver, error) {
-	raw, err := raft.NewRawNode(settings)
+// newDriver starts the library. The members are those of a new cluster, or none.
+func newDriver(settings *raft.Config, members []raft.Peer, usesNode bool) (*driver, error) {
+	start := startRawNode
+	if usesNode {
+		start = startNode
+	}
+	raw, err := start(settings, members)
 	return &driver{raw: raw, calls: make(chan call, maxBatch)}, err
 }
 
-func (d *driver) call(ctx context.Context, do func(*raft.RawNode) error, alone func(term uint64) bool) error {
+// interleave executes the calls that have arrived during a write, until one of them has an effect. With more, the trace
+// could not tell the order of their effects.
+func (d *driver) interleave() {
+	for len(d.calls) > 0 && !d.raw.HasReady() {
+		c := <-d.calls
+		c.done <- c.do(d.raw)
+	}
+}
+
+func (d *driver) call(ctx context.Context, do func(library) error, alone func(term uint64) bool) error {
 	return d.submit(ctx, call{do: do, alone: alone})
 }
 
@@ -56,7 +70,7 @@ func never(uint64) bool { return false }
 // step executes a message of another member, after before. The library may drop the message.
 func (d *driver) step(ctx context.Context, m message, before func()) error {
 	return d.submit(ctx, call{
-		do: func(raw *raft.RawNode) error { before(); _ = raw.Step(m); return nil },
+		do: func(raw library) error { before(); _ = raw.Step(m); return nil },
 		alone: func(term uint64) bool {
 			return messageTerm(m) > term || isSnapshot(m) || messageType(m) == raftpb.MsgTimeoutNow
 		},
@@ -65,16 +79,16 @@ func (d *driver) step(ctx context.Context, m message, before func()) error {
 }
 
 func (d *driver) propose(ctx context.Context, data []byte) error {
-	return d.call(ctx, func(raw *raft.RawNode) error { return raw.Propose(data) }, never)
+	return d.call(ctx, func(raw library) error { return raw.Propose(data) }, never)
 }
 
 func (d *driver) proposeChange(ctx context.Context, change raftpb.ConfChangeI) error {
-	return d.call(ctx, func(raw *raft.RawNode) error { return raw.ProposeConfChange(change) }, never)
+	return d.call(ctx, func(raw library) error { return raw.ProposeConfChange(change) }, never)
 }
 
 // reportLoss reports to the library that messages to a member may be lost.
 func (d *driver) reportLoss(ctx context.Context, to uint64, snapshot bool) {
-	_ = d.call(ctx, func(raw *raft.RawNode) error { lose(raw, to, snapshot); return nil }, never) // fails at the end only
+	_ = d.call(ctx, func(raw library) error { lose(raw, to, snapshot); return nil }, never) // fails at the end only
 }
 
 // lose is like reportLoss for the goroutine that drives the library.
@@ -84,7 +98,7 @@ func (d *driver) lose(messages []message) {
 	}
 }
 
-func lose(raw *raft.RawNode, to uint64, snapshot bool) {
+func lose(raw library, to uint64, snapshot bool) {
 	raw.ReportUnreachable(to)
 	if snapshot {
 		raw.ReportSnapshot(to, raft.SnapshotFailure)
@@ -93,5 +107,5 @@ func lose(raw *raft.RawNode, to uint64, snapshot bool) {
 
 // reportSnapshot reports to the library that a member received a snapshot.
 func (d *driver) reportSnapshot(ctx context.Context, to uint64) {
-	_ = d.call(ctx, func(raw *raft.RawNode) error { raw.ReportSnapshot(to, raft.SnapshotFinish); return nil }, never)
+	_ = d.call(ctx, func(raw library) error { raw.ReportSnapshot(to, raft.SnapshotFinish); return nil }, never)
 }

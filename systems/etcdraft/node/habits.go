@@ -18,6 +18,8 @@ type habits struct {
 	transition      string // a key of transitions
 	demoteByRemoval bool
 	tightLimits     bool
+	raftNode        bool
+	repeatReads     bool
 }
 
 func (h *habits) flags() {
@@ -26,6 +28,8 @@ func (h *habits) flags() {
 		"by the library (implicit) or by the node (explicit)", "auto", "implicit", "explicit")
 	flag.BoolVar(&h.demoteByRemoval, "demote-by-removal", false, "remove a voter, and let it return as a learner")
 	flag.BoolVar(&h.tightLimits, "tight-limits", false, "limit the entries in flight, uncommitted and being applied")
+	flag.BoolVar(&h.raftNode, "raft-node", false, "use raft.Node, and step messages between Ready and Advance")
+	flag.BoolVar(&h.repeatReads, "repeat-reads", false, "repeat the request of a slow read with the same context")
 }
 
 // configure changes the settings of a member.
@@ -105,7 +109,7 @@ func (n *node) prepareStop(clients *http.Server) {
 }
 
 // transferToBest lets a leader transfer its leadership to the voter with the longest log.
-func (n *node) transferToBest(raw *raft.RawNode) error {
+func (n *node) transferToBest(raw library) error {
 	var best, match uint64
 	raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 		if id != n.id && !p.IsLearner && p.Match > match {

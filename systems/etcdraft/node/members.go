@@ -130,7 +130,8 @@ func (n *node) Change(ctx context.Context, c store.Changes) error {
 		steps = append(steps, step{kind, change.ID})
 	}
 	wanted := binary.LittleEndian.AppendUint64(nil, c.At)
-	if n.habits.demoteByRemoval && len(steps) == 1 && c.Changes[0].Op == store.Demote {
+	mayReturn := n.habits.demoteByRemoval && !n.habits.raftNode // a Node accepts no proposals after its own removal
+	if mayReturn && len(steps) == 1 && c.Changes[0].Op == store.Demote {
 		steps[0].kind = raftpb.ConfChangeRemoveNode
 		wanted = binary.LittleEndian.AppendUint64(wanted, steps[0].id)
 	}
@@ -177,7 +178,7 @@ func (n *node) proposeChange(
 
 // Transfer asks the leader, which does not report the outcome.
 func (n *node) Transfer(ctx context.Context, to uint64) error {
-	return n.raft.call(ctx, func(raw *raft.RawNode) error { raw.TransferLeader(to); return nil }, never)
+	return n.raft.call(ctx, func(raw library) error { raw.TransferLeader(to); return nil }, never)
 }
 
 // Maintain takes a snapshot and compacts the log.

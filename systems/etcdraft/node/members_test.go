@@ -24,7 +24,7 @@ func newLibrary(t *testing.T) *driver {
 	}
 	d, err := newDriver(&raft.Config{
 		ID: 1, ElectionTick: 10, HeartbeatTick: 1, Storage: storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256,
-	})
+	}, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,6 +46,7 @@ type node struct {
 	writes        writes  // only with async
 	backlog       backlog // likewise
 	habits        *habits
+	mayInterleave bool // calls may come between the next Ready and its Advance
 
 	leader      atomic.Uint64 // 0: unknown
 	pending     pendingRequests
@@ -102,16 +103,13 @@ func newNode(c config, size int) (*node, error) {
 		Logger:      &raft.DefaultLogger{Logger: log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)},
 	}
 	c.habits.configure(settings)
-	n.raft, err = newDriver(settings)
-	if err != nil || !isNew {
-		return n, err
+	var members []raft.Peer
+	for id := 1; isNew && id <= size; id++ {
+		members = append(members, raft.Peer{ID: uint64(id)})
 	}
-	members := make([]raft.Peer, size)
-	for i := range members {
-		members[i].ID = uint64(i + 1)
-	}
-	n.trace.bootstrap = true
-	return n, n.raft.raw.Bootstrap(members)
+	n.trace.bootstrap = isNew
+	n.raft, err = newDriver(settings, members, c.habits.raftNode)
+	return n, err
 }
 
 // run drives the library as its documentation describes. It returns at the first error: messages must not
@@ -204,6 +202,7 @@ func (n *node) handleReady(ctx context.Context) error {
 	if n.async {
 		handle = n.dispatch
 	}
+	n.mayInterleave = n.habits.raftNode // only once, or a busy node would never tick
 	for n.raft.raw.HasReady() {
 		ready := n.raft.raw.Ready()
 		if ready.SoftState != nil && n.leader.Swap(ready.Lead) != ready.Lead {
@@ -242,6 +241,10 @@ func (n *node) handle(ctx context.Context, ready raft.Ready) (lost []message, er
 	if err := n.applyAll(ready.CommittedEntries); err != nil {
 		return nil, err
 	}
+	if n.mayInterleave && ready.MustSync {
+		n.mayInterleave = false
+		n.raft.interleave()
+	}
 	n.raft.raw.Advance(ready)
 	return lost, nil
 }
@@ -274,9 +277,13 @@ func (n *node) deliver(ctx context.Context, messages []message) (lost []message,
 // serveReads completes the confirmed reads whose entries are applied.
 func (n *node) serveReads(confirmed []raft.ReadState) {
 	for _, r := range confirmed {
+		if n.habits.repeatReads && n.isConfirmed(r.RequestCtx) {
+			continue
+		}
 		n.trace.file.add(event{Ev: "readIndex", ID: binary.LittleEndian.Uint64(r.RequestCtx), Index: r.Index})
+		n.reads = append(n.reads, r)
 	}
-	n.reads = slices.DeleteFunc(append(n.reads, confirmed...), func(r raft.ReadState) bool {
+	n.reads = slices.DeleteFunc(n.reads, func(r raft.ReadState) bool {
 		if r.Index > n.applied {
 			return false
 		}
@@ -286,6 +293,12 @@ func (n *node) serveReads(confirmed []raft.ReadState) {
 		return true
 	})
 	n.trace.file.flush()
+}
+
+// isConfirmed reports whether a read has had an answer of the library, or needs none any more.
+func (n *node) isConfirmed(request []byte) bool {
+	isSame := func(r raft.ReadState) bool { return slices.Equal(r.RequestCtx, request) }
+	return slices.ContainsFunc(n.reads, isSame) || !n.pending.has(binary.LittleEndian.Uint64(request))
 }
 
 // snapshotHeader is the size of what precedes the store's content in a snapshot: the index of the members, and the
@@ -444,7 +457,7 @@ func (n *node) await(ctx context.Context, propose func(number []byte) error) (st
 func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 	for {
 		number, answer := n.pending.add()
-		err := n.raft.call(ctx, func(raw *raft.RawNode) error {
+		err := n.raft.call(ctx, func(raw library) error {
 			n.trace.file.add(event{Ev: "readStart", ID: number})
 			raw.ReadIndex(binary.LittleEndian.AppendUint64(nil, number))
 			return nil
@@ -452,6 +465,9 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 		if err != nil {
 			n.pending.remove(number)
 			return store.Result{}, store.NotDone("read: " + err.Error())
+		}
+		if n.habits.repeatReads {
+			go n.repeatRead(ctx, number)
 		}
 		again := time.NewTimer(readRetry)
 		select {
@@ -470,13 +486,26 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 	}
 }
 
+// repeatRead sends the request of a read again as it was, as etcd does, if the read still waits after a while.
+func (n *node) repeatRead(ctx context.Context, number uint64) {
+	select {
+	case <-time.After(rand.N(readRetry / 2)):
+	case <-ctx.Done():
+		return
+	}
+	_ = n.raft.call(ctx, func(raw library) error { // it fails only if the read has ended
+		raw.ReadIndex(binary.LittleEndian.AppendUint64(nil, number))
+		return nil
+	}, never)
+}
+
 // Status returns what the library reports.
 func (n *node) Status() store.Status {
 	var status raft.BasicStatus
 	var last, snapshot uint64
 	ctx, cancel := context.WithTimeout(context.Background(), answerLimit)
 	defer cancel()
-	err := n.raft.call(ctx, func(raw *raft.RawNode) error {
+	err := n.raft.call(ctx, func(raw library) error {
 		status = raw.BasicStatus()
 		last, snapshot = n.trace.last(), n.snapshot
 		return nil
@@ -518,6 +547,12 @@ func (a *pendingRequests) complete(number uint64, result store.Result) {
 		waiting <- result
 		delete(a.waiting, number)
 	}
+}
+
+func (a *pendingRequests) has(number uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.waiting[number] != nil
 }
 
 func (a *pendingRequests) remove(number uint64) {

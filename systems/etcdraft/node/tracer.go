@@ -125,7 +125,7 @@ func (t *tracer) received(m message) {
 
 // changed traces what happened in memory since the last Ready: at most one change of the role or the term, and only
 // after that the changes of log and commit index. conf is the active configuration.
-func (t *tracer) changed(ready raft.Ready, now raft.BasicStatus, conf *conf, raw *raft.RawNode) {
+func (t *tracer) changed(ready raft.Ready, now raft.BasicStatus, conf *conf, raw library) {
 	before, role := t.state, t.role
 	t.state, t.role = valuesOf(now.HardState), now.RaftState
 	leads := t.role == raft.StateLeader
@@ -189,7 +189,7 @@ func (t *tracer) appended(e entry, conf *conf) {
 }
 
 // progress traces the match indexes that changed.
-func (t *tracer) progress(raw *raft.RawNode) {
+func (t *tracer) progress(raw library) {
 	raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 		if t.matches[id] != p.Match {
 			t.matches[id] = p.Match
