@@ -95,7 +95,7 @@ func (x *excuser) mustDetect(b BrokenAssumption) bool { return x.run.Checksums &
 // spreadsTo reports whether damage that the system cannot detect may have caused a finding. Replication carries such
 // damage to other nodes, and healing does not undo it.
 func (x *excuser) spreadsTo(b BrokenAssumption, f *Finding) bool {
-	if x.mustDetect(b) || f.To < b.At || x.hasOutlived(b, f) {
+	if x.mustDetect(b) || f.To < b.At || x.hasOutlived(b, f) || x.breaksPromise(b, f) {
 		return false
 	}
 	switch f.damage {

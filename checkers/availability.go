@@ -143,7 +143,8 @@ func (e *AvailabilityEvidence) recover(run *Run, all []histories.Operation) {
 	}
 	for _, fault := range histories.FaultIntervals(run.History) {
 		effect := fault.First(histories.TookEffect)
-		if !effect.Happened() {
+		precedesClients := len(all) > 0 && fault.Last(histories.Healed).Time < all[0].Call
+		if !effect.Happened() || precedesClients {
 			continue
 		}
 		f := effect.Fault

@@ -44,6 +44,9 @@ func (c *Coverage) Check(_ context.Context, run *Run) Result {
 		if run.Checksums && damage.Detectable {
 			damage.Why = "the system has checksums, so a node may refuse to work, but must not be wrong"
 		}
+		if isPromised(run, histories.FaultIntervals(run.History), damage) {
+			damage.Why = "the system must take the node back, but a write may be lost if the leader changes meanwhile"
+		}
 		evidence.Beyond = append(evidence.Beyond, damage.String()+": "+damage.Why)
 	}
 	for _, demand := range c.Demands {

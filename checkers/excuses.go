@@ -134,7 +134,7 @@ var excuseRules = []excuseRule{
 	{
 		name: ruleDamage, classes: everyClass, verdict: Unknown, reason: (*excuser).damage,
 		what: "An earlier fault [breaks an assumption of Raft](#faults-that-explain-a-violation), and its damage can " +
-			"have reached the node.",
+			"have reached the node. `empty-node` [limits this](lifecycle.md#an-empty-node).",
 	},
 	doubtRule(doubts.MissingBeginning, everyClass,
 		"A history file [lacks its beginning](histories.md#a-missing-beginning), and an operation of that part may "+

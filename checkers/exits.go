@@ -71,7 +71,7 @@ func processEnd(r Result, exit Finding) ProcessEnd {
 func exitFindings(run *Run, served bool) (exits []Finding) {
 	for i := range run.History {
 		e := &run.History[i]
-		if e.Process >= 0 {
+		if e.Process >= 0 || e.Fault != nil { // a fault comes first only if the start itself is tested
 			served = true
 		}
 		if isExit(e) {

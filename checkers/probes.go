@@ -62,6 +62,15 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	},
 	histories.RebuildKept: {emergencyChecker, "each rebuild kept the last write", "the rebuild from NODE lost a write"},
 
+	histories.ClusterFormed: {
+		clusterChecker, "the cluster formed after the faults of its first start",
+		"the cluster did not form after the faults of its first start",
+	},
+	histories.OneCluster: {
+		clusterChecker, "the nodes had each other's writes", "the nodes have formed more than one cluster",
+	},
+	histories.NodeJoined: {clusterChecker, "NODE caught up", "the node NODE started empty and does not join the cluster"},
+
 	histories.IdleCatchUp: {
 		progressChecker, "NODE caught up without further writes", "the node NODE does not catch up in an idle cluster",
 	},
@@ -105,15 +114,16 @@ const (
 	writesChecker    = "writes-after-healing"
 	membersChecker   = "membership"
 	progressChecker  = "progress"
+	clusterChecker   = "one-cluster"
 	limitsChecker    = "limits"
 	preloadChecker   = "preload"
 	emergencyChecker = "restore-and-rebuild"
 )
 
 // Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing", "membership",
-// "progress", "limits" and "preload", each only if it has any.
+// "progress", "limits", "preload" and "one-cluster", each only if it has any.
 func Probes(events []histories.Event) []Checker {
-	return probesIn(events, writesChecker, membersChecker, progressChecker, limitsChecker, preloadChecker)
+	return probesIn(events, clusterChecker, writesChecker, membersChecker, progressChecker, limitsChecker, preloadChecker)
 }
 
 // EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
@@ -178,7 +188,7 @@ func (p probes) Check(_ context.Context, run *Run) Result {
 // answeredProbes are the demands that only a wrong answer fails, however long it takes.
 var answeredProbes = []string{
 	histories.WriteKept, histories.LimitKept, histories.RestoreKept, histories.RebuildKept, histories.MembersChanged,
-	histories.AnswerCurrent, histories.CrashSurvived,
+	histories.AnswerCurrent, histories.CrashSurvived, histories.OneCluster,
 	histories.ReplicasKept, histories.GroupEmptied, histories.RecreatedKept, histories.PreloadKept,
 }
 

@@ -81,6 +81,12 @@ type Readdresser interface {
 	Readdress(ctx context.Context, node string) error
 }
 
+// NameHider is a [Readdresser] on which host names can fail to resolve.
+type NameHider interface {
+	// HideNames sets whether the names of all other nodes are unresolvable on a node.
+	HideNames(node string, hidden bool) error
+}
+
 // HostName returns the host name of a node; "" if it has none.
 func HostName(c Cluster, node string) string {
 	if named, ok := c.(Readdresser); ok {

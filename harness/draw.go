@@ -59,6 +59,7 @@ func (p *resolvedPlan) space() (explore.System, error) {
 	s := explore.System{
 		MaxValueSize: p.system.maxValueSize, MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete(), ExtraClients: true,
 		Groups: p.groupsToAimAt, Workloads: []string{p.Workload}, PreloadEntrySize: p.preloadEntrySize(),
+		Survives: p.declaredTraits().Survives,
 	}
 	for _, setting := range p.drawnSettings() {
 		switch {

@@ -1,11 +1,19 @@
 package harness
 
-import "slices"
+import (
+	"slices"
 
-// DefaultCluster returns the cluster for a user who has chosen none: "docker" if the system is an image.
+	"github.com/capsize-raft/capsize/internal/base/traits"
+)
+
+// DefaultCluster returns the cluster for a user who has chosen none: "docker" if the system is an image, and "netns" if
+// its file promises to survive names that do not resolve.
 func (p *Plan) DefaultCluster() string {
 	if p.fileDefaults().Image != "" {
 		return "docker"
+	}
+	if p.fileDefaults().Traits.Promises(traits.UnresolvedNames) { // local nodes have no names
+		return "netns"
 	}
 	return DefaultPlan().Cluster
 }

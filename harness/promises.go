@@ -2,9 +2,14 @@ package harness
 
 import (
 	"cmp"
+	"maps"
+	"slices"
+	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -58,5 +63,22 @@ func (p *resolvedPlan) declaredTraits() traits.Declared {
 	if p.hasSystemFile() {
 		return p.system.file.Traits
 	}
-	return traits.Declared{ManagesMembers: new(false)}
+	declared := traits.Declared{ManagesMembers: new(false)}
+	if hasOwnProgram(&p.Plan) {
+		declared.Survives = p.system.survives
+	}
+	return declared
+}
+
+// withPromise lets a step that removes the data of one node demand its return, if the system promises that.
+func (p *resolvedPlan) withPromise(step schedule.Step) schedule.Step {
+	wipes := step.Fault == "amnesia" || step.Fault == "readdress" && step.Params["volume"] == "lost"
+	several := []string{schedule.Minority, schedule.Majority, schedule.All}
+	isOnOne := !slices.Contains(several, step.Target) && !strings.Contains(step.Target, ",")
+	if wipes && isOnOne && p.Nodes >= 3 && p.declaredTraits().Promises(traits.EmptyNode) {
+		params := map[string]string{faultspec.Rejoin: faultspec.RejoinRequired}
+		maps.Copy(params, step.Params)
+		step.Params = params
+	}
+	return step
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -45,7 +46,8 @@ func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) e
 // deploy starts a cluster with the system, and waits until every node serves requests.
 func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.Schedule) error {
 	survey, err := d.Install(ctx, deploy.Needs{
-		Disks: planned.Needs(agent.Disks), Probes: r.plan.needsProbes(planned), Names: planned.Needs(schedule.NewAddresses),
+		Disks: planned.Needs(agent.Disks), Probes: r.plan.needsProbes(planned),
+		Names:         planned.Needs(schedule.NewAddresses) || planned.Needs(faultspec.HiddenNames),
 		OnlyNodeLinks: planned.Script != nil,
 	})
 	if err != nil {

@@ -50,6 +50,8 @@ type System struct {
 
 	// sizes are the only numbers of nodes that a search draws. Nil: it draws any.
 	sizes []int
+	// survives is as in a system file.
+	survives []string
 	// maxValueSize is the size of the largest value that the system stores. 0: its clients write only integers.
 	maxValueSize int64
 	// maxPutSize replaces maxValueSize for a system whose clients have large values only in reads and writes.

@@ -85,6 +85,9 @@ func (p *Plan) runner() runner {
 func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err error) {
 	isRepeated, err := withinLimits(func() (err error) {
 		result, err = o.runOnce(ctx, given)
+		if err == nil {
+			result, err = o.controlStart(ctx, given, result)
+		}
 		return err
 	})
 	if err == nil && result.Judgement.AllLead {

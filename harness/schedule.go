@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -52,6 +53,7 @@ func (p *resolvedPlan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, er
 func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	planned.Seed = cmp.Or(planned.Seed, p.Seed)
 	planned.OutageLimit = cmp.Or(planned.OutageLimit, p.OutageLimit)
+	planned.Steps = lists.Map(planned.Steps, p.withPromise)
 	planned, err := p.withUpgrades(planned)
 	if err != nil {
 		return planned, err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -47,7 +48,8 @@ var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
 		Vary: varyReference, StableLeader: hasOwnProgram, maxValueSize: kv.MaxValueBytes, isReference: true,
-		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
+		Groups:   func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
+		survives: []string{traits.LateNode, traits.EarlyPartition, traits.EarlyCrash, traits.UnresolvedNames},
 	},
 
 	// Databases.
@@ -59,7 +61,7 @@ var systemsByName = newRegistry("system", map[string]System{
 		fixedSettings: func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
 		maxValueSize:  700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
 
-		hasWorkingCopies: true,
+		hasWorkingCopies: true, survives: []string{traits.LateNode, traits.EarlyPartition},
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: versionOf(nats.Module), New: makeNATS, ServeWithin: slowElection,
@@ -219,7 +221,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
-		Simulated: simulated,
+		Simulated: simulated, survives: []string{traits.LateNode, traits.EarlyPartition},
 		Source: func(ctx context.Context, version string) (systems.Source, error) {
 			root, err := SourceRoot()
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
@@ -62,7 +63,7 @@ func (r *run) start(ctx context.Context, d *deploy.Deployment, complete nemesis.
 	switch {
 	case err == nil:
 		r.plan.startRecord().Started(setup)
-	case isFailedStart(ctx, err):
+	case isFailedStart(ctx, err) && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
 		r.failedStart = &failedStart{
 			Failure: trials.Failure{Setup: setup, MayCreateData: file.Data != "" && file.CreatesData == nil},
@@ -151,6 +152,43 @@ func formsCluster(ctx context.Context, plan Plan) bool {
 		_ = os.RemoveAll(control.Report.Dir) // what remains only takes space
 	}
 	return err == nil && control.Judgement.Status == StatusValid
+}
+
+// controlStart returns the result of a run, unless its cluster did not form under the faults of its first start and
+// does not form without them either. The setup is wrong then, so it returns the run that shows that.
+func (o RunOptions) controlStart(ctx context.Context, plan Plan, first RunResult) (RunResult, error) {
+	if !first.hasFailedStart() || first.Judgement.Status != StatusInvalid {
+		return first, nil
+	}
+	faults, err := nemesis.LoadSchedule(Directory(first.Report.Dir).Schedule())
+	if err != nil || !faults.DisturbsStart() {
+		return first, nil // a run without a saved schedule has had no fault
+	}
+	// The steps remain, because the nodes may not tolerate how they are prepared for them.
+	faults.Steps = slices.DeleteFunc(faults.Steps, func(s schedule.Step) bool { return s.Fault == faultspec.LateStart })
+	for i := range faults.Steps {
+		faults.Steps[i].DuringStart = false
+		faults.Steps[i].At = 0
+		faults.Steps[i].Duration = controlTimeLimit
+	}
+	plan.TimeLimit = controlTimeLimit
+	quiet := RunOptions{Faults: &faults, Installed: true, OmitReports: o.OmitReports}
+	control, err := quiet.runOnce(ctx, plan)
+	isSetup := err == nil && (control.hasFailedStart() || control.Judgement.Mistake != "")
+	if isSetup || errors.Is(err, errNewLimits) {
+		first, control = control, first
+	}
+	if control.Report != nil {
+		_ = os.RemoveAll(control.Report.Dir) // what remains only takes space
+	}
+	if first.Report != nil {
+		rundir.LinkLatest(plan.Runs, first.Report.Dir)
+	}
+	return first, err
+}
+
+func (r *RunResult) hasFailedStart() bool {
+	return slices.ContainsFunc(r.Facts.Failures, func(p rundir.Problem) bool { return p.Kind == rundir.NodeFailed })
 }
 
 // judgeAsCluster records that the nodes of a run are a cluster, and judges it again.

@@ -117,6 +117,10 @@ const (
 	PreloadKept     = "preload-kept"     // Node returns a sample of the values that were loaded before the test
 	PreloadServes   = "preload-serves"   // Node answers the reads of that sample
 
+	ClusterFormed = "cluster-formed" // every node serves after the faults of the first start
+	OneCluster    = "one-cluster"    // no node lacks a write that another one has acknowledged; Node names both
+	NodeJoined    = "node-joined"    // Node, which has started without data, applies what the others have applied
+
 	IdleCatchUp    = "idle-catch-up"   // Node catches up, and serves a read, although nobody writes
 	ReadsAgain     = "reads-again"     // Node answers the final reads again
 	ReadsAnswered  = "reads-answered"  // the reads of an application are answered after a failover

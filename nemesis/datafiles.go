@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
@@ -82,6 +83,9 @@ func (damageFiles) Sustain(ctx context.Context, i *Injector, p Planned) ([]strin
 // Heal restores the files of a process that does not run, also if another step has ended it. A process that runs has
 // taken over the damaged files, and keeps them.
 func (damageFiles) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
+	if faultspec.MustRejoin(p.Params) {
+		return i.restart(ctx, p)
+	}
 	var rolledBack atomic.Bool
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)

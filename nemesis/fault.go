@@ -55,7 +55,7 @@ func init() {
 		failDisk{}, failPower{}, killAtWrite{}, damageFiles{},
 		upgrade{}, failpoint{},
 		hold{},
-		readdress{},
+		readdress{}, hideNames{},
 	} {
 		schedule.Extend(fault)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // healLimit returns how long a fault may take to be healed. Each restart has the whole limit for a node to serve.
@@ -54,7 +55,7 @@ func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) err
 	ctx, cancel := context.WithTimeout(ctx, n.healLimit(planned))
 	defer cancel()
 	proof, err := faultOf(planned).Heal(ctx, n.injector, planned)
-	if err == nil {
+	if err == nil && n.config.Schedule.Part != schedule.StartSteps { // a node may have stored nothing yet
 		proof.storage, err = n.injector.storageOf(ctx, planned)
 	}
 	if err != nil {

@@ -40,6 +40,7 @@ type Injector struct {
 	hostClocks map[string]*layers[agent.HostClockLayer, agent.HostClocksReply]
 	limits     map[string]*layers[limits.Limit, agent.LimitsReply]
 	disks      map[string]*layers[[]disk.Rule, agent.DiskReply]
+	names      map[string]*layers[struct{}, string]
 
 	active     func() []Planned // steps, of all faults
 	clock      func(ctx context.Context, node string) (time.Time, error)
@@ -83,6 +84,9 @@ func newInjector(c Config, active func() []Planned) *Injector {
 	i.disks = newLayers(c.Nodes, func(ctx context.Context, node string, all [][]disk.Rule) (agent.DiskReply, error) {
 		rules := append([]disk.Rule{}, slices.Concat(all...)...) // never null in JSON
 		return control.Call(ctx, i.controller, node, agent.Disk{Process: i.specs[node].Name, Rules: rules})
+	})
+	i.names = newLayers(c.Nodes, func(ctx context.Context, node string, all []struct{}) (string, error) {
+		return i.controller.HideNames(ctx, node, len(all) > 0)
 	})
 	return i
 }

@@ -58,7 +58,8 @@ type Config struct {
 	WriteSize int64
 	// Clock asks the system for the time on a node; nil if it does not report it.
 	Clock func(ctx context.Context, node string) (time.Time, error)
-	// Ready returns when the node serves again, or with an error when ctx ends before.
+	// Ready returns when the node serves again, or with an error when ctx ends before. It may be nil for
+	// [schedule.StartSteps], because no node has to serve then.
 	Ready      func(ctx context.Context, node string) error
 	ReadyLimit time.Duration // for a restarted node to serve again; 0 means 20 s
 	// CatchUp returns when every node has applied what any node has applied by now, or when ctx ends. It may be nil.
@@ -146,7 +147,7 @@ func New(config Config) *Nemesis {
 	n.scheduler = n.newScheduler()
 	for _, given := range config.Schedule.Steps {
 		n.add(given)
-		n.hasTriggers = n.hasTriggers || given.When != nil || given.End() != nil
+		n.hasTriggers = n.hasTriggers || given.When != nil || given.End() != nil || given.DuringStart
 	}
 	return n
 }

@@ -94,7 +94,7 @@ func (killAtWrite) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 func (i *Injector) killAt(ctx context.Context, node string, p Planned) (agent.KillAtReply, error) {
 	request := agent.KillAt{
 		Process: i.specs[node].Name, Fsyncs: p.Params.Count("fsyncs"), Bytes: p.Params.Size("bytes"),
-		Limit: p.Params.Duration("patience"), Seed: lossSeed(p.ID, node),
+		Writes: p.Params.Count("writes"), Limit: p.Params.Duration("patience"), Seed: lossSeed(p.ID, node),
 	}
 	if mode := p.Params[catalog.LostWrites]; mode != catalog.NoneLost {
 		request.Mode = mode

@@ -51,6 +51,7 @@ type Cluster struct {
 
 	mu     sync.RWMutex // guards listen and the addresses of network, which Readdress changes
 	listen map[endpoint]string
+	hidden map[string]bool // see HideNames; mu guards it too
 }
 
 type endpoint struct{ node, port string }

@@ -20,6 +20,7 @@ const hostsFile = ".hosts"
 
 // assignNames gives the nodes their own /etc/hosts, in a mount namespace, and the clients tunnels that follow a node.
 func (c *Cluster) assignNames() error {
+	c.hidden = make(map[string]bool)
 	for _, node := range c.nodes {
 		h := c.hosts[node]
 		h.enter = append(h.enter, "unshare", "--mount", "--propagation=slave",
@@ -41,24 +42,45 @@ func (c *Cluster) assignNames() error {
 // writeNames overwrites the files in place, because a mount keeps the file that it was made of. Their length never
 // changes, so no reader finds an empty one.
 func (c *Cluster) writeNames() error {
-	text := "127.0.0.1 localhost\n::1 localhost\n"
-	if machine, err := os.Hostname(); err == nil && !slices.Contains(c.nodes, machine) {
-		text += "127.0.1.1 " + machine + "\n" // some programs look it up when they start
-	}
-	for i, node := range c.nodes {
-		text += fmt.Sprintf("%-15s %s\n", c.network.addresses[i], node)
-	}
-	for _, h := range c.hosts {
+	for node, h := range c.hosts {
 		file, err := os.OpenFile(filepath.Join(h.dir, hostsFile), os.O_WRONLY|os.O_CREATE, 0o644)
 		if err != nil {
 			return err
 		}
-		_, err = file.WriteString(text)
+		_, err = file.WriteString(c.namesOn(node))
 		if err := errors.Join(err, file.Close()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// namesOn returns the /etc/hosts of a node. No name server can supply a hidden name, because a namespace has no route
+// beyond its subnet.
+func (c *Cluster) namesOn(reader string) string {
+	text := "127.0.0.1 localhost\n::1 localhost\n"
+	if machine, err := os.Hostname(); err == nil && !slices.Contains(c.nodes, machine) {
+		text += "127.0.1.1 " + machine + "\n" // some programs look it up when they start
+	}
+	for i, node := range c.nodes {
+		address := c.network.addresses[i]
+		if c.hidden[reader] && node != reader {
+			address = "#"
+		}
+		text += fmt.Sprintf("%-15s %s\n", address, node)
+	}
+	return text
+}
+
+// HideNames implements [clusters.NameHider].
+func (c *Cluster) HideNames(node string, hidden bool) error {
+	if c.HostName(node) == "" {
+		return errors.New("the nodes have no host names")
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hidden[node] = hidden
+	return c.writeNames()
 }
 
 // HostName implements [clusters.Readdresser].

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/membership"
@@ -43,6 +44,9 @@ func (d *Deployment) addMembership(survey schedule.Survey) {
 	if clusters.HostName(d.Cluster, d.Cluster.Nodes()[0]) == "" {
 		const why = "addresses cannot change here: use --cluster netns, docker or kubernetes"
 		maps.Copy(survey, survey.Without(schedule.NewAddresses, why))
+	}
+	if d.Cluster.Kind() != "netns" {
+		maps.Copy(survey, survey.Without(faultspec.HiddenNames, "host names cannot fail here: use --cluster netns"))
 	}
 }
 

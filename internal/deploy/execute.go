@@ -265,7 +265,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 	}
 	return nemesis.Config{
 		Controller: d.Controller,
-		Schedule:   d.schedule,
+		Schedule:   d.schedule.Only(schedule.LaterSteps),
 		Seed:       d.plan.Seed,
 		Nodes:      d.Cluster.Nodes(),
 		Processes:  processes,

@@ -23,7 +23,8 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	if nodes := d.nodeCheck.Load(); nodes != nil {
 		now := d.record.Recorder.Elapsed()
 		exit.Excuse = nodes.input(nil).ExcuseForExit(node, now, exit)
-		if broken := nodes.explains(now); exit.Excuse == "" && broken != "" {
+		mustRun := slices.Contains(d.Phases.Observer.EmptyNodes(), node)
+		if broken := nodes.explains(now); exit.Excuse == "" && broken != "" && !mustRun {
 			exit.Excuse = "after " + broken + ", which a correct system may not survive"
 		}
 	}

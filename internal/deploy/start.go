@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // askTimeout limits a request to an agent or a node whose answer only explains something.
@@ -85,7 +87,7 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
-		err = d.Phases.Start(starting, launcher{d})
+		err = d.startCluster(starting)
 	}()
 	select {
 	case <-returned:
@@ -98,7 +100,8 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 		// The line is only for the verdict, because the progress masks no passwords.
 		line := phases.DescribeCommandLine(exit.node, firstArgv[exit.node])
 		d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
-		if d.plan.Spec != nil && d.Can.StartAfter == "" && exit.node != d.Cluster.Nodes()[0] && !alike {
+		isAtOnce := d.Can.StartAfter == "" && !d.schedule.DisturbsStart()
+		if d.plan.Spec != nil && isAtOnce && exit.node != d.Cluster.Nodes()[0] && !alike {
 			d.record.Note("all nodes were started at once; if %s needs a running cluster to join, add start-after: "+
 				"serving to the system file", exit.node)
 		}
@@ -108,6 +111,25 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 		<-returned
 		return errors.New("the cluster did not start: the harness lost a host or an agent")
 	}
+}
+
+// startCluster runs the phase of the start, with a nemesis if the schedule has steps for it.
+func (d *Deployment) startCluster(ctx context.Context) error {
+	if !d.schedule.DisturbsStart() {
+		return d.Phases.Start(ctx, launcher{d})
+	}
+	config := d.nemesisConfig()
+	config.Schedule = d.schedule.Only(schedule.StartSteps)
+	config.Ready = nil
+	config.Procedures[faultspec.LateStart] = d.Phases.LateStart()
+	injector := nemesis.New(config)
+	d.knownExits.handOver(injector)
+	d.record.Recorder.Begin()
+	err := d.Phases.StartUnder(ctx, launcher{d}, d.schedule.Steps, injector)
+	if len(injector.Active()) > 0 && ctx.Err() == nil {
+		return rundir.WithKind(rundir.NemesisFailed, phases.ErrNotHealed)
+	}
+	return err
 }
 
 // launcher is the [phases.Launcher] of a deployment.

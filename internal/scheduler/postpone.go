@@ -95,3 +95,9 @@ func (c *Scheduler) endRecovery() {
 		c.recovery = nil
 	}
 }
+
+// awaitsStart reports whether a step acts on a process that has not had its first start.
+func (c *Scheduler) awaitsStart(s *Step) bool {
+	isMissing := len(schedule.Without(s.Planned.Nodes, c.started)) > 0
+	return c.schedule.Part == schedule.StartSteps && s.AwaitsProcess() && isMissing
+}

@@ -117,6 +117,7 @@ type Scheduler struct {
 	emergency   *Step         // the latest one that has waited to run alone
 	postponedAt time.Duration // when it has last postponed the other steps
 	recovery    *recovery     // that a step waits for
+	started     []string      // the nodes of the events [schedule.Started]
 }
 
 // New returns a scheduler with the seed and the limits of a schedule. Its steps are passed to [Scheduler.Add].
@@ -131,6 +132,9 @@ func (c *Scheduler) Add(s *Step, given schedule.Step) {
 	c.steps = append(c.steps, s)
 	*s = Step{Step: given, ID: len(c.steps), Next: given.At, plannedAt: given.At}
 	s.Planned = schedule.Planned{ID: s.ID, Fault: s.Fault, Target: s.Target}
+	if !c.schedule.Part.Has(given) {
+		s.Phase = Over
+	}
 }
 
 // Event returns the event of the history for a phase of a fault. That of a miss names the faults that may explain it.
@@ -193,12 +197,18 @@ func (c *Scheduler) Run(now time.Duration) {
 
 // Observe makes the steps due that begin or end at an event. It reports whether there are any.
 func (c *Scheduler) Observe(now time.Duration, e schedule.Event) (matched bool) {
+	if e.State == schedule.Started {
+		c.started = append(c.started, e.Node)
+	}
 	for _, s := range c.steps {
 		mayEnd := s.Phase == Active || s.Phase == Injecting && c.nemesis.VerifiesLate
 		switch {
 		case s.Phase == waiting && s.Next == never && s.Awaits(s.When, e) && c.isTurn(s):
 			s.origin = e.Node
 			s.Next = now + s.Delay
+			matched = true
+		case s.Phase == choosing && e.State == schedule.Started:
+			s.Next = now
 			matched = true
 		case mayEnd && s.Awaits(s.End(), e):
 			s.Cause = fmt.Errorf("%w: %s", ErrUntil, s.End())
@@ -360,6 +370,9 @@ func (c *Scheduler) plan(s *Step) (isTransient bool, err error) {
 		s.Planned, err = c.schedule.PlanInTurn(s.ID, view, &c.turn)
 	} else {
 		s.Planned, err = c.schedule.Plan(s.ID, view)
+	}
+	if err == nil && c.awaitsStart(s) {
+		return true, errors.New("its nodes were not started")
 	}
 	if err != nil || c.nemesis.Check == nil {
 		return schedule.IsTransient(err), err

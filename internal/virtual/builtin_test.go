@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func builtInPlan(t *testing.T, system string) harness.Plan {
@@ -117,6 +118,7 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 		{"hashicorp-raft", "untargeted-transfer=true unindexed-changes=true", "starting leadership transfer: id=<nil>"},
 		{"etcd-raft", "joint=implicit pre-vote=mixed tight-limits=true", "initiating automatic transition"},
 		{"etcd-raft", "joint=explicit demote-by-removal=true state-bytes=1500000", ")&&("},
+		{"etcd-raft", "raft-node=true repeat-reads=true", "raft.node: "},
 		{"dragonboat", "concurrent-machine=true snappy=true pre-vote=false", "became candidate"},
 	} {
 		t.Run(c.system+" "+c.habits, func(t *testing.T) {
@@ -137,5 +139,31 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 				t.Errorf("no node has logged %q", c.logged)
 			}
 		})
+	}
+}
+
+func TestALibraryFormsOneClusterAfterFaultsOfItsFirstStart(t *testing.T) {
+	testenv.Long(t)
+	faults, err := schedule.Parse([]byte(`steps:
+  - {at: 0s, duration: 5s, during-start: true, fault: late-start, target: n1}
+  - {at: 0s, duration: 9s, during-start: true, fault: partition, target: n2, params: {kind: isolate}}
+  - {at: 0s, duration: 1s, during-start: true, fault: pause, target: n3}
+  - {at: 1s, duration: 1s, fault: kill, target: follower}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := builtInPlan(t, "etcd-raft")
+	plan.Nodes = 3
+	plan.TimeLimit = 10 * time.Second
+	plan.Settings = []string{"raft-node=true"}
+	result, err := harness.RunOptions{Out: io.Discard, OmitReports: true, Faults: &faults}.Run(t.Context(), plan)
+	if err != nil || result.Judgement.Status != harness.StatusValid {
+		t.Fatalf("%+v, %v", result.Judgement, err)
+	}
+	history, err := os.ReadFile(filepath.Join(result.Report.Dir, "history.jsonl"))
+	for text, want := range map[string]int{`"phase":"landed"`: 4, `"one-cluster"`: 1, `"node-joined"`: 3} {
+		if got := strings.Count(string(history), text); got != want {
+			t.Errorf("%s occurs %d times, want %d (%v)", text, got, want, err)
+		}
 	}
 }

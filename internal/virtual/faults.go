@@ -13,7 +13,7 @@ import (
 var abilities = faultspec.Simulated(append([]string{
 	faultspec.CutResets, faultspec.PacketGarble, faultspec.Holds, faultspec.WallClock, faultspec.TimeoutClock,
 	faultspec.LimitCPU, faultspec.Goroutines, faultspec.Disks, faultspec.KillPoints, faultspec.DataFiles,
-	faultspec.BitFlips,
+	faultspec.BitFlips, faultspec.LateStarts,
 }, faultspec.PacketShapes...)...)
 
 // Simulates reports whether a fault exists in virtual time, for a system that has what it needs.

@@ -12,7 +12,7 @@ import (
 // schedule, or why there is none. usual is the kind that the system gets by default.
 func (s *System) RealCluster(usual string, faults schedule.Schedule) (string, error) {
 	cluster := usual
-	needsAddresses := s.Can.OneAddress || faults.Needs(schedule.NewAddresses)
+	needsAddresses := s.Can.OneAddress || faults.Needs(schedule.NewAddresses) || faults.Needs(faultspec.HiddenNames)
 	if cluster == "local" && needsAddresses {
 		cluster = "netns"
 	}

@@ -40,7 +40,7 @@ func TestDecodeRequestNamesWhatIsWrong(t *testing.T) {
 		`{"id":1,"do":"hostClocks","with":{"layers":[{"id":"1","rate":1},{"id":"1","rate":1}]}}`:          "two layers",
 		`{"id":1,"do":"powerFail","with":{"process":"db","mode":"some"}}`:                                 `power failure "some"`,
 		`{"id":1,"do":"killAt","with":{"process":"db","fsyncs":1}}`:                                       "limit 0s",
-		`{"id":1,"do":"killAt","with":{"process":"db","limit":1000000000}}`:                               "trip after 0 fsyncs or 0 bytes",
+		`{"id":1,"do":"killAt","with":{"process":"db","limit":1000000000}}`:                               "trip after 0 fsyncs, 0 writes or 0 bytes",
 		`{"id":1,"do":"killAt","with":{"process":"db","fsyncs":1,"limit":1000000000,"mode":"x"}}`:         `power failure "x"`,
 		`{"id":1,"do":"damage","with":{"process":"db","dir":"/d","kind":"burn","mark":"1"}}`:              `damage "burn"`,
 		`{"id":1,"do":"damage","with":{"process":"db","dir":"/d","kind":"flip","mark":"../1"}}`:           `mark "../1"`,
@@ -98,7 +98,7 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 10: f07ccb65"
+const messages = "version 10: b793ce08"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	var shape strings.Builder

@@ -59,6 +59,7 @@ type KillAt struct {
 	Process string        `json:"process"`
 	Fsyncs  int64         `json:"fsyncs,omitempty"`
 	Bytes   int64         `json:"bytes,omitempty"`
+	Writes  int64         `json:"writes,omitempty"`
 	Mode    string        `json:"mode,omitempty"`
 	Seed    uint64        `json:"seed,omitempty"`
 	Limit   time.Duration `json:"limit"` // how long to wait for that call
@@ -88,6 +89,10 @@ func (p *PowerFail) validate() error {
 	return validateMode(p.Mode)
 }
 
+func (k *KillAt) trip() *disk.Trip {
+	return &disk.Trip{Fsyncs: k.Fsyncs, Bytes: k.Bytes, Writes: k.Writes}
+}
+
 func (k *KillAt) validate() error {
 	if err := validateName("process", k.Process); err != nil {
 		return err
@@ -95,7 +100,7 @@ func (k *KillAt) validate() error {
 	if k.Limit <= 0 || k.Limit > maxKillAtLimit {
 		return fmt.Errorf("kill at: limit %s, want more than 0 and at most %s", k.Limit, maxKillAtLimit)
 	}
-	if err := (disk.Setting{Trip: &disk.Trip{Fsyncs: k.Fsyncs, Bytes: k.Bytes}}).Validate(); err != nil {
+	if err := (disk.Setting{Trip: k.trip()}).Validate(); err != nil {
 		return err
 	}
 	if k.Mode == "" {
@@ -415,7 +420,7 @@ func (t *diskTool) killAt(
 		return KillAtReply{}, err
 	}
 	began := time.Now()
-	layer, err := c.arm(ctx, &disk.Trip{Fsyncs: r.Fsyncs, Bytes: r.Bytes})
+	layer, err := c.arm(ctx, r.trip())
 	if err != nil {
 		return KillAtReply{}, err
 	}

@@ -22,7 +22,7 @@ type Config struct {
 	Controller *control.Controller
 	Nodes      []string
 	Processes  map[string]clusters.Process
-	// Ready returns when a node serves, or with an error when ctx ends before.
+	// Ready returns when a node serves, or with an error when ctx ends before. Nil: Restore does not wait.
 	Ready      func(ctx context.Context, node string) error
 	ReadyLimit time.Duration // for a restarted node to serve
 
@@ -292,6 +292,9 @@ func (p *Processes) Restore(ctx context.Context, node string, step int) (string,
 	}
 	if !silent {
 		return "", nil
+	}
+	if p.config.Ready == nil {
+		return node + ": restarted", nil
 	}
 	err := p.AwaitServing(ctx, node)
 	if by := p.DownBy(node); by != 0 {

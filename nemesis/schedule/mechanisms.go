@@ -52,6 +52,11 @@ var mechanisms = map[string][3]mechanism{
 		{"the engine's network", "`peers-by-name`"},
 		{"none", "the hosts own their addresses"},
 	},
+	faultspec.HiddenNames: {
+		{"only on `netns`", "`peers-by-name`"},
+		{"none", "the engine resolves the names"},
+		{"none", "the hosts own their names"},
+	},
 	faultspec.Clocks: {
 		{"vDSO hook, amd64 and arm64", "permission to trace its own child processes"},
 		{"vDSO hook, amd64 and arm64", ""},

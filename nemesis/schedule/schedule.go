@@ -42,6 +42,8 @@ type Schedule struct {
 	Coverage []Demand `yaml:"coverage,omitempty"`
 	// Script, if not nil, chooses the faults instead of Random and Steps.
 	Script *Script `yaml:"script,omitempty"`
+	// Part is set by [Schedule.Only].
+	Part Part `yaml:"-"`
 }
 
 // Step is one fault: injected At after the clients begin, and healed Duration later. Steps may overlap. With When it is
@@ -60,6 +62,10 @@ type Step struct {
 	// AfterRecovery postpones this step and all later ones until the earlier steps have ended, and every node serves and
 	// has caught up. Simulations of libraries and of reference nodes keep to At.
 	AfterRecovery bool `yaml:"after-recovery,omitempty"`
+	// DuringStart lets At count from the first start of the nodes. The clients and the other steps begin only when all
+	// such steps are healed and the cluster has formed. In simulations of libraries and of reference nodes they begin
+	// with the nodes in any case.
+	DuringStart bool `yaml:"during-start,omitempty"`
 	// Entry is set for random steps alone: the entry of [RandomSteps].From for which the step was chosen, or all
 	// entries in a swarm. A random step may be skipped because of other active faults, a step that a person wrote may
 	// not.
@@ -167,18 +173,21 @@ func (s Schedule) Validate(nodes []string, timeLimit time.Duration) error {
 			return wrong
 		}
 	}
-	var before time.Duration
+	before := make(map[bool]time.Duration) // the steps during the start have times of their own
 	for i, step := range s.Steps {
-		if wrong := step.validate(nodes, timeLimit, before); wrong != nil {
+		if wrong := step.validate(nodes, timeLimit, before[step.DuringStart]); wrong != nil {
 			wrong.Step = i + 1
 			return wrong
 		}
-		before = step.At
+		before[step.DuringStart] = step.At
 	}
 	return nil
 }
 
 func (s Step) validate(nodes []string, timeLimit, before time.Duration) *Error {
+	if s.DuringStart { // the time limit is that of the clients
+		timeLimit = 0
+	}
 	fault, known := Named(s.Fault)
 	switch {
 	case !known:
@@ -216,7 +225,7 @@ func (s Step) validate(nodes []string, timeLimit, before time.Duration) *Error {
 	if wrong, ok := errors.AsType[*Error](err); ok {
 		return wrong
 	}
-	return nil
+	return s.validateStart(nodes)
 }
 
 // PlanInTurn is [Schedule.Plan] where nothing reveals the leader. A step that needs one takes the next node for it that

@@ -144,7 +144,7 @@ func (n *Nemesis) heal(s *step) {
 		n.healProcedure(s)
 	case changesMembers(s.Planned.Fault):
 		s.Next = n.now + poll
-	case damageOf(s.Planned) != "":
+	case damageOf(s.Planned) != "" && !faultspec.MustRejoin(s.Planned.Params):
 		s.Next = n.now + refusalTime
 	case s.Planned.Fault == "hold":
 		s.Next = n.now + s.Planned.Params.Duration("after")

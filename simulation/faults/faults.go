@@ -74,6 +74,8 @@ type Cluster struct {
 	Hold func(pairs []faultspec.Pair, clientsOf []string)
 	// Readdress gives another IP address to a node that is down.
 	Readdress func(node string)
+	// HideNames keeps exactly these nodes from resolving the host names of the others.
+	HideNames func(nodes []string)
 	// Transfer asks the cluster to transfer leadership. The fault takes effect when Leader returns the node.
 	Transfer func(to string)
 	// Want sets what a node must be to the cluster, which then changes its members.

@@ -34,6 +34,7 @@ type effect struct {
 	delay       time.Duration
 	held        []faultspec.Pair
 	heldClients []string // the nodes to which no client sends
+	nameless    []string // the nodes that cannot resolve the names of the others
 }
 
 // servingTime is how long a rolling restart leaves a node alone before the next one.
@@ -70,6 +71,8 @@ func activeEffect(p schedule.Planned, elapsed time.Duration) effect {
 		return effect{cut: p.Pairs}
 	case "packet":
 		return effect{shaped: p.Shaped, shape: p.Shape}
+	case faultspec.DNS:
+		return effect{nameless: p.Nodes}
 	case "pause":
 		return effect{paused: p.Nodes}
 	case "hold":
@@ -124,6 +127,12 @@ func diskRulesOf(p schedule.Planned) []faultspec.Rule {
 	if fsyncs := p.Params.Count("fsyncs"); fsyncs > 0 {
 		rule := stall(faultspec.OnFsync)
 		rule.After = fsyncs - 1
+		rules = append(rules, rule)
+	}
+	if writes := p.Params.Count("writes"); writes > 0 {
+		rule := stall(faultspec.OnWrite)
+		rule.ID += "-number"
+		rule.After = writes - 1
 		rules = append(rules, rule)
 	}
 	if bytes := p.Params.Size("bytes"); bytes > 0 {
@@ -185,6 +194,7 @@ func (c Cluster) survey() schedule.Survey {
 	add(c.Shape != nil && c.Garbles, faultspec.PacketGarble)
 	add(c.Hold != nil, faultspec.Holds)
 	add(c.Readdress != nil, schedule.NewAddresses)
+	add(c.HideNames != nil, faultspec.HiddenNames)
 	add(c.Rate != nil, faultspec.TimeoutClock)
 	add(c.Wall != nil, faultspec.WallClock)
 	add(c.Cores != nil, faultspec.LimitCPU)
@@ -207,6 +217,7 @@ type state struct {
 	shaped       []faultspec.ShapedPair
 	held         []faultspec.Pair
 	heldClients  []string
+	nameless     []string
 	down, paused map[string]bool
 	killedBy     map[string][]int // the steps that keep a node down
 	rates        map[string]float64
@@ -241,6 +252,7 @@ func (n *Nemesis) apply() {
 		want.cut = append(want.cut, e.cut...)
 		want.held = append(want.held, e.held...)
 		want.heldClients = append(want.heldClients, e.heldClients...)
+		want.nameless = append(want.nameless, e.nameless...)
 		for _, pair := range e.shaped {
 			want.shape(pair, e.shape)
 		}
@@ -310,6 +322,9 @@ func (s *state) shape(pair faultspec.Pair, shape faultspec.Shape) {
 }
 
 func (n *Nemesis) applyLinks(want state) {
+	if !slices.Equal(want.nameless, n.state.nameless) {
+		n.cluster.HideNames(want.nameless)
+	}
 	if !slices.Equal(want.cut, n.state.cut) {
 		n.cluster.Cut(want.cut)
 	}

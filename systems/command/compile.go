@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -64,7 +65,7 @@ func (s *Spec) compile() (err error) {
 		}
 	}
 	for _, compile := range []func() error{
-		s.compileSettings, s.compileNode, s.checkStartAfter, s.compileLines, s.compileGroups,
+		s.compileSettings, s.compileNode, s.checkStartAfter, s.checkSurvives, s.compileLines, s.compileGroups,
 		s.compileReady, s.compileEmergencies, s.checkKnown, s.checkLock, s.checkVirtualDate,
 	} {
 		if err := compile(); err != nil {
@@ -105,6 +106,20 @@ func (s *Spec) VirtualStart() time.Time {
 func (s *Spec) checkVirtualDate() error {
 	if year := s.VirtualStart().Year(); s.VirtualDate != "" && (year < 2000 || year > 2099) {
 		return fmt.Errorf("virtual-date: %q: want a day of the years 2000 to 2099, such as 2026-01-01", s.VirtualDate)
+	}
+	return nil
+}
+
+func (s *Spec) checkSurvives() error {
+	for _, value := range s.Traits.Survives {
+		switch {
+		case !slices.Contains(traits.Survivable, value):
+			return fmt.Errorf("survives: %q: want one of %s", value, strings.Join(traits.Survivable, ", "))
+		case value == traits.UnresolvedNames && !s.PeersByName:
+			return fmt.Errorf("survives: %s needs peers-by-name", value)
+		case (value == traits.EarlyCrash || value == traits.EmptyNode) && s.Data == "":
+			return fmt.Errorf("survives: %s needs data", value)
+		}
 	}
 	return nil
 }

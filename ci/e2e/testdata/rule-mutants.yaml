@@ -94,6 +94,17 @@ mutants:
 - name: term-of-last-entry
   rules: [term-survives-restart]
   edits: [["self.file.truncate(whole)", "self.file.truncate(whole); self.term = self.entries[-1][0]"]]
+- name: term-rewritten-in-place
+  rules: [crash-in-term-write, crash-in-vote-write]
+  edits:
+    - - "self.file.truncate(whole)"
+      - >-
+        self.file.truncate(whole); self.state = directory + "/state"; open(self.state, "a").close();
+        self.term, self.vote = json.loads(open(self.state).read() or "[0, null]")
+    - - "self.term, self.vote = term, vote"
+      - >-
+        self.term, self.vote = term, vote; state = open(self.state, "w");
+        json.dump([term, vote], state); state.flush(); os.fsync(state.fileno())
 - name: replay-only-appends
   rules: [repair-survives-restart]
   edits: [["self.entries[index:] = entries\n            whole", "self.entries += entries\n            whole"]]

@@ -125,6 +125,8 @@ func (s *search) advice() (advice []string) {
 	for _, text := range s.lifecycleAdvice() {
 		add(described, text)
 	}
+	unpromised := s.missingPromises()
+	add(described && unpromised != "", unpromised)
 	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
 		"`cluster-sizes` in the system file, so that a supported size that does not start is a failure")
 	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+

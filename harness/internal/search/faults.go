@@ -65,7 +65,7 @@ func (s *search) support(fault schedule.Fault, params schedule.Params) schedule.
 
 // scope returns what the tests could have tested.
 func (s *search) scope() coverage.Scope {
-	scope := coverage.Scope{Workloads: s.system.Workloads, Scheduled: s.Plan.Schedule != ""}
+	scope := coverage.Scope{Workloads: s.system.Workloads, Scheduled: s.Plan.Schedule != "", Survives: s.system.Survives}
 	scope.Obstacle = func(fault schedule.Fault, params schedule.Params) string { return s.support(fault, params).Why }
 	if s.set[plankey.Workload] {
 		scope.Workload = s.Plan.Workload

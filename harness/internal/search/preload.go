@@ -32,6 +32,10 @@ const (
 	firstPreloadSeconds = 5         // of small writes, which bound the number of keys
 	fewestPreloadKeys   = 256
 	mostPreloadKeys     = 1 << 20
+
+	// Most systems compact nothing before about 10,000 entries, so a preload may take longer to reach that number.
+	compactionKeys    = 12_000
+	compactionSeconds = 15 // at the full rate of the system
 )
 
 // nextPreload returns the amount with which the next test begins; 0 for most. In virtual time a large state takes no
@@ -46,6 +50,9 @@ func (s *search) nextPreload() harness.Bytes {
 	if p.drawn == 0 {
 		rate := int64(cmp.Or(s.timing.backlogRate, s.system.Throughput))
 		keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
+		if measured := s.result.Calibration; measured != nil {
+			keys = max(keys, min(int64(compactionSeconds*measured.Throughput), compactionKeys))
+		}
 		p.amount = harness.Bytes(min(keys*s.system.PreloadEntrySize, firstPreload))
 	}
 	return p.amount

@@ -67,12 +67,9 @@ func selectRules(names []string) ([]rules.Rule, error) {
 	}), nil
 }
 
-// minBudgetForRules is the budget from which a search has the time for both scripts and drawn tests.
-const minBudgetForRules = 45 * time.Second
-
 // allowsScripts reports whether the options leave it to a search to run scripts beside its drawn tests.
 func (s *search) allowsScripts() bool {
-	return s.Budget >= minBudgetForRules && s.Tests == 0 && !s.set.HasAny(plankey.ExcludesScripts)
+	return s.Tests == 0 && !s.set.HasAny(plankey.ExcludesScripts)
 }
 
 // hasScripts reports whether a calibrated search runs scripts. They need a system that replaces its leader.
@@ -120,7 +117,8 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	defer close(calibrated)
 	var starting sync.WaitGroup
 	startEarlyRules := func() {
-		for len(waiting) > 0 && waiting[0].Early && s.testers.awaitRoom(calibrating) {
+		most := int(s.Budget / budgetPerEarlyRule)
+		for len(waiting) > 0 && waiting[0].Early && len(lines)-len(waiting) < most && s.testers.awaitRoom(calibrating) {
 			next := waiting[0]
 			waiting = waiting[1:]
 			s.start(func() error { return s.testRuleEarly(scripts, next, calibrated) })
@@ -154,14 +152,24 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	return waiting, nil
 }
 
-// rulesPerDrawnTest is how many scripts of rules begin for each drawn test.
-const rulesPerDrawnTest = 12
+// The rules could take all of a short budget, so their share grows with it.
+const (
+	firstRulesPerDrawnTest = 3 // the first drawn tests have what no script has, such as watches and a large state
+	maxRulesPerDrawnTest   = 12
+	budgetPerRule          = 5 * time.Second // that begins between two drawn tests
+	budgetPerEarlyRule     = 5 * time.Second // that begins during the calibration, before its length is known
+)
+
+// rulesPerDrawnTest returns how many scripts of rules begin for each drawn test.
+func (s *search) rulesPerDrawnTest() int {
+	return min(max(int(s.Budget/budgetPerRule), 1), maxRulesPerDrawnTest)
+}
 
 // startRules starts the scripts of rules, as long as they can end within the budget. The rules may take all of that, so
 // a search starts its likely cells and some drawn tests between them.
 func (s *search) startRules(ctx, budget context.Context, items []item) {
 	hasRoom := func() bool { return s.testers.await(budget) && s.hasTimeFor(ruleElections) }
-	begun := 0
+	begun, drawnTests, nextDrawn := 0, 0, 1
 	for _, it := range items {
 		t, applies := s.testOf(it)
 		if !applies || !hasRoom() {
@@ -172,12 +180,15 @@ func (s *search) startRules(ctx, budget context.Context, items []item) {
 		if s.only != nil {
 			continue
 		}
+		if begun >= nextDrawn && hasRoom() {
+			s.start(func() error { return s.testNext(ctx, budget) })
+			drawnTests++
+			nextDrawn += min(firstRulesPerDrawnTest*drawnTests, s.rulesPerDrawnTest())
+		}
 		if s.hasUntriedLikelyCell() && hasRoom() {
 			s.startCell(budget)
 		}
-		if begun%rulesPerDrawnTest == 1 && hasRoom() {
-			s.start(func() error { return s.testNext(ctx, budget) })
-		}
+		s.startLifecycleIfDue(budget)
 	}
 }
 
@@ -194,6 +205,9 @@ func (s *search) hasTimeFor(elections time.Duration) bool {
 
 // firstRules begin a search, because a slow system has time for only a few, and those must include crashes.
 var firstRules = []string{"log-survives-power-loss", "leader-is-replaced", "log-survives-restart"}
+
+// firstLateRule does not wait for its turn, because it is long and no drawn test is likely to reach its situation.
+const firstLateRule = "crash-in-term-write"
 
 // runningOrder returns the positions of rules in the order in which they run. The topics take turns, so that a short
 // search has some of each. If all rules run in any case, the longest of the scripts that need the calibration come
@@ -212,6 +226,8 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 		case runsAll:
 			p.group = 2
 			p.rounds = max(rule.Rounds, 1) * max(rule.Repeats, 1)
+		case rule.Name == firstLateRule:
+			p = priority{group: 2}
 		default:
 			p.group = 2
 		}

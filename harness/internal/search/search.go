@@ -112,6 +112,7 @@ type search struct {
 	scriptSeeds uint64       // the number of seeds that the tests of both have used
 
 	preloads       preloads
+	lifecycle      lifecycleTurns
 	withManyGroups time.Duration // the real time of the tests with more than fewGroups
 	hasExample     bool          // a valid test with drawn faults was kept
 }
@@ -326,6 +327,7 @@ func (s *search) startDrawnTests(ctx, budget context.Context) {
 		if (begun+1)%s.timing.testsPerRepetition == 0 && s.testers.await(budget) {
 			s.startRepetition(budget)
 		}
+		s.startLifecycleIfDue(budget)
 	}
 }
 

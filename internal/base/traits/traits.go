@@ -20,7 +20,25 @@ type Declared struct {
 	// FlexibleQuorums is true if a commit or an election needs another quorum than a majority of the voters. Nothing that
 	// counts majorities is checked then.
 	FlexibleQuorums bool `yaml:"flexible-quorums,omitempty"`
+	// Survives lists what the system promises to survive although Raft does not demand it: late-node, early-partition and
+	// early-crash during its first start, unresolved-names, and empty-node. A search draws only those that are listed.
+	Survives []string `yaml:"survives,omitempty"`
 }
+
+// The values of [Declared].Survives.
+const (
+	LateNode        = "late-node"
+	EarlyPartition  = "early-partition"
+	EarlyCrash      = "early-crash"
+	UnresolvedNames = "unresolved-names"
+	EmptyNode       = "empty-node"
+)
+
+// Survivable has all of them.
+var Survivable = []string{LateNode, EarlyPartition, EarlyCrash, UnresolvedNames, EmptyNode}
+
+// Promises reports whether Survives has a value.
+func (d Declared) Promises(value string) bool { return slices.Contains(d.Survives, value) }
 
 // IsSelfManaged reports whether the system is declared to change its members by itself.
 func (d Declared) IsSelfManaged() bool { return d.ManagesMembers != nil && *d.ManagesMembers }

@@ -62,6 +62,7 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 			"`maintenance`"),
 		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own", "`faults`"),
 		ability(schedule.NewAddresses, can.PeersByName, "does not find its peers by name", "`peers-by-name`"),
+		ability(faultspec.HiddenNames, can.PeersByName, "does not find its peers by name", "`peers-by-name`"),
 	}
 }
 

@@ -23,7 +23,8 @@ import (
 func (r *Run) newLoop() *clientloop.Loop {
 	return &clientloop.Loop{
 		Generator: r.Generator, Nodes: r.Nodes, Threads: r.Clients, Open: r.workloadClients(),
-		Clock: r.Clock, Origin: r.Clock.Now() - r.History.Elapsed(), Record: r.recordOperation, GroupOf: r.Groups.Of,
+		Clock: r.Clock, Origin: r.Clock.Now() - r.History.Elapsed() + r.firstStart.took,
+		Record: r.recordOperation, GroupOf: r.Groups.Of,
 		OpTimeout: r.OpTimeout, MinFinalTimeout: r.MinFinalTimeout, Backoff: r.Backoff, Completed: r.completed,
 	}
 }

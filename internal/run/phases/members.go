@@ -245,7 +245,7 @@ func (r *Run) canDemote() bool {
 // demandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow
 // but makes progress is not accused.
 func (r *Run) demandCatchUp(ctx context.Context, learner string) bool {
-	for _, applied := range []func(context.Context, string) (uint64, error){r.appliedByStatus, r.appliedByState} {
+	for _, applied := range []indexSource{r.appliedByStatus, r.appliedByState} {
 		var goal uint64
 		for _, node := range r.Nodes {
 			index, _ := applied(ctx, node) // 0 without an answer
@@ -254,24 +254,32 @@ func (r *Run) demandCatchUp(ctx context.Context, learner string) bool {
 		if goal == 0 {
 			continue
 		}
-		first, _ := applied(ctx, learner)
-		advanced := r.Clock.Now()
-		return r.demandSoon(ctx, histories.LearnerCatchUp, learner, r.probeLimit(), func() error {
-			index, err := applied(ctx, learner)
-			if index > first {
-				first = index
-				advanced = r.Clock.Now()
-			}
-			switch {
-			case index >= goal:
-				return nil
-			case err != nil || r.Clock.Now()-advanced < r.probeLimit()/2:
-				return errUndecided
-			}
-			return fmt.Errorf("it stays at index %d, and other nodes have applied %d", index, goal)
-		})
+		return r.demandSoon(ctx, histories.LearnerCatchUp, learner, r.probeLimit(), r.progressTo(ctx, learner, goal, applied))
 	}
 	return true
+}
+
+// indexSource asks a node how far it has got.
+type indexSource func(ctx context.Context, node string) (uint64, error)
+
+// progressTo returns a check that a node has reached an index. It is undecided while the node makes progress.
+func (r *Run) progressTo(ctx context.Context, node string, goal uint64, indexOf indexSource) func() error {
+	reached, _ := indexOf(ctx, node)
+	advanced := r.Clock.Now()
+	return func() error {
+		index, err := indexOf(ctx, node)
+		if index > reached {
+			reached = index
+			advanced = r.Clock.Now()
+		}
+		switch {
+		case index >= goal:
+			return nil
+		case err != nil || r.Clock.Now()-advanced < r.probeLimit()/2:
+			return errUndecided
+		}
+		return fmt.Errorf("it stays at index %d, and other nodes have applied %d", index, goal)
+	}
 }
 
 func (r *Run) appliedByStatus(ctx context.Context, node string) (uint64, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/script/moves"
@@ -24,6 +25,8 @@ type Observer struct {
 	crashes  atomic.Int64                  // see [load.ExtraClients]
 	faultAt  atomic.Pointer[time.Duration] // see [Observer.lastFault]
 	onFault  atomic.Pointer[func(*histories.Fault)]
+
+	emptied sync.Map // see [Observer.EmptyNodes]
 
 	snapshots *snapshotRecorder
 	transfers moves.SnapshotLog // for a script that awaits snapshots
@@ -120,9 +123,23 @@ func (o *Observer) NoteFault(f *histories.Fault) {
 	if f == nil || f.Phase != histories.TookEffect && f.Phase != histories.Heal {
 		return
 	}
+	if f.Phase == histories.TookEffect && faultspec.MustRejoin(f.Params) {
+		for _, node := range f.Nodes {
+			o.emptied.Store(node, true)
+		}
+	}
 	if (schedule.Planned{Fault: f.Name}).About().Effect.Process == histories.ProcessEnded {
 		o.crashes.Add(1)
 	}
+}
+
+// EmptyNodes returns the nodes that have lost their data, and that the system has promised to take back.
+func (o *Observer) EmptyNodes() (nodes []string) {
+	for node := range o.emptied.Range {
+		nodes = append(nodes, node.(string))
+	}
+	slices.Sort(nodes)
+	return nodes
 }
 
 // Elected tells the nemesis of a new leader that the adapter may not report.

@@ -64,6 +64,7 @@ type Run struct {
 
 	initialLearners []string // the nodes that did not become voters during the start
 
+	firstStart   firstStart
 	knownLogs    knownLogs
 	memberLists  memberLists
 	replicaSets  sync.Map // has a *replicaSet for each Raft group that a step has changed
@@ -250,6 +251,7 @@ func (r *Run) Test(ctx context.Context) error {
 	if err := r.Cluster.Begin(ctx); err != nil {
 		return err
 	}
+	r.postponeEnd()
 	r.activity = activity.Of(ctx)
 	r.activity.Note()
 	r.recordLearners()

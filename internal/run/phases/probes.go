@@ -30,6 +30,7 @@ func (r *Run) probe(ctx context.Context, healed, read, lags bool) {
 		return
 	}
 	met := r.demandWrite(ctx, histories.WriteHealed, "", r.Nodes)
+	met = met && r.probeJoining(ctx)
 	for _, learner := range learners {
 		met = met && r.demandCatchUp(ctx, learner)
 	}
@@ -77,7 +78,7 @@ func (r *Run) canSpareNode() bool {
 // the present one no longer replicates, so the followers come first.
 func (r *Run) probeWithoutEach(ctx context.Context) (met bool) {
 	for _, node := range slices.Backward(r.leaderFirst(r.Nodes)) {
-		if !r.demandWriteWithout(ctx, node) {
+		if !r.demandWriteWithout(ctx, histories.WriteStopped, node, node) {
 			return false
 		}
 	}
@@ -109,15 +110,20 @@ func (r *Run) transfer(ctx context.Context, node string) bool {
 	return err == nil
 }
 
-// demandWriteWithout pauses the node. A kill would lose the data of a system without a disk.
-func (r *Run) demandWriteWithout(ctx context.Context, node string) (met bool) {
-	err := r.Cluster.SetPaused(ctx, node, true)
-	if err == nil {
-		met = r.demandWrite(ctx, histories.WriteStopped, node, schedule.Without(r.Nodes, []string{node}))
+// demandWriteWithout pauses some nodes. A kill would lose the data of a system without a disk.
+func (r *Run) demandWriteWithout(ctx context.Context, key, subject string, absent ...string) (met bool) {
+	var err error
+	for _, node := range absent {
+		err = errors.Join(err, r.Cluster.SetPaused(ctx, node, true))
 	}
-	err = errors.Join(err, r.Cluster.SetPaused(ctx, node, false))
+	if err == nil {
+		met = r.demandWrite(ctx, key, subject, schedule.Without(r.Nodes, absent))
+	}
+	for _, node := range absent {
+		err = errors.Join(err, r.Cluster.SetPaused(ctx, node, false))
+	}
 	if err != nil && ctx.Err() == nil {
-		r.Note("--probe-each-node ended at %s: %s", node, shortText(err))
+		r.Note("the probes of the nodes ended at %s: %s", subject, shortText(err))
 	}
 	return met && err == nil
 }

@@ -39,17 +39,25 @@ func (e *NodeError) Unwrap() error { return e.Err }
 // Start starts the nodes, forms their cluster, and waits until each has served a write and a read, and is a voter. The
 // caller ends ctx when a process exits meanwhile, because waiting for the limit would be pointless.
 func (r *Run) Start(ctx context.Context, launcher Launcher) error {
-	if r.Can.UseCommands != nil && r.Output != nil {
-		r.Can.UseCommands(r.Output)
-	}
 	if err := r.launch(ctx, launcher); err != nil {
 		return err
 	}
+	return r.awaitCluster(ctx, launcher, r.form)
+}
+
+// form performs the steps that make a cluster of the started nodes.
+func (r *Run) form(ctx context.Context) error {
+	if r.Can.Form == nil {
+		return nil
+	}
+	return r.Can.Form(ctx, r.Hosts, r.runOn)
+}
+
+// awaitCluster calls form, and waits until each node serves and is a voter.
+func (r *Run) awaitCluster(ctx context.Context, launcher Launcher, form func(context.Context) error) error {
 	err := r.awaitStart(ctx, launcher, r.Nodes, func(ctx context.Context) error {
-		if r.Can.Form != nil {
-			if err := r.Can.Form(ctx, r.Hosts, r.runOn); err != nil {
-				return err
-			}
+		if err := form(ctx); err != nil {
+			return err
 		}
 		return clock.Each(ctx, r.Clock, r.Nodes, r.Serves)
 	})
@@ -65,6 +73,9 @@ func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 
 // launch starts all nodes at once, or in order if the system needs that.
 func (r *Run) launch(ctx context.Context, launcher Launcher) error {
+	if r.Can.UseCommands != nil && r.Output != nil {
+		r.Can.UseCommands(r.Output)
+	}
 	launch := func(ctx context.Context, node string) error {
 		r.EarlyExits.noteLaunch()
 		return launcher.Launch(ctx, node)
@@ -108,11 +119,12 @@ func (r *Run) runOn(ctx context.Context, node string, argv []string) error {
 func (r *Run) awaitStart(
 	starting context.Context, launcher Launcher, started []string, wait func(context.Context) error,
 ) error {
-	ctx, cancel := r.withLimit(starting, r.ReadyLimit)
+	limit := r.startLimit()
+	ctx, cancel := r.withLimit(starting, limit)
 	defer cancel()
 	r.Clock.Go(func() { r.explainSlowStart(ctx, launcher) })
 	waiting := clock.Start(ctx, r.Clock, wait)
-	ending, stopWaiting := r.Clock.WithGrace(ctx, ReturnLimit, r.longest(r.ReadyLimit)+ReturnLimit)
+	ending, stopWaiting := r.Clock.WithGrace(ctx, ReturnLimit, r.longest(limit)+ReturnLimit)
 	defer stopWaiting()
 	returned, err := waiting.Await(ending)
 	if !returned {
@@ -126,7 +138,7 @@ func (r *Run) awaitStart(
 	}
 	err = r.startErrors.insteadOfRedirect(err)
 	err = fmt.Errorf("the cluster did not serve requests within %s of its start (%s): %w",
-		r.ReadyLimit, stall.ReadyLimitKey, err)
+		limit, stall.ReadyLimitKey, err)
 	if silent, ok := errors.AsType[*NodeError](err); ok {
 		return fmt.Errorf("%w%s", err, logTail(ctx, launcher, silent.Node))
 	}

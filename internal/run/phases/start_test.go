@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -165,6 +166,7 @@ func TestNodesThatAnswerButElectNobodyAreReportedWithTheirRolesAndTerms(t *testi
 		"one group has a leader": {groups("leader"), refusal, ""},
 		"all refuse":             {nil, refusal, "every node says that it does not lead"},
 		"all name a leader":      {nil, &histories.NotLeader{Leader: "n2"}, ""},
+		"all know no leader":     {nil, errors.New("500 no leader is known"), "every node says that it does not lead"},
 		"all fail":               {nil, errors.New("500"), ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -187,4 +189,25 @@ func TestNodesThatAnswerButElectNobodyAreReportedWithTheirRolesAndTerms(t *testi
 			}
 		})
 	}
+}
+
+func TestNodesThatElectNobodyWhileTheyGetRequestsAreLeaderless(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Pointer[time.Time]
+		system := System{Adapter: puts{put: func(context.Context) error {
+			asked.Store(new(time.Now()))
+			return errors.New("no leader is known")
+		}}}
+		system.Can.Status = func(context.Context, clusters.Cluster, string) (histories.Status, error) {
+			if time.Since(*asked.Load()) > time.Second {
+				return histories.Status{Role: "follower", Leader: "n1"}, nil
+			}
+			return histories.Status{Role: "follower"}, nil
+		}
+		err := newTestRun(system).Start(t.Context(), started{})
+		failed, ofNode := errors.AsType[*NodeError](err)
+		if !ofNode || !failed.Leaderless || !strings.Contains(err.Error(), "once the requests had stopped") {
+			t.Errorf("got %v", err)
+		}
+	})
 }

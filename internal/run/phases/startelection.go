@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 )
@@ -38,14 +39,14 @@ func (r *Run) explainNoLeader(ctx context.Context, launcher Launcher, nodes []st
 		return nil
 	}
 	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
-		r.ReadyLimit, stall.ReadyLimitKey, evidence, witness, r.lastStartError(witness)+logTail(ctx, launcher, witness))
+		r.startLimit(), stall.ReadyLimitKey, evidence, witness, r.lastStartError(witness)+logTail(ctx, launcher, witness))
 	return &NodeError{Leaderless: true, Err: err}
 }
 
 // describeStatuses returns the roles and terms of the nodes, and a node that answers; nothing if they do not show a
 // cluster without a leader.
 func (r *Run) describeStatuses(ctx context.Context, nodes []string) (evidence, witness string) {
-	watched := r.watchElection(ctx, nodes)
+	watched := r.watchUnderRequests(ctx, nodes)
 	var descriptions, answering []string
 	for i, w := range watched {
 		if w.knowsLeader {
@@ -59,7 +60,28 @@ func (r *Run) describeStatuses(ctx context.Context, nodes []string) (evidence, w
 	if 2*len(answering) <= len(nodes) {
 		return "", ""
 	}
-	return strings.Join(descriptions, ", "), answering[0]
+	evidence = strings.Join(descriptions, ", ")
+	if slices.ContainsFunc(r.watchElection(ctx, nodes), func(w watchedNode) bool { return w.knowsLeader }) {
+		evidence += ". They elected a leader once the requests had stopped, so a request may restart an election timer"
+	}
+	return evidence, answering[0]
+}
+
+// watchUnderRequests is like watchElection, but goes on with the requests of the start, because they may be what
+// prevents an election.
+func (r *Run) watchUnderRequests(ctx context.Context, nodes []string) []watchedNode {
+	asking := clock.Start(ctx, r.Clock, func(ctx context.Context) error {
+		return clock.Each(ctx, r.Clock, nodes, r.Serves)
+	})
+	watched := r.watchElection(ctx, nodes)
+	asking.Stop()
+	ending, cancel := r.Clock.WithTimeout(ctx, ReturnLimit)
+	defer cancel()
+	_, _ = asking.Await(ending) // the start has failed already
+	if r.followers.anyServed() {
+		return nil
+	}
+	return watched
 }
 
 // watchElection polls the nodes for a while. It returns nothing if a poll does not return.
@@ -118,12 +140,22 @@ func (w watchedNode) String() string {
 func (r *Run) describeRefusals(_ context.Context, nodes []string) (evidence, witness string) {
 	last := r.startErrors.all()
 	for _, node := range nodes {
-		refusal, refuses := errors.AsType[*histories.NotLeader](last[node])
-		if !refuses || refusal.Leader != "" {
+		if !knowsNoLeader(last[node]) {
 			return "", ""
 		}
 	}
 	return "every node says that it does not lead, and the system has no status with their roles and terms", nodes[0]
+}
+
+// noLeader matches the words with which a node says that it knows no leader.
+var noLeader = lazy.Compile(
+	`(?i)\bno[ _-]?(known |cluster |raft )?leader|leader (is )?(not (found|known|elected)|unknown)`)
+
+func knowsNoLeader(answer error) bool {
+	if refusal, refuses := errors.AsType[*histories.NotLeader](answer); refuses {
+		return refusal.Leader == ""
+	}
+	return answer != nil && noLeader.MatchString(answer.Error())
 }
 
 // lastStartError returns the last error of a node as the end of a sentence, if it has had one.

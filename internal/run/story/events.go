@@ -362,6 +362,8 @@ var faultSentences = map[string]string{
 	"rolling-restart": "A rolling restart of %s begins",
 	"upgrade":         "A rolling upgrade of %s begins",
 	"amnesia":         "A crash ends %s, and its disk is erased",
+	"late-start":      "The first start of %s is postponed",
+	"dns":             "The names of the other nodes do not resolve on %s",
 	"clock":           "The clock of %s is changed",
 	"host-clock":      "The clock of %s is changed",
 	"disk":            "The disk of %s returns errors",

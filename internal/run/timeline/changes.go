@@ -156,6 +156,8 @@ func restartAfter(f *Fault) deed {
 		return deed{"restarts after its power failure", "restarted from a power failure"}
 	case f.Kind == "amnesia":
 		return deed{"restarts with an empty disk", "restarted with an empty disk"}
+	case f.Kind == "late-start":
+		return deed{"starts for the first time", "started late"}
 	case f.Kind == "upgrade":
 		return deed{"restarts in another release", "was upgraded"}
 	}

@@ -34,7 +34,7 @@ const anomalyKinds = staleUpdate + `
 // nodeKinds are the kinds of the other violations, except for those of processes and invariants.
 const nodeKinds = twoLeaders + ` diverged-state no-recovery no-service one-vote-a-term state-machine-safety
 	writes-after-healing membership progress limits preload restore-and-rebuild fsyncs assertions script
-	answers state-machines`
+	answers state-machines one-cluster`
 
 // Kinds returns the sorted kinds of violations. Those of other checkers than the built-in ones are their names.
 func Kinds(otherCheckers ...string) []string {

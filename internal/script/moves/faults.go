@@ -51,6 +51,10 @@ var (
 		fault: "kill-at", params: schedule.Params{"lost": faultspec.PowerPrefix},
 		begins: "the power of %s fails at an fsync", ends: "the power of %s returns",
 	}
+	CrashAtWrite = Kind{
+		fault: "kill-at", params: schedule.Params{"fsyncs": "0", "lost": "none"},
+		begins: "a crash ends %s between two of its writes", ends: Kill.ends,
+	}
 	FailedSync = Kind{
 		fault: "disk", params: schedule.Params{"kind": "error", "on": "fsync"},
 		begins: "the fsyncs of %s fail", ends: "the disk of %s works again",
@@ -187,6 +191,20 @@ func (s *Player) InjectAtConnect(kind Kind, node, leader string) *Fault {
 	s.Wait(0.1)
 	s.Connect(s.cluster.Nodes...)
 	s.writeUntilDecided(f, leader)
+	s.awaitEffect(f)
+	return f
+}
+
+// InjectInElection is [Player.InjectAtWrite] for a kill at a write or an fsync of a node that is about to hold an
+// election with another one. If the election has too few of them, the fault meets the entries that follow.
+func (s *Player) InjectInElection(kind Kind, node, other string) *Fault {
+	const patience = 4 * time.Second // the most that the fault allows
+	s.Wait(max(0, 1-float64(patience/2)/float64(s.cluster.Election)))
+	f := s.begin(kind.With("patience", patience), []string{node})
+	end := s.now() + s.faultLimit()
+	for s.isActive() && s.now() < end && !s.await(min(s.timeOf(0.25), patience/16), f.isDecided) {
+		s.Offer(node, other)
+	}
 	s.awaitEffect(f)
 	return f
 }

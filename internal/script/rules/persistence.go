@@ -57,6 +57,20 @@ var persistence = []Rule{
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
+		Name: "crash-in-term-write", Section: "paper, figure 2", Script: crashInElection(asCandidate),
+		Rounds:    crashPoints,
+		Statement: "A crash while a candidate stores its term keeps the old one",
+		Situation: "A follower loses its leader, and crashes at one of its next writes or fsyncs",
+		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
+	},
+	{
+		Name: "crash-in-vote-write", Section: "paper, figure 2", Script: crashInElection(asVoter),
+		Rounds:    crashPoints,
+		Statement: "A crash while a node stores its vote keeps its term",
+		Situation: "A leader restarts, and crashes at one of its next writes or fsyncs",
+		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
+	},
+	{
 		Name: "repair-survives-restart", Section: "paper 5.3", Script: repairSurvivesRestart,
 		Early:     true,
 		Statement: "Replaced entries do not return at a restart",
@@ -227,6 +241,67 @@ func restartVoter(s *moves.Player) {
 	s.Serve(a, voter)
 	s.Connect(winner, voter)
 	s.Read(s.Serve(winner, voter))
+}
+
+// electionRole is the part that a node is likely to have in an election.
+type electionRole int
+
+const (
+	asCandidate electionRole = iota
+	asVoter
+)
+
+// crashPoints is the number of rounds of [crashPoint].
+const crashPoints = 5
+
+// crashPoint returns the crash of a round: at each of the first three writes, at the first fsync, and at a later write
+// or fsync, which differs when a search repeats the rule.
+func crashPoint(s *moves.Player) moves.Kind {
+	switch {
+	case s.Round < 3:
+		return moves.CrashAtWrite.With("writes", s.Round+1)
+	case s.Round == 3:
+		return moves.PowerLossAtSync
+	case s.Random.IntN(2) == 0:
+		return moves.CrashAtWrite.With("writes", 4+s.Random.IntN(9))
+	}
+	return moves.PowerLossAtSync.With("fsyncs", 2+s.Random.IntN(5))
+}
+
+// A sleeps through one election, and a node crashes during the next one. If it has lost its term, it reports a lower
+// one, and lets A replace what was committed meanwhile. The node that has restarted last is the last to time out, so it
+// is the voter.
+func crashInElection(role electionRole) func(*moves.Player) {
+	return func(s *moves.Player) {
+		a, b, c := three(s)
+		pause := s.Inject(moves.Pause, a)
+		s.ConnectAndReset(b, c)
+		leader := s.Serve(b, c)
+		victim, other := leader, s.Others(a, leader)[0]
+		if role == asCandidate {
+			victim, other = other, victim
+		}
+		used := s.Term(victim)
+		s.KeepTerm(victim)
+		down := s.Inject(moves.Kill, leader)
+		if role == asVoter {
+			waiting := s.Inject(moves.Pause, other)
+			restartAndAwait(s, down, victim)
+			s.End(waiting)
+		}
+		s.End(down)
+		crash := s.InjectInElection(crashPoint(s), victim, other)
+		s.Confirm(s.TookEffect(crash))
+		s.ConnectAndReset()
+		s.End(crash)
+		s.Watch(3, func() bool { return used == 0 || s.Term(victim) > 0 }) // term 0 may mean that it is still starting
+		if after := s.AwaitRecordedTerm(victim); after > 0 {
+			s.ForbidLowerTerm(victim, used, after)
+		}
+		s.Connect(a, victim)
+		s.End(pause)
+		s.Read(s.Serve(a, victim))
+	}
 }
 
 // restartAndAwait returns as soon as the node reports a status again, so before it campaigns. It does not wait long,

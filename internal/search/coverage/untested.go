@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/traits"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -15,6 +17,7 @@ type Scope struct {
 	Workload  string   // that the user has chosen for all tests; empty: they draw it
 	Nemesis   []string // the faults, groups and scenarios that the user has chosen; empty: all
 	Scheduled bool     // a schedule of the user has the faults of all tests
+	Survives  []string // as in a system file
 	// Obstacle returns why no test can have a fault with these parameters, or "" if one can.
 	Obstacle func(schedule.Fault, schedule.Params) string
 }
@@ -48,6 +51,11 @@ func (c *Counter) Result(scope Scope) reports.Coverage {
 	return result
 }
 
+// promiseOf has the faults that are drawn only for a system that promises to survive them.
+var promiseOf = map[string]string{
+	faultspec.LateStart: traits.LateNode, faultspec.DNS: traits.UnresolvedNames, "amnesia": traits.EmptyNode,
+}
+
 // whyNot returns why a fault has taken effect in no test.
 func (s *Scope) whyNot(fault schedule.Fault) string {
 	about := fault.About()
@@ -58,6 +66,7 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 	possible := obstacle == "" || slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 		return s.Obstacle(fault, about.WithDefaults(c.Params)) == ""
 	})
+	promised := promiseOf[about.Name]
 	switch {
 	case s.Scheduled:
 		return "all tests have the faults of your schedule"
@@ -65,7 +74,9 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return "not among the faults of --nemesis"
 	case !possible:
 		return obstacle
-	case len(about.Cards) == 0 && !about.ChangesMembers(): // add and promote follow other steps
+	case promised != "" && !slices.Contains(s.Survives, promised):
+		return "drawn only with `survives: [" + promised + "]` in a system file"
+	case len(about.Cards) == 0 && promised == "" && !about.ChangesMembers(): // add and promote follow other steps
 		return "never drawn at random, so it needs a schedule"
 	case about.Upgrades():
 		return "needs --upgrade-to, and a test that draws it"

@@ -46,6 +46,8 @@ type System struct {
 	Works      func(schedule.Fault, schedule.Params) bool
 	Leaderless bool // no step can target the leader or a follower
 	Checksums  bool // the system promises to detect changed bits in its files and messages
+	// Survives is as in a system file; see [System.DrawLifecycle].
+	Survives []string
 	// AwaitsRecovery says that the nemesis obeys [schedule.Step].AfterRecovery.
 	AwaitsRecovery bool
 	// HidesRaces says that a goroutine is overtaken only while the fault cpu limits its node.

@@ -29,6 +29,7 @@ var weights = struct {
 	emergency, restartAfterEmergency odds
 	backlog, watchesInBacklog        odds
 	changeOfThree, extraClients      odds
+	partitionAfterContact            odds
 
 	shares                             map[string]int
 	comparedFaults                     int
@@ -129,6 +130,9 @@ var weights = struct {
 	changeOfThree: odds{1, 2},
 	// Their writes during an election hide the bugs that need a new leader without requests.
 	extraClients: odds{2, 3},
+
+	// A partition during the first start can also interrupt a join or the first election.
+	partitionAfterContact: odds{1, 2},
 
 	// Where the search has not been. A fault has one share unless it is listed, as those with many kinds are, and those
 	// after which most code of Raft runs.

@@ -132,6 +132,10 @@ func Until(c Case, limit time.Duration) Case {
 	smaller.TimeLimit = limit
 	smaller.Steps = nil
 	for _, step := range c.Steps {
+		if step.DuringStart { // the time limit does not apply to it
+			smaller.Steps = append(smaller.Steps, step)
+			continue
+		}
 		if over := step.At + step.Duration - c.TimeLimit; over > 0 {
 			step.At = max(0, step.At-(c.TimeLimit-limit))
 			step.Duration = limit + over - step.At

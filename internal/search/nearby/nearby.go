@@ -91,7 +91,9 @@ func (t Test) withoutSteps() Test {
 // hasOvertime reports whether a step outlasts the time limit. It does so to show that a quorum is stuck, for which the
 // clients continue.
 func (t Test) hasOvertime() bool {
-	return slices.ContainsFunc(t.Faults.Steps, func(step schedule.Step) bool { return endOf(step) > t.TimeLimit })
+	return slices.ContainsFunc(t.Faults.Steps, func(step schedule.Step) bool {
+		return !step.DuringStart && endOf(step) > t.TimeLimit
+	})
 }
 
 func endOf(step schedule.Step) time.Duration { return step.At + step.Duration }
@@ -116,6 +118,11 @@ func (t *Test) addRound(original Test, factor func() float64) {
 		previous = at
 	}
 	for _, step := range original.Faults.Steps {
+		if step.DuringStart { // its times do not count from those of the clients
+			step.Duration = scale(step.Duration, factor())
+			t.Faults.Steps = append(t.Faults.Steps, step)
+			continue
+		}
 		step.Duration = moved[endOf(step)] - moved[step.At]
 		step.At = moved[step.At]
 		if !step.IsRandom() { // the faults of an earlier round may still be healing, and then it is skipped
@@ -142,7 +149,7 @@ func margin(original Test, random *rand.Rand) time.Duration {
 // or one that a correct system need not survive.
 func hasLastingEffect(step schedule.Step) bool {
 	fault, known := schedule.Named(step.Fault)
-	if !known {
+	if !known || step.DuringStart {
 		return true
 	}
 	about := fault.About()

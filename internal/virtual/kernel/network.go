@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/simulation/network"
@@ -28,6 +29,8 @@ type Network struct {
 	moves     map[string]byte      // by host: how often it has got another address, modulo 256
 	users     map[binding][]string // the hosts that have bound a port, the latest last
 	ephemeral int                  // ports that were chosen so far
+
+	nameless atomic.Pointer[[]string] // see HideNames
 }
 
 // The ports of sockets that ask for any, and of those that dial.
@@ -159,8 +162,15 @@ func (p *Process) Lookup(host string) net.IP {
 	if strings.EqualFold(host, "localhost") {
 		return net.IPv4(127, 0, 0, 1)
 	}
+	nameless := p.host.network.nameless.Load()
+	if nameless != nil && slices.Contains(*nameless, p.host.name) && host != p.host.name {
+		return nil
+	}
 	return p.host.network.IP(host)
 }
+
+// HideNames keeps exactly these hosts from resolving the names of the others.
+func (n *Network) HideNames(hosts []string) { n.nameless.Store(&hosts) }
 
 // The numbers of a host's interfaces.
 const (

@@ -40,6 +40,7 @@ func (t *test) forFaults() faults.Cluster {
 		Affected:  func(node string, rule faultspec.Rule) bool { return host(node).RuleFired(rule) },
 		Runs:      func(node string) bool { return host(node).Runs() },
 		Damage:    t.processes.damage,
+		HideNames: t.network.HideNames,
 		WriteSize: phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold, Readdress: t.network.Readdress,
 	}
 	if t.described.Data != "" {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/journal"
 	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -52,6 +53,7 @@ func (t *test) procedures() faults.Procedures {
 	// A simulated host ends with the checker, so it needs no actions of its own to heal a fault.
 	maps.Copy(byFault, t.phases.Custom(func(context.Context, string, string, []clusters.Action) error { return nil }))
 	maps.Copy(byFault, t.phases.GroupChanges())
+	byFault[faultspec.LateStart] = t.phases.LateStart()
 	maps.Copy(byFault, t.phases.Emergencies(t.members.Operators(t.stopInOrder)))
 	return faults.Procedures{
 		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,

@@ -225,6 +225,8 @@ func outside(f func()) {
 
 // drive is the main function of the clients' process.
 func (t *test) drive() error {
+	t.tested = make(chan struct{})
+	defer close(t.tested)
 	if err := t.startNodes(); err != nil {
 		if failed, ofNode := errors.AsType[*phases.NodeError](err); ofNode {
 			t.result.Node = cmp.Or(failed.Node, t.Nodes[0])
@@ -235,9 +237,7 @@ func (t *test) drive() error {
 	for _, name := range t.Nodes {
 		outside(t.hosts.nodes[name].host.NoteServing)
 	}
-	t.tested = make(chan struct{})
-	defer close(t.tested)
-	t.nemesis.Use(faults.New(t.Schedule, t.forFaults(), t.recordFault), t.Schedule.Steps)
+	t.nemesis.Use(faults.New(t.laterSteps(), t.forFaults(), t.recordFault), t.Schedule.Steps)
 	return t.phases.Test(context.Background())
 }
 
@@ -247,7 +247,7 @@ func (t *test) startNodes() error {
 	defer abort(nil)
 	t.abort = abort
 	outside(func() { t.shape(nil) })
-	err := t.phases.Start(ctx, t)
+	err := t.startCluster(ctx)
 	if exit := context.Cause(ctx); exit != nil {
 		t.result.SetupFailed = t.phases.EarlyExits.AwaitAlike(context.Background(), t.phases.Clock)
 		return exit

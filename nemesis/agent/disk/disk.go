@@ -79,6 +79,7 @@ type Rule = faultspec.Rule
 type Trip struct {
 	Fsyncs int64 `json:"fsyncs,omitempty"`
 	Bytes  int64 `json:"bytes,omitempty"`
+	Writes int64 `json:"writes,omitempty"` // it also stops from the Nth write or truncation on
 }
 
 // A Setting has all active faults of a disk. The zero Setting is a healthy disk.
@@ -153,14 +154,14 @@ func (s Setting) Validate() error {
 		return err
 	}
 	if t := s.Trip; t != nil && !t.isValid() {
-		return fmt.Errorf("%w: trip after %d fsyncs or %d bytes: one of them must be above zero",
-			ErrInvalid, t.Fsyncs, t.Bytes)
+		return fmt.Errorf("%w: trip after %d fsyncs, %d writes or %d bytes: one of them must be above zero",
+			ErrInvalid, t.Fsyncs, t.Writes, t.Bytes)
 	}
 	return nil
 }
 
 // isValid reports whether no count is negative, and one is above zero.
 func (t *Trip) isValid() bool {
-	isSet := t.Fsyncs > 0 || t.Bytes > 0
-	return isSet && t.Fsyncs >= 0 && t.Bytes >= 0
+	isSet := t.Fsyncs > 0 || t.Bytes > 0 || t.Writes > 0
+	return isSet && t.Fsyncs >= 0 && t.Bytes >= 0 && t.Writes >= 0
 }

@@ -35,6 +35,7 @@ type rules struct {
 	tripped bool
 	fsyncs  int64 // since the trip was set
 	bytes   int64
+	writes  int64
 	notify  func() // called once at the trip, not under the lock
 }
 
@@ -57,7 +58,7 @@ func (r *rules) replace(s Setting) {
 		r.seed, r.random = s.Seed, rand.New(rand.NewPCG(s.Seed, 0x6469736b))
 	}
 	if s.Trip == nil || r.trip == nil || *s.Trip != *r.trip {
-		r.trip, r.tripped, r.fsyncs, r.bytes = s.Trip, false, 0, 0
+		r.trip, r.tripped, r.fsyncs, r.bytes, r.writes = s.Trip, false, 0, 0, 0
 	}
 	if r.changed != nil {
 		close(r.changed)
@@ -120,12 +121,16 @@ func (r *rules) trips(o diskrules.Operation) bool {
 		if o.On == OnFsync {
 			r.fsyncs++
 		}
+		if o.On == OnWrite {
+			r.writes++
+		}
 		if o.On == OnWrite && o.Data {
 			r.bytes += o.Size
 		}
 		reachedFsyncs := r.trip.Fsyncs > 0 && r.fsyncs >= r.trip.Fsyncs
 		reachedBytes := r.trip.Bytes > 0 && r.bytes >= r.trip.Bytes
-		r.tripped = reachedFsyncs || reachedBytes
+		reachedWrites := r.trip.Writes > 0 && r.writes >= r.trip.Writes
+		r.tripped = reachedFsyncs || reachedBytes || reachedWrites
 	}
 	after := r.tripped
 	r.mu.Unlock()

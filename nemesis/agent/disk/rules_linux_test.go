@@ -72,6 +72,7 @@ func TestAKillEndsWhatWaits(t *testing.T) {
 		"stall": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectStall}}},
 		"delay": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectDelay, Delay: faultspec.MaxDiskDelay}}},
 		"trip":  {Trip: &Trip{Bytes: 2}},
+		"write": {Trip: &Trip{Writes: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, dir := covered(t)

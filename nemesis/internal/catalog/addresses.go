@@ -1,6 +1,9 @@
 package catalog
 
 import (
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -25,7 +28,7 @@ func (Readdress) About() About {
 			Name: "ttl", Kind: Duration, Default: "30s", Least: "0s", Most: "10m",
 			Meaning: "how long peers may cache the former address, as Java does; healing waits up to that long for all " +
 				"nodes to serve",
-		}},
+		}, rejoinParam},
 		NeedsInVirtualTime: func(p Params) []string {
 			if LosesVolume(p) {
 				return []string{schedule.NewAddresses, faultspec.DataFiles, faultspec.DataDirectory}
@@ -33,7 +36,7 @@ func (Readdress) About() About {
 			return []string{schedule.NewAddresses}
 		},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{schedule.NewAddresses}),
-		MayEnd: LosesVolume,
+		MayEnd: func(p Params) bool { return LosesVolume(p) && !faultspec.MustRejoin(p) },
 		Beyond: func(p Params) schedule.Assumption {
 			if LosesVolume(p) {
 				return schedule.Assumption{Why: "a node that comes back under its old name still has its volume, as for amnesia"}
@@ -52,4 +55,20 @@ func (Readdress) Plan(scene Scene) (Planned, error) {
 		planned.Detail += " without its volume"
 	}
 	return planned, err
+}
+
+type HideNames struct{}
+
+func (HideNames) About() About {
+	return About{
+		Name: faultspec.DNS, Group: "names", Effect: histories.FaultEffect{Spreads: true},
+		Meaning: "keeps the node from resolving the host names of the other nodes. Its own name and its open " +
+			"connections still work",
+		NeedsInVirtualTime: needs(faultspec.HiddenNames),
+		Target:             schedule.Always(One), Needs: needs(faultspec.HiddenNames),
+	}
+}
+
+func (HideNames) Plan(scene Scene) (Planned, error) {
+	return Planned{Nodes: scene.Targets, Detail: "fails on " + strings.Join(scene.Targets, " ")}, nil
 }

@@ -52,6 +52,7 @@ func init() {
 		restoreBackup{}, rebuildCluster{},
 		customFault{},
 		shrinkGroup, growGroup, moveGroup, recreateGroup{},
+		lateStart{}, HideNames{},
 	} {
 		schedule.Register(fault)
 	}

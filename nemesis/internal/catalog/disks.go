@@ -232,12 +232,16 @@ func (KillAtWrite) About() About {
 	return About{
 		Name: "kill-at", Group: disks, Effect: staysDown,
 		Meaning: "kills the process at a certain point of its writes: when it calls its Nth fsync, before that has an " +
-			"effect, or with the write that would reach a number of bytes; " +
+			"effect, at its Nth write, or with the write that would reach a number of bytes; " +
 			"then the power fails, unless lost is none. The process is restarted at the end",
 		Params: []schedule.Param{
 			{
 				Name: "fsyncs", Kind: Count, Default: "1", Least: "0", Most: "1000000000",
 				Meaning: "the fsync at which it dies, counted from the beginning of the step; 0: none",
+			},
+			{
+				Name: "writes", Kind: Count, Default: "0", Least: "0", Most: "1000000000",
+				Meaning: "the write or truncation before which it dies, counted likewise; 0: none",
 			},
 			{
 				Name: "bytes", Kind: Size, Default: "0", Least: "0", Most: "1024GiB",
@@ -266,13 +270,18 @@ func (KillAtWrite) About() About {
 }
 
 func (KillAtWrite) Plan(scene Scene) (Planned, error) {
-	if scene.Params.Count("fsyncs") == 0 && scene.Params.Size("bytes") == 0 {
-		return Planned{}, &schedule.Error{Key: "params.fsyncs", Value: "0", Allowed: "more than 0, or bytes more than 0"}
+	if scene.Params.Count("fsyncs") == 0 && scene.Params.Size("bytes") == 0 && scene.Params.Count("writes") == 0 {
+		return Planned{}, &schedule.Error{
+			Key: "params.fsyncs", Value: "0", Allowed: "more than 0, or bytes or writes more than 0",
+		}
 	}
 	planned, err := planDown(scene)
 	at := "fsync " + scene.Params["fsyncs"]
 	if scene.Params.Count("fsyncs") == 0 {
 		at = scene.Params["bytes"] + " bytes"
+	}
+	if scene.Params.Count("writes") > 0 {
+		at = "write " + scene.Params["writes"]
 	}
 	planned.Detail += " at " + at
 	return planned, err
@@ -329,6 +338,12 @@ func (DamageFiles) Plan(scene Scene) (Planned, error) {
 	return planned, err
 }
 
+var rejoinParam = schedule.Param{
+	Name: faultspec.Rejoin, Default: "optional", Allowed: []string{"optional", faultspec.RejoinRequired},
+	Meaning: "required: a node without its data must run and join the cluster again, and never gets its files back. " +
+		"`survives: [empty-node]` in a system file sets this for steps on one node",
+}
+
 type Amnesia struct{}
 
 func (Amnesia) About() About {
@@ -337,9 +352,10 @@ func (Amnesia) About() About {
 		Meaning: "kills the process and restarts it with an empty disk, under its old name: a machine that was replaced " +
 			"without a change of the members. " +
 			"A process that refuses to run gets its files back at the end, and is restarted",
+		Params:             []schedule.Param{rejoinParam},
 		NeedsInVirtualTime: needs(faultspec.DataFiles, faultspec.DataDirectory),
 		Target:             schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
-		MayEnd: schedule.Always(true),
+		MayEnd: func(p Params) bool { return !faultspec.MustRejoin(p) },
 		Beyond: schedule.Always(schedule.Assumption{Why: "a node that comes back under its old name remembers its " +
 			"votes and its log (Raft paper, figure 2: persistent state); " +
 			"replacing a node takes a change of the members"}),

@@ -332,3 +332,17 @@ func (Failpoint) Plan(scene Scene) (Planned, error) {
 		Detail: fmt.Sprintf("%s=%s on %s", scene.Params["name"], scene.Params["value"], strings.Join(scene.Targets, " ")),
 	}, nil
 }
+
+type lateStart struct{}
+
+func (lateStart) About() About {
+	return About{
+		Name: faultspec.LateStart, Group: "start", Effect: staysDown,
+		Meaning: "starts the process for the first time only at the end of the step, which must have `at: 0s` and " +
+			"`during-start: true`",
+		NeedsInVirtualTime: needs(faultspec.LateStarts),
+		Target:             schedule.Always(One),
+	}
+}
+
+func (lateStart) Plan(scene Scene) (Planned, error) { return planDown(scene) }

@@ -1,0 +1,161 @@
+package explore
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// lifecycleKind is a kind of test for a promise of [System].Survives. It has no other faults, because a restart or an
+// election would repair a node that has not joined.
+type lifecycleKind struct {
+	promise string
+	fault   string // that it needs, besides kills and partitions
+	steps   func(lifecycle) []schedule.Step
+}
+
+var lifecycleKinds = []lifecycleKind{
+	{traits.EarlyPartition, "partition", lifecycle.earlyPartition},
+	{traits.EmptyNode, "amnesia", lifecycle.emptyNode},
+	{traits.UnresolvedNames, faultspec.DNS, lifecycle.startWithoutNames},
+	{traits.EarlyCrash, "kill-at", lifecycle.crashAtFirstWrites},
+	{traits.LateNode, faultspec.LateStart, lifecycle.lateNodes},
+	{traits.EmptyNode, "amnesia", lifecycle.isolatedEmptyNode},
+	{traits.UnresolvedNames, faultspec.DNS, lifecycle.restartWithoutNames},
+	{traits.EarlyCrash, "kill", lifecycle.earlyKill},
+}
+
+// A node gives up waiting for its peers after a time that has nothing to do with its elections. So every second round
+// has a fault of longWait, and the others have any length up to longestWait.
+const longWait, longestWait = 15 * time.Second, 40 * time.Second
+
+// lifecycle draws the steps of such a test.
+type lifecycle struct {
+	dice
+	round    int // how many tests of the kind there were before
+	nodes    []string
+	node     string // takes turns, and begins with the first one, which often founds the cluster
+	election time.Duration
+	wait     time.Duration
+}
+
+func (s *System) promisedKinds() []lifecycleKind {
+	return lists.Filter(lifecycleKinds, func(kind lifecycleKind) bool {
+		fault, _ := schedule.Named(kind.fault)
+		isPromised := slices.Contains(s.Survives, kind.promise)
+		return isPromised && (s.Works == nil || s.Works(fault, fault.About().WithDefaults(nil)))
+	})
+}
+
+// LifecycleKinds returns the number of turns after which [System.DrawLifecycle] has drawn each kind of test.
+func (s *System) LifecycleKinds() int { return len(s.promisedKinds()) }
+
+// DrawLifecycle returns the faults of a test for the promises of Survives, and the time for its clients. There must be
+// such a kind of test, and at least three nodes.
+func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Schedule, timeLimit time.Duration) {
+	kinds := s.promisedKinds()
+	l := lifecycle{
+		dice: dice{rand.New(rand.NewPCG(seed, 0x6c696665))}, round: turn / len(kinds), nodes: NodeNames(nodes),
+		election: s.ElectionOf(seed).Round(time.Millisecond),
+	}
+	l.node = l.nodes[l.round%nodes]
+	l.wait = max(longWait, 4*l.election)
+	if l.round%2 == 1 {
+		l.wait = l.duration(l.election, longestWait)
+	}
+	faults.Seed = seed
+	for _, step := range kinds[turn%len(kinds)].steps(l) {
+		step.Entry = schedule.AllGroups
+		faults.Steps = append(faults.Steps, step)
+		if !step.DuringStart {
+			timeLimit = max(timeLimit, step.At+step.Duration)
+		}
+	}
+	return faults, timeLimit + max(3*l.election, time.Second)
+}
+
+func duringStart(step schedule.Step) []schedule.Step {
+	step.DuringStart = true
+	return []schedule.Step{step}
+}
+
+func (l lifecycle) isolation(at time.Duration) schedule.Step {
+	return schedule.Step{
+		At: at, Duration: l.wait, Fault: "partition", Target: l.node, Params: schedule.Params{"kind": "isolate"},
+	}
+}
+
+// earlyPartition leaves every node alone in the first round, and later one node, which may have met the others.
+func (l lifecycle) earlyPartition() []schedule.Step {
+	step := l.isolation(0)
+	if l.round == 0 {
+		step.Target = ""
+		step.Params = schedule.Params{
+			"kind": "links", "pairs": strings.Join(schedule.PairNames(schedule.AllPairs(l.nodes)), ","),
+		}
+	} else if l.chance(weights.partitionAfterContact) {
+		step.At = l.duration(l.election/16, 2*l.election)
+	}
+	return duringStart(step)
+}
+
+// lateNodes starts one node long before the others, or long after them.
+func (l lifecycle) lateNodes() []schedule.Step {
+	late := []string{l.node}
+	if l.round%4 == 0 || l.round%4 == 3 {
+		late = schedule.Without(l.nodes, late)
+	}
+	return duringStart(schedule.Step{Duration: l.wait, Fault: faultspec.LateStart, Target: strings.Join(late, ",")})
+}
+
+// crashAtFirstWrites goes through the writes and fsyncs with which a node creates its files.
+func (l lifecycle) crashAtFirstWrites() []schedule.Step {
+	const points = 8
+	number := strconv.Itoa(1 + l.round/2%points)
+	params := schedule.Params{"fsyncs": "0", "writes": number, "lost": "none"}
+	if l.round%2 == 1 {
+		params = schedule.Params{"fsyncs": number, "lost": pick(l.dice, []string{"none", faultspec.PowerPages})}
+	}
+	return duringStart(schedule.Step{Duration: l.downtime(), Fault: "kill-at", Target: l.node, Params: params})
+}
+
+func (l lifecycle) earlyKill() []schedule.Step {
+	at := l.duration(l.election/32, 2*l.election)
+	return duringStart(schedule.Step{At: at, Duration: l.downtime(), Fault: "kill", Target: l.node})
+}
+
+func (l lifecycle) downtime() time.Duration { return l.duration(l.election/8, 2*l.election) }
+
+func (l lifecycle) startWithoutNames() []schedule.Step {
+	target := pick(l.dice, []string{l.node, schedule.All})
+	return duringStart(schedule.Step{Duration: l.wait, Fault: faultspec.DNS, Target: target})
+}
+
+func (l lifecycle) restartWithoutNames() []schedule.Step {
+	return []schedule.Step{
+		{At: l.election, Duration: l.election + l.wait, Fault: faultspec.DNS, Target: l.node},
+		{At: l.election, Duration: l.election, Fault: "kill", Target: l.node},
+	}
+}
+
+// emptyNode prefers a follower, because its leader still believes that it has the log.
+func (l lifecycle) emptyNode() []schedule.Step {
+	target := schedule.Follower
+	if l.round%2 == 1 {
+		target = l.nodes[l.round/2%len(l.nodes)]
+	}
+	return []schedule.Step{{At: 2 * l.election, Duration: l.election, Fault: "amnesia", Target: target}}
+}
+
+func (l lifecycle) isolatedEmptyNode() []schedule.Step {
+	isolation := l.isolation(l.election)
+	isolation.Duration += l.election
+	return []schedule.Step{isolation, {At: 2 * l.election, Duration: l.wait, Fault: "amnesia", Target: l.node}}
+}
