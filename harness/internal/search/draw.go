@@ -61,6 +61,9 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
 	system.Workloads = withMoreWatches(system.Workloads)
+	if system.WantsAbsences && s.next == s.timing.absencesAt[0] && slices.Contains(system.Workloads, "watch") {
+		system.Workloads = []string{"watch"} // the scripts have snapshots too, but never below an open watch
+	}
 	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
 	left := max(s.left()-outside, minLength)

@@ -517,3 +517,17 @@ func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemHas(t *testing.T) {
+	for _, workloads := range [][]string{{"watch", "register", "set"}, {"register"}} {
+		s := calibrated(t, harness.DefaultPlan())
+		s.system.Workloads = workloads
+		s.system.Works = s.described.Works
+		s.next = s.timing.absencesAt[0]
+		for seed := range uint64(4) {
+			if got := s.drawSeed(seed, 0).plan.Workload; got != workloads[0] {
+				t.Errorf("%v, seed %d: %s", workloads, seed, got)
+			}
+		}
+	}
+}
