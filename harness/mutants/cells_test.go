@@ -13,12 +13,14 @@ import (
 // mutantOfCell has, for cells that a short search plays first, a mutant that the script of the cell must find.
 var mutantOfCell = map[string]string{
 	"send-snapshot.sending.new-leader":        "duplicate-snapshot-stops-follower",
+	"send-snapshot.sending.node-restart":      "log-behind-snapshot-blocks-start",
+	"send-snapshot.installed.node-power":      "log-behind-snapshot-blocks-start",
 	"send-snapshot.installed.late-to-leader":  "repeated-compaction-crashes",
 	"take-snapshot.written.node-restart":      "duplicate-snapshot-stops-follower",
 	"take-snapshot.compacted.new-leaders":     "repeated-compaction-crashes",
 	"take-snapshot.overtaken.node-restart":    "repeated-compaction-crashes",
 	"remove-member.appended.new-leader":       "snapshot-has-previous-configuration",
-	"remove-member.appended.reelection":       "snapshot-has-previous-configuration",
+	"remove-member.appended.reelection":       "forwarded-replies-out-of-step",
 	"remove-member.replicated.late-to-leader": "snapshot-has-previous-configuration",
 	"remove-member.acknowledged.new-leader":   "snapshot-has-previous-configuration",
 	"remove-member.committed.node-restart":    "snapshot-has-previous-configuration",
@@ -28,6 +30,11 @@ var mutantOfCell = map[string]string{
 	"transfer.elected.new-leader":             "lease-outlasts-transfer",
 	"replay.alone.late-to-node":               "forwarded-replies-out-of-step",
 	"forward.committed.new-leader":            "forwarded-replies-out-of-step",
+}
+
+// seldomDecided has the cells whose first three seeds are mostly undecided.
+var seldomDecided = map[string]bool{
+	"take-snapshot.overtaken.node-restart": true, "add-member.appended.new-leaders": true,
 }
 
 // buildFieldMutants builds the correct node, and the mutants that were written from public bug reports.
@@ -51,8 +58,12 @@ func TestEachLikelyCellIsValidForTheCorrectNodeAndFindsItsMutant(t *testing.T) {
 	testenv.Nightly(t)
 	built := buildFieldMutants(t)
 	play := func(cell, mutant string, want harness.Status) {
+		seeds := "--seeds=3"
+		if seldomDecided[cell] {
+			seeds = "--seeds=20"
+		}
 		command := exec.CommandContext(t.Context(), built.checker(mutant), "simulate", "--rule="+cell, "--seed=1",
-			"--seeds=3", "--runs="+t.TempDir())
+			seeds, "--runs="+t.TempDir())
 		command.Env = []string{environment(mutant)}
 		out, err := command.CombinedOutput()
 		if command.ProcessState.ExitCode() != int(want) {

@@ -48,6 +48,7 @@ func (c *cluster) phases() phases.Config {
 		config.Groups = phases.Groups{Count: o.Groups.Count, Main: o.Groups.Main, Of: o.Groups.Of, Keys: o.Groups.Keys}
 	} else {
 		config.Can.Membership = operator{cluster: c}
+		config.IsChangedAside = func(node string) bool { return c.host(node).place.asked }
 	}
 	return config
 }

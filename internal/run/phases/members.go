@@ -114,11 +114,15 @@ func (m Members) prepareRemovals(ctx context.Context, leaders []string) (remove 
 
 // checkList compares the list of one node with the requests. Without an answer the error is errUndecided.
 func (r *Run) checkList(ctx context.Context, node string) error {
+	return r.checkListAbout(ctx, node, r.Nodes)
+}
+
+func (r *Run) checkListAbout(ctx context.Context, node string, about []string) error {
 	list, err := r.Members().List(ctx, node)
 	if err != nil {
 		return errUndecided
 	}
-	if err := r.requested.compare(r.Nodes, list); err != nil {
+	if err := r.requested.compare(about, list); err != nil {
 		members := cmp.Or(membership.Describe(list), "no members at all")
 		return fmt.Errorf("on %s %w (it lists %s)", node, err, members)
 	}
@@ -223,8 +227,9 @@ func (r *Run) demandMembersUnder(ctx context.Context, leader string, followers [
 	if r.Traits.IsSelfManaged() {
 		return true
 	}
+	known := lists.Filter(r.Nodes, func(node string) bool { return r.IsChangedAside == nil || !r.IsChangedAside(node) })
 	return r.demandSoon(ctx, histories.MembersLed, leader, r.RecoveryLimit, func() error {
-		if err := r.checkList(ctx, leader); err != nil && !errors.Is(err, errUndecided) {
+		if err := r.checkListAbout(ctx, leader, known); err != nil && !errors.Is(err, errUndecided) {
 			return err
 		}
 		own := r.describeList(ctx, leader)

@@ -86,6 +86,8 @@ type Config struct {
 	Cluster  Cluster
 	// Interruption limits the phases of a run whose context ends early. Nil: each phase has its whole deadline.
 	Interruption *Interruption
+	// IsChangedAside reports whether a fault has changed the membership of a node without [Members]. It may be nil.
+	IsChangedAside func(node string) bool
 }
 
 // Plan has the values of a run. It is plain data, so that it can be sent to another process.
