@@ -27,12 +27,9 @@ type reporter struct {
 
 func (r *reporter) sample() {
 	for {
-		s, err := currentStatus()
-		if err != nil { // the node is starting
-			time.Sleep(50 * time.Millisecond)
-			continue
+		if s, err := currentStatus(); err == nil { // a node that is starting has its first sample a period later
+			r.sampled.Store(&s)
 		}
-		r.sampled.Store(&s)
 		time.Sleep(*refresh)
 	}
 }

@@ -208,6 +208,9 @@ func (r *Run) recordWatch(ctx context.Context, isHealed bool) {
 		r.recordAll(seen.Events())
 		return
 	}
+	if isConfirmed && r.Observer.crashes.Load() > 0 {
+		clock.Sleep(ctx, r.Clock, r.Observer.lastFault()+firstSample-r.History.Elapsed())
+	}
 	problem := statuses.CheckIndexes(ctx, statuses.Healthy{
 		Nodes: r.Nodes, Clock: r.Clock, Status: r.currentStatus, CatchUp: maxCatchUp,
 		Write: func(ctx context.Context) error { return r.demandAnyWrite(ctx, r.leaderFirst(r.Nodes), r.probeLimit()) },
@@ -218,6 +221,10 @@ func (r *Run) recordWatch(ctx context.Context, isHealed bool) {
 	}
 	r.recordAll(seen.CheckedEvents(problem))
 }
+
+// firstSample is how long the test of the indexes waits after a restart. A node that samples its indexes may report the
+// current ones until its first sample, and would then pass the test. The usual periods are at most ten seconds.
+const firstSample = 11 * time.Second
 
 // maxCatchUp is how long the test of the indexes waits for a node. A leader may pause that long after failed requests.
 const maxCatchUp = 12 * time.Second
