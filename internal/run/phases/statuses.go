@@ -209,7 +209,7 @@ func (r *Run) recordWatch(ctx context.Context, isHealed bool) {
 		return
 	}
 	if isConfirmed && r.Observer.crashes.Load() > 0 {
-		clock.Sleep(ctx, r.Clock, r.Observer.lastFault()+firstSample-r.History.Elapsed())
+		clock.Sleep(ctx, r.Clock, firstSample)
 	}
 	problem := statuses.CheckIndexes(ctx, statuses.Healthy{
 		Nodes: r.Nodes, Clock: r.Clock, Status: r.currentStatus, CatchUp: maxCatchUp,
