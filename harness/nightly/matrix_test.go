@@ -50,7 +50,7 @@ func TestAnInvalidMatrixIsReportedWithItsLine(t *testing.T) {
 		"tests:\n- systems: [raftnode]\n  plan: {time-limit: 30}":                         `:3: invalid value "30" for time-limit: want a duration`,
 		"tests:\n- systems: [raftnode]\n  plan:\n    rate: 5\n    concurrency: 0":         `:5: invalid value "0" for concurrency`,
 		"tests:\n- systems: [raftnode]\n  plan: {workload: set}":                          `:3: the key "workload"`,
-		"tests:\n- systems: [raftnode]\n  workloads:\n  - register\n  - regster":          `:5: invalid value "regster" for workload: want one of bank`,
+		"tests:\n- systems: [raftnode]\n  workloads:\n  - register\n  - regster":          `:5: invalid value "regster" for workload: want one of application`,
 		"tests:\n- systems:\n  - raftnode\n  - etdc":                                      `:4: invalid value "etdc" for system`,
 		"tests:\n- systems: [raftnode]\n  faults: [partitions]":                           `:3: invalid value "partitions" for nemesis`,
 		"tests:\n- systems: [raftnode, etcd]\n  versions: [installed, 3.5]":               `:3: invalid value "3.5" for versions`,
