@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -78,6 +79,10 @@ func injectEach(
 			At: 6 * time.Second, Duration: 2 * time.Second, Fault: about.Name, Target: templates[i].Target,
 			Params: templates[i].Params,
 		}}
+		if about.Name == faultspec.LateStart {
+			steps[0].At = 0
+			steps[0].DuringStart = true
+		}
 		if first := precededBy[about.Name]; first != "" {
 			steps = slices.Insert(steps, 0, schedule.Step{At: 3 * time.Second, Duration: 6 * time.Second, Fault: first})
 		}
