@@ -29,9 +29,13 @@ func (r *run) failovers() []string {
 }
 
 // finalUpgrade returns the release to which the nodes of an application are upgraded when the clients have stopped, or
-// "". The answers before and after an earlier upgrade could not be compared.
+// "". The answers before and after an earlier upgrade could not be compared. Without reads there is no
+// comparison, so the upgrade is an ordinary fault.
 func (p *Plan) finalUpgrade() string {
-	if p.Workload != requests.Application || p.fileDefaults().Data == "" {
+	if p.Workload != requests.Application {
+		return ""
+	}
+	if file := p.fileDefaults(); file.Data == "" || len(file.Client.Reads) == 0 {
 		return ""
 	}
 	return p.UpgradeTo

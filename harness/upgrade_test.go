@@ -73,3 +73,31 @@ func TestRandomSchedulesUpgradeOnlyToANamedRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestAnApplicationWithoutReadsIsUpgradedByAFault(t *testing.T) {
+	const withChanges = `name: app
+start: [./app]
+data: data
+ports: {client: {number: 8000}, peer: {number: 8001, peer: true}}
+releases: {v2: {start: [./app2]}}
+client:
+  changes: {add: {method: POST, path: /add}}
+`
+	for reads, wantsFault := range map[string]bool{"": true, "  reads: {all: {method: GET, path: /all}}": false} {
+		plan := DefaultPlan()
+		plan.SystemFile = filepath.Join(t.TempDir(), "app.yaml")
+		plan.Workload = "application"
+		plan.Nemesis = []string{"kill"}
+		plan.UpgradeTo = "v2"
+		if err := os.WriteFile(plan.SystemFile, []byte(withChanges+reads), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := loadSystemFile(plan.SystemFile, 0); err != nil {
+			t.Fatal(err)
+		}
+		faults, final := plan.randomFaults(), plan.finalUpgrade()
+		if slices.Contains(faults, deploy.UpgradeFault) != wantsFault || (final == "") != wantsFault {
+			t.Errorf("with %q, the faults are %v and the final upgrade is %q", reads, faults, final)
+		}
+	}
+}
