@@ -168,14 +168,12 @@ func (f *failovers) replaceLeader(ctx context.Context, next string, wanted []str
 	if f.transfers() {
 		return f.demandTransfer(ctx, next)
 	}
-	unwanted := f.leaderFirst(schedule.Without(f.Nodes, wanted))
-	unwanted = unwanted[:min(len(unwanted), f.spare())]
-	if !f.takeAway(ctx, f.absences()[0], unwanted...) {
-		return false
+	await := func() bool {
+		f.awaitLeader(ctx)
+		return true
 	}
-	f.awaitLeader(ctx)
 	// A node that has missed the entry of the new leader could not win the next election.
-	return f.bringBack(ctx, unwanted...) && f.Sleep(ctx, 10*probePause)
+	return f.forceElection(ctx, f.absences()[0], wanted, await) && f.Sleep(ctx, 10*probePause)
 }
 
 func (f *failovers) awaitLeader(ctx context.Context) {
@@ -190,6 +188,8 @@ func (f *failovers) awaitLeader(ctx context.Context) {
 // catchUp lets a follower miss so many changes that it is probably sent a snapshot.
 func (f *failovers) catchUp(ctx context.Context) bool {
 	if f.spare() == 0 {
+		f.untested = append(f.untested, "the answers were not compared on a node that had missed changes, because the "+
+			"cluster is not expected to serve without one of its nodes")
 		return true
 	}
 	node := pick(f.random, schedule.Without(f.Nodes, []string{f.leader(ctx)}))

@@ -44,8 +44,7 @@ func (p *prober) readFromEachLeader(ctx context.Context) bool {
 	return true
 }
 
-// changeLeader tries to make a node the leader. Without transfers it takes away the leader and other nodes that are not
-// wanted, so that probably one of the wanted ones wins the election.
+// changeLeader tries to make next the leader, or without transfers any of the wanted nodes.
 func (p *prober) changeLeader(ctx context.Context, leader, next string, wanted []string) bool {
 	if p.transfers() {
 		return p.demandTransfer(ctx, next)
@@ -53,16 +52,21 @@ func (p *prober) changeLeader(ctx context.Context, leader, next string, wanted [
 	if leader == "" || p.spare() == 0 {
 		return true
 	}
+	return p.forceElection(ctx, p.anyAbsence(), wanted, func() bool {
+		if !p.demandService(ctx, histories.WriteAbsent, leader, p.describeAbsent()) {
+			return false
+		}
+		p.leader(ctx) // so that the observer does not take the old leader for the present one
+		return true
+	})
+}
+
+// forceElection takes away the leader and other nodes that are not wanted, so that probably one of the wanted ones
+// wins. It brings them back if await, which waits for the election, returns true.
+func (p *prober) forceElection(ctx context.Context, how absence, wanted []string, await func() bool) bool {
 	unwanted := p.leaderFirst(schedule.Without(p.Nodes, wanted))
 	unwanted = unwanted[:min(len(unwanted), p.spare())]
-	if !p.takeAway(ctx, p.anyAbsence(), unwanted...) {
-		return false
-	}
-	if !p.demandService(ctx, histories.WriteAbsent, leader, p.describeAbsent()) {
-		return false
-	}
-	p.leader(ctx) // so that the observer does not take the old leader for the present one
-	return p.bringBack(ctx, unwanted...)
+	return p.takeAway(ctx, how, unwanted...) && await() && p.bringBack(ctx, unwanted...)
 }
 
 func (p *prober) transfers() bool {
