@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -36,6 +38,46 @@ func TestAHistoryWithoutItsBeginningHasAnUnknownState(t *testing.T) {
 	checkStatuses(t, FileOptions{}, "INFO %\n"+unwritten+"Run complete, writing\n", statuses{"Running test:": StatusInvalid, "": StatusUnknown})
 	checkStatuses(t, FileOptions{}, unwritten+strings.Repeat(logOf("0 read nil => %"), 60), statuses{"4": StatusInvalid, "3": StatusInvalid})
 	checkStatuses(t, FileOptions{}, ednOf("read nil => 3", "write 4")+"%", statuses{"": StatusInvalid, "]": StatusValid})
+}
+
+func TestAssumedChangesAreNotCountedAndTheirProcessesAreNamedOnlyWithAFinding(t *testing.T) {
+	const assumedProcess = "805306368"
+	tail := "1\t:ok\t:write\t7\n" + logOf("0 read nil => 3", "0 write 4")
+	_, said := judgedText(t, tail+logOf("0 read nil => 4"), FileOptions{})
+	if !strings.Contains(said, "3 operations on 1 key are") || strings.Contains(said, assumedProcess) {
+		t.Error(said)
+	}
+	_, said = judgedText(t, tail+logOf("0 read nil => 3"), FileOptions{})
+	if !strings.Contains(said, assumedProcess+" is not in the file") {
+		t.Error(said)
+	}
+}
+
+func TestTheTitleSaysWhatAnUndecidedHistoryLacks(t *testing.T) {
+	for text, want := range map[string]string{
+		ednOf("write 1", "write 2 => {:throttled true}", "read nil => 1"):                 "The meaning of a result is not known",
+		"1\t:ok\t:read\tnil\n" + logOf("0 read nil => 3", "0 write 4", "0 read nil => 9"): "The beginning of the history is missing",
+	} {
+		path := filepath.Join(t.TempDir(), "history")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if j, _, err := (FileOptions{}).Judge(t.Context(), path); err != nil || j.Title != want {
+			t.Errorf("%+v, %v, want %q", j, err, want)
+		}
+	}
+}
+
+func TestAMappingIsNotBlamedForAnEmptyHistory(t *testing.T) {
+	options := FileOptions{Mapping: filepath.Join(t.TempDir(), "mapping.yaml")}
+	if err := os.WriteFile(options.Mapping, []byte("operations: {store: write}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{"": "has no events", ednOf("write 1"): "nothing in the history matches"} {
+		if status, said := judgedText(t, text, options); status != StatusUsage || !strings.Contains(said, want) {
+			t.Errorf("%s: %s, want %q", status, said, want)
+		}
+	}
 }
 
 // testEvent is an event of a simulated test.

@@ -32,7 +32,7 @@ func TestAHistoryInAFileIsJudged(t *testing.T) {
 		status         Status
 		says           string // of the error, or the headline
 	}{
-		"valid":                  {write + strings.ReplaceAll(read, "%", "1"), "", StatusValid, "2 operations on 1 keys"},
+		"valid":                  {write + strings.ReplaceAll(read, "%", "1"), "", StatusValid, "2 operations on 1 key are"},
 		"invalid":                {write + strings.ReplaceAll(read, "%", "nil"), "", StatusInvalid, "read"},
 		"ours":                   {ours, "", StatusInvalid, "2"},
 		"a set":                  {add, "set", StatusValid, "2 operations"},
@@ -64,7 +64,7 @@ func TestAHistoryInAFileIsJudged(t *testing.T) {
 		"a bank that loses":      {strings.ReplaceAll(read, "%", "{0 5, 1 95}") + transfer + strings.ReplaceAll(read, "%", "{0 0, 1 95}"), "", StatusInvalid, "95"},
 		"a transfer of too much": {strings.ReplaceAll(read, "%", "{0 4, 1 96}") + transfer, "", StatusInvalid, "transfer"},
 		"nothing":                {"", "", StatusUsage, "operations of clients"},
-		"a mutex":                {acquire + strings.ReplaceAll(acquire, "acquire", "release") + strings.ReplaceAll(acquire, "0}", "1}"), "", StatusValid, "3 operations on 1 keys"},
+		"a mutex":                {acquire + strings.ReplaceAll(acquire, "acquire", "release") + strings.ReplaceAll(acquire, "0}", "1}"), "", StatusValid, "3 operations on 1 key are"},
 		"two holders":            {acquire + strings.ReplaceAll(acquire, "0}", "1}"), "", StatusInvalid, "held the lock at the same time"},
 		"a lock of a register":   {acquire + write, "", StatusUnknown, "nothing to check"},
 		"a watch":                {strings.ReplaceAll(write, ":write", ":watch") + write, "", StatusUnknown, "changes received by watchers"},
@@ -79,7 +79,7 @@ func TestAHistoryInAFileIsJudged(t *testing.T) {
 		"Porcupine's": {
 			`[{"ClientId":0,"Kind":false,"Value":{"f":"write","value":1},"Id":0}, {"ClientId":1,"Kind":false,"Value":{"f":"read"},"Id":1},
 			{"ClientId":1,"Kind":true,"Value":{"type":"ok","value":1},"Id":1}]`,
-			"", StatusValid, "2 operations on 1 keys",
+			"", StatusValid, "2 operations on 1 key are",
 		},
 		"Porcupine's, but wrong": {`[ {"ClientId":0} ]`, "", StatusFailed, "element 0"},
 		"no history":             {"hello", "", StatusFailed, "line 1"},

@@ -28,6 +28,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/missing"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Checker checks each key by itself: a history is linearizable if and only if every key's history is
@@ -69,7 +71,7 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 	evidence := &checkers.LinearizabilityEvidence{Keys: len(keys), Methods: make(map[string]int)}
 	informative := 0
 	for _, k := range keys {
-		evidence.Operations += k.counted
+		evidence.Operations += k.counted - k.assumed
 		evidence.Failed += len(k.operations) - k.counted
 		informative += k.informative
 	}
@@ -117,9 +119,9 @@ func result(e *checkers.LinearizabilityEvidence, informative int) checkers.Resul
 		}
 	case len(e.Undecided) > 0:
 		result.Verdict = checkers.Unknown
-		result.Summary = fmt.Sprintf("%d of %d keys could not be decided: %s",
-			len(e.Undecided), e.Keys, undecided(e.Undecided))
-	case e.Operations == 0:
+		result.Summary = fmt.Sprintf("%d of %s could not be decided: %s",
+			len(e.Undecided), words.Plural(e.Keys, "key"), undecided(e.Undecided))
+	case e.Operations == 0 && informative == 0:
 		result.Verdict, result.Summary = checkers.Unknown, "nothing to check: no operation succeeded or has an unknown result"
 	case informative == 0:
 		result.Verdict = checkers.Unknown
@@ -127,12 +129,25 @@ func result(e *checkers.LinearizabilityEvidence, informative int) checkers.Resul
 			e.Operations)
 	default:
 		result.Verdict = checkers.Valid
-		result.Summary = fmt.Sprintf("%d operations on %d keys are linearizable", e.Operations, e.Keys)
+		result.Summary = allAre(e, consistency.Linearizable)
 		if e.Failed > 0 { // so that the numbers add up to those of the statistics
 			result.Summary += fmt.Sprintf(", and %d more failed without effect", e.Failed)
 		}
 	}
 	return result
+}
+
+// checkedOperations returns a phrase such as "5 operations on 1 key".
+func checkedOperations(e *checkers.LinearizabilityEvidence) string {
+	return words.Plural(e.Operations, "operation") + " on " + words.Plural(e.Keys, "key")
+}
+
+// allAre says that the checked operations satisfy a model.
+func allAre(e *checkers.LinearizabilityEvidence, model consistency.Model) string {
+	if e.Operations == 1 {
+		return fmt.Sprintf("%s is %s", checkedOperations(e), model)
+	}
+	return fmt.Sprintf("%s are %s", checkedOperations(e), model)
 }
 
 // undecided lists keys by reason.
@@ -164,6 +179,7 @@ type key struct {
 	operations  []histories.Operation // in order of invoke
 	cluster     cluster               // set for explanations
 	counted     int                   // operations that a linearization contains
+	assumed     int                   // those of them that stand for the missing beginning of a history
 	informative int                   // those of them whose results could be wrong
 	decided     decision
 }
@@ -197,6 +213,9 @@ func (k *key) add(op histories.Operation) {
 	k.operations = append(k.operations, op)
 	if inOrder(op) {
 		k.counted++
+		if missing.IsAssumed(op.Process) {
+			k.assumed++
+		}
 		k.informative += informative(&op)
 	}
 }

@@ -287,7 +287,7 @@ func TestLongSequentialHistoriesAreDecidedAcrossKeys(t *testing.T) {
 		{object: Set, operations: 1000, processes: 10, keys: 4, lag: 30, indeterminate: true},
 		{object: List, operations: 1000, processes: 10, keys: 4, lag: 30, indeterminate: true},
 	} {
-		for forgets, want := range map[bool]string{false: "keys are sequential", true: "not sequential"} {
+		for forgets, want := range map[bool]string{false: "are sequential", true: "not sequential"} {
 			r.forgets = forgets
 			run := &checkers.Run{History: r.run(rand.New(rand.NewPCG(2, 42)))}
 			result := (&Checker{Object: r.object, Promised: consistency.Sequential}).Check(t.Context(), run)
@@ -309,7 +309,7 @@ func BenchmarkSequential(b *testing.B) {
 		b.Run(fmt.Sprint(r), func(b *testing.B) {
 			for b.Loop() {
 				result := (&Checker{Object: Register, Promised: consistency.Sequential}).Check(b.Context(), run)
-				if !strings.Contains(result.Summary, map[bool]string{false: "keys are sequential", true: "not sequential"}[r.forgets]) {
+				if !strings.Contains(result.Summary, map[bool]string{false: "are sequential", true: "not sequential"}[r.forgets]) {
 					b.Error(result.Summary)
 				}
 			}

@@ -202,8 +202,7 @@ func (s standing) violation(model consistency.Model) checkers.Violation {
 
 // claim says what the check of the promised model has shown, if it found no violation.
 func (c *Checker) claim(e *checkers.LinearizabilityEvidence) string {
-	checked := fmt.Sprintf("%d operations on %d keys", e.Operations, e.Keys)
-	none := "no anomaly of these kinds was found in " + checked + ": "
+	none := "no anomaly of these kinds was found in " + checkedOperations(e) + ": "
 	switch {
 	case c.Promised == consistency.Sequential:
 	case c.Object == Counter:
@@ -213,5 +212,5 @@ func (c *Checker) claim(e *checkers.LinearizabilityEvidence) string {
 	case c.Object == Queue:
 		return none + "a lost or invented element"
 	}
-	return fmt.Sprintf("%s are %s", checked, c.Promised)
+	return allAre(e, c.Promised)
 }

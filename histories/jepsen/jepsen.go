@@ -144,8 +144,8 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		form = &form.Items[0] // a record
 	}
 	if form.Kind != edn.Map {
-		return fmt.Errorf("%s where an operation should be: want a map with :type, :process, :f and :value",
-			form.Kind)
+		return fmt.Errorf("%s where an operation should be: want a map with :type, :process, :f and :value; remove any "+
+			"other text, such as a comment or a fence of Markdown", form.Kind)
 	}
 	named := false
 	for i := 0; i+1 < len(form.Items); i += 2 {

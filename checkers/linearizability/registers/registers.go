@@ -116,7 +116,8 @@ const (
 )
 
 func (r Reason) String() string {
-	return name(int(r), "none", "phantom", "future read", "double swap", "swap cycle", "chain order",
+	return name(int(r), "none", "phantom", "future read", "two compare-and-swaps replaced the same value",
+		"compare-and-swaps depend on each other in a cycle", "value used after a compare-and-swap had replaced it",
 		"overlap", "refused although the expected value was current", "refused although the expected value was not replaced",
 		"value not current any more")
 }

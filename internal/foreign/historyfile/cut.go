@@ -9,6 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/doubts"
+	"github.com/capsize-raft/capsize/internal/base/missing"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads/eventual"
@@ -37,8 +39,18 @@ func (h *History) assumeCut() {
 	}
 	h.note("the beginning of the history is missing: " + h.cut.evidence)
 	if len(p.events) > 0 {
-		h.note(fmt.Sprintf("indeterminate changes by the processes from %d on stand for the unknown initial state, and "+
-			"for completions without an invocation", firstAssumed))
+		h.note("Capsize has assumed " + words.Plural(len(p.events), "earlier change") + " that may have taken effect, to " +
+			"explain the initial state and any completions without an invocation")
+	}
+}
+
+// explainAssumed adds a note about the processes of the prelude if a finding may name one of them.
+func (h *History) explainAssumed(j *rundir.Judgement) {
+	hasPrelude := h.cut != nil && len(h.events) > 0 && missing.IsAssumed(h.events[0].Process)
+	hasFinding := func(r checkers.Result) bool { return r.Verdict == checkers.Invalid || r.HasUndecidedFinding() }
+	if hasPrelude && slices.ContainsFunc(j.Results, hasFinding) {
+		j.Notes = append(j.Notes, fmt.Sprintf("a process with a number such as %d is not in the file, but stands for an "+
+			"assumed change", missing.FirstProcess))
 	}
 }
 
@@ -120,7 +132,7 @@ type withoutPrelude struct{ checkers.Checker }
 // Check skips the events in front of them.
 func (w withoutPrelude) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	recorded := *run
-	first := slices.IndexFunc(run.History, func(e histories.Event) bool { return !isAssumed(e.Process) })
+	first := slices.IndexFunc(run.History, func(e histories.Event) bool { return !missing.IsAssumed(e.Process) })
 	recorded.History = run.History[max(0, first):]
 	return w.Checker.Check(ctx, &recorded)
 }

@@ -107,6 +107,9 @@ func (f *File) checkMapping() error {
 	if len(unmatched) == 0 {
 		return nil
 	}
+	if len(f.tests) == 1 && f.count == 0 && len(f.report.Operations) == 0 { // the mapping is not at fault
+		return f.withoutClients()
+	}
 	return &Refusal{Reason: fmt.Sprintf("%s: nothing in the history matches %s of the mapping: correct or remove that",
 		f.source, strings.Join(unmatched, ", "))}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/doubts"
+	"github.com/capsize-raft/capsize/internal/base/missing"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -40,7 +41,7 @@ func (h *History) ending() ending {
 	change := -1
 	running := make(map[int]bool)
 	for i := range h.events {
-		if e := &h.events[i]; e.Process >= 0 && !isAssumed(e.Process) {
+		if e := &h.events[i]; e.Process >= 0 && !missing.IsAssumed(e.Process) {
 			running[e.Process] = e.Type != histories.Info
 			if e.F != "read" {
 				change = i
@@ -53,7 +54,7 @@ func (h *History) ending() ending {
 		e := &h.events[i]
 		before, hasRead := latest[e.Process]
 		switch {
-		case isAssumed(e.Process):
+		case missing.IsAssumed(e.Process):
 		case e.Process >= 0 && e.Type == histories.Invoke:
 			if hasRead {
 				end.reads[before].last = false

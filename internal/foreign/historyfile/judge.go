@@ -139,8 +139,12 @@ func (h *History) conclude(results []checkers.Result, run *checkers.Run) *rundir
 	if h.report.Disorder != "" {
 		j.Notes = append(j.Notes, "the order of the lines was used, although "+h.report.Disorder)
 	}
+	h.explainAssumed(j)
 	verdict.Conclude(j)
 	verdict.SetTitle(j, run)
+	if title, has := undecidableTitles[j.Kind]; has {
+		j.Title = title
+	}
 	if remark := failureRemark(j.Results); remark != "" {
 		j.Headline = strings.TrimSuffix(j.Headline, ".") + "." + remark
 	}
@@ -266,6 +270,17 @@ func (f *fromFile) Check(ctx context.Context, run *checkers.Run) checkers.Result
 
 // undecidable stands for a check for which the file lacks something.
 type undecidable struct{ name, why string }
+
+// undecidableTitles has a title for each kind of verdict that an [undecidable] causes.
+var undecidableTitles = map[string]string{
+	"undecided-beginning":   "The beginning of the history is missing",
+	"undecided-invocations": "The history has no invocations",
+	"undecided-mapping":     "The meaning of a result is not known",
+	"undecided-operations":  "The meaning of an operation is not known",
+	"undecided-results":     "The results of changes were not checked",
+	"undecided-sets":        "The history has a set in place of a list",
+	"undecided-tokens":      "The lock has neither tokens nor a known lease",
+}
 
 // Name says what is lacking.
 func (u undecidable) Name() string { return u.name }

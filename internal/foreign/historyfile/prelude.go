@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/missing"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -29,11 +30,6 @@ type keyedValue struct {
 	key   string
 	value int64
 }
-
-// firstAssumed is the process of the first operation of a prelude. Readers choose numbers far below and above it.
-const firstAssumed = 3 << 28
-
-func isAssumed(process int) bool { return firstAssumed <= process && process < firstAssumed+1<<27 }
 
 func newPrelude(h *History, events []histories.Event) *prelude {
 	p := &prelude{
@@ -68,7 +64,7 @@ func (p *prelude) lacksProcesses(orphans []histories.Event) bool {
 	present := make(map[int]bool)
 	highest := -1
 	note := func(process int) {
-		if process < firstAssumed {
+		if process < missing.FirstProcess {
 			present[process] = true
 			highest = max(highest, process)
 		}
@@ -83,7 +79,8 @@ func (p *prelude) lacksProcesses(orphans []histories.Event) bool {
 }
 
 func (p *prelude) add(f, key string, value histories.Value) {
-	p.events = append(p.events, histories.Event{Process: firstAssumed + len(p.events), F: f, Key: key, Value: value})
+	process := missing.FirstProcess + len(p.events)
+	p.events = append(p.events, histories.Event{Process: process, F: f, Key: key, Value: value})
 }
 
 // addOrphan adds the change of a completion without an invocation.
