@@ -87,7 +87,7 @@ func TestADiskLayerThatIsTakenAwayIsNotLost(t *testing.T) {
 // The agent says why it leaves, so that the report can.
 func TestAnAgentWithoutItsGuardianLeavesAndSaysWhy(t *testing.T) {
 	testenv.Slow(t)
-	for signal, why := range map[syscall.Signal]string{syscall.SIGKILL: "its guardian was killed", syscall.SIGSTOP: "its guardian was stopped"} {
+	for signal, why := range map[syscall.Signal]string{syscall.SIGKILL: "its parent process was killed", syscall.SIGSTOP: "its parent process was stopped"} {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, 1, func(c *testCluster) { c.roles["n1"] = "guarded agent" })

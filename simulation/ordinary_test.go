@@ -260,9 +260,9 @@ func TestAPlainTestGetsTheHooksOrSaysWhyNot(t *testing.T) {
 	hookedProgram(t) // so that the build takes little time
 	behave(t, os.Args[0], "hooked", true, "4 of 4 seeds", overlayVariable+"=1")
 	behave(t, os.Args[0], "hooked", false, "there are no hooks")
-	out := behave(t, os.Args[0], "pool", true, "without hooks.*the go command does not run.*4 of 4 seeds",
+	out := behave(t, os.Args[0], "pool", true, "without the hooks for virtual time.*the go command does not run.*4 of 4 seeds",
 		overlayVariable+"=1", "PATH=")
-	if strings.Count(out, "without hooks") != 1 {
+	if strings.Count(out, "without the hooks for virtual time") != 1 {
 		t.Error(out)
 	}
 }

@@ -49,8 +49,8 @@ func (s *searching) chooseProgram() error {
 		var err error
 		rebuilt.program, err = s.rebuild()
 		if err != nil {
-			fmt.Fprintf(os.Stderr, "simulation: this test runs without hooks, so a seed does not repeat exactly, a lock "+
-				"or a busy loop can stop virtual time, and killed nodes must be closed: %v\n", err)
+			fmt.Fprintf(os.Stderr, "simulation: this test runs without the hooks for virtual time, so a seed does not "+
+				"repeat exactly, a lock or a busy loop can stop virtual time, and killed nodes must be closed: %v\n", err)
 		}
 	})
 	if rebuilt.program == nil {
@@ -59,7 +59,7 @@ func (s *searching) chooseProgram() error {
 	}
 	s.hooked = true
 	if err := os.WriteFile(s.program, rebuilt.program, 0o700); err != nil {
-		return fmt.Errorf("write the test with the hooks: %w", err)
+		return fmt.Errorf("write the test with the hooks for virtual time: %w", err)
 	}
 	return nil
 }

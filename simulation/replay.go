@@ -68,7 +68,8 @@ func (s *searching) compareAgain(ctx context.Context, f failed) replay.Compariso
 }
 
 var withoutHooks = replay.Comparison{
-	Text: "without the hooks the order of goroutines differs each time, so the command tries its seed several times",
+	Text: "without the hooks for virtual time, the order of goroutines differs each time, so the command tries its " +
+		"seed several times",
 }
 
 // versionWarning returns the warning about a value of CAPSIZE_SEED that another version has printed, or nothing.

@@ -69,7 +69,7 @@ func TestAWrongSetupEndsTheChecklistOnce(t *testing.T) {
 	leaderless := behave(t, os.Args[0], "leaderless", false,
 		"no rule was tested.*elect no leader: n1 is a candidate in term 9, n2 is")
 	for _, out := range []string{unfit, leaderless} {
-		if strings.Count(out, "=== RUN") != 2 || strings.Contains(out, "without hooks") {
+		if strings.Count(out, "=== RUN") != 2 || strings.Contains(out, "runs without the hooks for virtual time") {
 			t.Error(out)
 		}
 	}

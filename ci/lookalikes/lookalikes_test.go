@@ -106,7 +106,7 @@ func search(t *testing.T, status int, flags ...string) {
 	if command.ProcessState.ExitCode() != status {
 		t.Errorf("want the status %d: %v", status, err)
 	}
-	if strings.Contains(string(out), "known findings do not cover") {
+	if strings.Contains(string(out), "open bugs does not cover") {
 		t.Error("the edit has removed a hook, so the search shows nothing about it")
 	}
 }

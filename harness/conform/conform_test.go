@@ -341,7 +341,7 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 		"(loses an answer)":                 {"", ""},
 		"(keeps its connection)":            {"", ""},
 		"own memory":                        {"reads-see-writes", "n1 acknowledged 7000001, but then n2 returned null"},
-		"swaps anything":                    {"compare-and-swap", "a swap that expected 70000"},
+		"swaps anything":                    {"compare-and-swap", "a compare-and-swap that expected 70000"},
 		"two leaders":                       {"leader-and-term", "n1 and n2 both report that they lead"},
 		"sends again":                       {"one-request time-out-is-unknown", "Disable retries"},
 		"calls everything a failure":        {"one-request time-out-is-unknown", "the client reports a definite failure"},

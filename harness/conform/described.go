@@ -22,7 +22,8 @@ func describedOf(target *Target) (all []guarantee) {
 	can := systems.CapabilitiesOf(target.System)
 	if can.MainWorkload == "" {
 		all = append(all, guarantee{
-			"swap-is-atomic", "of concurrent swaps that expect the same value, only one is performed", swapIsAtomic,
+			"swap-is-atomic", "of concurrent compare-and-swaps that expect the same value, only one is performed",
+			swapIsAtomic,
 		})
 	}
 	if can.Stopping != nil {
@@ -59,13 +60,14 @@ func swapIsAtomic(ctx context.Context, b *bench) (Outcome, string) {
 			}
 			winners := b.race(ctx, clients, key, expected)
 			if winners > 1 {
-				return Broken, fmt.Sprintf("%d of %d swaps that expected %d were performed: the request that writes must "+
-					"carry the expected value, or the version that a step before it has read", winners, writers, expected), nil
+				return Broken, fmt.Sprintf("%d of %d compare-and-swaps that expected %d were performed: the request that "+
+					"writes must carry the expected value, or the version that a step before it has read",
+					winners, writers, expected), nil
 			}
 			won += winners
 		}
 		if won == 0 {
-			return Untested, "no swap was performed", nil
+			return Untested, "no compare-and-swap was performed", nil
 		}
 		return Kept, fmt.Sprintf("%d races of %d clients", races, writers), nil
 	})

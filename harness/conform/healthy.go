@@ -156,27 +156,27 @@ func compareAndSwap(ctx context.Context, b *bench) (Outcome, string) {
 		}
 		_, err := c.swap(ctx, key, one, three)
 		if err == nil {
-			return Broken, fmt.Sprintf("the key had %d, but a swap that expected %d was performed", two, one), nil
+			return Broken, fmt.Sprintf("the key had %d, but a compare-and-swap that expected %d was performed", two, one), nil
 		}
 		if !errors.As(err, &refusal) {
-			return "", "", fmt.Errorf("a swap of another value returned no refusal, but: %w", err)
+			return "", "", fmt.Errorf("a compare-and-swap of another value returned no refusal, but: %w", err)
 		}
 		if refusal.Said && !refusal.Found.Equal(histories.Int(two)) {
-			return Broken, fmt.Sprintf("the key had %d, but a refused swap reported %s", two, refusal.Found), nil
+			return Broken, fmt.Sprintf("the key had %d, but a refused compare-and-swap reported %s", two, refusal.Found), nil
 		}
 		switch _, err := c.swap(ctx, key+"-missing", one, three); {
 		case err == nil:
-			return Broken, "a swap of a key that was never written was performed", nil
+			return Broken, "a compare-and-swap of a key that was never written was performed", nil
 		case histories.Outcome(err) != histories.Fail:
-			return "", "", fmt.Errorf("a swap of a key that was never written was not refused: %w", err)
+			return "", "", fmt.Errorf("a compare-and-swap of a key that was never written was not refused: %w", err)
 		}
 		got, err := c.get(ctx, key)
 		if err != nil {
 			return "", "", fmt.Errorf("get: %w", err)
 		}
 		if !got.Value.Equal(histories.Int(two)) {
-			return Broken, fmt.Sprintf("%d was replaced by %d and a second swap was refused, but the key has %s", one, two,
-				got.Value), nil
+			return Broken, fmt.Sprintf("%d was replaced by %d and a second compare-and-swap was refused, but the key has %s",
+				one, two, got.Value), nil
 		}
 		return Kept, "one performed, two refused", nil
 	})

@@ -67,7 +67,7 @@ func compileObserved(dir string, node *rewrite.Program, compile func() error) (n
 var compilerMessage = lazy.Compile(`\.go:\d+(?::\d+)?: (.*)`)
 
 func hookError(ofCompiler error) error {
-	cause := "Capsize's hooks do not compile there"
+	cause := "the code that Capsize adds does not compile there"
 	if match := compilerMessage.FindStringSubmatch(ofCompiler.Error()); match != nil {
 		cause += " (" + match[1] + ")"
 	}

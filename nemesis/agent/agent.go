@@ -173,13 +173,13 @@ func (a *agent) loop(ctx context.Context, lines <-chan []byte) (bye *request, wh
 		select {
 		case <-ctx.Done():
 			if a.journal != nil && isOrphan(a.parent) {
-				return nil, "its guardian was killed"
+				return nil, "its parent process was killed"
 			}
 			return nil, fmt.Sprintf("it was asked to end: %v", context.Cause(ctx))
 		case <-a.gone:
 			return nil, "the controller takes no more replies"
 		case <-a.journal.guardianLost():
-			return nil, "its guardian takes no more notes"
+			return nil, "its parent process no longer records what to undo"
 		case <-lease.C:
 			return nil, fmt.Sprintf("the controller was silent for %s", period)
 		case line, more := <-lines:
@@ -196,7 +196,7 @@ func (a *agent) loop(ctx context.Context, lines <-chan []byte) (bye *request, wh
 				return &r, ""
 			case Ping:
 				if a.journal != nil && isStopped(a.parent) {
-					return nil, "its guardian was stopped" // and could undo nothing
+					return nil, "its parent process was stopped" // and could undo nothing
 				}
 				if err := a.renewCut(); err != nil {
 					return nil, fmt.Sprintf("it cannot keep its partition: %v", err)

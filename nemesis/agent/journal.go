@@ -160,7 +160,7 @@ func (g *guardianLink) write(n note) error {
 		return err
 	}
 	if len(line) >= maxNoteLine {
-		return fmt.Errorf("a note for the agent's guardian takes %d bytes, want less than %d", len(line), maxNoteLine)
+		return fmt.Errorf("a message to the agent's parent process has %d bytes, want less than %d", len(line), maxNoteLine)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -168,7 +168,7 @@ func (g *guardianLink) write(n note) error {
 		return g.failed
 	}
 	if err := g.send(append(line, '\n')); err != nil {
-		g.failed = fmt.Errorf("the agent's guardian takes no more notes: %w", err)
+		g.failed = fmt.Errorf("the agent's parent process no longer records what to undo: %w", err)
 		close(g.lost)
 	}
 	return g.failed

@@ -26,7 +26,7 @@ const help = `The capsize agent injects and heals faults on one node of a cluste
 Do not run it by hand: the checker copies it to each node, starts it, and sends it requests on
 standard input, one JSON line each; it replies on standard output, one JSON line each. If the
 checker is silent for too long, the agent heals all faults and exits. A child process does the
-work. Its parent, the guardian, heals what the child leaves if it is killed. Another process,
+work. Its parent heals what the child leaves if it is killed. Another process,
 "agent disk DIR", is the file system over a node's data for disk faults, and
 "capsize-keeper" is the ancestor of all processes of a node. "agent shared" serves all local nodes
 of a search. In a container, "agent host" replaces sshd, and "agent idle [DURATION]" is the first

@@ -223,7 +223,7 @@ func (c *client) CompareAndSwap(ctx context.Context, key string, expected, repla
 		found, err = c.Get(ctx, key)
 	}
 	if err != nil {
-		return histories.Reply{}, histories.Definite(fmt.Errorf("read before the swap: %w", err))
+		return histories.Reply{}, histories.Definite(fmt.Errorf("read before the compare-and-swap: %w", err))
 	}
 	if !found.Value.Equal(histories.Int(expected)) {
 		return histories.Reply{}, &histories.Refusal{Found: found.Value, Said: true, Revision: found.Revision}

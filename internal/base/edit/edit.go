@@ -46,14 +46,14 @@ func (e Edit) OnlyIn(methods ...string) Edit {
 
 func (e Edit) apply(source string) (string, error) {
 	if !strings.Contains(source, e.Old) {
-		return "", fmt.Errorf("its file %s lacks the text %q, at which Capsize adds a hook", e.File, e.Old)
+		return "", fmt.Errorf("its file %s lacks the text %q, at which Capsize adds code", e.File, e.Old)
 	}
 	for _, method := range e.Methods {
 		name := ") " + method + "("
 		head, rest, _ := strings.Cut(source, name)
 		body, _, _ := strings.Cut(rest, "\n}")
 		if !strings.Contains(body, e.Old) {
-			return "", fmt.Errorf("its method %s in %s lacks the text %q, at which Capsize adds a hook", method, e.File, e.Old)
+			return "", fmt.Errorf("its method %s in %s lacks the text %q, at which Capsize adds code", method, e.File, e.Old)
 		}
 		if e.isLimited {
 			source = head + name + strings.ReplaceAll(body, e.Old, e.New) + rest[len(body):]
@@ -95,7 +95,7 @@ func (f Files) Write() (undo func() error, err error) {
 	for path, text := range f {
 		originals[path], _ = os.ReadFile(path) // nil for an added file
 		if err := os.WriteFile(path, text, 0o644); err != nil {
-			return nil, fmt.Errorf("add hooks: %w", err)
+			return nil, fmt.Errorf("add code to the library: %w", err)
 		}
 	}
 	return originals.restore, nil

@@ -65,7 +65,7 @@ var sources embed.FS
 // whose hooks do not fit. Their findings then count as new.
 func (p Package) Hook(dir, version string) (files edit.Files, notes []string) {
 	if p.versions != nil && !p.versions.MatchString(version) {
-		return nil, []string{Unrecognized(p.ImportPath(), fmt.Errorf("there are no hooks for %s", version))}
+		return nil, []string{Unrecognized(p.ImportPath(), fmt.Errorf("it does not support %s", version))}
 	}
 	files = make(edit.Files)
 	for _, name := range []string{"report.go", p.source} {
@@ -90,5 +90,5 @@ func (p Package) Hook(dir, version string) (files edit.Files, notes []string) {
 
 // Unrecognized returns the note about a cause or a library without hooks.
 func Unrecognized(what string, why error) string {
-	return fmt.Sprintf("The shipped known findings do not cover %s, because %v", what, why)
+	return fmt.Sprintf("Capsize's detection of open bugs does not cover %s, because %v", what, why)
 }

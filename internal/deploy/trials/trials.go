@@ -19,7 +19,7 @@ import (
 // preparations says what happens to a node before its first start, by the ability that needs it.
 var preparations = map[string]string{
 	faultspec.Disks:  "the file system of the disk faults (without root also a user namespace, in which sudo fails)",
-	faultspec.Clocks: "the hooks of the clock faults",
+	faultspec.Clocks: "the code that clock faults add to a process",
 }
 
 // Abilities returns those that change how a node is started.

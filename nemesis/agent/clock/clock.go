@@ -30,17 +30,17 @@ import (
 
 // Refusals. Errors wrap them with the process and the reason.
 var (
-	ErrArchitecture  = errors.New("no clock hook for this architecture")
-	Err32Bit         = errors.New("the program is a 32-bit one: only 64-bit programs can be hooked")
+	ErrArchitecture  = errors.New("clock faults do not support this architecture")
+	Err32Bit         = errors.New("the program is a 32-bit one: clock faults need a 64-bit program")
 	ErrNotAllowed    = errors.New("no right to trace the process")
-	ErrNoRoom        = errors.New("no room for the hook in the vDSO")
+	ErrNoRoom        = errors.New("no room for the clock hook in the vDSO")
 	ErrNoVDSO        = errors.New("the process has no usable vDSO")
 	ErrTimeNamespace = errors.New("the process is in another time namespace, where MONOTONIC can jump, but not run at " +
 		"another rate")
 	ErrGone    = errors.New("the process has ended or executed another program: attach again")
 	ErrBusy    = errors.New("the threads of the process could not be stopped at a safe point: try again")
 	ErrRange   = errors.New("outside the range of a clock")
-	ErrForeign = errors.New("the process carries the hook of another build: restart it")
+	ErrForeign = errors.New("the process has the clock hook of another build: restart it")
 )
 
 const (

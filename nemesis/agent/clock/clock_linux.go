@@ -47,7 +47,7 @@ func attach(pid int, m machine, viaSyscall bool) (*Clock, error) {
 	}
 	if err != nil {
 		_ = c.memory.Close() // nothing is buffered
-		return nil, fmt.Errorf("hook the clock of pid %d: %w", pid, err)
+		return nil, fmt.Errorf("take control of the clock of pid %d: %w", pid, err)
 	}
 	return c, nil
 }
@@ -99,7 +99,7 @@ func start(command *exec.Cmd, m machine, viaSyscall bool, signal syscall.Signal)
 		err = errors.Join(err, fmt.Errorf("detach from pid %d, which was killed: %w", pid, detachErr))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s runs as pid %d, but its clock is not hooked: %w", command.Path, pid, err)
+		return nil, fmt.Errorf("%s runs as pid %d, but its clock cannot be changed: %w", command.Path, pid, err)
 	}
 	return c, nil
 }
@@ -227,7 +227,7 @@ func (c *Clock) lines() (index uint32, realtime, monotonic line, err error) {
 		return 0, line{}, line{}, fmt.Errorf("read the clock of pid %d: %w", c.pid, refusal(err))
 	}
 	if string(b[:len(magic)]) != magic {
-		return 0, line{}, line{}, fmt.Errorf("read the clock of pid %d: the hook is gone: %w", c.pid, ErrGone)
+		return 0, line{}, line{}, fmt.Errorf("read the clock of pid %d: the clock hook is gone: %w", c.pid, ErrGone)
 	}
 	index = binary.LittleEndian.Uint32(b[atIndex:])
 	slot := b[atSlots+int(index&1)*slotSize:]

@@ -22,7 +22,7 @@ func (n Node) compile(ctx context.Context, work *scratch.Dir, build []string, mo
 		if err == nil {
 			return nil
 		}
-		announce.Build(ctx, "it again without the hooks for open bugs, whose findings therefore count as new")
+		announce.Build(ctx, "it again without the code that detects open bugs, whose findings therefore count as new")
 	}
 	return goSteps(ctx, work, n.Dir, [][]string{build})
 }
@@ -48,7 +48,7 @@ func (n Node) hookOpenBugs(ctx context.Context, work *scratch.Dir, modfile strin
 		}
 		files, notes := p.Hook(filepath.Join(root, p.Dir), listed.Module.Version)
 		for _, note := range notes {
-			announce.Build(ctx, "without some hooks. %s", note)
+			announce.Build(ctx, "without a part of the code that Capsize adds. %s", note)
 		}
 		for path, text := range files {
 			replaced[path] = root + "-" + filepath.Base(path)
