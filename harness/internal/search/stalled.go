@@ -27,10 +27,13 @@ const (
 	// maxProof is how long a test that has stalled may continue after the budget. It is enough for the default of
 	// --serve-within, and for the recovery after it.
 	maxProof = 45 * time.Second
+	// maxVirtualStall is when a simulation that has stalled is given up within the budget. It would otherwise keep its
+	// processor, and a search for a number of tests would never end.
+	maxVirtualStall = 10 * time.Minute
 )
 
-// errStuck ends a test that has stalled, and has used up its time after the budget too.
-var errStuck = errors.New("the test was still stuck when the search ended")
+// errStuck ends a test that has stalled, and has used up its time.
+var errStuck = errors.New("the test was still stuck when the search ended it")
 
 // watchStall returns the context for a test, and a function to call after the test. It takes half a minute to prove
 // that a cluster is stuck. So a test that has stalled does not end with the budget, which would discard every such bug
@@ -41,6 +44,7 @@ func (s *search) watchStall(ctx context.Context) (running context.Context, done 
 	}
 	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	running, hasStalled := s.meterStall(running)
+	began := time.Now()
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer cancel(nil)
@@ -52,6 +56,8 @@ func (s *search) watchStall(ctx context.Context) (running context.Context, done 
 			if s.timing.wallClock {
 				s.testers.noteStall(waits, stalled)
 				waits = stalled
+			} else if stalled && time.Since(began) > maxVirtualStall {
+				cancel(errStuck)
 			}
 			if ctx.Err() != nil {
 				if !stalled || s.left() > 0 || wait.Closed(s.stopped) {
@@ -102,7 +108,7 @@ func (s *search) reportStuck(o *outcome) {
 	}
 	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.took), o.run.Command)
 	s.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
-	s.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended, and may have met a bug")
+	s.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
 	s.tally.Add(tally.Undecided, 1)
 	tally.CollectUndecided(&s.result, reports.Undecided{
 		Reason: "still stuck", Tests: 1, Example: name, Report: o.report(),

@@ -72,6 +72,23 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 	}
 }
 
+func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
+	for longest, want := range map[time.Duration]time.Duration{time.Second: maxVirtualStall, time.Hour: 2 * time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &search{
+				Options: Options{Budget: 1000 * time.Hour}, timing: virtualTime, started: time.Now(), testers: newTesters(1),
+				longest: longest,
+			}
+			running, done := s.watchStall(t.Context())
+			<-running.Done()
+			done()
+			if took := time.Since(s.started); !errors.Is(context.Cause(running), errStuck) || took.Round(time.Second) != want {
+				t.Errorf("after tests of up to %s: %v after %s", longest, context.Cause(running), took)
+			}
+		})
+	}
+}
+
 func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 	for stuck, want := range map[bool]harness.Status{false: harness.StatusValid, true: harness.StatusUnknown} {
 		s := calibrated(t, harness.DefaultPlan())
