@@ -189,7 +189,7 @@ func (s *search) shrinkAll(ctx context.Context) {
 		first := f.Run.Dir
 		f.Repeated = s.shrink(ctx, f, options)
 		made := s.runsBeside(first)
-		s.compareShrunk(made)
+		s.compareShrunk(f, made)
 		for _, dir := range made {
 			if dir != f.Run.Dir { // what remains only takes space
 				discard(dir)

@@ -66,6 +66,8 @@ type observation struct {
 	states map[string]bool
 	events map[schedule.Trigger]int
 	began  map[int]bool // by the number of a step that was due: whether its event happened
+
+	templates map[string]map[string]int // the numbers of lines, by node
 }
 
 func lengthOf(history []histories.Event) time.Duration {
@@ -101,12 +103,12 @@ func observe(o *outcome, lowSettings []string) observation {
 			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || began
 		}
 	}
-	templates := make(map[string]int)
-	for _, path := range o.run.Logs {
-		countTemplates(path, templates)
-	}
-	for template, count := range templates {
-		seen.events[schedule.Trigger{Log: template}] = count
+	seen.templates = make(map[string]map[string]int)
+	for node, path := range o.run.Logs {
+		seen.templates[node] = countTemplates(path)
+		for template, count := range seen.templates[node] {
+			seen.events[schedule.Trigger{Log: template}] += count
+		}
 	}
 	return seen
 }

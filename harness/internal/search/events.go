@@ -22,19 +22,25 @@ func timelineOf(run *reports.Run) *timeline.Timeline {
 	return timeline.New(run.History, run.Nodes, run.Faults, run.Keys)
 }
 
-// kindsOfPassed returns the kinds of all events of a test. They include the lines of the first start, so those that a
-// node logs at every start separate no tests.
-func kindsOfPassed(run *reports.Run, seen observation) (kinds []string) {
+// passedTest returns a test with all its events. They include the lines of the first start, so those that a node logs at
+// every start separate no tests.
+func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	t := timelineOf(run)
 	for _, e := range timeline.EventsOf(t, t.End()) {
-		kinds = append(kinds, e.Kind)
+		test.Events = append(test.Events, contrast.Event{Event: e})
 	}
-	for trigger := range seen.events {
-		if trigger.Log != "" {
-			kinds = append(kinds, trigger.Log)
+	for node, templates := range seen.templates {
+		for template := range templates {
+			test.Events = append(test.Events, contrast.Event{Event: timeline.Event{Kind: template, Node: node}})
 		}
 	}
-	return kinds
+	return test
+}
+
+// failedTest returns a test with the events that have preceded its violation.
+func failedTest(run *reports.Run, family string) contrast.Test {
+	cause := run.Cause()
+	return contrast.Test{Events: eventsBefore(run, cause.Began), Affected: cause.Affected, Family: family}
 }
 
 // eventsBefore returns the events of a failed test until its violation began, in their order.

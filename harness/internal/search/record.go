@@ -31,7 +31,7 @@ func (s *search) record(o *outcome) bool {
 		return false
 	}
 	seen := observe(o, s.lowSettingsOf(o))
-	s.addToComparison(o, seen, false)
+	s.addToComparison(o, seen, nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)

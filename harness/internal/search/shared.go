@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -39,24 +40,34 @@ func (c *compared) like(f *reports.Failure) *contrast.Tests {
 	return c.failed[key]
 }
 
-// counts returns the number of tests with a failure, and of those that have passed.
-func (c *compared) counts(f *reports.Failure) (failed, passed int) {
+// counts returns the numbers of tests with a failure, of their families, and of the tests that have passed.
+func (c *compared) counts(f *reports.Failure) (failed, families, passed int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.like(f).Len(), c.passed.Len()
+	return c.like(f).Len(), c.like(f).Families(), c.passed.Len()
 }
 
-// addToComparison adds a test that has failed, or that has passed to its end and without a known finding. A checklist
-// compares nothing, because its failures of one kind can be of different bugs.
-func (s *search) addToComparison(o *outcome, seen observation, isSimilar bool) {
+// addToComparison adds a test that has failed, or that has passed to its end and without a known finding. original is
+// the failure that the test was made to resemble, or nil. A checklist compares nothing, because its failures of one kind
+// can be of different bugs.
+func (s *search) addToComparison(o *outcome, seen observation, original *reports.Failure) {
 	c := &s.compared
+	isSimilar := original != nil
 	switch violation := s.violationOf(o); {
 	case s.only != nil || o.suspect(violation):
 	case violation != nil:
-		kinds := lists.Map(eventsBefore(o.run, o.run.Cause().Began), func(e contrast.Event) string { return e.Kind })
+		failure := tally.FailureOf(o.judgement, violation)
+		family := o.run.Dir
+		if isSimilar {
+			family = "variants"
+			if failure.Checker == original.Checker { // one bug can show as a stale read, and as a lost write
+				failure.Kind = original.Kind
+			}
+		}
+		test := failedTest(o.run, cmp.Or(o.rule(), family))
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.like(new(tally.FailureOf(o.judgement, violation))).Add(kinds)
+		c.like(&failure).Add(test)
 	case o.decided() && !o.facts.Interrupted && !o.hasKnown():
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -66,7 +77,7 @@ func (s *search) addToComparison(o *outcome, seen observation, isSimilar bool) {
 		if isSimilar {
 			c.similar++
 		}
-		c.passed.Add(kindsOfPassed(o.run, seen))
+		c.passed.Add(passedTest(o.run, seen))
 	}
 }
 
@@ -79,7 +90,7 @@ const similarPart, minSimilar = 4, 3
 const maxShrunkRuns = 24
 
 // compareShrunk adds some of the runs that shrinking has left in directories, evenly from the first to the last.
-func (s *search) compareShrunk(dirs []string) {
+func (s *search) compareShrunk(f *reports.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
 		dir := rundir.Directory(dirs[i*len(dirs)/wanted])
@@ -87,7 +98,7 @@ func (s *search) compareShrunk(dirs []string) {
 		judgement, judgementErr := rundir.LoadJudgement(dir)
 		if runErr == nil && judgementErr == nil { // otherwise the end of the time has cut it short
 			o := &outcome{judgement: judgement, run: publish.Report(run, judgement), facts: run.Facts}
-			s.addToComparison(o, observe(o, nil), true)
+			s.addToComparison(o, observe(o, nil), f)
 		}
 	}
 }
@@ -103,15 +114,23 @@ func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wanted := s.timing.comparedFailures
-	before, _ := s.compared.counts(f) // those of shrinking may all have one seed
+	before, _, _ := s.compared.counts(f) // those of shrinking may all have one seed
 	for n := 0; n < variantsPerFailure*wanted && s.testers.await(ctx); n++ {
-		failed, passed := s.compared.counts(f)
-		lacksFailed, lacksPassed := failed < before+wanted, passed < passedPerFailure*wanted
-		if !lacksFailed && !lacksPassed {
+		failed, families, passed := s.compared.counts(f)
+		lacksFailed := failed < before+wanted
+		// A script cannot be shrunk, so only other tests that fail show which of its moves matter.
+		lacksOthers := passed < passedPerFailure*wanted || f.Rule != "" && families < wantedFamilies
+		if !lacksFailed && !lacksOthers {
 			break
 		}
-		isSimilar := !lacksPassed || lacksFailed && n%turns != drawnTurn || s.result.Calibration == nil
-		next, err := s.nextToCompare(original, f.Rule, n, isSimilar)
+		turn := n % turns
+		if !lacksFailed {
+			turn = neighbourTurn + n%2
+		}
+		if !lacksOthers || s.result.Calibration == nil {
+			turn = variantTurn
+		}
+		next, resembled, err := s.nextToCompare(f, original, turn, n/turns%similarShare == 1)
 		if err != nil {
 			break
 		}
@@ -121,7 +140,7 @@ func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
 				cancel()
 				return nil
 			}
-			s.addToComparison(o, observe(o, nil), isSimilar)
+			s.addToComparison(o, observe(o, nil), resembled)
 			discard(o.run.Dir)
 			return nil
 		})
@@ -135,23 +154,27 @@ const (
 	variantsPerFailure = 6
 )
 
-// Among each three tests for a comparison, one may be a neighbour, and one a drawn test. The others are variants.
-const neighbourTurn, drawnTurn, turns = 1, 2, 3
+// wantedFamilies is the number of different scripts or drawn tests that a comparison wants to see fail.
+const wantedFamilies = 4
 
-// nextToCompare returns the nth test for the comparison with a failed one, which has played a script unless that is
-// empty. The variants of a script have all its moves in common, so only its neighbours in the table of cells show which
-// of them matter.
-func (s *search) nextToCompare(failed test, script string, n int, isSimilar bool) (test, error) {
-	if !isSimilar {
-		return s.draw()
-	}
-	if n%turns == neighbourTurn {
-		if neighbour, has := s.neighbourOf(script); has {
-			return neighbour, nil
+// The kinds of tests for a comparison take turns.
+const variantTurn, neighbourTurn, drawnTurn, turns = 0, 1, 2, 3
+
+// nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The variants
+// of a script have all its moves in common, so its neighbours in the table of cells are tried too.
+func (s *search) nextToCompare(
+	f *reports.Failure, failed test, turn int, keepsSeed bool,
+) (next test, resembled *reports.Failure, err error) {
+	switch turn {
+	case drawnTurn:
+		next, err = s.draw()
+		return next, nil, err
+	case neighbourTurn:
+		if neighbour, has := s.neighbourOf(f.Rule); has {
+			return neighbour, f, nil
 		}
 	}
-	keepsSeed := n/turns%similarShare == 1
-	return s.variantOf(failed, keepsSeed), nil
+	return s.variantOf(failed, keepsSeed), f, nil
 }
 
 // neighbourOf returns the test of a cell that has either the stage or the interruption of a script.
@@ -181,8 +204,7 @@ func (s *search) explainAll() {
 		if f.Checker == startChecker {
 			continue
 		}
-		cause := f.Run.Cause()
-		shared := contrast.Shared(eventsBefore(f.Run, cause.Began), cause.Node, s.compared.like(f), &s.compared.passed)
+		shared := contrast.Shared(failedTest(f.Run, ""), s.compared.like(f), &s.compared.passed)
 		if len(shared) == 0 {
 			continue
 		}

@@ -22,15 +22,17 @@ func templateOf(line string) string {
 	return ""
 }
 
-// countTemplates adds the lines of a log to the counts of their templates. It omits lines with obvious secrets, since
-// templates are saved in schedules. A log that cannot be read adds nothing.
-func countTemplates(path string, counts map[string]int) {
+// countTemplates counts the lines of a log by their templates. It omits lines with obvious secrets, since templates are
+// saved in schedules. A log that cannot be read has none.
+func countTemplates(path string) map[string]int {
+	counts := make(map[string]int)
 	eachLine(path, func(line string, _ int64) {
 		template := templateOf(line)
 		if counts[template] > 0 || template != "" && len(counts) < maxTemplates && templateOf(mask.Text(line)) == template {
 			counts[template]++
 		}
 	})
+	return counts
 }
 
 // eachLine calls do with the first lines of a log, and with the offsets at which they begin.

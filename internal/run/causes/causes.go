@@ -35,6 +35,8 @@ type Cause struct {
 	Mechanism evidence.Mechanism
 	// Node is the node that went wrong in the failure of the title; empty: the evidence singles out none.
 	Node string
+	// Affected is Node, or else the only node at which the failure was seen, which may be innocent. It can be empty.
+	Affected string
 	// Origin is the change of a node's state on which the cause rests; nil: there is none.
 	Origin *timeline.Origin
 	// Began is when the violation began, or the latest time at which it can have.
@@ -99,11 +101,13 @@ func (r *Run) Likely() Cause {
 	s := own.symptom(c)
 	c = own.acrossSnapshot(c, s)
 	c.Node = s.node
+	c.Affected = cmp.Or(s.node, s.seenAt)
 	c.Began = s.began
 	if c.Checker != "" && c.Checker != s.checker { // an earlier finding is the cause
 		c.Began = min(c.Began, c.At)
 	}
 	if seen := own.inApplication(); seen.Text != "" { // it was observed, which is better than what tests have in common
+		seen.Affected = c.Affected
 		seen.Began = c.Began
 		if s.kind == crash {
 			seen.Node = c.Node

@@ -16,6 +16,7 @@ type symptom struct {
 	kind    symptomKind
 	checker string // empty for a conflict between operations
 	node    string // that has gone wrong; empty unless the evidence excludes the others
+	seenAt  string // the only node that has shown it; may be empty
 	began   time.Duration
 	write   *timeline.Write // that an answer has missed; may be nil
 }
@@ -72,7 +73,7 @@ func (r *Run) symptomOfNodes(result *checkers.Result) symptom {
 		}
 		return s
 	case *checkers.LivenessEvidence:
-		return symptom{kind: stall, began: e.HealedAt}
+		return symptom{kind: stall, began: e.HealedAt, seenAt: onlyOne(e.Silent)}
 	case *checkers.ServingEvidence:
 		if len(e.Silent) > 0 {
 			return symptom{kind: stall, began: e.Silent[0].From}
@@ -85,12 +86,19 @@ func (r *Run) symptomOfNodes(result *checkers.Result) symptom {
 		switch {
 		case f.Excuse != nil || f.To == 0:
 		case f.Class == checkers.ClassLiveness && f.From > 0:
-			return symptom{kind: stall, began: r.beginningOfOutage(f)}
+			return symptom{kind: stall, began: r.beginningOfOutage(f), seenAt: onlyOne(f.Nodes)}
 		default:
-			return symptom{began: min(f.To, s.began)}
+			return symptom{began: min(f.To, s.began), seenAt: onlyOne(f.Nodes)}
 		}
 	}
 	return s
+}
+
+func onlyOne(nodes []string) string {
+	if len(nodes) != 1 {
+		return ""
+	}
+	return nodes[0]
 }
 
 // beginningOfOutage returns when a demand began not to be met. A request that never ends must first have arrived.
@@ -123,6 +131,9 @@ func (r *Run) wrongAnswer(c Cause) symptom {
 	v := r.Violations[0]
 	s := symptom{kind: wrongAnswer, began: v.At}
 	s.write, _ = r.Timeline.DecisiveWrite(v)
+	if wrong, isKnown := evidence.Subject(v); isKnown {
+		s.seenAt = wrong.Node
+	}
 	switch answering := evidence.NodesOf(evidence.Suspects(v)); {
 	case c.Node != "":
 		s.node = c.Node

@@ -24,6 +24,9 @@ type SharedEvent struct {
 
 	Failed Share `json:"failed"`
 	Passed Share `json:"passed"`
+	// OnAffected says that a failed test counts only if it has the event on the node at which its violation was seen, and
+	// another test only if it has the event on Node.
+	OnAffected bool `json:"onAffected,omitempty"`
 }
 
 // Share is the number of tests with an event, among all that were compared.
@@ -48,7 +51,18 @@ func (e SharedEvent) Counts() string {
 
 // String returns the event with its counts, on one line.
 func (e SharedEvent) String() string {
-	return cmp.Or(words.SafeLine(e.Kind, 80), `a line like "`+words.SafeLine(e.Line, 80)+`"`) + ": " + e.Counts()
+	if e.Kind == "" {
+		return e.What() + ` like "` + words.SafeLine(e.Line, 80) + `": ` + e.Counts()
+	}
+	return words.SafeLine(e.What(), 80) + ": " + e.Counts()
+}
+
+// What says what was counted, without the text of a line.
+func (e SharedEvent) What() string {
+	if e.OnAffected {
+		return "the affected node " + cmp.Or(e.Did, "logged a line")
+	}
+	return cmp.Or(e.Kind, "a line")
 }
 
 // DecisiveEvent returns the first of some events that is decisive and has a Kind, unless a line before it separates

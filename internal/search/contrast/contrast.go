@@ -8,8 +8,6 @@ package contrast
 import (
 	"cmp"
 	"math"
-	"math/big"
-	"math/bits"
 	"slices"
 	"time"
 
@@ -24,59 +22,11 @@ type Event struct {
 	Line string
 }
 
-// Tests are tests with the same result. The zero value has none. It is not safe for concurrent use.
-type Tests struct {
-	count int
-	with  map[string]*big.Int // for each kind of event, a bit for each test
-}
-
-// These bound the memory of a long search. A test that would exceed them is left out.
-const (
-	maxTests = 1000
-	maxKinds = 50_000
-)
-
-// Add adds a test with some kinds of events. Those of a failed test must have preceded its violation.
-func (t *Tests) Add(kinds []string) {
-	if t.IsFull() {
-		return
-	}
-	if t.with == nil {
-		t.with = make(map[string]*big.Int)
-	}
-	for _, kind := range kinds {
-		tests := t.having(kind)
-		t.with[kind] = tests.SetBit(tests, t.count, 1)
-	}
-	t.count++
-}
-
-// Len returns the number of tests.
-func (t *Tests) Len() int { return t.count }
-
-// IsFull reports whether further tests are left out.
-func (t *Tests) IsFull() bool { return t.count >= maxTests || len(t.with) >= maxKinds }
-
-func (t *Tests) having(kind string) *big.Int {
-	if tests := t.with[kind]; tests != nil {
-		return tests
-	}
-	return new(big.Int)
-}
-
-// share counts the tests that have both of two kinds, which may be the same.
-func (t *Tests) share(a, b string) evidence.Share {
-	share := evidence.Share{Of: t.count}
-	for _, word := range new(big.Int).And(t.having(a), t.having(b)).Bits() {
-		share.With += bits.OnesCount(uint(word))
-	}
-	return share
-}
-
 // What an event needs to be shown.
 const (
 	minFailed, minPassed = 4, 8 // tests
 	minFailedShare       = 0.8  // a poll or a log can miss an event
+	minWeightedShare     = 0.7
 	maxPassedShare       = 0.6
 	maxChance            = 0.01 // that the counts are so uneven by accident
 	maxShown             = 3
@@ -89,21 +39,43 @@ const (
 type candidate struct {
 	Event
 	failed, passed evidence.Share
+	weighted       float64 // see [Tests.weightedShare]
+	isOnAffected   bool    // the counts are those of one node in each test
 }
 
-// Shared returns the events of a failed run that tell most, the best one first. It returns none if there are too few
-// tests. events have preceded the violation, and are in their order. node has gone wrong, and may be empty.
-func Shared(events []Event, node string, failed, passed *Tests) []evidence.SharedEvent {
+// candidatesOf returns the ways to count an event. Some node restarts in most tests, but it tells much if that was always
+// the affected one. A test that has passed has no such node, so there the one with the same name takes its place.
+func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
+	count := func(inFailed, inPassed string) candidate {
+		f := feature{e.Kind, inFailed}
+		return candidate{
+			Event: e, failed: failed.share(f), passed: passed.share(feature{e.Kind, inPassed}),
+			weighted: failed.weightedShare(f), isOnAffected: inFailed == affectedNode,
+		}
+	}
+	candidates := []candidate{count(anyNode, anyNode)}
+	if affected != "" && e.Node == affected {
+		candidates = append(candidates, count(affectedNode, affected))
+	}
+	return candidates
+}
+
+func (c candidate) separates() bool {
+	isInFailed := c.failed.Fraction() >= minFailedShare && c.weighted >= minWeightedShare
+	return isInFailed && c.passed.Fraction() <= maxPassedShare && c.chance() <= maxChance
+}
+
+// Shared returns the events of a failed test that tell most, the best one first. It returns none if there are too few
+// tests.
+func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 	if failed.count < minFailed || passed.count < minPassed {
 		return nil
 	}
 	var candidates []candidate
-	for _, e := range lastOfEachKind(events, node) {
-		c := candidate{e, failed.share(e.Kind, e.Kind), passed.share(e.Kind, e.Kind)}
-		if c.failed.Fraction() >= minFailedShare && c.passed.Fraction() <= maxPassedShare && c.chance() <= maxChance {
-			candidates = append(candidates, c)
-		}
+	for _, e := range lastOfEachKind(test.Events, test.Affected) {
+		candidates = append(candidates, candidatesOf(e, test.Affected, failed, passed)...)
 	}
+	candidates = lists.Filter(candidates, candidate.separates)
 	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score(), a.score()) })
 	var shared []evidence.SharedEvent
 	for len(candidates) > 0 {
@@ -136,7 +108,7 @@ func lastOfEachKind(events []Event, node string) (last []Event) {
 
 // score returns the Ochiai coefficient. Both sets of tests weigh the same in it, however many a search has of each.
 func (c candidate) score() float64 {
-	return c.failed.Fraction() / math.Sqrt(c.failed.Fraction()+c.passed.Fraction())
+	return c.weighted / math.Sqrt(c.weighted+c.passed.Fraction())
 }
 
 // chance returns the one-sided p-value of Fisher's exact test.
@@ -160,15 +132,18 @@ func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
 	if c.Line == "" && other.Line == "" && c.Node == other.Node && c.At == other.At {
 		return true // a general and a special kind
 	}
-	both := failed.share(c.Kind, other.Kind).With + passed.share(c.Kind, other.Kind).With
-	either := c.failed.With + c.passed.With + other.failed.With + other.passed.With - both
+	count := func(a, b string) int { return failed.withBoth(a, b) + passed.withBoth(a, b) }
+	both := count(c.Kind, other.Kind)
+	either := count(c.Kind, c.Kind) + count(other.Kind, other.Kind) - both
 	return (c.At-other.At).Abs() <= together && float64(both) >= minOverlap*float64(either)
 }
 
 // merge returns the best event of the timeline among some candidates, with the best line. Either may be missing.
 func merge(same []candidate) evidence.SharedEvent {
 	c := same[max(0, slices.IndexFunc(same, func(c candidate) bool { return c.Line == "" }))]
-	e := evidence.SharedEvent{Node: c.Node, At: c.At, Does: c.Does, Did: c.Did, Failed: c.failed, Passed: c.passed}
+	e := evidence.SharedEvent{
+		Node: c.Node, At: c.At, Does: c.Does, Did: c.Did, Failed: c.failed, Passed: c.passed, OnAffected: c.isOnAffected,
+	}
 	if c.Line == "" {
 		e.Kind = c.Kind
 	}

@@ -17,7 +17,8 @@ import (
 func tests(count int, with map[string]int) *Tests {
 	t := new(Tests)
 	for i := range count {
-		t.Add(lists.Filter(slices.Collect(maps.Keys(with)), func(kind string) bool { return i < with[kind] }))
+		kinds := lists.Filter(slices.Collect(maps.Keys(with)), func(kind string) bool { return i < with[kind] })
+		t.Add(Test{Events: lists.Map(kinds, func(kind string) Event { return event(kind, "n1", 1) })})
 	}
 	return t
 }
@@ -46,7 +47,7 @@ func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
 		"chance explains the counts": {4, 4, 4, 10, false},
 	} {
 		failed, passed := tests(c.failed, map[string]int{"x": c.failedWith}), tests(c.passed, map[string]int{"x": c.passedWith})
-		if got := Shared([]Event{event("x", "n1", 1)}, "", failed, passed); (len(got) > 0) != c.isShown {
+		if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -59,7 +60,7 @@ func TestTheLinesOfOneEventAreShownWithItAndOnTheNodeThatWentWrong(t *testing.T)
 	}
 	failed := tests(42, map[string]int{"a transfer began": 42, "transferring": 42, "timeout now": 40, "compacted": 42})
 	passed := tests(106, map[string]int{"a transfer began": 6, "transferring": 6, "timeout now": 5, "compacted": 30})
-	got := Shared(events, "n2", failed, passed)
+	got := Shared(Test{Events: events, Affected: "n2"}, failed, passed)
 	want := `[a transfer began: 42 of 42 failed tests, 6 of 106 others a line like "compacted": 42 of 42 failed tests, 30 of 106 others]`
 	if fmt.Sprint(got) != want || got[0].Node != "n2" || got[0].Line != "transferring" || got[0].LoggedBy != "n1" {
 		t.Errorf("%#v", got)
@@ -70,9 +71,44 @@ func TestAtMostThreeEventsAreShownAndOneIsOfTheTimeline(t *testing.T) {
 	events := []Event{line("a", "n1", 1), line("b", "n1", 2), line("c", "n1", 3), line("d", "n1", 4), event("e", "n1", 5)}
 	failed := tests(20, map[string]int{"a": 20, "b": 20, "c": 20, "d": 20, "e": 20})
 	passed := tests(100, map[string]int{"a": 2, "b": 1, "c": 3, "d": 4, "e": 20})
-	got := lists.Join(Shared(events, "", failed, passed), "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
+	got := lists.Join(Shared(Test{Events: events}, failed, passed), "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
 	if got != "bae" {
 		t.Errorf("the events are %q", got)
+	}
+}
+
+func TestACommonEventIsShownOnlyIfItIsAlwaysOnTheAffectedNode(t *testing.T) {
+	for isAlways, want := range map[bool]string{
+		true: "[the affected node restarted: 30 of 30 failed tests, 10 of 30 others]", false: "[]",
+	} {
+		var failed, passed Tests
+		var last Test
+		for i := range 30 {
+			restart := event("a node restarted", fmt.Sprint("n", 1+i%3), 1)
+			restart.Did = "restarted"
+			passed.Add(Test{Events: []Event{restart}})
+			last = Test{Events: []Event{restart}, Affected: "n3"}
+			if isAlways {
+				last.Affected = restart.Node
+			}
+			failed.Add(last)
+		}
+		if got := fmt.Sprint(Shared(last, &failed, &passed)); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T) {
+	for families, isShown := range map[[3]string]bool{{}: true, {"a", "b", "c"}: false} {
+		failed := tests(25, map[string]int{"pause": 25})
+		for _, family := range families {
+			failed.Add(Test{Family: family})
+		}
+		got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, tests(50, nil))
+		if (len(got) > 0) != isShown {
+			t.Errorf("with the families %q: %v", families, got)
+		}
 	}
 }
 

@@ -1,0 +1,109 @@
+package contrast
+
+import (
+	"maps"
+	"math"
+	"math/big"
+	"math/bits"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// Test is what a comparison needs of one test.
+type Test struct {
+	// Events of a failed test have preceded its violation, and are in their order.
+	Events []Event
+	// Affected is the node at which the violation was seen, if that is a single one. It need not have the bug.
+	Affected string
+	// Family is the same for a failed test and its variants, which also share the events that the bug does not need.
+	Family string
+}
+
+// Tests are tests with the same result. The zero value has none. It is not safe for concurrent use.
+type Tests struct {
+	count    int
+	with     map[feature]*big.Int // a bit for each test
+	families map[string]*big.Int  // likewise
+}
+
+// feature is a kind of event on a node.
+type feature struct{ kind, node string }
+
+// These stand for a node in a feature.
+const anyNode, affectedNode = "(any)", "(affected)"
+
+// These bound the memory of a long search. A test that would exceed them is left out.
+const (
+	maxTests    = 1000
+	maxFeatures = 200_000
+)
+
+// Add adds a test.
+func (t *Tests) Add(test Test) {
+	if t.IsFull() {
+		return
+	}
+	if t.with == nil {
+		t.with = make(map[feature]*big.Int)
+		t.families = make(map[string]*big.Int)
+	}
+	for _, e := range test.Events {
+		include(t.with, feature{e.Kind, anyNode}, t.count)
+		include(t.with, feature{e.Kind, e.Node}, t.count)
+		if e.Node == test.Affected {
+			include(t.with, feature{e.Kind, affectedNode}, t.count)
+		}
+	}
+	include(t.families, test.Family, t.count)
+	t.count++
+}
+
+func include[K comparable](sets map[K]*big.Int, key K, test int) {
+	if sets[key] == nil {
+		sets[key] = new(big.Int)
+	}
+	sets[key].SetBit(sets[key], test, 1)
+}
+
+// Len returns the number of tests.
+func (t *Tests) Len() int { return t.count }
+
+// Families returns the number of their families.
+func (t *Tests) Families() int { return len(t.families) }
+
+// IsFull reports whether further tests are left out.
+func (t *Tests) IsFull() bool { return t.count >= maxTests || len(t.with) >= maxFeatures }
+
+func (t *Tests) share(f feature) evidence.Share {
+	return evidence.Share{With: inBoth(t.with[f], t.with[f]), Of: t.count}
+}
+
+// withBoth counts the tests that have two kinds of events, which may be the same.
+func (t *Tests) withBoth(a, b string) int {
+	return inBoth(t.with[feature{a, anyNode}], t.with[feature{b, anyNode}])
+}
+
+// weightedShare returns the share of the tests with a feature. A family weighs only as much as the root of its size, so
+// that a few independent failures can contradict many variants of one.
+func (t *Tests) weightedShare(f feature) float64 {
+	var with, all float64
+	for _, name := range slices.Sorted(maps.Keys(t.families)) { // so that equal shares are rounded equally
+		family := t.families[name]
+		weight := math.Sqrt(float64(inBoth(family, family)))
+		with += float64(inBoth(family, t.with[f])) / weight
+		all += weight
+	}
+	return with / all
+}
+
+// inBoth counts the tests that are in two sets, which may be nil.
+func inBoth(a, b *big.Int) (count int) {
+	if a == nil || b == nil {
+		return 0
+	}
+	for _, word := range new(big.Int).And(a, b).Bits() {
+		count += bits.OnesCount(uint(word))
+	}
+	return count
+}
