@@ -61,7 +61,8 @@ type Run struct {
 	Known func(kind, text string) bool
 	// Occurrences are known findings too, but each only for a part of the run.
 	Occurrences []known.Occurrence
-	Groups      int // the number of Raft groups that the system has declared; 0: one, or unknown
+	Groups      int  // the number of Raft groups that the system has declared; 0: one, or unknown
+	Virtual     bool // the run was simulated
 	// LinksUnused: no node connected to another over the links that partitions cut.
 	LinksUnused bool
 	// SetupFailed: every node that was started exited in the same way before the cluster had served.

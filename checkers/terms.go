@@ -25,6 +25,7 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 		effect := run.Faults.Of(w.fault.Name)
 		return effect.Rejoins || effect.SlowsStorage
 	})
+	delaying = append(delaying, blockedWrites(run)...)
 	leads := false // role and term were of the same time at least once
 	for i := range run.History {
 		event := &run.History[i]
@@ -72,6 +73,22 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 		Summary: fmt.Sprintf("the system writes no traces; in %d polls of the nodes' status no term decreased "+
 			"(I5)%s; not checked: %s", e.Events, judged, listed(e.NotTested)),
 	}
+}
+
+// blockedWrites returns the times in which a simulated kill-at waits for the last of several nodes. It blocks the disks
+// of the others meanwhile, whose processes still report the terms that they cannot store.
+func blockedWrites(run *Run) (windows []stepWindow) {
+	for _, step := range histories.FaultIntervals(run.History) {
+		waitsForOthers := run.Virtual && step.Fault.Name == "kill-at" && len(step.Fault.Nodes) > 1
+		if !waitsForOthers || !step.Began() || len(step.Events) < 2 {
+			continue
+		}
+		waiting := window{momentOfPhase(step.Events[0]), momentOfPhase(step.Events[1])}
+		for _, node := range step.Fault.Nodes {
+			windows = append(windows, stepWindow{window: waiting, node: node})
+		}
+	}
+	return windows
 }
 
 func termsOf(nodes map[string]*reportedTerms, node string) *reportedTerms {

@@ -75,3 +75,32 @@ func TestANodeMustRememberItsTermThoughRoleAndTermAreOfTwoMoments(t *testing.T) 
 		t.Errorf("not tested: %v", Find[*InvariantsEvidence](r).NotTested)
 	}
 }
+
+func TestATermMayBeLostOnlyIfASimulatedKillHasBlockedItsWrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		isVirtual bool
+		targets   []string
+		restored  int
+		want      Verdict
+	}{
+		"it waited for another node": {true, []string{"n1", "n2"}, 3, Valid},
+		"an earlier term is lost":    {true, []string{"n1", "n2"}, 2, Invalid},
+		"a single node dies at once": {true, []string{"n1"}, 3, Invalid},
+		"real processes die at once": {false, []string{"n1", "n2"}, 3, Invalid},
+	} {
+		p := new(polls).at(1, 3).fault(3, "kill-at", histories.Inject, "").at(4, 5)
+		p.fault(6, "kill-at", histories.TookEffect, "").at(6.1, down).at(8, c.restored)
+		for _, e := range p.events {
+			if e.Fault != nil {
+				e.Fault.Nodes = c.targets
+			}
+		}
+		run := &Run{
+			Nodes: []string{"n1", "n2"}, History: p.events, Virtual: c.isVirtual,
+			Faults: histories.FaultEffects{"kill-at": {Process: histories.ProcessEnded}},
+		}
+		if r := new(Invariants).Check(t.Context(), run); r.Verdict != c.want {
+			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
+		}
+	}
+}

@@ -113,6 +113,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Traits: o.Traits,
 		Groups: run.Facts.Groups, LinksUnused: run.Facts.LinksUnused,
 		SetupFailed: run.Facts.SetupFailed,
+		Virtual:     run.Facts.Virtual,
 	})
 }
 
