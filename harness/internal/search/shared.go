@@ -107,14 +107,15 @@ func (s *search) compareShrunk(f *reports.Failure, dirs []string) {
 // the result, and an error only ends them.
 func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
 	original, err := savedTest(harness.Directory(f.Run.Dir))
-	if err != nil || s.only != nil || !original.faults.HasFaults() { // then every test can fail
+	before, _, passedBefore := s.compared.counts(f) // those of shrinking may all have one seed
+	everyTestFails := !original.faults.HasFaults() && passedBefore == 0
+	if err != nil || s.only != nil || everyTestFails {
 		return
 	}
 	original.plan.Runs = s.Plan.Runs
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wanted := s.timing.comparedFailures
-	before, _, _ := s.compared.counts(f) // those of shrinking may all have one seed
 	for n := 0; n < variantsPerFailure*wanted && s.testers.await(ctx); n++ {
 		failed, families, passed := s.compared.counts(f)
 		lacksFailed := failed < before+wanted

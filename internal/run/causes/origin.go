@@ -22,6 +22,9 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 	e, isOfTimeline := evidence.DecisiveEvent(decisive)
 	if !isOfTimeline {
 		e = decisive[0]
+		if e.Kind != "" { // it is no better than another event
+			return c
+		}
 	}
 	isFinding := c.Checker != "" && (c.Checker != s.checker || s.kind == otherSymptom)
 	showsMechanism := s.kind != stall && !slices.Contains(symptomatic, c.Mechanism)

@@ -16,7 +16,7 @@ type symptom struct {
 	kind    symptomKind
 	checker string // empty for a conflict between operations
 	node    string // that has gone wrong; empty unless the evidence excludes the others
-	seenAt  string // the only node that has shown it; may be empty
+	seenAt  string // see [Cause].Affected
 	began   time.Duration
 	write   *timeline.Write // that an answer has missed; may be nil
 }
@@ -42,6 +42,11 @@ func (r *Run) symptom(c Cause) symptom {
 	}
 	s := r.symptomOfNodes(result)
 	s.checker = result.Checker
+	if s.kind == stall && s.seenAt == "" { // several nodes wait for their leader
+		if elections := r.Timeline.ElectionsIn(-1, s.began); len(elections) > 0 {
+			s.seenAt = elections[len(elections)-1].Node
+		}
+	}
 	return s
 }
 

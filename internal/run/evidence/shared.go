@@ -3,6 +3,7 @@ package evidence
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -66,13 +67,21 @@ func (e SharedEvent) What() string {
 }
 
 // DecisiveEvent returns the first of some events that is decisive and has a Kind, unless a line before it separates
-// the tests far better.
+// the tests far better, or another one nearly as well.
 func DecisiveEvent(events []SharedEvent) (event SharedEvent, found bool) {
 	const margin = 0.2
-	for _, e := range events {
+	for i, e := range events {
 		if e.Kind != "" && e.IsDecisive() && e.Passed.Fraction() <= events[0].Passed.Fraction()+margin {
-			return e, true
+			return e, !slices.ContainsFunc(events[i+1:], e.isRivalledBy)
 		}
 	}
 	return SharedEvent{}, false
+}
+
+// isRivalledBy reports whether chance may have ranked a frequent event above another one. Rare events with the same
+// counts are mostly steps of one procedure, so either describes the situation.
+func (e SharedEvent) isRivalledBy(other SharedEvent) bool {
+	const rare, margin = 0.25, 0.1
+	return e.Passed.Fraction() > rare && other.Kind != "" && other.IsDecisive() &&
+		other.Passed.Fraction() <= e.Passed.Fraction()+margin
 }

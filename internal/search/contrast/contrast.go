@@ -29,6 +29,7 @@ const (
 	minWeightedShare     = 0.7
 	maxPassedShare       = 0.6
 	maxChance            = 0.01 // that the counts are so uneven by accident
+	maxExcess            = 0.3  // by which its share of the passed tests exceeds that of the best event
 	maxShown             = 3
 	// Two events are one if they are this close in the failed run, and if this share of the tests with either has both.
 	together   = 250 * time.Millisecond
@@ -84,6 +85,9 @@ func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 		shared = append(shared, merge(lists.Filter(candidates, isSame)))
 		candidates = slices.DeleteFunc(candidates, isSame)
 	}
+	shared = lists.Filter(shared, func(e evidence.SharedEvent) bool {
+		return e.Passed.Fraction() <= shared[0].Passed.Fraction()+maxExcess
+	})
 	// A procedure logs many lines, which must leave room for the event that says in plain words what it is.
 	if named := slices.IndexFunc(shared, func(e evidence.SharedEvent) bool { return e.Kind != "" }); named >= maxShown {
 		shared[maxShown-1] = shared[named]

@@ -112,6 +112,23 @@ func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T
 	}
 }
 
+func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) {
+	type result struct {
+		shown      int
+		isDecisive bool
+	}
+	test := Test{Events: []Event{event("a", "n1", 1), event("b", "n1", 2)}}
+	failed := tests(20, map[string]int{"a": 20, "b": 20})
+	for passed, want := range map[[2]int]result{
+		{5, 50}: {1, true}, {5, 6}: {2, true}, {30, 50}: {2, true}, {35, 40}: {2, false},
+	} {
+		shared := Shared(test, failed, tests(100, map[string]int{"a": passed[0], "b": passed[1]}))
+		if _, isDecisive := evidence.DecisiveEvent(shared); (result{len(shared), isDecisive}) != want {
+			t.Errorf("%v: decisive is %t for %v", passed, isDecisive, shared)
+		}
+	}
+}
+
 func TestTheChanceIsThatOfFishersExactTest(t *testing.T) {
 	c := candidate{failed: evidence.Share{With: 3, Of: 4}, passed: evidence.Share{With: 1, Of: 4}}
 	if got := c.chance(); math.Abs(got-17.0/70) > 1e-9 {
