@@ -91,16 +91,17 @@ func (c *endpoint) SetUserTimeout(timeout time.Duration) {
 // awaitAcknowledgement ends the connection if a partition holds its data for longer than the user's timeout, of
 // which a part may have passed already. The caller holds the network's lock.
 func (c *endpoint) awaitAcknowledgement(passed time.Duration) {
-	if c.userTimeout == 0 || c.giveUp != nil || c.out.held == 0 {
+	if _, waits := c.out.unacknowledged(); c.userTimeout == 0 || c.giveUp != nil || !waits {
 		return
 	}
 	c.giveUp = time.AfterFunc(c.userTimeout-passed, func() {
 		c.process.network.mu.Lock()
 		defer c.process.network.mu.Unlock()
 		c.giveUp = nil
-		waited := time.Since(c.out.heldSince)
+		since, waits := c.out.unacknowledged()
+		waited := time.Since(since)
 		switch {
-		case c.closed || c.timedOut || c.out.held == 0:
+		case c.closed || c.timedOut || !waits:
 		case c.out.link.causes&byPartition == 0: // what a hold delays has been acknowledged
 			c.awaitAcknowledgement(0)
 		case waited < c.userTimeout: // the link has been restored and cut again

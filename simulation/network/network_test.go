@@ -443,6 +443,18 @@ func TestKeepAliveEndsAConnectionWhoseOtherSideIsGone(t *testing.T) {
 			n.Cut(both)
 			_, _ = client.Write([]byte("x"))
 		}, syscall.ETIMEDOUT, 3 * time.Second},
+		"the same, and the receiver ends after the write": {func(n *Network, to *Process, client *endpoint) {
+			client.SetUserTimeout(3 * time.Second)
+			n.Cut(both)
+			_, _ = client.Write([]byte("x"))
+			to.Kill()
+		}, syscall.ETIMEDOUT, 3 * time.Second},
+		"the same, and the receiver ends before the write": {func(n *Network, to *Process, client *endpoint) {
+			client.SetUserTimeout(3 * time.Second)
+			n.Cut(both)
+			to.Kill()
+			time.AfterFunc(5*time.Second, func() { _, _ = client.Write([]byte("x")) })
+		}, syscall.ETIMEDOUT, 8 * time.Second},
 		"a cut within the user's timeout": {func(n *Network, _ *Process, client *endpoint) {
 			client.SetUserTimeout(3 * time.Second)
 			n.Cut(both)

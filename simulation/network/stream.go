@@ -29,6 +29,8 @@ type stream struct {
 	shut       bool // the sender sends nothing more
 	abandoned  bool // the receiver has closed the connection: its host answers data by a reset
 	unanswered bool // data arrives at the host after the link is restored, or the power
+	// unansweredSince is when the first of that data was sent. It is earlier if the link held data before.
+	unansweredSince time.Time
 
 	arrived waiter // the receiver's
 	room    waiter // the sender's
@@ -79,8 +81,12 @@ func (s *stream) sendData(now time.Time, data []byte) {
 func (s *stream) send(now time.Time, one segment) {
 	if s.abandoned {
 		if len(one.data) > 0 {
+			if !s.unanswered {
+				s.unansweredSince = now
+			}
 			s.unanswered = true
 			s.answer(now)
+			s.sender.awaitAcknowledgement(0)
 		}
 		return
 	}
@@ -208,6 +214,15 @@ func (s *stream) hold(now time.Time) {
 		s.held++
 	}
 	s.sender.awaitAcknowledgement(0)
+}
+
+// unacknowledged returns since when sent data has waited at a cut link, and whether any does. The sender cannot know if
+// the receiver has closed the connection behind the cut.
+func (s *stream) unacknowledged() (since time.Time, waits bool) {
+	if s.held > 0 {
+		return s.heldSince, true
+	}
+	return s.unansweredSince, s.unanswered && s.link.cut
 }
 
 // nextAttempt returns when TCP next sends what the link holds: the times between two attempts double.
