@@ -14,7 +14,7 @@ import (
 )
 
 func newShrink(status *harness.Status) *cobra.Command {
-	options := shrink.Options{}
+	options := shrink.Options{AcceptOtherKinds: true}
 	cmd := &cobra.Command{
 		Use:   "shrink [DIR]",
 		Short: "Make a failed test smaller",
@@ -67,6 +67,7 @@ type shrunkTest struct {
 	FailsAgain bool     `json:"failsAgain"`
 	Reason     string   `json:"reason,omitempty"` // why the test was not made smaller
 	Checker    string   `json:"checker,omitempty" mask:"-"`
+	OtherKinds []string `json:"otherKinds,omitempty" mask:"-"` // of violation, which counted like that of the first run
 	Before     string   `json:"before,omitempty"`
 	After      string   `json:"after,omitempty"`
 	Needs      []string `json:"needs,omitempty"`
@@ -79,6 +80,7 @@ func newShrunkTest(result *shrink.Result) shrunkTest {
 	test := shrunkTest{
 		FailsAgain: true, Checker: result.Checker, Before: result.Before.String(), After: result.After.String(),
 		Needs: result.Needs, Runs: result.Trials, Report: result.Report, Rerun: result.Command,
+		OtherKinds: result.OtherKinds,
 	}
 	if result.Otherwise != "" {
 		test.Reason = "it fails again only in another way: " + result.Otherwise
@@ -100,6 +102,10 @@ func describeShrunk(result *shrink.Result) string {
 	if result.Otherwise != "" {
 		text = fmt.Sprintf("test    %s\n        is not made smaller, because it fails again only in another way: %s\n",
 			result.Before, reports.Lines(result.Otherwise))
+	}
+	if len(result.OtherKinds) > 0 {
+		text += fmt.Sprintf("        the unchanged test failed again only with other kinds of violation, so these count too: %s\n",
+			strings.Join(result.OtherKinds, ", "))
 	}
 	if result.BudgetEnded {
 		text += "        the budget ended before every smaller test was tried; shrink this run to continue\n"

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -105,6 +107,9 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 			judgement, report, runErr := s.run(ctx, t)
 			mu.Lock()
 			defer mu.Unlock()
+			if failed == nil && runErr == nil {
+				s.noteOtherKind(judgement)
+			}
 			switch {
 			case failed == nil && runErr == nil && s.isSame(judgement) && s.hasSameCause(report):
 				// The run counts even if the end of the budget cut it short.
@@ -147,7 +152,28 @@ func (s *search) runOnce(ctx context.Context, t test) (*harness.Judgement, *repo
 // is another bug, or none at all.
 func (s *search) isSame(judgement *harness.Judgement) bool {
 	kind := kindOf(judgement, s.result.Checker)
-	return kind != "" && kind == s.kind && (!s.decides || judgement.Kind == kind)
+	isAccepted := kind == s.kind || slices.Contains(s.result.OtherKinds, kind)
+	return kind != "" && isAccepted && (!s.decides || judgement.Kind == kind)
+}
+
+// otherFailures is how often the unchanged test must fail only with other kinds before these are accepted.
+const otherFailures = 3
+
+// noteOtherKind implements [Options].AcceptOtherKinds. It learns only from the unchanged test, because a smaller one
+// may have another bug.
+func (s *search) noteOtherKind(judgement *harness.Judgement) {
+	hasFailedAgain := s.result.Runs > 0
+	if !s.options.AcceptOtherKinds || s.seeded || hasFailedAgain || known.IsCrash(s.kind) {
+		return
+	}
+	kind := kindOf(judgement, s.result.Checker)
+	if kind == "" || kind == s.kind || known.IsCrash(kind) || s.decides && judgement.Kind != kind {
+		return
+	}
+	s.otherKinds = append(s.otherKinds, kind)
+	if len(s.otherKinds) == otherFailures {
+		s.result.OtherKinds = slices.Compact(slices.Sorted(slices.Values(s.otherKinds)))
+	}
 }
 
 // hasSameCause reports whether a node has crashed for the same reason as in the first run, if that is the finding.

@@ -33,6 +33,9 @@ type Options struct {
 	Runs       string        // directory for the runs
 	Checker    string        // that must find a violation; empty: the first one that did
 	Parallel   int           // real runs that repeat a test at the same time; 0: one
+	// AcceptOtherKinds is for a bug that causes several kinds of violation. If a real test, still unchanged, keeps failing
+	// only with other kinds of the same checker, these count too. A crash never stands for another violation.
+	AcceptOtherKinds bool
 	// Each are the options of each run, except for its faults. The zero value builds the system and writes reports.
 	Each harness.RunOptions
 }
@@ -50,6 +53,8 @@ type Result struct {
 	// Otherwise is set if the test failed again only with violations of another kind. It is the title of the last one.
 	// The test is then not made smaller, and Report is that of its first run.
 	Otherwise string
+	// OtherKinds are the kinds of violation that counted because of [Options].AcceptOtherKinds.
+	OtherKinds []string
 	// BudgetEnded is true if the time ended before every smaller test was tried, so a smaller one may fail too.
 	BudgetEnded bool
 }
@@ -74,6 +79,8 @@ type search struct {
 	decides   bool   // that violation gives the run its title
 	otherwise string // the title of the last run in which the checker found another kind
 
+	otherKinds []string // of each repetition of the unchanged test that failed in another way
+
 	script      *schedule.Script  // of the schedule, or nil
 	outageLimit time.Duration     // of the schedule
 	stopped     time.Duration     // when a violation stopped the real run; 0: none did
@@ -81,7 +88,7 @@ type search struct {
 }
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
-// ctx ends.
+// ctx ends. The link runs/latest then points to the failed run of that test, or else to the given run.
 func Run(ctx context.Context, dir harness.Directory, options Options, progress io.Writer) (*Result, error) {
 	if options.Budget < 0 {
 		return nil, harness.InvalidValue("budget", options.Budget, "a duration such as 10m, or 0 for no limit")
@@ -102,6 +109,7 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	if err := s.testOf(first).validate(); err != nil { // such as a system that a Go program has registered
 		return nil, fmt.Errorf("%s cannot be repeated by this program: %w", dir, err)
 	}
+	defer s.linkLatest(path)
 	s.result.Before = first
 	first, fails, err := s.repeat(ctx, first)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
@@ -128,6 +136,17 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return &s.result, err
 	}
 	return &s.result, s.recordConditions(s.tryConditions(ctx))
+}
+
+// linkLatest points runs/latest, which each trial has moved, to the smallest run that has failed.
+func (s *search) linkLatest(original string) {
+	dir := original
+	if s.result.Report != "" {
+		dir = filepath.Dir(s.result.Report)
+	}
+	if dir, err := filepath.Abs(dir); err == nil {
+		rundir.LinkLatest(s.options.Runs, dir)
+	}
 }
 
 // minimize returns the smallest case that fails. c may end earlier than the first run.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -235,5 +236,45 @@ func TestAnotherCrashIsAnotherFailure(t *testing.T) {
 	}
 	if s.hasSameCause(crash("panic: the snapshot is missing")) {
 		t.Error("a crash for another reason is the same one")
+	}
+}
+
+func TestOtherKindsCountOnlyIfTheUnchangedRealTestHasNothingElse(t *testing.T) {
+	lost := &harness.Judgement{Verdict: "invalid", Kind: "lost-write", Results: []checkers.Result{
+		{Checker: "linearizability", Verdict: checkers.Invalid},
+	}}
+	accept := Options{AcceptOtherKinds: true}
+	for name, c := range map[string]struct {
+		search search
+		counts bool
+	}{
+		"the unchanged test": {search{options: accept}, true},
+		"a smaller test":     {search{options: accept, result: Result{Runs: 1}}, false},
+		"virtual time":       {search{options: accept, seeded: true}, false},
+		"without the option": {search{}, false},
+	} {
+		s := c.search
+		s.kind, s.decides, s.result.Checker = "stale-read", true, "linearizability"
+		s.run = func(context.Context, test) (*harness.Judgement, *reports.Run, error) {
+			return lost, new(reports.Run), nil
+		}
+		for run := 1; run <= otherFailures; run++ {
+			failed, _, err := s.runUntilFailure(t.Context(), test{}, 1)
+			if want := c.counts && run == otherFailures; err != nil || (failed != nil) != want {
+				t.Errorf("%s, run %d: want %t (%v)", name, run, want, err)
+			}
+		}
+	}
+}
+
+func TestTheLatestRunIsTheSmallestFailureOrElseTheOriginal(t *testing.T) {
+	runs := t.TempDir()
+	smallest := harness.Directory(filepath.Join(runs, "smallest"))
+	for report, want := range map[string]string{"": "original", smallest.Report(): "smallest"} {
+		s := search{options: Options{Runs: runs}, result: Result{Report: report}}
+		s.linkLatest(filepath.Join(runs, "original"))
+		if got, err := os.Readlink(filepath.Join(runs, "latest")); got != want {
+			t.Errorf("the link points to %q, want %q (%v)", got, want, err)
+		}
 	}
 }
