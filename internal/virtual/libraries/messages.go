@@ -54,6 +54,9 @@ func MessageLog(messages []*observed.Message, origin int64, nodeOf func(process 
 	}
 	log := members.Append(nil)
 	for _, m := range messages {
+		if m.IsStart {
+			continue
+		}
 		line := peerlog.Message{
 			At: time.Duration(m.Time - origin), IsReceived: m.IsReceived, From: nodes[m.Own],
 			To: cmp.Or(nodes[m.Peer], "unknown"), Text: describeMessage(m),
@@ -156,7 +159,9 @@ func (r *raft) capsizeExchanged(m *pb.Message, isReceived bool) {
 `
 
 // Each transport sends in its own way, so a request is recorded when it arrives, and a response when it is sent.
+// A leader may never receive a request, so each instance also records its ID when it starts.
 var hashicorpMessageEdits = []edit.Edit{
+	edit.After("raft.go", "func (r *Raft) run() {", "r.capsizeRecordID();"),
 	edit.Before("raft.go", "switch cmd := rpc.Command.(type) {", "r.capsizeExchanged(rpc.Command, nil)"),
 	edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeExchanged(rpc.Command, resp)"),
 }
@@ -168,6 +173,10 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
+
+func (r *Raft) capsizeRecordID() {
+	observed.Exchanged(&observed.Message{IsStart: true, Own: observed.ID{Name: string(r.localID)}})
+}
 
 // capsizeExchanged records a response, or else its request.
 func (r *Raft) capsizeExchanged(request, response interface{}) {

@@ -39,3 +39,15 @@ func TestMessagesAreRecordedInTheirOrderAndOnlyDuringATest(t *testing.T) {
 		t.Errorf("%v, %t", messages, areAll)
 	}
 }
+
+func TestALeaderThatReceivesNoRequestIsNamed(t *testing.T) {
+	leader := observed.ID{Name: "a"}
+	messages := []*observed.Message{
+		{Process: "n1", Own: leader, IsStart: true},
+		{Process: "n2", Own: observed.ID{Name: "b"}, Peer: leader, IsReceived: true, Type: "AppendEntries"},
+	}
+	got := MessageLog(messages, 0, func(process any) string { return fmt.Sprint(process) })
+	if string(got) != "0.000000 received n1 n2 AppendEntries\n" {
+		t.Errorf("the log is:\n%s", got)
+	}
+}

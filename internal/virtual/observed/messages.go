@@ -14,6 +14,8 @@ type Message struct {
 	Process    any   // of the instance, as [hooks.Current] returns it
 	IsReceived bool
 	Own, Peer  ID
+	// IsStart marks a record that is no message, and only says which process has the ID Own.
+	IsStart bool
 	// Type is the name of the message, or else Number is its type in etcd-raft.
 	Type   string
 	Number int32
