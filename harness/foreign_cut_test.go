@@ -321,3 +321,24 @@ func TestAFieldThatIsAddedToAResultIsJudgedOrNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestAReleaseBeforeAnyGrantSuggestsACutButStaysAViolation(t *testing.T) {
+	early := logOf("0 release nil", "1 acquire nil")
+	for _, c := range []struct {
+		text, initial string
+		hasHint       bool
+	}{
+		{early, "", true},
+		{early, "nil", false},
+		{logOf("0 acquire nil", "1 acquire nil", "0 release nil"), "", false},
+	} {
+		status, said := judgedText(t, c.text, FileOptions{Initial: c.initial})
+		if status != StatusInvalid || strings.Contains(said, "may be missing") != c.hasHint {
+			t.Errorf("%+v: %s: %s", c, status, said)
+		}
+	}
+	_, advised, _ := strings.Cut(early, "\n")
+	if status, said := judgedText(t, advised, FileOptions{}); status != StatusValid {
+		t.Error(said)
+	}
+}

@@ -126,6 +126,26 @@ func (h *History) judgeAsTail(ctx context.Context, whole *rundir.Judgement, why 
 	return h.conclude(whole.Results, &checkers.Run{History: h.events}), nil
 }
 
+// adviseOnEarlyRelease adds a note to a violation if a lock is released before it was granted. The verdict stays,
+// because the whole history of a faulty lock can begin in the same way.
+func (h *History) adviseOnEarlyRelease(j *rundir.Judgement) {
+	if j.Status != rundir.StatusInvalid || h.report.Workload != mutex || h.cut != nil || h.options.Initial != "" {
+		return
+	}
+	isGranted := make(map[string]bool)
+	for _, e := range h.firstEvents() {
+		switch {
+		case e.F == "acquire" && (e.Type == histories.OK || e.Type == histories.Info):
+			isGranted[e.Key] = true
+		case e.F == "release" && e.Type == histories.Invoke && !isGranted[e.Key]:
+			j.Notes = slices.Insert(j.Notes, 0, "the beginning of the history may be missing, because a release precedes the "+
+				"first grant of its lock; if the file is cut, delete the lines before its first completion, and if it is "+
+				"whole, pass --initial "+emptyStore)
+			return
+		}
+	}
+}
+
 // withoutPrelude is a checker that sees only the operations of the file.
 type withoutPrelude struct{ checkers.Checker }
 

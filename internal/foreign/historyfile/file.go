@@ -152,6 +152,7 @@ func (f *File) Judge(ctx context.Context) (*rundir.Judgement, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.adviseOnEarlyRelease(j)
 	return f.withInitialAdvice(ctx, j), nil
 }
 
