@@ -150,15 +150,21 @@ func (s *shrinker) contradiction(c illegalPrefix) (core []histories.Operation, t
 		return nil, fmt.Sprintf("%s has no place in any order: whichever concurrent and indeterminate operations had taken "+
 			"effect, the sum was another one", describe(c.last))
 	}
-	return nil, fmt.Sprintf("the first %d operations have no linearization (no smaller core was found in time); the "+
-		"violation occurs when %s completes",
-		len(c.operations), describe(c.last))
+	return nil, fmt.Sprintf("%s (no smaller core was found in time); the violation occurs when %s completes",
+		noLinearization(len(c.operations)), describe(c.last))
+}
+
+// noLinearization says that the first operations of a history have no linearization.
+func noLinearization(operations int) string {
+	if operations == 1 {
+		return "the first operation has no linearization"
+	}
+	return fmt.Sprintf("the first %d operations have no linearization", operations)
 }
 
 // stuck describes the longest partial linearization of a violated history.
 func (s *shrinker) stuck(c illegalPrefix) string {
-	text := fmt.Sprintf("the first %d operations have no linearization; the violation occurs when %s completes",
-		len(c.operations), describe(c.last))
+	text := fmt.Sprintf("%s; the violation occurs when %s completes", noLinearization(len(c.operations)), describe(c.last))
 	ctx, done := s.budget.begin()
 	defer done()
 	history := forPorcupine(c.operations)
@@ -216,7 +222,7 @@ func (s *shrinker) verifyAll(c illegalPrefix) string {
 		}
 		switch outcome, reason := askPorcupine(ctx, s.checker.Model, history, maxPorcupineSteps); outcome {
 		case search.Illegal:
-			return fmt.Sprintf("Porcupine confirms that the first %d operations have no linearization", len(history))
+			return "Porcupine confirms that " + noLinearization(len(history))
 		case search.Unknown:
 			return "Porcupine could not decide: " + reason
 		}

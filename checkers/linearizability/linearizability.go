@@ -145,9 +145,17 @@ func checkedOperations(e *checkers.LinearizabilityEvidence) string {
 // allAre says that the checked operations satisfy a model.
 func allAre(e *checkers.LinearizabilityEvidence, model consistency.Model) string {
 	if e.Operations == 1 {
-		return fmt.Sprintf("%s is %s", checkedOperations(e), model)
+		return fmt.Sprintf("%s is %s", checkedOperations(e), adjective(model))
 	}
-	return fmt.Sprintf("%s are %s", checkedOperations(e), model)
+	return fmt.Sprintf("%s are %s", checkedOperations(e), adjective(model))
+}
+
+// adjective returns what operations are called that satisfy a model.
+func adjective(model consistency.Model) string {
+	if model == consistency.Eventual {
+		return "eventually consistent"
+	}
+	return string(model)
 }
 
 // undecided lists keys by reason.

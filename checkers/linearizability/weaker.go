@@ -180,7 +180,7 @@ func (c *Checker) byPromise(
 		}
 	default:
 		result.Verdict = checkers.Unknown
-		result.Summary = fmt.Sprintf("undecided whether the operations are %s: %s", c.Promised, promised.why)
+		result.Summary = fmt.Sprintf("undecided whether the operations are %s: %s", adjective(c.Promised), promised.why)
 		e.Violations = nil
 	}
 	return result

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -98,7 +97,7 @@ func (s *System) retry(ctx context.Context, try func(context.Context) error) err
 			last = err
 		}
 		if !wait.Sleep(ctx, stepPause) {
-			return errors.Join(last, ctx.Err())
+			return fmt.Errorf("%w (%w)", last, ctx.Err())
 		}
 	}
 }

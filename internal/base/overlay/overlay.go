@@ -26,6 +26,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 //go:embed _std/*/*.go _std/*/*/*.go _std/*/*/*/*.go
@@ -249,8 +250,8 @@ func showProgress(command *exec.Cmd, progress io.Writer) error {
 		compiled++
 		if time.Since(shown) >= progressEvery {
 			shown = time.Now()
-			fmt.Fprintf(progress, "compiling with the hooks for virtual time, which Go caches: %d packages in %s\n",
-				compiled, time.Since(began).Round(time.Second))
+			fmt.Fprintf(progress, "compiling with the hooks for virtual time, which Go caches: %s in %s\n",
+				words.Plural(compiled, "package"), time.Since(began).Round(time.Second))
 		}
 	}
 }
