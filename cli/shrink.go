@@ -104,7 +104,7 @@ func describeShrunk(result *shrink.Result) string {
 			result.Before, reports.Lines(result.Otherwise))
 	}
 	if len(result.OtherKinds) > 0 {
-		text += fmt.Sprintf("        the unchanged test failed again only with other kinds of violation, so these count too: %s\n",
+		text += fmt.Sprintf("        the unchanged test failed again only in other ways, so these count too: %s\n",
 			strings.Join(result.OtherKinds, ", "))
 	}
 	if result.BudgetEnded {
