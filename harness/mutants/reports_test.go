@@ -23,26 +23,26 @@ const faultyNode = "n2"
 
 // eventOfMutant has a pattern for the event that each mutant in testdata/reports needs. It follows from the patch.
 var eventOfMutant = map[string]string{
-	"write-after-install-skipped":      installation,
-	"write-after-own-snapshot-skipped": restart,
-	"write-during-snapshot-dropped":    `took a snapshot`,
-	"install-never-ends":               installation,
-	"failed-snapshot-crashes-sender":   `error with a snapshot|snapshot.*failed`,
-	"takeover-crashes":                 transfer,
-	"handover-blocks-reads":            transfer,
-	"second-leadership-drops-writes":   `elected again`,
-	"removal-crashes-follower":         memberChange,
-	"write-after-removal-skipped":      memberChange,
-	"former-leader-reads-locally":      `cut off`,
-	"started-node-reads-locally":       restart,
+	"install-keeps-old-keys":            installation,
+	"install-suspends-reads":            installation,
+	"delivered-snapshot-crashes-sender": installation + `|sent a snapshot`,
+	"restart-loses-read-answers":        `restarted`,
+	"torn-record-blocks-start":          `power failure|torn write`,
+	"transfer-never-times-out":          transfer,
+	"lagging-successor-crashes-leader":  transfer,
+	"step-down-commits-tail":            cutOff,
+	"replaced-entries-crash":            cutOff,
+	"new-member-crashes-leader":         `was (added|replaced|asked to join)|` + memberChange,
+	"learner-reads-locally":             `was (demoted|added|asked to stop voting)|` + memberChange,
+	"snapshot-forgets-requests":         `took a snapshot`,
 }
 
 // The events of several mutants.
 const (
 	installation = `installed a snapshot|received the snapshot`
-	restart      = `restarted`
+	cutOff       = `cut off`
 	transfer     = `a transfer began|asked to take over`
-	memberChange = `was (removed|replaced|asked to leave)|change of the members`
+	memberChange = `change of the members`
 )
 
 // accusedNode matches a title that names a single node as the place or the cause of its failure.
