@@ -121,7 +121,7 @@ func (s *Player) ChangeUntil(leader, node string, count int, observe func() Obse
 func (s *Player) OfferUpdates(node string) Writes {
 	r := &s.attempt.registers
 	if r.swapped != 0 && len(r.unchanged) > 0 {
-		s.leaveOpen(node, "compare-and-set", s.changeOnce(register.CAS, histories.Ints(r.unchanged[0], s.newNumber())))
+		s.leaveOpen(node, "compare-and-swap", s.changeOnce(register.CAS, histories.Ints(r.unchanged[0], s.newNumber())))
 	}
 	if r.offered != 0 {
 		s.leaveOpen(node, "write", s.overwrite(r.offered))
