@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
-// mutantOfCell has, for cells that a short search plays first, a mutant that the script of the cell must find.
+// mutantOfCell has, for each cell that a short search plays first, a mutant that the script of the cell must find.
 var mutantOfCell = map[string]string{
 	"send-snapshot.sending.new-leader":        "duplicate-snapshot-stops-follower",
 	"send-snapshot.sending.node-restart":      "log-behind-snapshot-blocks-start",
@@ -19,6 +19,19 @@ var mutantOfCell = map[string]string{
 	"take-snapshot.written.node-restart":      "duplicate-snapshot-stops-follower",
 	"take-snapshot.compacted.new-leaders":     "repeated-compaction-crashes",
 	"take-snapshot.overtaken.node-restart":    "repeated-compaction-crashes",
+	"send-snapshot.sending.break-to-node":     "lost-read-answer-crashes",
+	"send-snapshot.sending.break-to-leader":   "lost-read-answer-crashes",
+	"send-snapshot.installing.node-power":     "log-behind-snapshot-blocks-start",
+	"send-snapshot.installing.node-restart":   "log-behind-snapshot-blocks-start",
+	"send-snapshot.installing.node-timeout":   "forwarded-replies-out-of-step",
+	"send-snapshot.installed.break-to-leader": "lost-read-answer-crashes",
+	"take-snapshot.synced.leader-restart":     "forwarded-replies-out-of-step",
+	"take-snapshot.synced.node-power":         "forwarded-replies-out-of-step",
+	"add-member.appended.new-leaders":         "repeated-compaction-crashes",
+	"add-member.catching-up.node-restart":     "forwarded-replies-out-of-step",
+	"add-member.committed.new-leader":         "forwarded-replies-out-of-step",
+	"promote-member.appended.new-leader":      "forwarded-replies-out-of-step",
+	"promote-member.committed.new-leader":     "forwarded-replies-out-of-step",
 	"remove-member.appended.new-leader":       "snapshot-has-previous-configuration",
 	"remove-member.appended.reelection":       "forwarded-replies-out-of-step",
 	"remove-member.replicated.late-to-leader": "snapshot-has-previous-configuration",
@@ -32,9 +45,10 @@ var mutantOfCell = map[string]string{
 	"forward.committed.new-leader":            "forwarded-replies-out-of-step",
 }
 
-// seldomDecided has the cells whose first three seeds are mostly undecided.
-var seldomDecided = map[string]bool{
+// needsMoreSeeds has the cells whose first three seeds are mostly undecided, or miss their mutant.
+var needsMoreSeeds = map[string]bool{
 	"take-snapshot.overtaken.node-restart": true, "add-member.appended.new-leaders": true,
+	"send-snapshot.installing.node-power": true, "send-snapshot.installing.node-restart": true,
 }
 
 // buildFieldMutants builds the correct node, and the mutants that were written from public bug reports.
@@ -59,7 +73,7 @@ func TestEachLikelyCellIsValidForTheCorrectNodeAndFindsItsMutant(t *testing.T) {
 	built := buildFieldMutants(t)
 	play := func(cell, mutant string, want harness.Status) {
 		seeds := "--seeds=3"
-		if seldomDecided[cell] {
+		if needsMoreSeeds[cell] {
 			seeds = "--seeds=20"
 		}
 		command := exec.CommandContext(t.Context(), built.checker(mutant), "simulate", "--rule="+cell, "--seed=1",
@@ -71,11 +85,14 @@ func TestEachLikelyCellIsValidForTheCorrectNodeAndFindsItsMutant(t *testing.T) {
 		}
 	}
 	for _, rule := range rules.Cells() {
-		if rule.Cell.IsLikely {
-			play(rule.Name, correct, harness.StatusValid)
+		if !rule.Cell.IsLikely {
+			continue
 		}
-	}
-	for cell, mutant := range mutantOfCell {
-		play(cell, mutant, harness.StatusInvalid)
+		play(rule.Name, correct, harness.StatusValid)
+		if mutant, has := mutantOfCell[rule.Name]; has {
+			play(rule.Name, mutant, harness.StatusInvalid)
+		} else {
+			t.Errorf("%s has no mutant", rule.Name)
+		}
 	}
 }
