@@ -64,7 +64,6 @@ func (g *Group) Stop() { g.cancel() }
 // error so far.
 func (g *Group) Await(ctx context.Context) (returned bool, err error) {
 	g.mu.Lock()
-	defer g.mu.Unlock()
 	for g.running > 0 && ctx.Err() == nil {
 		wake, wait := g.clock.NewWaiter()
 		g.waiting = append(g.waiting, wake)
@@ -72,6 +71,7 @@ func (g *Group) Await(ctx context.Context) (returned bool, err error) {
 		wait(ctx, Never)
 		g.mu.Lock()
 	}
+	defer g.mu.Unlock() // not earlier, because a simulation ends a waiting thread by a panic
 	return g.running == 0, g.err
 }
 

@@ -41,3 +41,22 @@ func TestAFunctionThatIgnoresItsContextCanBeAbandoned(t *testing.T) {
 		}
 	})
 }
+
+// endedClock is that of a simulation which ends its waiting threads.
+type endedClock struct{ Goroutines }
+
+func (endedClock) Go(func()) {}
+
+func (endedClock) NewWaiter() (wake func(), wait func(context.Context, time.Duration)) {
+	return func() {}, func(context.Context, time.Duration) { panic("ended") }
+}
+
+func TestASimulationCanEndAThreadThatAwaitsAGroup(t *testing.T) {
+	g := Start(t.Context(), endedClock{}, nil)
+	defer func() {
+		if got := recover(); got != "ended" || !g.mu.TryLock() {
+			t.Errorf("the panic is %v, or the group remains locked", got)
+		}
+	}()
+	_, _ = g.Await(t.Context())
+}
