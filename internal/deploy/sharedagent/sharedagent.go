@@ -90,7 +90,7 @@ func (a *Agent) start(args []string) (*process, error) {
 	command.Stderr = &p.stderr
 	command.WaitDelay = clusters.KillLimit
 	command.SysProcAttr = platform.OwnSession()
-	if err := command.Start(); err != nil {
+	if err := platform.StartWithSlack(command); err != nil {
 		sender.Close()
 		return nil, err
 	}

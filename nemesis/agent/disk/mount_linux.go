@@ -11,13 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
@@ -59,7 +59,7 @@ func Mount(ctx context.Context, argv []string, mountpoint string) (*Disk, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := startWithSlack(d.cmd); err != nil {
+	if err := platform.StartWithSlack(d.cmd); err != nil {
 		return nil, fmt.Errorf("start the disk layer of %s: %w", mountpoint, err)
 	}
 	mounted := make(chan struct{}, 1)
@@ -76,19 +76,6 @@ func Mount(ctx context.Context, argv []string, mountpoint string) (*Disk, error)
 	}
 	d.abandon()
 	return nil, err
-}
-
-// timerSlack is how much later the timers of a layer may fire. After each operation, Go's monitor thread would wake up
-// every 20 µs for a while, which takes a quarter of the layer's processor time.
-const timerSlack = time.Millisecond
-
-// startWithSlack starts a command, which inherits the slack of the thread that starts it (see prctl(2)).
-func startWithSlack(command *exec.Cmd) error {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0)  // it only saves time
-	defer func() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) }() // 0 is the thread's default
-	return command.Start()
 }
 
 // abandon waits for the end of a layer that is not wanted any more, or ends it.
