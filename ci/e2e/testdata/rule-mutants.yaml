@@ -124,6 +124,7 @@ mutants:
 - name: torn-line-kept
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"]]
+- {name: field/replaced-entry-reported-as-failure, rules: [replaced-write-not-denied]}
 - {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
 - {name: failed-snapshot-blocks-next, rules: [snapshot-is-sent-again]}

@@ -46,7 +46,7 @@ var rulesOf = map[evidence.Mechanism][]string{
 	evidence.UnconfirmedRead:    {"deposed-leader-read", "paused-leader-read", "follower-read"},
 	evidence.ClockLease:         {"lease-ignores-wall-clock"},
 	evidence.EarlyRead:          {"new-leader-read", "follower-read", "restarted-node-read"},
-	evidence.DeniedWrite:        {"open-request-not-denied", "failed-sync"},
+	evidence.DeniedWrite:        {"open-request-not-denied", "replaced-write-not-denied", "failed-sync"},
 	evidence.TwoLeaders:         {"minority-elects-nobody", "one-vote-per-term", "late-vote", "votes-do-not-add-up"},
 	evidence.ForgottenVote:      {"vote-survives-restart", "vote-survives-power-loss", "term-survives-restart"},
 	evidence.ForgottenTerm:      {"term-survives-restart"},

@@ -16,6 +16,12 @@ var commitment = []Rule{
 		Situation: "Two of four nodes have a tail that the others lack",
 	},
 	{
+		Name: "replaced-write-not-denied", Section: "paper 5.4.2", Script: replacedWriteNotDenied, Nodes: 5, Timed: true,
+		Statement: "A write is not denied because one copy is lost",
+		Situation: "Another leader replaces A's tail, which B still has and then commits",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
 		Name: "commit-only-matching", Section: "paper, figure 2", Script: commitOnlyMatching, Rounds: 2,
 		Statement: "A follower commits only what matches the leader",
 		Situation: "A has a tail that B and C lack, and these have committed as many later writes",
@@ -130,6 +136,28 @@ func openRequestNotDenied(s *moves.Player) {
 	leader := s.Serve(b, c)
 	s.Confirm(s.HasUnacknowledged(leader, open))
 	s.Read(leader)
+}
+
+// C replaces A's tail with entries that it never commits. A must not tell its clients that their writes have failed,
+// because B has them too, and can still win the votes of D and E.
+func replacedWriteNotDenied(s *moves.Player) {
+	s.NeedRoles()
+	n := s.Begin()
+	a, b := n[0], n[1]
+	delay := s.Delay()
+	s.Split(n[:2], n[2:])
+	tail := s.Tail(a, shortTail)
+	isCopied := s.Has(b, tail, 1)
+	c := s.AwaitVictory(n[2:]...)
+	s.Connect(a, c)
+	s.End(delay)
+	rival := s.Offer(c)
+	s.Wait(0.25) // for A to store the entries of C
+	voters := s.Others(a, b, c)
+	s.Confirm(isCopied, s.Has(a, rival, 1), s.ClientsWait(tail))
+	s.Split([]string{b, voters[0]}, []string{b, voters[1]})
+	s.Expect(s.TryServe(5, b) == b, "an entry of %s reached its voters before the cut", c)
+	s.Read(b)
 }
 
 // B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
