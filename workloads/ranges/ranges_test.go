@@ -252,6 +252,23 @@ func TestAWatcherStartsAgainMoreOftenIfThatReturnsFewChanges(t *testing.T) {
 	}
 }
 
+func TestAWatcherAsksOnceForTheLastCompactedRevision(t *testing.T) {
+	w, err := NewWatch(rolling.Limits{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	generator := w.NewGenerator(1, 2)
+	for _, c := range []struct{ want, compacted int64 }{{0, 10}, {9, 20}, {20, 21}, {21, 21}} {
+		op, _ := generator.Next(workloads.Moment{}).Op()
+		if after, _ := op.Value.Int(); after != c.want {
+			t.Fatalf("a watch after %d, want %d", after, c.want)
+		}
+		generator.Completed(histories.Operation{
+			Type: histories.Fail, Refused: true, F: op.F, Key: op.Key, Input: op.Value, Output: histories.Int(c.compacted),
+		})
+	}
+}
+
 func TestTheOptionsOfAWatchChangeItsOperations(t *testing.T) {
 	for options, want := range map[WatchOptions]string{
 		{}:                                   "[delete delete-range put range watch wide]",

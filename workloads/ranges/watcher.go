@@ -25,6 +25,8 @@ type position struct {
 	moved    int // number of moves to another node
 	idle     int // consecutive watches without a change
 	replayed int // number of changes that the first watch with any has returned
+
+	triesCompacted bool // it asks for the last compacted revision once, before it continues after that
 }
 
 // maxIdle is the number of watches without a change after which a thread leaves a replaced space, or a node.
@@ -90,7 +92,13 @@ func (w *watcher) Completed(op histories.Operation) {
 	if s == nil {
 		return
 	}
+	asked := s.revision
 	s.revision = op.WatchedUpTo()
+	// A node that is off by one accepts a watch of the last compacted revision, and omits its change.
+	s.triesCompacted = op.Refused && !s.triesCompacted && asked < s.revision-1
+	if s.triesCompacted {
+		s.revision--
+	}
 	switch changes, _ := op.Output.Micros(); {
 	case op.Type != histories.OK:
 	case len(changes) > 0:
