@@ -41,7 +41,7 @@ var eventOfMutant = map[string]string{
 const (
 	installation = `installed a snapshot|received the snapshot`
 	cutOff       = `cut off`
-	transfer     = `a transfer began|asked to take over`
+	transfer     = `a transfer began|asked to (take|hand) over`
 	memberChange = `change of the members`
 )
 

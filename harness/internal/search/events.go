@@ -2,7 +2,9 @@ package search
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -29,9 +31,13 @@ func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	for _, e := range timeline.EventsOf(t, t.End()) {
 		test.Events = append(test.Events, contrast.Event{Event: e})
 	}
+	if len(test.Events) > 0 { // the quiet end of a test would make every event look rare
+		random := rand.New(rand.NewPCG(uint64(t.End()), 0))
+		test.Moment = time.Duration(random.Float64() * float64(test.Events[len(test.Events)-1].At))
+	}
 	for node, templates := range seen.templates {
 		for template := range templates {
-			test.Events = append(test.Events, contrast.Event{Event: timeline.Event{Kind: template, Node: node}})
+			test.Events = append(test.Events, contrast.Event{Event: timeline.Event{Kind: template, Node: node}, Line: template})
 		}
 	}
 	return test
@@ -40,7 +46,39 @@ func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 // failedTest returns a test with the events that have preceded its violation.
 func failedTest(run *reports.Run, family string) contrast.Test {
 	cause := run.Cause()
-	return contrast.Test{Events: eventsBefore(run, cause.Began), Affected: cause.Affected, Family: family}
+	test := contrast.Test{Affected: cause.Affected, Moment: cause.Began, Family: family}
+	if line, found := firstForbiddenLine(run, cause.Began); found {
+		test.Moment = line.At
+		test.Affected = line.Node
+	}
+	test.Events = eventsBefore(run, test.Moment)
+	return test
+}
+
+// firstForbiddenLine returns the earliest line until a time that is a violation itself, such as a panic of a node which
+// was asked to stop. Its checker does not know the time.
+func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.Event, found bool) {
+	for _, node := range run.Nodes {
+		lines := timedLines(run, node, until)
+		if at := forbiddenAt(lines, run.Results); at >= 0 && (!found || lines[at].At < first.At) {
+			first = lines[at]
+			found = true
+		}
+	}
+	return first, found
+}
+
+// forbiddenAt returns the position of the first line that the checker of the logs has reported, or -1.
+func forbiddenAt(lines []contrast.Event, results []checkers.Result) int {
+	logs := checkers.Find[*checkers.LogsEvidence](results...)
+	if logs == nil {
+		return -1
+	}
+	return slices.IndexFunc(lines, func(e contrast.Event) bool {
+		return slices.ContainsFunc(logs.Found, func(line checkers.LogLine) bool {
+			return line.Excused == "" && line.Node == e.Node && strings.Contains(e.Line, line.Text)
+		})
+	})
 }
 
 // eventsBefore returns the events of a failed test until its violation began, in their order.
@@ -59,6 +97,9 @@ func eventsBefore(run *reports.Run, began time.Duration) (events []contrast.Even
 // It omits the output of a crash, which is the violation itself, and what a fault causes in any system.
 func linesBefore(run *reports.Run, node string, until time.Duration) (events []contrast.Event) {
 	lines := withoutCrash(timedLines(run, node, until), run.Results, node)
+	if at := forbiddenAt(lines, run.Results); at >= 0 {
+		lines = lines[:at]
+	}
 	seen := map[string]bool{"": true}
 	for _, e := range slices.Backward(lines) {
 		e.Kind = templateOf(e.Line)

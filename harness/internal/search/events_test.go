@@ -38,4 +38,12 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 			t.Errorf("until %d s: %q, want %q", second, got, want)
 		}
 	}
+
+	for excuse, want := range map[string]string{"": "compacted the log", "known": "goroutine 1 [running]:"} {
+		found := checkers.LogLine{Node: "n1", Text: "PANIC index is missing", Excused: excuse}
+		run.Results = []checkers.Result{{Evidence: &checkers.LogsEvidence{Found: []checkers.LogLine{found}}}}
+		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
+			t.Errorf("without an exit, and with the excuse %q: %v", excuse, events)
+		}
+	}
 }

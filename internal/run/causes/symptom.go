@@ -91,7 +91,11 @@ func (r *Run) symptomOfNodes(result *checkers.Result) symptom {
 		switch {
 		case f.Excuse != nil || f.To == 0:
 		case f.Class == checkers.ClassLiveness && f.From > 0:
-			return symptom{kind: stall, began: r.beginningOfOutage(f), seenAt: onlyOne(f.Nodes)}
+			s = symptom{kind: stall, began: r.beginningOfOutage(f)}
+			if _, wasAbsent := r.unmetWithoutNode(); !wasAbsent {
+				s.seenAt = onlyOne(f.Nodes)
+			}
+			return s
 		default:
 			return symptom{began: min(f.To, s.began), seenAt: onlyOne(f.Nodes)}
 		}

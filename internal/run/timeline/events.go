@@ -36,6 +36,7 @@ var requestEvents = map[string]wording{
 // faultEvents has the faults that change no state by themselves, but that a node must react to.
 var faultEvents = map[string]wording{
 	"transfer":   {"a transfer began", deed{"is asked to take over as leader", "was asked to take over"}},
+	"term":       {"a node was asked to stop", deed{"is asked to stop", "was asked to stop"}},
 	"pause":      {"a node was paused", deed{"is paused", "was paused"}},
 	"clock":      {"a clock was changed", clockChanged},
 	"host-clock": {"a clock was changed", clockChanged},
@@ -57,12 +58,29 @@ var (
 // a special kind, as a restart after a power failure is, and is then listed once for each.
 func EventsOf(t *Timeline, until time.Duration) []Event {
 	events := slices.Concat(t.eventsOfFaults(), t.eventsOfElections(), RequestsOf(t))
+	events = append(t.handovers(events), events...)
 	for _, node := range t.Nodes {
 		events = append(events, t.eventsOfChanges(node, until)...)
 	}
 	events = lists.Filter(events, func(e Event) bool { return e.At <= until })
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return events
+}
+
+// handovers returns the transfers among some events as events of their leaders.
+func (t *Timeline) handovers(events []Event) (ofLeaders []Event) {
+	handsOver := deed{"is asked to hand over its leadership", "was asked to hand over"}
+	for _, e := range events {
+		if e.Kind != faultEvents["transfer"].kind {
+			continue
+		}
+		for _, node := range t.Nodes {
+			if node != e.Node && leads(t.StatusAt(node, e.At)) {
+				ofLeaders = append(ofLeaders, handsOver.event("a leader was asked to hand over", node, e.At))
+			}
+		}
+	}
+	return ofLeaders
 }
 
 // RequestsOf returns the events that a script or a probe has caused without a fault.
@@ -106,9 +124,9 @@ func (t *Timeline) eventsOfChanges(node string, until time.Duration) (events []E
 	return events
 }
 
-// BeginningOf returns when a fault took effect. For a transfer that is its request, because it may never end.
+// BeginningOf returns when a fault took effect. For a transfer or a stop that is its request, because it may never end.
 func BeginningOf(f *Fault) (at time.Duration, hasBegun bool) {
-	if f.Kind == "transfer" {
+	if f.Kind == "transfer" || f.Kind == "term" {
 		return f.Inject, f.HasEffect || f.Course.Began()
 	}
 	return f.TookEffect, f.HasEffect
