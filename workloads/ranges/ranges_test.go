@@ -269,6 +269,29 @@ func TestAWatcherAsksOnceForTheLastCompactedRevision(t *testing.T) {
 	}
 }
 
+func TestAWatcherSkipsAheadMoreOftenAtANodeWithoutChanges(t *testing.T) {
+	skips := func(output histories.Value) (count int) {
+		w, err := NewWatchWith(rolling.Limits{}, nil, WatchOptions{Future: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		generator := w.NewGenerator(1, 4)
+		for i := range 4000 {
+			op, _ := generator.Next(workloads.Moment{Thread: i % 4, Process: i % 4}).Op()
+			if after, _ := op.Value.Int(); op.F == Watch && after > 7 {
+				count++
+			}
+			generator.Completed(histories.Operation{
+				Process: i % 4, Type: histories.OK, F: op.F, Key: op.Key, Revision: 7, Output: output,
+			})
+		}
+		return count
+	}
+	if quiet, busy := skips(histories.Nil), skips(histories.Micros(histories.Micro{F: Put})); quiet < 150 || busy > 40 {
+		t.Errorf("%d and %d skips in 1000 watches", quiet, busy)
+	}
+}
+
 func TestTheOptionsOfAWatchChangeItsOperations(t *testing.T) {
 	for options, want := range map[WatchOptions]string{
 		{}:                                   "[delete delete-range put range watch wide]",

@@ -26,6 +26,7 @@ type position struct {
 	idle     int // consecutive watches without a change
 	replayed int // number of changes that the first watch with any has returned
 
+	wasQuiet       bool // its last watch has returned no changes
 	triesCompacted bool // it asks for the last compacted revision once, before it continues after that
 }
 
@@ -41,10 +42,12 @@ const (
 )
 
 // With [WatchOptions].Future, a moving thread skips up to maxSkipped revisions past the newest one, after skipEvery
-// watches on average. The node must then withhold the changes in between.
+// watches on average. The node must then withhold the changes in between. It does so more often after a watch
+// without changes, because that node may lag, and then gets a snapshot below a watch that is ahead of it.
 const (
-	skipEvery  = 50
-	maxSkipped = 64
+	skipEvery        = 50
+	skipEveryIfQuiet = 4
+	maxSkipped       = 64
 )
 
 func (w *watcher) Next(now workloads.Moment) workloads.Step {
@@ -63,7 +66,11 @@ func (w *watcher) Next(now workloads.Moment) workloads.Step {
 		s = next
 		w.at[now.Thread] = s
 	}
-	skips := w.spaces.workload.options.Future && now.Thread%2 == 1 && random.IntN(skipEvery) == 0
+	every := skipEvery
+	if s.wasQuiet {
+		every = skipEveryIfQuiet
+	}
+	skips := w.spaces.workload.options.Future && now.Thread%2 == 1 && random.IntN(every) == 0
 	if newest := w.spaces.newest; skips && newest.revision > 0 {
 		s.space = newest.space
 		s.revision = newest.revision + 1 + random.Int64N(maxSkipped)
@@ -99,7 +106,9 @@ func (w *watcher) Completed(op histories.Operation) {
 	if s.triesCompacted {
 		s.revision--
 	}
-	switch changes, _ := op.Output.Micros(); {
+	changes, _ := op.Output.Micros()
+	s.wasQuiet = len(changes) == 0 && !op.Refused && asked <= w.spaces.newest.revision
+	switch {
 	case op.Type != histories.OK:
 	case len(changes) > 0:
 		s.idle = 0
