@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -103,6 +104,7 @@ func (r *Run) transfer(ctx context.Context, node string) bool {
 	}
 	limited, cancel := r.Clock.WithTimeout(ctx, transferTimeout)
 	defer cancel()
+	Observed(r.History, evidence.Request(evidence.TransferRequested, node))
 	err := r.Members().Transfer(limited, node)
 	if err != nil && ctx.Err() == nil {
 		r.Note("--probe-each-node could not make %s the leader: %s", node, shortText(err))

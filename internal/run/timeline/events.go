@@ -49,7 +49,7 @@ const RestartedFromSnapshot = "restarted from a snapshot"
 var (
 	clockChanged         = deed{"has its clock changed", "had its clock changed"}
 	restartsFromSnapshot = deed{"restarts from a snapshot", RestartedFromSnapshot}
-	cutOff               = deed{"is cut off from the majority", "was cut off"}
+	losesQuorum          = deed{"loses its quorum", "lost its quorum"}
 	elected              = deed{"is elected", "was elected"}
 	electedAgain         = deed{"is elected again", "was elected again"}
 )
@@ -141,16 +141,36 @@ func (t *Timeline) eventsOfFaults() (events []Event) {
 				events = append(events, e.event(e.kind, node, at))
 			}
 		}
-		if !f.HasEffect || len(f.Cut) == 0 {
+		if !f.HasEffect {
 			continue
 		}
 		for _, node := range t.Nodes {
-			if leads(t.StatusAt(node, at)) && t.IsIsolated(node, at, at) && !t.IsIsolated(node, at-1, at-1) {
-				events = append(events, cutOff.event("a leader was cut off", node, at))
+			if leads(t.StatusAt(node, at)) && t.lacksQuorum(node, at) && !t.lacksQuorum(node, at-1) {
+				events = append(events, losesQuorum.event("a leader lost its quorum", node, at))
 			}
 		}
 	}
 	return events
+}
+
+// lacksQuorum reports whether the process of a node reaches no majority. To a leader it makes no difference whether
+// links are cut, whether the others are down, or whether it is paused itself.
+func (t *Timeline) lacksQuorum(node string, at time.Duration) bool {
+	links := t.CutAt(at)
+	for i := range t.faults {
+		f := &t.faults[i]
+		effect := t.Effects.Of(f.Kind)
+		if !effect.Silences || !f.IsActive(at) {
+			continue
+		}
+		if effect.Process == histories.ProcessEnded && slices.Contains(f.Nodes, node) {
+			return false
+		}
+		for _, silent := range f.Nodes {
+			links = append(links, lists.Map(t.Nodes, func(other string) string { return silent + ">" + other })...)
+		}
+	}
+	return len(links) > 0 && t.LeavesMinority(links, node, at)
 }
 
 // eventsOfElections omits the first election, which every run has.
