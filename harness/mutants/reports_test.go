@@ -23,24 +23,25 @@ const faultyNode = "n2"
 
 // eventOfMutant has a pattern for the event that each mutant in testdata/reports needs. It follows from the patch.
 var eventOfMutant = map[string]string{
-	"install-keeps-old-keys":            installation,
-	"install-suspends-reads":            installation,
-	"delivered-snapshot-crashes-sender": installation + `|sent a snapshot`,
-	"restart-loses-read-answers":        `restarted`,
-	"torn-record-blocks-start":          `power failure|torn write`,
-	"transfer-never-times-out":          transfer,
-	"lagging-successor-crashes-leader":  transfer,
-	"step-down-commits-tail":            cutOff,
-	"replaced-entries-crash":            cutOff,
-	"new-member-crashes-leader":         `was (added|replaced|asked to join)|` + memberChange,
-	"learner-reads-locally":             `was (demoted|added|asked to stop voting)|` + memberChange,
-	"snapshot-forgets-requests":         `took a snapshot`,
+	"install-forgets-term":              installation,
+	"install-repeats-next-write":        installation,
+	"failed-snapshot-is-not-repeated":   `error with a snapshot|sending the snapshot`,
+	"restored-node-cannot-compact":      restart,
+	"restarted-leader-confirms-nothing": restart,
+	"repaired-log-loses-clients":        `power failure|torn write|repaired the log`,
+	"read-during-transfer-is-stale":     transfer,
+	"successor-rejects-writes":          transfer,
+	"lost-quorum-stops-follower":        lostQuorum,
+	"lost-quorum-crashes-leader":        lostQuorum,
+	"removal-blocks-leader":             `was (removed|replaced|asked to leave)|` + memberChange,
+	"learner-crashes-follower":          `was (demoted|added|asked to stop voting)|` + memberChange,
 }
 
 // The events of several mutants.
 const (
 	installation = `installed a snapshot|received the snapshot`
-	cutOff       = `cut off`
+	restart      = `restarted`
+	lostQuorum   = `lost its quorum`
 	transfer     = `a transfer began|asked to (take|hand) over`
 	memberChange = `change of the members`
 )
