@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/mistakes"
 )
@@ -23,20 +22,6 @@ func (s *Spec) compileSettings() error {
 		s.settings[name] = s.Vary[name][0]
 	}
 	return nil
-}
-
-// lastTried is the text of the last file whose settings have passed. A search parses the same one for each test.
-var lastTried atomic.Value
-
-func (s *Spec) trySettingsOnce(text []byte) error {
-	if lastTried.Load() == string(text) {
-		return nil
-	}
-	err := s.trySettings()
-	if err == nil {
-		lastTried.Store(string(text))
-	}
-	return err
 }
 
 // trySettings executes the templates with each further value of each setting, because a value can select another

@@ -51,11 +51,8 @@ func init() {
 // find calls a function for each key in some bytes, with the position of its anchor.
 func find(data []byte, found func(at int, key Key)) {
 	var pair uint16
-	for i := 0; i < len(data); i++ {
-		pair = pair<<8 | uint16(data[i])
-		for pair == 0 && i+8 < len(data) && binary.LittleEndian.Uint64(data[i+1:]) == 0 { // most of a page is empty
-			i += 8
-		}
+	for i, b := range data {
+		pair = pair<<8 | uint16(b)
 		if encodingAt[pair] == 0 || i == 0 {
 			continue
 		}
