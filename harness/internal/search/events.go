@@ -2,7 +2,6 @@ package search
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -31,13 +30,9 @@ func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	for _, e := range timeline.EventsOf(t, t.End()) {
 		test.Events = append(test.Events, contrast.Event{Event: e})
 	}
-	if len(test.Events) > 0 { // the quiet end of a test would make every event look rare
-		random := rand.New(rand.NewPCG(uint64(t.End()), 0))
-		test.Moment = time.Duration(random.Float64() * float64(test.Events[len(test.Events)-1].At))
-	}
 	for node, templates := range seen.templates {
 		for template := range templates {
-			test.Events = append(test.Events, contrast.Event{Event: timeline.Event{Kind: template, Node: node}, Line: template})
+			test.Events = append(test.Events, contrast.Event{Event: timeline.Event{Kind: template, Node: node}})
 		}
 	}
 	return test
@@ -46,13 +41,10 @@ func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 // failedTest returns a test with the events that have preceded its violation.
 func failedTest(run *reports.Run, family string) contrast.Test {
 	cause := run.Cause()
-	test := contrast.Test{Affected: cause.Affected, Moment: cause.Began, Family: family}
 	if line, found := firstForbiddenLine(run, cause.Began); found {
-		test.Moment = line.At
-		test.Affected = line.Node
+		return contrast.Test{Events: eventsBefore(run, line.At), Affected: line.Node, Family: family}
 	}
-	test.Events = eventsBefore(run, test.Moment)
-	return test
+	return contrast.Test{Events: eventsBefore(run, cause.Began), Affected: cause.Affected, Family: family}
 }
 
 // firstForbiddenLine returns the earliest line until a time that is a violation itself, such as a panic of a node which

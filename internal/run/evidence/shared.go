@@ -28,9 +28,6 @@ type SharedEvent struct {
 	// OnAffected says that a failed test counts only if it has the event on the node at which its violation was seen, and
 	// another test only if it has the event on Node.
 	OnAffected bool `json:"onAffected,omitempty"`
-	// Within, unless it is 0, is how long before its violation a failed test must have had the event. In another test it
-	// counts from an arbitrary moment.
-	Within time.Duration `json:"within,omitempty"`
 }
 
 // Share is the number of tests with an event, among all that were compared.
@@ -45,7 +42,7 @@ func (s Share) Fraction() float64 { return float64(s.With) / float64(max(s.Of, 1
 // IsDecisive reports whether the event separates the tests so well that a title or a cause may rest on it.
 func (e SharedEvent) IsDecisive() bool {
 	const minFailed = 8 // fewer are mostly repetitions of one test, which share all its events
-	return e.Within == 0 && e.Failed.With >= minFailed && e.Failed.Fraction() >= 0.9 && e.Passed.Fraction() <= 0.5
+	return e.Failed.With >= minFailed && e.Failed.Fraction() >= 0.9 && e.Passed.Fraction() <= 0.5
 }
 
 // Counts says how many tests have the event.
@@ -63,14 +60,10 @@ func (e SharedEvent) String() string {
 
 // What says what was counted, without the text of a line.
 func (e SharedEvent) What() string {
-	what := cmp.Or(e.Kind, "a line")
 	if e.OnAffected {
-		what = "the affected node " + cmp.Or(e.Did, "logged a line")
+		return "the affected node " + cmp.Or(e.Did, "logged a line")
 	}
-	if e.Within > 0 {
-		what += " at most " + e.Within.String() + " before"
-	}
-	return what
+	return cmp.Or(e.Kind, "a line")
 }
 
 // DecisiveEvent returns the first of some events that is decisive and has a Kind, unless a line before it separates

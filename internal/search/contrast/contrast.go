@@ -40,19 +40,18 @@ const (
 type candidate struct {
 	Event
 	failed, passed evidence.Share
-	weighted       float64       // see [Tests.weightedShare]
-	isOnAffected   bool          // the counts are those of one node in each test
-	within         time.Duration // see [feature]
+	weighted       float64 // see [Tests.weightedShare]
+	isOnAffected   bool    // the counts are those of one node in each test
 }
 
 // candidatesOf returns the ways to count an event. Some node restarts in most tests, but it tells much if that was always
 // the affected one. A test that has passed has no such node, so there the one with the same name takes its place.
-func candidatesOf(e Event, affected string, within time.Duration, failed, passed *Tests) []candidate {
+func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
 	count := func(inFailed, inPassed string) candidate {
-		f := feature{e.Kind, inFailed, within}
+		f := feature{e.Kind, inFailed}
 		return candidate{
-			Event: e, failed: failed.share(f), passed: passed.share(feature{e.Kind, inPassed, within}),
-			weighted: failed.weightedShare(f), isOnAffected: inFailed == affectedNode, within: within,
+			Event: e, failed: failed.share(f), passed: passed.share(feature{e.Kind, inPassed}),
+			weighted: failed.weightedShare(f), isOnAffected: inFailed == affectedNode,
 		}
 	}
 	candidates := []candidate{count(anyNode, anyNode)}
@@ -73,33 +72,16 @@ func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 	if failed.count < minFailed || passed.count < minPassed {
 		return nil
 	}
-	var atAnyTime, recent []candidate
+	var candidates []candidate
 	for _, e := range lastOfEachKind(test.Events, test.Affected) {
-		atAnyTime = append(atAnyTime, candidatesOf(e, test.Affected, 0, failed, passed)...)
-		for _, period := range test.periodsOf(e)[1:] {
-			recent = append(recent, candidatesOf(e, test.Affected, period, failed, passed)...)
-		}
+		candidates = append(candidates, candidatesOf(e, test.Affected, failed, passed)...)
 	}
-	shared := best(atAnyTime, failed, passed)
-	if slices.ContainsFunc(shared, evidence.SharedEvent.IsDecisive) || failed.Families() < minFamiliesOfRecent {
-		return shared
-	}
-	// An event that most tests have can still matter if it always comes just before the violation. But so does the event
-	// that only reveals an earlier damage, which is why the others are preferred.
-	return best(append(atAnyTime, recent...), failed, passed)
-}
-
-// minFamiliesOfRecent is needed because all variants of one test end with the same events.
-const minFamiliesOfRecent = 3
-
-// best returns the candidates that are to be shown.
-func best(candidates []candidate, failed, passed *Tests) []evidence.SharedEvent {
 	candidates = lists.Filter(candidates, candidate.separates)
 	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score(), a.score()) })
 	var shared []evidence.SharedEvent
 	for len(candidates) > 0 {
-		first := candidates[0]
-		isSame := func(c candidate) bool { return first.isSameAs(c, failed, passed) }
+		best := candidates[0]
+		isSame := func(c candidate) bool { return best.isSameAs(c, failed, passed) }
 		shared = append(shared, merge(lists.Filter(candidates, isSame)))
 		candidates = slices.DeleteFunc(candidates, isSame)
 	}
@@ -164,8 +146,7 @@ func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
 func merge(same []candidate) evidence.SharedEvent {
 	c := same[max(0, slices.IndexFunc(same, func(c candidate) bool { return c.Line == "" }))]
 	e := evidence.SharedEvent{
-		Node: c.Node, At: c.At, Does: c.Does, Did: c.Did, Failed: c.failed, Passed: c.passed,
-		OnAffected: c.isOnAffected, Within: c.within,
+		Node: c.Node, At: c.At, Does: c.Does, Did: c.Did, Failed: c.failed, Passed: c.passed, OnAffected: c.isOnAffected,
 	}
 	if c.Line == "" {
 		e.Kind = c.Kind

@@ -129,30 +129,6 @@ func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) 
 	}
 }
 
-func TestAnEventOfAllTestsIsShownOnlyIfIndependentViolationsFollowItSoon(t *testing.T) {
-	for _, c := range []struct {
-		families int
-		delay    time.Duration
-		want     string
-	}{
-		{3, time.Second / 2, "[x at most 1s before: 20 of 20 failed tests, 0 of 20 others]"},
-		{1, time.Second / 2, "[]"},
-		{3, time.Minute, "[]"},
-	} {
-		var failed, passed Tests
-		test := Test{Events: []Event{event("x", "n1", 1)}, Moment: time.Second + c.delay}
-		for i := range 20 {
-			test.Family = fmt.Sprint(i % c.families)
-			failed.Add(test)
-			passed.Add(Test{Events: test.Events, Moment: time.Minute})
-		}
-		got := Shared(test, &failed, &passed)
-		if _, isDecisive := evidence.DecisiveEvent(got); fmt.Sprint(got) != c.want || isDecisive {
-			t.Errorf("%+v: %v, and decisive is %t", c, got, isDecisive)
-		}
-	}
-}
-
 func TestTheChanceIsThatOfFishersExactTest(t *testing.T) {
 	c := candidate{failed: evidence.Share{With: 3, Of: 4}, passed: evidence.Share{With: 1, Of: 4}}
 	if got := c.chance(); math.Abs(got-17.0/70) > 1e-9 {

@@ -6,9 +6,7 @@ import (
 	"math/big"
 	"math/bits"
 	"slices"
-	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -18,8 +16,6 @@ type Test struct {
 	Events []Event
 	// Affected is the node at which the violation was seen, if that is a single one. It need not have the bug.
 	Affected string
-	// Moment is when the violation began. In a test that has passed, it is an arbitrary time.
-	Moment time.Duration
 	// Family is the same for a failed test and its variants, which also share the events that the bug does not need.
 	Family string
 }
@@ -32,20 +28,7 @@ type Tests struct {
 }
 
 // feature is a kind of event on a node.
-type feature struct {
-	kind, node string
-	within     time.Duration // before the moment of its test; 0: at any time
-}
-
-// periods are the values of [feature].within. They suit election timeouts from 50 ms to a few seconds.
-var periods = []time.Duration{0, 200 * time.Millisecond, time.Second, 5 * time.Second}
-
-// periodsOf returns the periods that contain an event. The lines of a test that has passed have no times.
-func (t *Test) periodsOf(e Event) []time.Duration {
-	return lists.Filter(periods, func(period time.Duration) bool {
-		return period == 0 || e.Line == "" && t.Moment-period < e.At && e.At <= t.Moment
-	})
-}
+type feature struct{ kind, node string }
 
 // These stand for a node in a feature.
 const anyNode, affectedNode = "(any)", "(affected)"
@@ -66,12 +49,10 @@ func (t *Tests) Add(test Test) {
 		t.families = make(map[string]*big.Int)
 	}
 	for _, e := range test.Events {
-		for _, period := range test.periodsOf(e) {
-			include(t.with, feature{e.Kind, anyNode, period}, t.count)
-			include(t.with, feature{e.Kind, e.Node, period}, t.count)
-			if e.Node == test.Affected {
-				include(t.with, feature{e.Kind, affectedNode, period}, t.count)
-			}
+		include(t.with, feature{e.Kind, anyNode}, t.count)
+		include(t.with, feature{e.Kind, e.Node}, t.count)
+		if e.Node == test.Affected {
+			include(t.with, feature{e.Kind, affectedNode}, t.count)
 		}
 	}
 	include(t.families, test.Family, t.count)
@@ -100,7 +81,7 @@ func (t *Tests) share(f feature) evidence.Share {
 
 // withBoth counts the tests that have two kinds of events, which may be the same.
 func (t *Tests) withBoth(a, b string) int {
-	return inBoth(t.with[feature{a, anyNode, 0}], t.with[feature{b, anyNode, 0}])
+	return inBoth(t.with[feature{a, anyNode}], t.with[feature{b, anyNode}])
 }
 
 // weightedShare returns the share of the tests with a feature. A family weighs only as much as the root of its size, so
