@@ -32,22 +32,6 @@ func (s *search) record(o *outcome) bool {
 	}
 	seen := observe(o, s.lowSettingsOf(o))
 	s.addToComparison(o, seen, nil)
-	if s.addResult(o, seen, test) {
-		// The pictures take as long as a simulated test, so the other tests must not wait for them.
-		if _, _, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.note(reportNotWritten, err)
-		}
-	}
-	return o.decided() || violation != nil && !o.suspect(violation)
-}
-
-const reportNotWritten = "a report was not written: %v"
-
-// addResult counts a test, and reports whether its run is kept and still lacks its reports.
-func (s *search) addResult(o *outcome, seen observation, test tally.Test) (lacksReports bool) {
-	violation := s.violationOf(o)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
@@ -80,11 +64,10 @@ func (s *search) addResult(o *outcome, seen observation, test tally.Test) (lacks
 	s.reportProgress()
 	if !wanted && !showsKnown {
 		discard(o.run.Dir)
-		return false
+	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
+		s.keep(o)
 	}
-	lacksReports = s.lastRun != o.run.Dir // that of a failure is kept already
-	s.lastRun = o.run.Dir
-	return lacksReports
+	return o.decided() || violation != nil && !o.suspect(violation)
 }
 
 // measure adds the times and the coverage of a test.
@@ -111,7 +94,7 @@ func (s *search) measure(o *outcome, seen observation) {
 func (s *search) keep(o *outcome) {
 	s.lastRun = o.run.Dir
 	if _, run, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
-		s.note(reportNotWritten, err)
+		s.note("a report was not written: %v", err)
 	} else {
 		o.run = run
 	}

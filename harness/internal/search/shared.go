@@ -212,7 +212,7 @@ func (s *search) explainAll() {
 		if err := saveShared(harness.Directory(f.Run.Dir), shared); err != nil {
 			s.note("what the failed tests have in common was not saved: %v", err)
 		} else if err := redescribe(f, harness.Directory(f.Run.Dir)); err != nil {
-			s.note(reportNotWritten, err)
+			s.note("a report was not written: %v", err)
 		}
 	}
 }
