@@ -39,6 +39,15 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 		}
 	}
 
+	for signal, want := range map[string]string{"": "transferring to n3", "SIGKILL": "goroutine 1 [running]:"} {
+		exit := &histories.Exit{Code: 1, Signal: signal, Tail: []string{"an earlier error", "compacted the log"}}
+		end := checkers.ProcessEnd{Node: "n1", Time: 4 * time.Second, Exit: exit}
+		run.Results = []checkers.Result{{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{end}}}}
+		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
+			t.Errorf("after an exit with the signal %q: %v", signal, events)
+		}
+	}
+
 	for excuse, want := range map[string]string{"": "compacted the log", "known": "goroutine 1 [running]:"} {
 		found := checkers.LogLine{Node: "n1", Text: "PANIC index is missing", Excused: excuse}
 		run.Results = []checkers.Result{{Evidence: &checkers.LogsEvidence{Found: []checkers.LogLine{found}}}}

@@ -27,6 +27,8 @@ func CrashOutputOf(exit *histories.Exit, at time.Duration) CrashOutput {
 	o := CrashOutput{lines: []string{reason}, since: at - longest}
 	if isCrash {
 		o.lines = strings.Split(checkers.ExitText(exit), "\n")
+	} else if exit.Signal == "" && len(exit.Tail) > 0 { // its last line may be the reason without the words of an error
+		o.lines = append(o.lines, exit.Tail[len(exit.Tail)-1])
 	}
 	message := loglines.Words(strings.TrimPrefix(reason, "panic: "))
 	o.message = strings.Join(message[:min(len(message), enoughWords)], " ")
