@@ -23,8 +23,8 @@ func timelineOf(run *reports.Run) *timeline.Timeline {
 	return timeline.New(run.History, run.Nodes, run.Faults, run.Keys)
 }
 
-// passedTest returns a test with all its events. They include the lines of the first start, so those that a node logs at
-// every start separate no tests.
+// passedTest returns a test with all its events. They include the lines of the first start, so those that a node logs
+// at every start separate no tests.
 func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	t := timelineOf(run)
 	for _, e := range timeline.EventsOf(t, t.End()) {

@@ -48,8 +48,8 @@ func (c *compared) counts(f *reports.Failure) (failed, families, passed int) {
 }
 
 // addToComparison adds a test that has failed, or that has passed to its end and without a known finding. original is
-// the failure that the test was made to resemble, or nil. A checklist compares nothing, because its failures of one kind
-// can be of different bugs.
+// the failure that the test was made to resemble, or nil. A checklist compares nothing, because its failures of one
+// kind can be of different bugs.
 func (s *search) addToComparison(o *outcome, seen observation, original *reports.Failure) {
 	c := &s.compared
 	isSimilar := original != nil
@@ -161,8 +161,8 @@ const wantedFamilies = 4
 // The kinds of tests for a comparison take turns.
 const variantTurn, neighbourTurn, drawnTurn, turns = 0, 1, 2, 3
 
-// nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The variants
-// of a script have all its moves in common, so its neighbours in the table of cells are tried too.
+// nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
+// variants of a script have all its moves in common, so its neighbours in the table of cells are tried too.
 func (s *search) nextToCompare(
 	f *reports.Failure, failed test, turn int, keepsSeed bool,
 ) (next test, resembled *reports.Failure, err error) {

@@ -44,8 +44,9 @@ type candidate struct {
 	isOnAffected   bool    // the counts are those of one node in each test
 }
 
-// candidatesOf returns the ways to count an event. Some node restarts in most tests, but it tells much if that was always
-// the affected one. A test that has passed has no such node, so there the one with the same name takes its place.
+// candidatesOf returns the ways to count an event. Some node restarts in most tests, but it tells much if that was
+// always the affected one. A test that has passed has no such node, so there the one with the same name takes its
+// place.
 func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
 	count := func(inFailed, inPassed string) candidate {
 		f := feature{e.Kind, inFailed}
