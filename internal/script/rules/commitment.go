@@ -1,6 +1,10 @@
 package rules
 
-import "github.com/capsize-raft/capsize/internal/script/moves"
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/script/moves"
+)
 
 var commitment = []Rule{
 	{
@@ -148,6 +152,7 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Split(n[:2], n[2:])
 	tail := s.Tail(a, shortTail)
 	isCopied := s.Has(b, tail, 1)
+	holdFirstEntries(s, n[2:])
 	c := s.AwaitVictory(n[2:]...)
 	s.Connect(a, c)
 	s.End(delay)
@@ -158,6 +163,29 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Split([]string{b, voters[0]}, []string{b, voters[1]})
 	s.Expect(s.TryServe(5, b) == b, "an entry of %s reached its voters before the cut", c)
 	s.Read(b)
+}
+
+// holdFirstEntries waits for an election among some nodes. If the statuses show a candidate whose votes are on their
+// way, it holds back what that node sends next, because not every cut stops a message that has left its sender.
+func holdFirstEntries(s *moves.Player, nodes []string) {
+	hasAllVotes := func(node string) bool {
+		own := s.Status(node)
+		return own.Role == "candidate" && !slices.ContainsFunc(nodes, func(other string) bool {
+			voter := s.Status(other)
+			return other != node && (voter.Role != "follower" || voter.Term != own.Term)
+		})
+	}
+	oldTerm := s.Term(nodes[0])
+	winner := -1
+	s.Watch(5, func() bool {
+		winner = slices.IndexFunc(nodes, func(node string) bool { return s.Term(node) > oldTerm && hasAllVotes(node) })
+		return winner >= 0 || slices.ContainsFunc(nodes, s.Leads)
+	})
+	for i, voter := range nodes {
+		if winner >= 0 && i != winner {
+			s.Hold(nodes[winner], voter)
+		}
+	}
 }
 
 // B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
