@@ -375,6 +375,9 @@ func (s *Player) ConnectAndReset(nodes ...string) {
 	}
 }
 
+// CutsStopSentMessages reports whether a cut also stops the delayed messages that are on their way.
+func (s *Player) CutsStopSentMessages() bool { return !s.cluster.IsReference }
+
 // ResetsConnections reports whether [Player.ConnectAndReset] loses what is sent over a cut link.
 func (s *Player) ResetsConnections() bool { return s.cluster.Resets }
 

@@ -152,7 +152,9 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Split(n[:2], n[2:])
 	tail := s.Tail(a, shortTail)
 	isCopied := s.Has(b, tail, 1)
-	holdFirstEntries(s, n[2:])
+	if !s.CutsStopSentMessages() {
+		holdFirstEntries(s, n[2:])
+	}
 	c := s.AwaitVictory(n[2:]...)
 	s.Connect(a, c)
 	s.End(delay)
@@ -166,7 +168,7 @@ func replacedWriteNotDenied(s *moves.Player) {
 }
 
 // holdFirstEntries waits for an election among some nodes. If the statuses show a candidate whose votes are on their
-// way, it holds back what that node sends next, because not every cut stops a message that has left its sender.
+// way, it holds back what that node sends next.
 func holdFirstEntries(s *moves.Player, nodes []string) {
 	hasAllVotes := func(node string) bool {
 		own := s.Status(node)
