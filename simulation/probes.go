@@ -57,6 +57,10 @@ func (p probeClient) Capabilities() systems.ClientCapabilities {
 	return systems.ClientCapabilities{Probe: p.repeatUpdate}
 }
 
+// unscriptedKey has the form of the keys of a script, which begin with k1. A script can demand a write before it reads
+// its keys, and the history does not have that write, so it must go to another key.
+const unscriptedKey = "k0"
+
 // repeatUpdate is the write after healing. A server has only the operations of its workload, and perhaps only its keys,
 // so the write is one of these. A refusal counts, because the condition of an update need not hold twice.
 func (p probeClient) repeatUpdate(ctx context.Context) error {
@@ -65,6 +69,9 @@ func (p probeClient) repeatUpdate(ctx context.Context) error {
 	p.clients.mu.Unlock()
 	if last.rank == 0 {
 		return errors.ErrUnsupported
+	}
+	if p.plan.Rules {
+		last.Key = unscriptedKey
 	}
 	_, err := p.send(ctx, p.home, p.perform(last.Op))
 	if _, refused := errors.AsType[*histories.Refusal](err); refused {

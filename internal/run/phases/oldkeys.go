@@ -16,12 +16,29 @@ const maxOldKeys = 2000
 //
 // The history does not have its writes, so no read of the workload may follow. healed: no fault is left.
 func (r *Run) revisitKeys(ctx context.Context, healed bool) {
+	r.coverOldKeys(ctx)
+	workload := r.oldKeys.toDemand
+	r.oldKeys.toDemand = nil
+	if workload != nil && healed && !r.hasUnmetDemand.Load() && r.mayProbe(ctx) {
+		r.demandKeys(ctx, workload)
+	}
+}
+
+// oldKeys is the progress of [Run.revisitKeys].
+type oldKeys struct {
+	areCovered bool
+	toDemand   rolling.Workload // nil before its keys are read, and after the demands on them
+}
+
+// coverOldKeys performs the reads of [Run.revisitKeys], and says how many keys they have covered. Only its first call
+// has an effect.
+func (r *Run) coverOldKeys(ctx context.Context) {
 	workload, replacesKeys := r.Workload.(rolling.Workload)
 	_, isScripted := r.loop.Generator.(scriptedReads)
-	if !replacesKeys || isScripted || r.hasRevisited {
+	if !replacesKeys || isScripted || r.oldKeys.areCovered {
 		return
 	}
-	r.hasRevisited = true
+	r.oldKeys.areCovered = true
 	readers := r.used.Readers(r.Nodes)
 	total := r.used.Acknowledged()
 	if len(readers) == 0 || total == 0 || r.hasUnmetDemand.Load() || r.Cluster.Condition() != Open {
@@ -34,8 +51,8 @@ func (r *Run) revisitKeys(ctx context.Context, healed bool) {
 		report = r.Note
 	}
 	report("the final reads covered %d of %s with an acknowledged update", total-unread, words.Plural(total, "key"))
-	if returned && healed && r.mayProbe(ctx) {
-		r.demandKeys(ctx, workload)
+	if returned {
+		r.oldKeys.toDemand = workload
 	}
 }
 

@@ -48,6 +48,7 @@ type Run struct {
 	followers   followers
 	outdated    outdatedReads
 	used        usedkeys.Keys
+	oldKeys     oldKeys
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
@@ -60,7 +61,6 @@ type Run struct {
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 
 	hasUnmetDemand atomic.Bool // a probe has failed
-	hasRevisited   bool        // see [Run.revisitKeys]
 
 	initialLearners []string // the nodes that did not become voters during the start
 
@@ -153,6 +153,9 @@ type System struct {
 	Generator workloads.Generator // of the workload, at its pace
 	// Client opens the clients of the workload. Nil: they use those of the adapter.
 	Client clientloop.Open
+	// ProbeRepeatsUpdate is true if the probe of the adapter's clients repeats an update of the workload. The history
+	// does not have that update, so all keys are read before it.
+	ProbeRepeatsUpdate bool
 }
 
 // Hooks are what only some kinds of run have. Each is optional.
@@ -321,6 +324,9 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	if !returned {
 		r.Note("the comparison of the states was canceled: some requests did not return")
 		return nil
+	}
+	if r.ProbeRepeatsUpdate {
+		r.coverOldKeys(ctx)
 	}
 	r.recordWatch(ctx, healed)
 	if r.ComparesAnswers() && healed && reads == answered && r.mayProbe(ctx) && !r.compareAnswers(ctx) {
