@@ -30,6 +30,10 @@ type quorums struct {
 	// which older histories do not record.
 	faults map[int]*histories.Event
 	exited map[string]bool // unexpectedly, and did not answer since
+	down   map[string]bool // by their last statuses
+	// joining has the nodes that were added without data while they were down, and did not answer since. They may need a
+	// leader in order to start.
+	joining map[string]bool
 	// mixed has the nodes on which several faults were active at once: a paused process that is killed is not paused
 	// after its restart. Their state is unknown until all these faults are healed.
 	mixed map[string]bool
@@ -53,6 +57,7 @@ func newQuorums(run *Run, copies int, partial bool) *quorums {
 	return &quorums{
 		nodes: run.Nodes, effects: run.Faults, traits: run.Traits, copies: min(copies, len(run.Nodes)), partial: partial,
 		faults: make(map[int]*histories.Event), exited: make(map[string]bool), mixed: make(map[string]bool),
+		down: make(map[string]bool), joining: make(map[string]bool),
 	}
 }
 
@@ -64,6 +69,7 @@ func (q *quorums) note(e *histories.Event) bool {
 		switch {
 		case e.Fault.Phase == histories.Healed || q.onlyAwaitsService(e.Fault):
 			delete(q.faults, e.Fault.ID)
+			q.noteJoining(e.Fault)
 		case e.Fault.Phase == histories.Missed && !began:
 			return false
 		default:
@@ -72,12 +78,27 @@ func (q *quorums) note(e *histories.Event) bool {
 		q.mix()
 	case isExit(e):
 		q.exited[e.Node] = true
-	case e.Process == histories.Observer && e.Status != nil && e.Status.Up && q.exited[e.Node]:
+	case e.Process == histories.Observer && e.Status != nil:
+		q.down[e.Node] = !e.Status.Up
+		wasUnknown := q.exited[e.Node] || q.joining[e.Node]
+		if !e.Status.Up || !wasUnknown {
+			return false
+		}
 		delete(q.exited, e.Node)
+		delete(q.joining, e.Node)
 	default:
 		return false
 	}
 	return true
+}
+
+// noteJoining notes the nodes that a healed fault has added while another fault kept them down.
+func (q *quorums) noteJoining(f *histories.Fault) {
+	for _, node := range f.Nodes {
+		if q.effects[f.Name].Rejoins && q.mixed[node] && q.down[node] {
+			q.joining[node] = true
+		}
+	}
 }
 
 // onlyAwaitsService reports whether the nodes of a fault run again, and have had all their time to start, but do not
@@ -136,7 +157,7 @@ func (q *quorums) serving() serving {
 		}
 	}
 	for _, node := range q.nodes {
-		if q.mixed[node] || q.exited[node] {
+		if q.mixed[node] || q.exited[node] || q.joining[node] {
 			c.affected[node] = true
 		}
 	}

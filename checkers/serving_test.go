@@ -39,6 +39,17 @@ func (o *outageOf) stalls(fault string, pending ...string) {
 	stuck.Pending = pending
 }
 
+// healsWhileDown records a fault on n2 that is healed while n2 is killed. n3 is isolated when n2 starts again.
+func (o *outageOf) healsWhileDown(fault string, answersAgain bool) {
+	o.injects(1, 1, fault, "", "n2")
+	o.injects(1.2, 2, "kill", "", "n2")
+	o.at(1.4, histories.Event{Process: histories.Observer, Node: "n2", Status: new(histories.Status)})
+	o.phase(1.5, 1, histories.Healed, fault, "", "n2")
+	o.phase(1.6, 2, histories.Healed, "kill", "", "n2")
+	o.at(1.7, histories.Event{Process: histories.Observer, Node: "n2", Status: &histories.Status{Up: answersAgain}})
+	o.injects(2, 3, "partition", isolated, "n3")
+}
+
 // clients let each node be asked once a second. Those of the answering nodes succeed, the others fail after 0.9 s.
 func (o *outageOf) clients(from, to float64, answering ...string) {
 	for at := from; at < to; at++ {
@@ -86,7 +97,10 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 			o.injects(3, 2, "disk", "", "n3")
 		}, true},
 		"one of them was restarted, and has never served since": {func(o *outageOf) { o.stalls("kill") }, true},
+		"one of them has its data, and does not start":          {func(o *outageOf) { o.healsWhileDown("pause", false) }, true},
+		"one of them was added while down, and has joined":      {func(o *outageOf) { o.healsWhileDown("remove", true) }, true},
 
+		"one of them was added while down":   {func(o *outageOf) { o.healsWhileDown("remove", false) }, false},
 		"one of them could not be restarted": {func(o *outageOf) { o.stalls("kill", "n2") }, false},
 		"one of them has not joined again":   {func(o *outageOf) { o.stalls("remove") }, false},
 		"one of them has exited after its restart": {func(o *outageOf) {

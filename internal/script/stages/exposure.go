@@ -27,6 +27,9 @@ func (sc *scene) exposeInvolved() {
 		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
 		sc.Watch(0.5, func() bool { return sc.Status(sc.change.member).Commit > 0 })
 	}
+	if sc.change.isRemoval() && votes { // the nemesis may have undone the removal while the member was down
+		sc.AwaitJoining(sc.change.member)
+	}
 	isLearner := sc.change.leavesLearner() && sc.TookEffect(sc.change.request).IsSeen()
 	if isLearner && sc.TryServe(serveLimit, sc.voters()...) != "" {
 		sc.NeedCatchUp(sc.change.member)
