@@ -35,7 +35,7 @@ type Cause struct {
 	Mechanism evidence.Mechanism
 	// Node is the node that went wrong in the failure of the title; empty: the evidence singles out none.
 	Node string
-	// Affected is Node, or else the only node at which the failure was seen, or the last leader of a cluster that has
+	// Affected is Node, or else the only node at which the failure was seen, or the leader of a cluster that has
 	// stopped serving. It may be innocent, and it can be empty.
 	Affected string
 	// Origin is the change of a node's state on which the cause rests; nil: there is none.

@@ -307,3 +307,23 @@ func TestAMajorityOfEqualStatesBlamesANodeOnlyIfOneOfThemWasNeverRestored(t *tes
 		}
 	}
 }
+
+func TestNeitherOfTwoNodesIsBlamedIfOnlyTheirRevisionsDiffer(t *testing.T) {
+	for earlier, want := range map[int64]string{7: "", 8: "n1"} {
+		violations := stale("n1")
+		violations[0].Core[0] = histories.Operation{F: "read", Node: "n2", Output: histories.Int(earlier), Revision: 73}
+		violations[0].Core[1].Output = histories.Int(7)
+		violations[0].Core[1].Revision = 72
+		if got := (&Run{Violations: violations}).Likely(); got.Node != want {
+			t.Errorf("after a read of %d, %q is blamed, want %q", earlier, got.Node, want)
+		}
+	}
+}
+
+func TestTheAffectedNodeOfAnOutageIsItsLeader(t *testing.T) {
+	outage := &checkers.LivenessEvidence{HealedAt: 2 * time.Second, Bound: 20 * time.Second, Silent: []string{"n1", "n2"}}
+	history := []histories.Event{status(1, "n1", "leader", 2), status(3, "n2", "leader", 3), status(22, "n3", "leader", 4)}
+	if got := (&Run{Results: invalid(outage), History: history}).Likely(); got.Affected != "n2" || got.Node != "" {
+		t.Errorf("%q is affected and %q is blamed, want n2 and nobody", got.Affected, got.Node)
+	}
+}

@@ -18,6 +18,7 @@ type symptom struct {
 	node    string // that has gone wrong; empty unless the evidence excludes the others
 	seenAt  string // see [Cause].Affected
 	began   time.Duration
+	lasted  time.Duration   // of a stall
 	write   *timeline.Write // that an answer has missed; may be nil
 }
 
@@ -42,8 +43,10 @@ func (r *Run) symptom(c Cause) symptom {
 	}
 	s := r.symptomOfNodes(result)
 	s.checker = result.Checker
-	if s.kind == stall && s.seenAt == "" { // several nodes wait for their leader
-		if elections := r.Timeline.ElectionsIn(-1, s.began); len(elections) > 0 {
+	if s.kind == stall && s.seenAt == "" {
+		// Several nodes wait for their leader. A stall often begins with the loss of the previous one, and ends with the
+		// election of the next.
+		if elections := r.Timeline.ElectionsIn(-1, s.began+s.lasted/2); len(elections) > 0 {
 			s.seenAt = elections[len(elections)-1].Node
 		}
 	}
@@ -78,10 +81,10 @@ func (r *Run) symptomOfNodes(result *checkers.Result) symptom {
 		}
 		return s
 	case *checkers.LivenessEvidence:
-		return symptom{kind: stall, began: e.HealedAt, seenAt: onlyOne(e.Silent)}
+		return symptom{kind: stall, began: e.HealedAt, lasted: e.Bound, seenAt: onlyOne(e.Silent)}
 	case *checkers.ServingEvidence:
 		if len(e.Silent) > 0 {
-			return symptom{kind: stall, began: e.Silent[0].From}
+			return symptom{kind: stall, began: e.Silent[0].From, lasted: e.Silent[0].To - e.Silent[0].From}
 		}
 	}
 	if move, isViolated := r.Timeline.ScriptViolation(); isViolated && result.Checker == scriptChecker {
@@ -91,7 +94,7 @@ func (r *Run) symptomOfNodes(result *checkers.Result) symptom {
 		switch {
 		case f.Excuse != nil || f.To == 0:
 		case f.Class == checkers.ClassLiveness && f.From > 0:
-			s = symptom{kind: stall, began: r.beginningOfOutage(f)}
+			s = symptom{kind: stall, began: r.beginningOfOutage(f), lasted: f.To - f.From}
 			if _, wasAbsent := r.unmetWithoutNode(); !wasAbsent {
 				s.seenAt = onlyOne(f.Nodes)
 			}
@@ -149,10 +152,21 @@ func (r *Run) wrongAnswer(c Cause) symptom {
 	case c.suspect != "":
 	case evidence.IsLoss(v) || s.write != nil && s.write.IsLost():
 		s.node = r.loserOf(s.write)
-	case len(answering) == 1:
+	case len(answering) == 1 && !differsOnlyInRevisions(v):
 		s.node = answering[0]
 	}
 	return s
+}
+
+// differsOnlyInRevisions reports whether two nodes have returned the same value, so that the revision of either may be
+// the wrong one.
+func differsOnlyInRevisions(v checkers.Violation) bool {
+	if len(v.Core) != 2 {
+		return false
+	}
+	first, second := v.Core[0], v.Core[1]
+	areReads := first.F == "read" && second.F == "read"
+	return areReads && first.Node != second.Node && first.Output.Equal(second.Output)
 }
 
 // loserOf returns the node that has lost a write, which may be nil, if no pattern has explained the loss; "" if several
