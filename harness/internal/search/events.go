@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
@@ -21,6 +22,12 @@ import (
 
 func timelineOf(run *reports.Run) *timeline.Timeline {
 	return timeline.New(run.History, run.Nodes, run.Faults, run.Keys)
+}
+
+// hasGroups reports whether the nodes of a run, which may be nil, have several Raft groups.
+func hasGroups(run *reports.Run) bool {
+	listsGroups := func(e histories.Event) bool { return e.Status != nil && e.Status.Groups != nil }
+	return run != nil && slices.ContainsFunc(run.History, listsGroups)
 }
 
 // passedTest returns a test with all its events. They include the lines of the first start, so those that a node logs

@@ -32,8 +32,13 @@ type compared struct {
 }
 
 // like returns the tests with a failure. The caller holds c.mu.
+//
+// Tests with several Raft groups are kept apart, because their timelines know no leaders.
 func (c *compared) like(f *reports.Failure) *contrast.Tests {
 	key := f.Kind + " " + f.Cause
+	if hasGroups(f.Run) {
+		key += " with groups"
+	}
 	if c.failed[key] == nil {
 		c.failed[key] = new(contrast.Tests)
 	}
@@ -57,6 +62,7 @@ func (s *search) addToComparison(o *outcome, seen observation, original *reports
 	case s.only != nil || o.suspect(violation):
 	case violation != nil:
 		failure := tally.FailureOf(o.judgement, violation)
+		failure.Run = o.run
 		family := o.run.Dir
 		if isSimilar {
 			family = "variants"

@@ -92,6 +92,7 @@ const (
 	TransferRequested = "transfer"
 	RemovalRequested  = "remove"
 	RestartRequested  = "restart"
+	SilenceRequested  = "silence" // the node is paused, or its messages are dropped
 )
 
 // Request returns a [RequestEvent].

@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
-// SharedEvent is an event of a failed run that has preceded the violation in nearly all tests of a search which failed
-// in that way, and that few of its valid tests have. It has a Kind, a Line or both.
+// SharedEvent is an event of a failed run that has preceded the violation in most tests of a search which failed in
+// that way, and that few of its valid tests have. It has a Kind, a Line or both.
 type SharedEvent struct {
 	Node string        `json:"node" mask:"-"`
 	At   time.Duration `json:"at"`

@@ -135,6 +135,9 @@ func (p *prober) bringBack(ctx context.Context, nodes ...string) bool {
 }
 
 func (p *prober) setAbsent(ctx context.Context, node string, how absence, absent bool) error {
+	if absent && how != killed {
+		Observed(p.History, evidence.Request(evidence.SilenceRequested, node))
+	}
 	switch how {
 	case paused:
 		return p.Cluster.SetPaused(ctx, node, absent)

@@ -116,6 +116,7 @@ func (r *Run) transfer(ctx context.Context, node string) bool {
 func (r *Run) demandWriteWithout(ctx context.Context, key, subject string, absent ...string) (met bool) {
 	var err error
 	for _, node := range absent {
+		Observed(r.History, evidence.Request(evidence.SilenceRequested, node))
 		err = errors.Join(err, r.Cluster.SetPaused(ctx, node, true))
 	}
 	if err == nil {

@@ -24,7 +24,10 @@ type wording struct {
 	deed
 }
 
-const membersChanged = "a change of the members began"
+const (
+	membersChanged = "a change of the members began"
+	quorumLost     = "a leader lost its quorum"
+)
 
 // requestEvents has the keys of an [evidence.RequestEvent].
 var requestEvents = map[string]wording{
@@ -93,6 +96,9 @@ func RequestsOf(t *Timeline) (events []Event) {
 		if w, has := requestEvents[e.Key]; has {
 			events = append(events, w.event(w.kind, e.Node, e.Time))
 		}
+		if e.Key == evidence.SilenceRequested && leads(t.StatusAt(e.Node, e.Time)) {
+			events = append(events, losesQuorum.event(quorumLost, e.Node, e.Time))
+		}
 	}
 	return events
 }
@@ -146,7 +152,7 @@ func (t *Timeline) eventsOfFaults() (events []Event) {
 		}
 		for _, node := range t.Nodes {
 			if leads(t.StatusAt(node, at)) && t.lacksQuorum(node, at) && !t.lacksQuorum(node, at-1) {
-				events = append(events, losesQuorum.event("a leader lost its quorum", node, at))
+				events = append(events, losesQuorum.event(quorumLost, node, at))
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 func TestTheFaultsOfOtherNodesAreEventsOfTheLeaderOnlyIfTheyConcernIt(t *testing.T) {
@@ -27,6 +28,19 @@ func TestTheFaultsOfOtherNodesAreEventsOfTheLeaderOnlyIfTheyConcernIt(t *testing
 		own := lists.Filter(events, func(e Event) bool { return e.Node == "n1" })
 		if got := lists.Join(own, ", ", func(e Event) string { return e.Did }); got != want {
 			t.Errorf("%s: %q, want %q", step, got, want)
+		}
+	}
+}
+
+func TestANodeThatAProbeSilencesLosesItsQuorumOnlyIfItLeads(t *testing.T) {
+	for node, want := range map[string]string{"n1": quorumLost, "n2": ""} {
+		silenced := evidence.Request(evidence.SilenceRequested, node)
+		silenced.Process = histories.Observer
+		silenced.Time = time.Second
+		history := []histories.Event{{Node: "n1", Status: &histories.Status{Up: true, Role: "leader", Term: 1}}, silenced}
+		events := EventsOf(New(history, five, nil, nil), time.Minute)
+		if got := lists.Join(events, ", ", func(e Event) string { return e.Kind }); got != want {
+			t.Errorf("%s: %q, want %q", node, got, want)
 		}
 	}
 }

@@ -31,6 +31,8 @@ const (
 	maxChance            = 0.01 // that the counts are so uneven by accident
 	maxExcess            = 0.3  // by which its share of the passed tests exceeds that of the best event
 	maxShown             = 3
+	// An event that only a part of the failed tests has must be minRatio times as frequent in them as in the others.
+	minPartialShare, minRatio = 0.5, 5
 	// Two events are one if they are this close in the failed run, and if this share of the tests with either has both.
 	together   = 250 * time.Millisecond
 	minOverlap = 0.8
@@ -41,6 +43,7 @@ type candidate struct {
 	Event
 	failed, passed evidence.Share
 	weighted       float64 // see [Tests.weightedShare]
+	ofFamilies     float64 // the same with equal weights
 	isOnAffected   bool    // the counts are those of one node in each test
 }
 
@@ -48,11 +51,13 @@ type candidate struct {
 // always the affected one. A test that has passed has no such node, so there the one with the same name takes its
 // place.
 func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
+	equally := func(float64) float64 { return 1 }
 	count := func(inFailed, inPassed string) candidate {
 		f := feature{e.Kind, inFailed}
 		return candidate{
 			Event: e, failed: failed.share(f), passed: passed.share(feature{e.Kind, inPassed}),
-			weighted: failed.weightedShare(f), isOnAffected: inFailed == affectedNode,
+			weighted: failed.weightedShare(f, math.Sqrt), ofFamilies: failed.weightedShare(f, equally),
+			isOnAffected: inFailed == affectedNode,
 		}
 	}
 	candidates := []candidate{count(anyNode, anyNode)}
@@ -67,6 +72,13 @@ func (c candidate) separates() bool {
 	return isInFailed && c.passed.Fraction() <= maxPassedShare && c.chance() <= maxChance
 }
 
+// separatesPartly reports whether an event is rare, and most of the failed tests have it, but not nearly all. A system
+// can reach a situation unobserved, as a leader does that hands over without being asked.
+func (c candidate) separatesPartly() bool {
+	share := min(c.failed.Fraction(), c.ofFamilies)
+	return !c.separates() && share >= minPartialShare && share >= minRatio*c.passed.Fraction() && c.chance() <= maxChance
+}
+
 // Shared returns the events of a failed test that tell most, the best one first. It returns none if there are too few
 // tests.
 func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
@@ -77,8 +89,9 @@ func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 	for _, e := range lastOfEachKind(test.Events, test.Affected) {
 		candidates = append(candidates, candidatesOf(e, test.Affected, failed, passed)...)
 	}
-	candidates = lists.Filter(candidates, candidate.separates)
 	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score(), a.score()) })
+	candidates = append(lists.Filter(candidates, candidate.separates),
+		lists.Filter(candidates, candidate.separatesPartly)...)
 	var shared []evidence.SharedEvent
 	for len(candidates) > 0 {
 		best := candidates[0]

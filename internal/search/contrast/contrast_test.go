@@ -38,13 +38,15 @@ func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
 		failedWith, failed, passedWith, passed int
 		isShown                                bool
 	}{
-		"it separates":               {42, 42, 6, 106, true},
-		"just enough tests":          {4, 4, 0, 8, true},
-		"too few have failed":        {3, 3, 0, 100, false},
-		"too few have passed":        {40, 40, 0, 7, false},
-		"many failures lack it":      {30, 42, 0, 106, false},
-		"most others have it too":    {42, 42, 80, 106, false},
-		"chance explains the counts": {4, 4, 4, 10, false},
+		"it separates":                   {42, 42, 6, 106, true},
+		"just enough tests":              {4, 4, 0, 8, true},
+		"too few have failed":            {3, 3, 0, 100, false},
+		"too few have passed":            {40, 40, 0, 7, false},
+		"most failures lack it":          {20, 42, 0, 106, false},
+		"many lack it, but it is rare":   {25, 42, 4, 106, true},
+		"many lack it, and it is common": {25, 42, 20, 106, false},
+		"most others have it too":        {42, 42, 80, 106, false},
+		"chance explains the counts":     {4, 4, 4, 10, false},
 	} {
 		failed, passed := tests(c.failed, map[string]int{"x": c.failedWith}), tests(c.passed, map[string]int{"x": c.passedWith})
 		if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {

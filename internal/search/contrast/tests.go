@@ -2,7 +2,6 @@ package contrast
 
 import (
 	"maps"
-	"math"
 	"math/big"
 	"math/bits"
 	"slices"
@@ -84,14 +83,15 @@ func (t *Tests) withBoth(a, b string) int {
 	return inBoth(t.with[feature{a, anyNode}], t.with[feature{b, anyNode}])
 }
 
-// weightedShare returns the share of the tests with a feature. A family weighs only as much as the root of its size, so
-// that a few independent failures can contradict many variants of one.
-func (t *Tests) weightedShare(f feature) float64 {
+// weightedShare returns the share of the tests with a feature. weigh returns the weight of a family from its size. With
+// the root of that size, a few independent failures can contradict many variants of one.
+func (t *Tests) weightedShare(f feature, weigh func(size float64) float64) float64 {
 	var with, all float64
 	for _, name := range slices.Sorted(maps.Keys(t.families)) { // so that equal shares are rounded equally
 		family := t.families[name]
-		weight := math.Sqrt(float64(inBoth(family, family)))
-		with += float64(inBoth(family, t.with[f])) / weight
+		size := float64(inBoth(family, family))
+		weight := weigh(size)
+		with += weight * float64(inBoth(family, t.with[f])) / size
 		all += weight
 	}
 	return with / all
