@@ -23,18 +23,18 @@ const faultyNode = "n2"
 
 // eventOfMutant has a pattern for the event that each mutant in testdata/reports needs. It follows from the patch.
 var eventOfMutant = map[string]string{
-	"install-forgets-term":              installation,
-	"install-repeats-next-write":        installation,
-	"failed-snapshot-is-not-repeated":   `error with a snapshot|sending the snapshot`,
-	"restored-node-cannot-compact":      restart,
-	"restarted-leader-confirms-nothing": restart,
-	"repaired-log-loses-clients":        `power failure|torn write|repaired the log`,
-	"read-during-transfer-is-stale":     transfer,
-	"successor-rejects-writes":          transfer,
-	"lost-quorum-stops-follower":        lostQuorum,
-	"lost-quorum-crashes-leader":        lostQuorum,
-	"removal-blocks-leader":             `was (removed|replaced|asked to leave)|` + memberChange,
-	"learner-crashes-follower":          `was (demoted|added|asked to stop voting)|` + memberChange,
+	"install-freezes-commit-index":    installation,
+	"install-keeps-old-reader":        installation,
+	"failed-snapshot-blocks-writes":   `error with a snapshot|sending the snapshot`,
+	"restored-node-ignores-snapshots": restart,
+	"restarted-node-cannot-lead":      restart,
+	"repaired-log-closes-peers":       `power failure|torn write|repaired the log`,
+	"handover-crashes-former-leader":  transfer,
+	"successor-commits-alone":         transfer,
+	"lost-quorum-confirms-reads":      lostQuorum,
+	"lost-quorum-stops-replication":   lostQuorum,
+	"removal-breaks-next-snapshot":    `was (removed|replaced|asked to leave)|` + memberChange,
+	"former-learner-drops-reads":      `was (demoted|added|asked to stop voting)|` + memberChange,
 }
 
 // The events of several mutants.
