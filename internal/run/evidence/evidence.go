@@ -91,6 +91,7 @@ const RequestEvent = "requested"
 const (
 	TransferRequested = "transfer"
 	RemovalRequested  = "remove"
+	DemotionRequested = "demote"
 	RestartRequested  = "restart"
 	SilenceRequested  = "silence" // the node is paused, or its messages are dropped
 )

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 )
@@ -208,6 +209,7 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 		defer cancel()
 		return r.Members().Change(ctx, clusters.MemberChange{Op: op, Node: nodes[at]}) == nil
 	}
+	Observed(r.History, evidence.Request(evidence.DemotionRequested, nodes[at]))
 	return change(clusters.DemoteMember) && r.demandWrite(ctx, histories.WriteHealed, "", nodes) &&
 		r.demandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
 }

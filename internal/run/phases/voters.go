@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -54,6 +55,9 @@ func (p *prober) awaitLists(ctx context.Context, isWanted func([]clusters.Member
 func (p *prober) changeVote(ctx context.Context, op clusters.MemberOp, node string) bool {
 	change := func(ctx context.Context) error {
 		return p.Members().Change(ctx, clusters.MemberChange{Op: op, Node: node})
+	}
+	if op == clusters.DemoteMember {
+		Observed(p.History, evidence.Request(evidence.DemotionRequested, node))
 	}
 	var err error
 	if op == clusters.PromoteMember && len(p.absent) == 0 {

@@ -33,6 +33,7 @@ const (
 var requestEvents = map[string]wording{
 	evidence.TransferRequested: faultEvents["transfer"],
 	evidence.RemovalRequested:  {membersChanged, requested("remove")},
+	evidence.DemotionRequested: {membersChanged, requested("demote")},
 	evidence.RestartRequested:  {"a node " + restarts.did, restarts},
 }
 
