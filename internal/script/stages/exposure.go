@@ -83,10 +83,11 @@ func (sc *scene) expose(node string) {
 	}
 }
 
-// quorumOf returns a node, and as many of some others as it needs for a majority of the voters.
+// quorumOf returns a node, and as many of some others as it needs for a majority of the voters. It passes over
+// those without a vote, such as a former leader that was removed.
 func (sc *scene) quorumOf(node string, others []string) []string {
 	quorum := only(node)
-	for _, other := range others {
+	for _, other := range schedule.Without(others, sc.nonvoters) {
 		if 2*len(quorum) <= len(sc.voters()) && !slices.Contains(quorum, other) {
 			quorum = append(quorum, other)
 		}

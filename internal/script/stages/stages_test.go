@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
 func TestTheTableHasEachCombinationOnce(t *testing.T) {
@@ -18,6 +19,16 @@ func TestEachProcedureHasALikelyCell(t *testing.T) {
 	for _, p := range procedures {
 		if !slices.ContainsFunc(Table(), func(c Cell) bool { return c.Procedure == p.name && c.IsLikely }) {
 			t.Errorf("a short search would leave out %s", p.name)
+		}
+	}
+}
+
+func TestAQuorumHasTheFormerLeaderOnlyIfThatStillVotes(t *testing.T) {
+	nodes := []string{"n1", "n2", "n3", "n4"}
+	for removed, want := range map[string][]string{"n4": {"n3", "n1"}, "n2": {"n3", "n4"}} {
+		sc := &scene{Player: moves.New(moves.Cluster{Nodes: nodes}), nonvoters: only(removed)}
+		if got := sc.quorumOf("n3", append(only("n4"), sc.voters()...)); !slices.Equal(got, want) {
+			t.Errorf("without %s the quorum is %q, want %q", removed, got, want)
 		}
 	}
 }
