@@ -166,7 +166,7 @@ func differsOnlyInRevisions(v checkers.Violation) bool {
 	}
 	first, second := v.Core[0], v.Core[1]
 	areReads := first.F == "read" && second.F == "read"
-	return areReads && first.Node != second.Node && first.Output.Equal(second.Output)
+	return areReads && first.Node != second.Node && first.Output.Equal(second.Output) && first.Revision != second.Revision
 }
 
 // loserOf returns the node that has lost a write, which may be nil, if no pattern has explained the loss; "" if several
