@@ -302,8 +302,15 @@ func (s *Player) Delays(count float64) float64 {
 // Block cuts what some nodes send to others until the fault is ended, whatever other moves do to the links. The kind is
 // [Partition], which delivers the messages then, or [Reset], which loses them with their connections.
 func (s *Player) Block(kind Kind, from, to []string) *Fault {
+	f := s.BlockSoon(kind, from, to)
+	s.awaitEffect(f)
+	return f
+}
+
+// BlockSoon is like [Player.Block], but does not wait for the proof of the cut, which takes longer than the cut does.
+func (s *Player) BlockSoon(kind Kind, from, to []string) *Fault {
 	route := "the messages from " + lists.And(from) + " to " + lists.And(to)
-	f := s.Inject(kind.With("pairs", pairList(schedule.Between(from, to))))
+	f := s.begin(kind.With("pairs", pairList(schedule.Between(from, to))), nil)
 	if kind.Is(Reset) {
 		s.tell("%s are lost", route)
 		f.ending = "their connections break, and new ones work"

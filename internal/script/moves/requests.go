@@ -177,9 +177,14 @@ func (s *Player) offer(node string, count int) Writes {
 
 // Ask sends a read of the last acknowledged key to a node, which may refuse it or leave it open.
 func (s *Player) Ask(node string) {
+	s.AskSoon(node)
+	s.Wait(0.05) // for the request to arrive
+}
+
+// AskSoon is like [Player.Ask], but returns before the request has arrived.
+func (s *Player) AskSoon(node string) {
 	s.tell("%s gets a read of %s", node, keyName(s.attempt.latest.key))
 	s.sendAll(read, node, []int64{s.attempt.latest.key})
-	s.Wait(0.05) // for the request to arrive
 }
 
 // AskUntilAnswered keeps reading the last acknowledged key at some nodes, so that it gets the very first answer.

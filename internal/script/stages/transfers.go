@@ -23,19 +23,23 @@ var transfer = procedure{
 	},
 }
 
-// requestTransfer asks for a transfer to the node, and observes that the leader has not refused it. The request is
-// repeated until a leader that loses its quorum has stepped down, because it may give up the first transfer before
-// that.
+// requestTransfer asks for a transfer to the node, and observes that the leader has not refused it.
 func (sc *scene) requestTransfer(before func()) moves.Observation {
+	accepted := sc.beginTransfer(before)
+	sc.Wait(0.1)
+	return accepted()
+}
+
+// beginTransfer calls a function, and then sends the request for a transfer. That is repeated until a leader that loses
+// its quorum has stepped down, because it may give up the first transfer before that.
+func (sc *scene) beginTransfer(before func()) (accepted func() moves.Observation) {
 	sc.exposed = sc.struck()
 	elections := 1.0
 	if sc.by.strikesLeader && sc.by.kind != crashes {
 		elections = stepDownLimit
 	}
-	var accepted func() moves.Observation
 	sc.Intercept(sc.leader, func() { accepted = sc.Transfer(sc.node, elections) }, before)
-	sc.Wait(0.1)
-	return accepted()
+	return accepted
 }
 
 // transferWaiting may cut off the leader some time before it gets the request, so that it steps down during the
@@ -68,15 +72,16 @@ func transferCampaigning(sc *scene) {
 }
 
 // transferUnheard reads at the leader before the transfer, which may give it a lease, and again as soon as the node has
-// committed a write.
+// committed a write. A lease is short, so no move between the two reads waits for more than an answer.
 func transferUnheard(sc *scene) {
 	sc.Has(sc.node, sc.Write(sc.leader, 1), 1)
 	sc.Wait(0.05)
-	sc.requestTransfer(func() {
+	sc.beginTransfer(func() {
+		sc.hold(only(sc.node), only(sc.leader))
 		sc.Ask(sc.leader)
-		sc.hold(sc.Others(sc.leader), only(sc.leader))
+		sc.brake(sc.BlockSoon(moves.Partition, sc.Others(sc.leader, sc.node), only(sc.leader)))
 	})
-	hasTakenOver := sc.WithTerms(sc.AwaitSeen(0.3, func() moves.Observation {
+	hasTakenOver := sc.WithTerms(sc.AwaitSeen(0.4, func() moves.Observation {
 		return moves.Saw(sc.Leads(sc.node), "%s leads after the request for a transfer", sc.node)
 	}))
 	sc.TryServe(0.3, sc.node)
