@@ -26,7 +26,7 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 // unsimulatedRules need a fault that the simulator of the reference node lacks.
 var unsimulatedRules = []string{
 	"lease-ignores-wall-clock", "torn-write", "snapshot-is-sent-again", "removed-leader-retires",
-	"crash-in-term-write", "crash-in-vote-write",
+	"crash-in-term-write", "crash-in-vote-write", "snapshot-under-load",
 	"crash-during-snapshot", "one-change-at-a-time", "new-leader-commits-first",
 }
 

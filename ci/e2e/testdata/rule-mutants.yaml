@@ -125,6 +125,9 @@ mutants:
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"]]
 - {name: field/replaced-entry-reported-as-failure, rules: [replaced-write-not-denied]}
+- {name: field/pre-candidate-forgets-vote, rules: [vote-survives-timeout]}
+- {name: field/replaced-snapshot-stops-leader, rules: [snapshot-under-load]}
+- {name: field/dropped-change-reported-as-done, rules: [one-change-at-a-time]}
 - {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
 - {name: failed-snapshot-blocks-next, rules: [snapshot-is-sent-again]}

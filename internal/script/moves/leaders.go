@@ -210,6 +210,15 @@ func (s *Player) NeedTerms() {
 		"`status` with the current `term` in the system file, as a request or with `program: true`"))
 }
 
+// TimeOutWithPreVote lets an isolated follower time out, and ends a script if that raises its term.
+func (s *Player) TimeOutWithPreVote(node string) {
+	const silence = 2 // elections
+	term := s.Term(node)
+	hasCampaigned := s.Watch(silence, func() bool { return s.Term(node) > term })
+	s.require(!hasCampaigned, "PreVote")
+	s.tell("%s hears nothing for the time of %d elections, and stays in term %d", node, silence, term)
+}
+
 func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !status.AppliedTerm }
 
 // AwaitRecordedTerm returns the term of a node when the history has it too, so that the checkers can compare it with

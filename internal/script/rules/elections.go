@@ -21,6 +21,12 @@ var elections = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
+		Name: "vote-survives-timeout", Section: "dissertation 9.6", Script: voteSurvivesTimeout, Timed: true,
+		Statement: "A node keeps its vote when it asks for pre-votes",
+		Situation: "B votes for A and then times out in that term, while C is in the term before",
+		faults:    []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
+	},
+	{
 		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Repeats: 3, Timed: true,
 		Statement: "A vote of an old term does not count",
 		Situation: "A vote arrives when its candidate lacks a committed write, and is in a later term than its voter",
@@ -103,6 +109,32 @@ func oneVotePerTerm(s *moves.Player) {
 	s.Wait(0.3)
 	s.Offer(b, c)
 	s.Wait(0.5)
+}
+
+// With PreVote, B times out without leaving the term of its vote, and the isolated C stays in the term before. B lacks a
+// write, so it wins neither election. The restart ends A's first leadership.
+func voteSurvivesTimeout(s *moves.Player) {
+	s.NeedTerms()
+	a, b, c := three(s)
+	first := s.Term(a)
+	s.ConnectAndReset(a, c)
+	s.Write(a, 1)
+	s.ConnectAndReset()
+	down := s.Inject(moves.Kill, a)
+	s.TimeOutWithPreVote(b)
+	delay := s.Delay()
+	s.ConnectAndReset(a, b)
+	s.End(down)
+	s.AwaitVictory(a)
+	s.ConnectAndReset()
+	s.Expect(s.Term(a) == first+1, "the election took more than one term")
+	s.Offer(a)
+	s.End(delay)
+	s.TimeOutWithPreVote(b)
+	isBehind := s.Term(b) == first+1 && s.Term(c) == first
+	s.Confirm(moves.Saw(isBehind, "the voter was still in the term of its vote, and another node in the term before"))
+	s.Elect(c, b)
+	s.Read(c)
 }
 
 // A vote is on its way when the link is cut. It arrives after other nodes have committed entries in a later term. The

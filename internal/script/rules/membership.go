@@ -113,6 +113,7 @@ func oneChangeAtATime(s *moves.Player) {
 	leader := s.Serve(c, d, e)
 	s.Ask(a)
 	s.Read(leader)
+	s.CompareMembers(leader) // A must not have acknowledged a removal that it has dropped
 }
 
 // Each of two leaders removes another one of four nodes, so two nodes are a majority for each. The second one must

@@ -24,6 +24,12 @@ var snapshots = []Rule{
 		faults:    []moves.Kind{moves.Kill, moves.BreakConnections},
 	},
 	{
+		Name: "snapshot-under-load", Section: "paper 7", Script: snapshotUnderLoad, Repeats: 2, Snapshots: true,
+		Statement: "A node catches up while the leader takes newer snapshots",
+		Situation: "C misses many writes, and catches up by a snapshot while it gets reads and A gets writes",
+		faults:    []moves.Kind{moves.Kill, moves.BreakConnections, moves.SlowSync},
+	},
+	{
 		Name: "snapshot-is-durable", Section: "paper 7", Script: snapshotIsDurable, Snapshots: true,
 		Early:     true,
 		Statement: "A snapshot survives a power failure",
@@ -94,6 +100,31 @@ func snapshotIsSentAgain(s *moves.Player) {
 	leader := s.Serve(a, c)
 	s.ConfirmSnapshot(catchUp)
 	s.Confirm(s.Interrupted(catchUp))
+	s.Read(leader)
+}
+
+// The slow disk keeps A busy with replacing its snapshot for much of the time, and the broken connections let it begin
+// a transfer again and again. Only a snapshot has the answers to the reads of C.
+func snapshotUnderLoad(s *moves.Player) {
+	const load = 6 // elections
+	a, _, c := three(s)
+	breaking := s.Inject(moves.BreakConnections, c)
+	down := s.Inject(moves.Kill, c)
+	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
+	s.Confirm(missedWhileDown(c, backlog))
+	slow := s.SlowDownSoon(a)
+	s.Change(a, 2*shortTail)
+	s.End(down)
+	s.Watch(load, func() bool {
+		s.AskSoon(c)
+		s.Change(a, 2*shortTail)
+		return s.HasCaughtUp(catchUp).IsSeen()
+	})
+	s.End(slow)
+	s.End(breaking)
+	s.Connect(a, c)
+	leader := s.Serve(a, c)
+	s.ConfirmSnapshot(catchUp)
 	s.Read(leader)
 }
 
