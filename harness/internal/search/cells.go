@@ -181,7 +181,10 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 	if len(repeating) > 0 && oneIn(repetitionChance) {
 		t.plan.Workload = repeating[random.IntN(len(repeating))]
 	} else {
-		s.varyRegisters(&t.plan, (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance))
+		isLarge := (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance)
+		isFirst := rule.Batches && !s.hadLargeEntries // a short search must not leave that to chance
+		s.varyRegisters(&t.plan, isLarge || isFirst)
+		s.hadLargeEntries = s.hadLargeEntries || isFirst
 	}
 	if t.options().Validate(t.plan) != nil { // the system or the user rules out one of these choices
 		t, _ = s.scriptTest(plain, seed)

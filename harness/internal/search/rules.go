@@ -206,8 +206,12 @@ func (s *search) hasTimeFor(elections time.Duration) bool {
 // firstRules begin a search, because a slow system has time for only a few, and those must include crashes.
 var firstRules = []string{"log-survives-power-loss", "leader-is-replaced", "log-survives-restart"}
 
-// firstLateRule does not wait for its turn, because it is long and no drawn test is likely to reach its situation.
-const firstLateRule = "crash-in-term-write"
+// firstLateRules do not wait for their turns. They are long, public reports have bugs in their situations, and no drawn
+// test is likely to reach those.
+var firstLateRules = []string{
+	"crash-in-term-write", "vote-survives-timeout", "snapshot-under-load", "one-change-at-a-time",
+	"replaced-write-not-denied",
+}
 
 // runningOrder returns the positions of rules in the order in which they run. The topics take turns, so that a short
 // search has some of each. If all rules run in any case, the longest of the scripts that need the calibration come
@@ -226,7 +230,7 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 		case runsAll:
 			p.group = 2
 			p.rounds = max(rule.Rounds, 1) * max(rule.Repeats, 1)
-		case rule.Name == firstLateRule:
+		case slices.Contains(firstLateRules, rule.Name):
 			p = priority{group: 2}
 		default:
 			p.group = 2

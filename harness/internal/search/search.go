@@ -111,10 +111,11 @@ type search struct {
 	heldRules   []rules.Rule // in the order in which they are to be repeated
 	scriptSeeds uint64       // the number of seeds that the tests of both have used
 
-	preloads       preloads
-	lifecycle      lifecycleTurns
-	withManyGroups time.Duration // the real time of the tests with more than fewGroups
-	hasExample     bool          // a valid test with drawn faults was kept
+	preloads        preloads
+	lifecycle       lifecycleTurns
+	withManyGroups  time.Duration // the real time of the tests with more than fewGroups
+	hadLargeEntries bool          // a cell has had large values together with small messages
+	hasExample      bool          // a valid test with drawn faults was kept
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
@@ -318,7 +319,7 @@ func (s *search) search(ctx context.Context) error {
 // Every second one is that of a cell, if the search has any. Rules are repeated between them.
 func (s *search) startDrawnTests(ctx, budget context.Context) {
 	for begun := 0; s.Tests == 0 || begun < s.Tests; begun++ {
-		if !s.testers.await(budget) || s.left() <= s.meanOutside()+time.Second {
+		if !s.testers.await(budget) || s.left() <= s.meanOutside()+s.timing.shortestTest {
 			return
 		}
 		if begun%2 == 0 || !s.startCell(budget) {

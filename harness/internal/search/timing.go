@@ -14,6 +14,7 @@ type timing struct {
 	backlogRate     float64       // see [explore.System]; 0: the throughput of other tests
 	minOperations   int           // of a test; 0: the default
 	patience        time.Duration // multiplies the limits for a start and a recovery
+	shortestTest    time.Duration // in real time; no test begins if less remains of the budget
 	testsPowerAlone bool          // some tests have only power failures
 	movesEvery      uint64        // the number of drawn tests for each one with random moves
 	absencesAt      []uint64      // the positions of the tests with absences among each [basicEvery] tests
@@ -23,8 +24,9 @@ type timing struct {
 }
 
 var realTime = timing{
-	wallClock: true,
-	patience:  1,
+	wallClock:    true,
+	patience:     1,
+	shortestTest: time.Second,
 	// The processors limit the number of tests, and requests take most of their time.
 	minOperations: 100,
 	// Random moves never wait in vain and send few requests, so they have the most elections for their cost.
@@ -37,6 +39,7 @@ var realTime = timing{
 }
 
 var virtualTime = timing{
+	shortestTest: 100 * time.Millisecond,
 	// A system is never too slow, but each operation takes the processor from further faults.
 	calibrationRate: 50,
 	backlogRate:     1000,
