@@ -405,7 +405,7 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 		}
 	}
 	if err == nil && s.CopyOf == nil { // the original of a copy has passed this
-		err = s.trySettings()
+		err = s.trySettingsOnce(string(data))
 	}
 	if err == nil && s.Directory == "" {
 		s.Directory, err = filepath.Abs(directory)

@@ -51,8 +51,12 @@ func init() {
 // find calls a function for each key in some bytes, with the position of its anchor.
 func find(data []byte, found func(at int, key Key)) {
 	var pair uint16
-	for i, b := range data {
-		pair = pair<<8 | uint16(b)
+	for i := 0; i < len(data); i++ {
+		pair = pair<<8 | uint16(data[i])
+		if pair == 0 {
+			i += leadingZeros(data[i+1:])
+			continue
+		}
 		if encodingAt[pair] == 0 || i == 0 {
 			continue
 		}
@@ -65,6 +69,16 @@ func find(data []byte, found func(at int, key Key)) {
 			found(at, key)
 		}
 	}
+}
+
+// leadingZeros counts the zero bytes at the beginning of data, in whole words. They fill most pages of a database.
+func leadingZeros(data []byte) (count int) {
+	const wordSize = 8
+	for len(data) >= wordSize && binary.LittleEndian.Uint64(data) == 0 {
+		data = data[wordSize:]
+		count += wordSize
+	}
+	return count
 }
 
 func isDigit(b byte) bool { return '0' <= b && b <= '9' }

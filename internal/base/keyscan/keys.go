@@ -31,7 +31,9 @@ type Keys [][2]Key
 
 // KeysOf returns the set of some keys.
 func KeysOf(keys ...Key) (set Keys) {
-	for _, key := range slices.Sorted(slices.Values(keys)) {
+	keys = slices.Clone(keys)
+	slices.Sort(keys)
+	for _, key := range keys {
 		if last := len(set) - 1; last >= 0 && key <= set[last][1]+1 {
 			set[last][1] = key
 		} else {

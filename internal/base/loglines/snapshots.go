@@ -37,9 +37,11 @@ var (
 // by the words that most systems use.
 type SnapshotLine string
 
+// HasWord reports whether the line has the word "snapshot", without which it has no [Action].
+func (l SnapshotLine) HasWord() bool { return strings.Contains(strings.ToLower(string(l)), "snapshot") }
+
 func (l SnapshotLine) namesSnapshot() bool {
-	return strings.Contains(strings.ToLower(string(l)), "snapshot") && !deniesSnapshot.MatchString(l.withoutDenials()) &&
-		!ordersSnapshot.MatchString(string(l))
+	return l.HasWord() && !deniesSnapshot.MatchString(l.withoutDenials()) && !ordersSnapshot.MatchString(string(l))
 }
 
 // withoutDenials returns the line without the words which say that no error has occurred.
@@ -96,4 +98,37 @@ func (l SnapshotLine) Action() Action {
 		return Loads
 	}
 	return ""
+}
+
+// Actions remembers the actions of lines, because a node repeats a few lines with other numbers.
+type Actions map[SnapshotLine]Action
+
+// The bounds of [Actions]: the number of its lines, and the length of each.
+const maxActions, maxActionLine = 1 << 10, 1 << 10
+
+// Of returns [SnapshotLine.Action].
+func (a Actions) Of(line SnapshotLine) Action {
+	line = line.withEqualDigits()
+	action, isKnown := a[line]
+	if isKnown {
+		return action
+	}
+	action = line.Action()
+	if len(a) < maxActions && len(line) <= maxActionLine {
+		a[line] = action
+	}
+	return action
+}
+
+// withEqualDigits replaces each digit by 1, except for the number 0, which can deny a snapshot or an error.
+func (l SnapshotLine) withEqualDigits() SnapshotLine {
+	isDigit := func(i int) bool { return 0 <= i && i < len(l) && '0' <= l[i] && l[i] <= '9' }
+	text := []byte(l)
+	for i := range text {
+		isZero := l[i] == '0' && !isDigit(i-1) && !isDigit(i+1)
+		if isDigit(i) && !isZero {
+			text[i] = '1'
+		}
+	}
+	return SnapshotLine(text)
 }

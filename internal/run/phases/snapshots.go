@@ -21,6 +21,7 @@ type snapshotRecorder struct {
 	mu       sync.Mutex
 	polls    map[string]snapshotPoll // the last one of each node that was answered
 	recorded map[snapshotKind]time.Duration
+	actions  loglines.Actions
 }
 
 // snapshotPoll is what a status says about the snapshot of a node.
@@ -46,18 +47,22 @@ const maxSnapshotLine = 200
 func newSnapshotRecorder(history History) *snapshotRecorder {
 	return &snapshotRecorder{
 		history: history, polls: make(map[string]snapshotPoll), recorded: make(map[snapshotKind]time.Duration),
+		actions: make(loglines.Actions),
 	}
 }
 
 // logged notes a line that a node has written at most some time ago.
 func (s *snapshotRecorder) logged(node, line string, age time.Duration) {
-	action := loglines.SnapshotLine(line).Action()
-	if action == "" {
+	if !loglines.SnapshotLine(line).HasWord() {
 		return
 	}
 	defer hooks.Leave().Enter() // a simulated process must not be killed with a lock
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	action := s.actions.Of(loglines.SnapshotLine(line))
+	if action == "" {
+		return
+	}
 	since := max(s.history.Elapsed()-age, 0)
 	s.record(action, histories.Event{Node: node, Error: words.Short(secrets.Hide(line), maxSnapshotLine), Since: since})
 }

@@ -28,7 +28,7 @@ type disk struct {
 	created uint64       // inodes so far
 	serial  uint64       // of the latest change of a file or a name
 	names   []nameChange // that are not synced, the oldest first
-	buffer  []byte       // for readPages
+	buffer  []byte       // see [disk.bufferOf]
 	failure error        // of recording a change, where no system call could return it
 	lost    []string     // the files that have lost data since [Host.TakeLostFiles]
 
@@ -86,10 +86,8 @@ func (d *disk) record(f *file, c change, from, to int64) error {
 			}
 		})
 	} else {
-		old := make([]byte, max(0, min(to, f.inode.size)-from))
-		if len(old) > 0 {
-			_, err = unix.Pread(f.fd, old, from)
-		}
+		var old []byte
+		old, err = d.readOld(f.fd, from, min(to, f.inode.size))
 		c.parts = []part{{from, to - from, old}}
 	}
 	if err != nil {
@@ -97,6 +95,29 @@ func (d *disk) record(f *file, c change, from, to int64) error {
 	}
 	d.add(f.inode, c)
 	return nil
+}
+
+// readOld returns the bytes between two offsets of a real file, without the sectors of zeros at their end. Those are
+// most of what a database overwrites.
+func (d *disk) readOld(fd int, from, to int64) ([]byte, error) {
+	if from >= to {
+		return nil, nil
+	}
+	old := d.bufferOf(to - from)
+	n, err := unix.Pread(fd, old, from)
+	if err != nil {
+		return nil, err
+	}
+	for n >= sectorSize && bytes.Equal(old[n-sectorSize:n], zeroPage[:sectorSize]) {
+		n -= sectorSize
+	}
+	return slices.Clone(old[:n]), nil
+}
+
+// bufferOf returns a buffer of a length, which is valid until the next call.
+func (d *disk) bufferOf(length int64) []byte {
+	d.buffer = slices.Grow(d.buffer[:0], int(length))
+	return d.buffer[:length]
 }
 
 func (d *disk) add(node *inode, c change) {
@@ -117,9 +138,6 @@ func (d *disk) add(node *inode, c change) {
 // The last page is filled with zeros.
 func (d *disk) readPages(fd int, from, to int64, visit func(offset int64, page []byte)) error {
 	const pagesAtOnce = 64
-	if d.buffer == nil {
-		d.buffer = make([]byte, pagesAtOnce*pageSize)
-	}
 	for at := from / pageSize * pageSize; max(at, from) < to; {
 		begin, err := unix.Seek(fd, at, unix.SEEK_DATA)
 		isPastRange := err == nil && begin >= to
@@ -135,7 +153,7 @@ func (d *disk) readPages(fd int, from, to int64, visit func(offset int64, page [
 		}
 		at = begin / pageSize * pageSize
 		pages := min((min(end, to)-at+pageSize-1)/pageSize, pagesAtOnce)
-		chunk := d.buffer[:pages*pageSize]
+		chunk := d.bufferOf(pages * pageSize)
 		n, err := unix.Pread(fd, chunk, at)
 		if err != nil {
 			return err
