@@ -137,6 +137,7 @@ func (h *History) firstUnwritten() (value int64, found bool) {
 		return 0, false
 	}
 	clear(p.written)
+	appended := make(map[string]bool) // a read of such a key returns a text that no single operation has written
 	later := p.operations
 	for i := range p.operations {
 		op := &p.operations[i]
@@ -146,10 +147,13 @@ func (h *History) firstUnwritten() (value int64, found bool) {
 		for ; len(later) > 0 && later[0].Invoked < op.Returned; later = later[1:] {
 			if later[0].Type != histories.Fail {
 				p.noteWrites(later[0].F, later[0].Key, later[0].Input)
+				appended[later[0].Key] = appended[later[0].Key] || later[0].F == "append"
 			}
 		}
 		for _, o := range observations(op) {
-			if value, is := o.value.Int(); is && value != noValue && !p.written[keyedValue{o.key, value}] {
+			value, is := o.value.Int()
+			isJoined := appended[o.key] && histories.IsWord(value)
+			if is && value != noValue && !isJoined && !p.written[keyedValue{o.key, value}] {
 				return value, true
 			}
 		}
