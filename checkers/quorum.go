@@ -29,11 +29,10 @@ type quorums struct {
 	// faults has the last event of each fault that may be active. One whose injection failed stays until it is undone,
 	// which older histories do not record.
 	faults map[int]*histories.Event
-	exited map[string]bool // unexpectedly, and did not answer since
 	down   map[string]bool // by their last statuses
-	// joining has the nodes that were added without data while they were down, and did not answer since. They may need a
-	// leader in order to start.
-	joining map[string]bool
+	// silent has the nodes that did not answer since they exited unexpectedly, or since they were added without data
+	// while they were down. The latter may need a leader in order to start.
+	silent map[string]bool
 	// mixed has the nodes on which several faults were active at once: a paused process that is killed is not paused
 	// after its restart. Their state is unknown until all these faults are healed.
 	mixed map[string]bool
@@ -56,8 +55,8 @@ func newQuorums(run *Run, copies int, partial bool) *quorums {
 	copies = cmp.Or(copies, len(run.Nodes))
 	return &quorums{
 		nodes: run.Nodes, effects: run.Faults, traits: run.Traits, copies: min(copies, len(run.Nodes)), partial: partial,
-		faults: make(map[int]*histories.Event), exited: make(map[string]bool), mixed: make(map[string]bool),
-		down: make(map[string]bool), joining: make(map[string]bool),
+		faults: make(map[int]*histories.Event), silent: make(map[string]bool), mixed: make(map[string]bool),
+		down: make(map[string]bool),
 	}
 }
 
@@ -77,15 +76,13 @@ func (q *quorums) note(e *histories.Event) bool {
 		}
 		q.mix()
 	case isExit(e):
-		q.exited[e.Node] = true
+		q.silent[e.Node] = true
 	case e.Process == histories.Observer && e.Status != nil:
 		q.down[e.Node] = !e.Status.Up
-		wasUnknown := q.exited[e.Node] || q.joining[e.Node]
-		if !e.Status.Up || !wasUnknown {
+		if !e.Status.Up || !q.silent[e.Node] {
 			return false
 		}
-		delete(q.exited, e.Node)
-		delete(q.joining, e.Node)
+		delete(q.silent, e.Node)
 	default:
 		return false
 	}
@@ -96,7 +93,7 @@ func (q *quorums) note(e *histories.Event) bool {
 func (q *quorums) noteJoining(f *histories.Fault) {
 	for _, node := range f.Nodes {
 		if q.effects[f.Name].Rejoins && q.mixed[node] && q.down[node] {
-			q.joining[node] = true
+			q.silent[node] = true
 		}
 	}
 }
@@ -157,7 +154,7 @@ func (q *quorums) serving() serving {
 		}
 	}
 	for _, node := range q.nodes {
-		if q.mixed[node] || q.exited[node] || q.joining[node] {
+		if q.mixed[node] || q.silent[node] {
 			c.affected[node] = true
 		}
 	}
