@@ -160,7 +160,8 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 		rule.Cell = &catchingUp
 	}
 	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(2) // for its settings
-	rule.Batches = oneIn(2)
+	isLarge := s.takeLargeEntries(rule)
+	rule.Batches = oneIn(2) || isLarge
 	rule.Timed = rule.Cell.CatchesUp
 	t, _ := s.scriptTest(rule, seed)
 	s.varyThresholds(&t.plan, rule, random)
@@ -178,18 +179,25 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 		t.plan.Hosts = s.Plan.Hosts[:min(len(s.Plan.Hosts), t.plan.Nodes)]
 	}
 	repeating := lists.Filter(s.system.Workloads, func(name string) bool { return slices.Contains(showRepetitions, name) })
-	if len(repeating) > 0 && oneIn(repetitionChance) {
+	if len(repeating) > 0 && oneIn(repetitionChance) && !isLarge {
 		t.plan.Workload = repeating[random.IntN(len(repeating))]
 	} else {
-		isLarge := (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance)
-		isFirst := rule.Batches && !s.hadLargeEntries // a short search must not leave that to chance
-		s.varyRegisters(&t.plan, isLarge || isFirst)
-		s.hadLargeEntries = s.hadLargeEntries || isFirst
+		s.varyRegisters(&t.plan, isLarge || (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance))
 	}
 	if t.options().Validate(t.plan) != nil { // the system or the user rules out one of these choices
 		t, _ = s.scriptTest(plain, seed)
 	}
 	return t
+}
+
+// takeLargeEntries reports whether the entries of a cell must exceed the limit of a message. That is so for the first
+// short cell, because such a bug stops the cluster, and the proof of that takes most of a minute.
+func (s *search) takeLargeEntries(rule rules.Rule) bool {
+	if s.hadLargeEntries || rule.Repeats > 0 {
+		return false
+	}
+	s.hadLargeEntries = true
+	return true
 }
 
 // drawOptions draws at most one second procedure for the test of a cell, and some hardships.

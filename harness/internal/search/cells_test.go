@@ -148,6 +148,21 @@ func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 	}
 }
 
+func TestTheEntriesOfTheFirstShortCellExceedTheLimitOfAMessage(t *testing.T) {
+	s := withCells(t, true)
+	s.system.MaxValueSize = 1 << 20
+	s.system.Workloads = []string{"register", "list-append"}
+	s.system.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
+	rule, _ := rules.Named("transfer.elected.new-leader")
+	for seed := range uint64(20) {
+		s.hadLargeEntries = false
+		plan := s.cellTest(rule, seed, false).plan
+		if !slices.Contains(plan.Settings, "message-bytes=256") || plan.ValueSize == 0 {
+			t.Errorf("the seed %d has values of %s with %q", seed, plan.ValueSize, plan.Settings)
+		}
+	}
+}
+
 func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 	s := withCells(t, true)
 	rule, _ := rules.Named("send-snapshot.sending.new-leader")

@@ -220,6 +220,10 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 	type priority struct{ group, rounds, turn int }
 	var priorities []priority
 	seen := make(map[string]int)
+	for _, name := range firstLateRules { // each costs its topic a turn
+		rule, _ := rules.Named(name)
+		seen[rule.Topic]++
+	}
 	for i, rule := range all {
 		p := priority{turn: seen[rule.Topic]}
 		switch {
