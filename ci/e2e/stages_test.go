@@ -44,3 +44,7 @@ func TestAnInterruptedPromotionShowsALearnerThatRefusesToVote(t *testing.T) {
 func TestABrokenConnectionShowsAFollowerThatCrashesAfterALostAnswer(t *testing.T) {
 	findsMutant(t, "field/lost-read-answer-crashes", "transfer.requested.break-to-node", "a read is confirmed before")
 }
+
+func TestATransferShowsALeaderThatKeepsItsLease(t *testing.T) {
+	findsMutant(t, "field/lease-outlasts-transfer", "transfer.elected.new-leader", "Stale read")
+}

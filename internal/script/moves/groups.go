@@ -123,15 +123,6 @@ func (s *Player) Status(node string) (status histories.Status) {
 	return status
 }
 
-// AwaitJoining waits for the first answer of a node that may have been added without its data. Such a node may need a
-// leader in order to start, so all nodes must be connected. If it never answers, the next demand on it fails.
-func (s *Player) AwaitJoining(node string) {
-	if s.IsUp(node) == follow.No {
-		s.endDelays()
-		s.watchFor(s.cluster.Patience, func() bool { return s.IsUp(node) == follow.Yes })
-	}
-}
-
 // IsUp reports whether a node answers. That is unknown unless the script can ask it for its status.
 func (s *Player) IsUp(node string) follow.Answer {
 	switch {

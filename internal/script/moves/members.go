@@ -6,6 +6,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
 // interceptLimit is how long a request may take to become ready, in elections.
@@ -31,6 +32,15 @@ func (s *Player) Intercept(leader string, begin, meanwhile func()) {
 	begin()
 	s.await(s.timeOf(interceptLimit), func() bool { return isReady })
 	meanwhile()
+}
+
+// AwaitJoining waits for the first answer of a node that may have been added without its data. Such a node may need a
+// leader in order to start, so all nodes must be connected. If it never answers, the next demand on it fails.
+func (s *Player) AwaitJoining(node string) {
+	if s.IsUp(node) == follow.No {
+		s.endDelays()
+		s.watchFor(s.cluster.Patience, func() bool { return s.IsUp(node) == follow.Yes })
+	}
 }
 
 // Proposals are removals that overlap, which the nemesis never requests, because it completes one change before the

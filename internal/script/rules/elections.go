@@ -111,8 +111,8 @@ func oneVotePerTerm(s *moves.Player) {
 	s.Wait(0.5)
 }
 
-// With PreVote, B times out without leaving the term of its vote, and the isolated C stays in the term before. B lacks a
-// write, so it wins neither election. The restart ends A's first leadership.
+// With PreVote, B times out without leaving the term of its vote, and the isolated C stays in the term before. B lacks
+// a write, so it wins neither election. The restart ends A's first leadership.
 func voteSurvivesTimeout(s *moves.Player) {
 	s.NeedTerms()
 	a, b, c := three(s)

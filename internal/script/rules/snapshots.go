@@ -26,7 +26,7 @@ var snapshots = []Rule{
 	{
 		Name: "snapshot-under-load", Section: "paper 7", Script: snapshotUnderLoad, Repeats: 2, Snapshots: true,
 		Statement: "A node catches up while the leader takes newer snapshots",
-		Situation: "C misses many writes, and catches up by a snapshot while it gets reads and A gets writes",
+		Situation: "C misses many writes, and asks for a snapshot while A replaces it",
 		faults:    []moves.Kind{moves.Kill, moves.BreakConnections, moves.SlowSync},
 	},
 	{
@@ -106,18 +106,19 @@ func snapshotIsSentAgain(s *moves.Player) {
 // The slow disk keeps A busy with replacing its snapshot for much of the time, and the broken connections let it begin
 // a transfer again and again. Only a snapshot has the answers to the reads of C.
 func snapshotUnderLoad(s *moves.Player) {
-	const load = 6 // elections
+	const loadTime = 6 // elections
+	const changes = 8  // between two reads
 	a, _, c := three(s)
 	breaking := s.Inject(moves.BreakConnections, c)
 	down := s.Inject(moves.Kill, c)
 	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
 	s.Confirm(missedWhileDown(c, backlog))
 	slow := s.SlowDownSoon(a)
-	s.Change(a, 2*shortTail)
+	s.Change(a, changes)
 	s.End(down)
-	s.Watch(load, func() bool {
+	s.Watch(loadTime, func() bool {
 		s.AskSoon(c)
-		s.Change(a, 2*shortTail)
+		s.Change(a, changes)
 		return s.HasCaughtUp(catchUp).IsSeen()
 	})
 	s.End(slow)
@@ -125,6 +126,7 @@ func snapshotUnderLoad(s *moves.Player) {
 	s.Connect(a, c)
 	leader := s.Serve(a, c)
 	s.ConfirmSnapshot(catchUp)
+	s.Confirm(moves.Hidden("only a trace would show that a transfer began while the leader replaced its snapshot"))
 	s.Read(leader)
 }
 
