@@ -62,8 +62,10 @@ func TestMistakesInOptionalKeysAreNamed(t *testing.T) {
 		start + `leader-line: '(?P<group>.) (\d+)'`:                     "want a group around the term",
 		start + "status: {program: true, term: term}":                   "want no request",
 	} {
-		if _, err := Parse("f", []byte(minimalFile+text), "."); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", text, err, want)
+		for range 2 { // only a text that has passed may be remembered
+			if _, err := Parse("f", []byte(minimalFile+text), "."); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want %s", text, err, want)
+			}
 		}
 	}
 }

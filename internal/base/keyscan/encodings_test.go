@@ -48,6 +48,17 @@ func TestAKeyIsFoundInEveryEncoding(t *testing.T) {
 	}
 }
 
+func TestAKeyIsFoundAfterAnyNumberOfZeros(t *testing.T) {
+	for count := range 40 {
+		for _, order := range []binary.AppendByteOrder{binary.BigEndian, binary.LittleEndian} {
+			data := order.AppendUint64(make([]byte, count), uint64(FirstKey))
+			if got := keysIn(append(data, zeros[:count]...)); !slices.Equal(got, KeysOf(FirstKey)) {
+				t.Errorf("%s after %d zeros: found %v", order, count, got)
+			}
+		}
+	}
+}
+
 func TestAPartOfAnotherNumberIsNoKey(t *testing.T) {
 	for _, text := range []string{"17000001", "70000012", "0.7000001", "k700000", "k7000000", "k7100001", "k70a0001"} {
 		for _, data := range []string{text, hex.EncodeToString([]byte(text)), base64.StdEncoding.EncodeToString([]byte(text))} {

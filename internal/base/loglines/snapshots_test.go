@@ -3,6 +3,7 @@ package loglines
 import "testing"
 
 func TestALineSaysWhatItsNodeDoesWithASnapshot(t *testing.T) {
+	remembered := make(Actions)
 	for line, want := range map[SnapshotLine]Action{
 		"term 3: installing snapshot 92":                      Installs,
 		"Installed remote snapshot":                           Installs,
@@ -27,10 +28,28 @@ func TestALineSaysWhatItsNodeDoesWithASnapshot(t *testing.T) {
 		"received request to take snapshot":                   "",
 		"received TakeSnapshot":                               "",
 		"received request to install snapshot":                Installs,
+		"took snapshot 0":                                     "",
+		"took snapshot 5":                                     Takes,
+		"took snapshot 10":                                    Takes,
 		"became leader":                                       "",
 	} {
 		if got := line.Action(); got != want {
 			t.Errorf("%q: %q, want %q", line, got, want)
 		}
+		if got := remembered.Of(line); got != want {
+			t.Errorf("%q among other lines: %q, want %q", line, got, want)
+		}
 	}
+}
+
+func FuzzARememberedActionIsThatOfTheLine(f *testing.F) {
+	f.Add("installed snapshot 100 with 0 errors", "installed snapshot 207 with 1 error")
+	f.Fuzz(func(t *testing.T, first, second string) {
+		remembered := make(Actions)
+		for _, line := range []SnapshotLine{SnapshotLine(first), SnapshotLine(second)} {
+			if got := remembered.Of(line); got != line.Action() {
+				t.Errorf("%q: %q, want %q", line, got, line.Action())
+			}
+		}
+	})
 }
