@@ -14,7 +14,7 @@ type timing struct {
 	backlogRate     float64       // see [explore.System]; 0: the throughput of other tests
 	minOperations   int           // of a test; 0: the default
 	patience        time.Duration // multiplies the limits for a start and a recovery
-	shortestTest    time.Duration // in real time; no test begins if less remains of the budget
+	shortestTest    time.Duration // no drawn test begins if less than this remains of the budget
 	testsPowerAlone bool          // some tests have only power failures
 	movesEvery      uint64        // the number of drawn tests for each one with random moves
 	absencesAt      []uint64      // the positions of the tests with absences among each [basicEvery] tests

@@ -214,6 +214,7 @@ func (s *Player) NeedTerms() {
 func (s *Player) TimeOutWithPreVote(node string) {
 	const silence = 2 // elections
 	term := s.Term(node)
+	s.Expect(term > 0, "%s reported no term while it was isolated", node)
 	hasCampaigned := s.Watch(silence, func() bool { return s.Term(node) > term })
 	s.require(!hasCampaigned, "PreVote")
 	s.tell("%s hears nothing for the time of %d elections, and stays in term %d", node, silence, term)

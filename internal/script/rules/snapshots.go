@@ -106,21 +106,19 @@ func snapshotIsSentAgain(s *moves.Player) {
 // The slow disk keeps A busy with replacing its snapshot for much of the time, and the broken connections let it begin
 // a transfer again and again. Only a snapshot has the answers to the reads of C.
 func snapshotUnderLoad(s *moves.Player) {
-	const loadTime = 6 // elections
-	const changes = 8  // between two reads
+	const mostReads, changesPerRead = 12, 8
 	a, _, c := three(s)
 	breaking := s.Inject(moves.BreakConnections, c)
 	down := s.Inject(moves.Kill, c)
 	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
 	s.Confirm(missedWhileDown(c, backlog))
 	slow := s.SlowDownSoon(a)
-	s.Change(a, changes)
+	s.Change(a, changesPerRead)
 	s.End(down)
-	s.Watch(loadTime, func() bool {
+	for reads := 0; reads < mostReads && !s.HasCaughtUp(catchUp).IsSeen(); reads++ {
 		s.AskSoon(c)
-		s.Change(a, changes)
-		return s.HasCaughtUp(catchUp).IsSeen()
-	})
+		s.Change(a, changesPerRead)
+	}
 	s.End(slow)
 	s.End(breaking)
 	s.Connect(a, c)

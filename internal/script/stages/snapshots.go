@@ -220,7 +220,6 @@ func snapshotBeingStored(sc *scene) {
 	sc.Confirm(sc.AwaitSeen(catchUpLimit, stores))
 	sc.followLeader()
 	sc.AskSoon(sc.node) // only the snapshot has the answer
-
 	if sc.by.kind != timesOut { // which needs a further fsync to stall
 		sc.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}

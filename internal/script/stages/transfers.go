@@ -72,7 +72,7 @@ func transferCampaigning(sc *scene) {
 }
 
 // transferUnheard reads at the leader before the transfer, which may give it a lease, and again as soon as the node has
-// committed a write. A lease is short, so no move between the two reads waits for more than an answer.
+// committed a write. A lease is short, so the script does not wait for the proof of the cut between the two reads.
 func transferUnheard(sc *scene) {
 	sc.Has(sc.node, sc.Write(sc.leader, 1), 1)
 	sc.Wait(0.05)
@@ -86,5 +86,6 @@ func transferUnheard(sc *scene) {
 	}))
 	sc.TryServe(0.3, sc.node)
 	sc.Ask(sc.leader)
-	sc.interrupt(hasTakenOver)
+	isBehind := sc.Term(sc.leader) < sc.Term(sc.node)
+	sc.interrupt(hasTakenOver, sc.WithTerms(moves.Saw(isBehind, "%s has not heard of the new term", sc.leader)))
 }
