@@ -219,7 +219,8 @@ func snapshotBeingStored(sc *scene) {
 	sc.beginCatchUp(missed)
 	sc.Confirm(sc.AwaitSeen(catchUpLimit, stores))
 	sc.followLeader()
-	sc.AskSoon(sc.node) // only the snapshot has the answer
+	// Only the snapshot has the answer to this read.
+	sc.AskSoon(sc.node)
 	if sc.by.kind != timesOut { // which needs a further fsync to stall
 		sc.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}
