@@ -38,7 +38,7 @@ func TestAnUnchangedTreeOfTheCourseGetsItsChecklist(t *testing.T) {
 	write(t, source, strings.Replace(read(t, source), restored, restored+"\trf.Vote = -1\n", 1))
 	lab(1, `INVALID.*repeat: CAPSIZE_SEED=1 GOWORK=.*in the same way as vote-survives-restart.*`+
 		`FAIL: TestCapsizeRules/vote-survives-restart.*\n2 rules: 0 held, 2 violated[^\n]*\n$`,
-		"src/raft", "--", "-run", "Rules/vote-survives")
+		"src/raft", "--", "-run", "Rules/vote-survives-(restart|power-loss)")
 
 	write(t, source, read(t, source)+"var broken int = \"\"\n")
 	lab(64, `does not build:.*raft.go:\d+`, "src/raft")
