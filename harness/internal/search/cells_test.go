@@ -129,6 +129,7 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 
 func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 	s := withCells(t, true)
+	s.hadLargeEntries = true // the first cell has them in any case
 	s.system.MaxValueSize = 1 << 20
 	s.system.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
 	rule, _ := rules.Named("transfer.elected.new-leader")
