@@ -22,7 +22,7 @@ import "embed"
 //go:embed nemesis/agent/clock/hooks/*.bin nemesis/schedule/reference.md.tmpl reports/page/*.css reports/page/*.js
 //go:embed reports/page/*.tmpl reports/site/page/*.css reports/site/page/*.js reports/site/page/*.tmpl
 //go:embed systems/*/start.sh systems/*/system.yaml systems/command/starter.yaml systems/dragonboat/groups.yaml
-//go:embed internal/base/known/shipped/*.yaml internal/base/openbugs/_hooks/*.go
+//go:embed internal/findings/known/shipped/*.yaml internal/instrument/openbugs/_hooks/*.go
 //go:embed internal/virtual/libraries/_machines/*.go
 //go:embed systems/library/store.yaml systems/nats/nats.conf systems/ovsdb/kv.ovsschema
 //go:embed checkers/*[^_]????.go checkers/*[^e]??.go checkers/*[^s]?.go
@@ -70,5 +70,5 @@ import "embed"
 //go:embed workloads/*[^_]????.go workloads/*[^e]??.go workloads/*[^s]?.go
 //go:embed workloads/*[^a]/*[^_]????.go workloads/*[^a]/*[^e]??.go workloads/*[^a]/*[^s]?.go
 //go:embed workloads/kafka/*[^_]????.go workloads/kafka/*[^e]??.go workloads/kafka/*[^s]?.go
-//go:embed internal/base/overlay/_std/*/*.go internal/base/overlay/_std/*/*/*.go internal/base/overlay/_std/*/*/*/*.go
+//go:embed internal/instrument/overlay/_std/*/*.go internal/instrument/overlay/_std/*/*/*.go internal/instrument/overlay/_std/*/*/*/*.go
 var Source embed.FS

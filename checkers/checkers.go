@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/doubts"
-	"github.com/capsize-raft/capsize/internal/base/known"
-	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 // Verdict is the decision of a checker. Its values are ordered by severity: see [Worse].

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
 // clientStarts are the [histories.ClientStart] events of a node, in the order of their beginnings. Their time is no

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
 // starts records that a client of a node has waited for its program.

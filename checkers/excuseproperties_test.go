@@ -3,7 +3,7 @@ package checkers
 import (
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 )
 
 // factsOfRows has the statement of the user, or the observation, on which a row rests if it makes a finding valid.

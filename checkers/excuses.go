@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 )
 
 // The values of [Excuse].Rule on which other packages act.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 func TestLogsAreComparedWithinEachGeneration(t *testing.T) {

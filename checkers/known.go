@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 // ExitText returns the text by which an exit is recognized as a known finding: its status, and its output from the line

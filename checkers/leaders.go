@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // Leaders checks election safety: at most one leader in a term (Raft paper, figure 3). Its sources are the nodes'

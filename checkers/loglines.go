@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // Votes checks in the nodes' logs that a node votes for at most one candidate in a term (Raft paper, section 5.2).

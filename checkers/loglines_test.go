@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 func TestSafetyIsCheckedInLogs(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 // quorums follows the recorded faults, and finds the quorum that must serve.

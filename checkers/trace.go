@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
-	"github.com/capsize-raft/capsize/internal/base/linereader"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // A trace has one JSON line for each protocol event, with the event's name in "ev". It can have hundreds of megabytes
@@ -50,7 +50,7 @@ func readLeaderEvents(ctx context.Context, path string, yield func(line int, eve
 }
 
 func scanLeaderEvents(ctx context.Context, path string, r io.Reader, yield func(line int, event leaderEvent)) error {
-	lines := linereader.New(r, maxTraceLine)
+	lines := files.NewLineReader(r, maxTraceLine)
 	var bad error // of the line before: an error only if another follows
 	for number := 1; ; number++ {
 		line, err := lines.Next()

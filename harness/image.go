@@ -3,7 +3,7 @@ package harness
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 // DefaultCluster returns the cluster for a user who has chosen none: "docker" if the system is an image, and "netns" if

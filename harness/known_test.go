@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/known/shipped"
+	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 )
 
 func TestARunSavesTheShippedFindingsOfItsSystem(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 

@@ -3,8 +3,8 @@ package histories
 import (
 	"errors"
 
-	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // Attempt is a request after which the client sent the same operation to another node.

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 func TestAHistoryFileKeepsEachAttempt(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 func TestACompletionIsSmallWhateverAClientReturns(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {

@@ -3,7 +3,7 @@ package reports
 import (
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestTheVerdictTellsWhatTheMachineLacksFromWhatTheSystemLacks(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 )
 
 // trafficView has the last messages of an observed library before a violation.

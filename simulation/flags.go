@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/overlay"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/instrument/overlay"
 )
 
 // pattern matches the name of the test alone.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // maxOutput bounds the bytes that are read of the output of a simulator that has failed.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/internal/base/overlay"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/overlay"
 )
 
 // startDirectory is that of the package, whichever directory a test has changed to.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/replay"

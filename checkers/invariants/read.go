@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
-	"github.com/capsize-raft/capsize/internal/base/linereader"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 const (
@@ -35,7 +35,7 @@ func Read(ctx context.Context, path, node string, yield func(Event)) error {
 
 // ReadFrom is [Read] for lines of the trace file with that path.
 func ReadFrom(ctx context.Context, r io.Reader, path, node string, yield func(Event)) error {
-	lines := linereader.New(r, maxLine)
+	lines := files.NewLineReader(r, maxLine)
 	var bad error // of the previous line: an error only if another line follows
 	for number := 1; ; number++ {
 		line, err := lines.Next()

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
-	"github.com/capsize-raft/capsize/internal/base/linereader"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // tlaLine is a TracingEvent of etcd-raft (state_trace.go). Its state is the one in memory.
@@ -153,7 +153,7 @@ func IsTLA(ctx context.Context, traces map[string]string) bool {
 // hasTLAWords reports whether a text has the words with which each trace of etcd-raft begins.
 func hasTLAWords(text io.Reader) bool {
 	var hasID, hasState bool
-	for lines := linereader.New(text, maxLine); ; {
+	for lines := files.NewLineReader(text, maxLine); ; {
 		line, err := lines.Next()
 		if !hasID && isOwnEvent(line) {
 			return false // a trace has only one format
@@ -179,7 +179,7 @@ func readTLA(ctx context.Context, path string, yield func(*tlaLine) error) error
 		return err
 	}
 	defer func() { _ = file.Close() }() // only read
-	lines := linereader.New(file, maxLine)
+	lines := files.NewLineReader(file, maxLine)
 	for number := 1; ; number++ {
 		var l *tlaLine
 		text, err := lines.Next()

@@ -28,8 +28,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/missing"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 )
 
 // Checker checks each key by itself: a history is linearizable if and only if every key's history is
@@ -221,7 +221,7 @@ func (k *key) add(op histories.Operation) {
 	k.operations = append(k.operations, op)
 	if inOrder(op) {
 		k.counted++
-		if missing.IsAssumed(op.Process) {
+		if doubts.IsAssumed(op.Process) {
 			k.assumed++
 		}
 		k.informative += informative(&op)

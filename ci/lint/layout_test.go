@@ -25,7 +25,6 @@ import (
 // mayImport is the layout: a directory, and the directories below it that it may import.
 // The longest matching prefix counts. A directory may import its own subdirectories.
 var mayImport = map[string][]string{
-	"internal/base":            {},
 	"mistakes":                 {},
 	"cmd/checker":              {"cli"},
 	"capsizetest":              {"internal/virtual", "harness", "reports", "checkers", "systems"},
@@ -87,8 +86,9 @@ var mayImport = map[string][]string{
 	"ci/bench/internal":        {"histories"},
 }
 
-// base has the packages that import nothing of Capsize but each other. Every directory may import them.
-const base = "internal/base"
+// lowestGroups lie below all other directories, which may therefore import them without an entry in mayImport. Each of
+// them may import only those before it.
+var lowestGroups = []string{"internal/base", "internal/faults", "internal/nodes", "internal/findings", "internal/instrument"}
 
 const module = "github.com/capsize-raft/capsize/"
 
@@ -216,8 +216,8 @@ func TestTheLayoutRefusesUpwardImports(t *testing.T) {
 }
 
 func allowed(from, to string) bool {
-	if within(to, base) {
-		return true
+	if at := slices.IndexFunc(lowestGroups, func(group string) bool { return within(to, group) }); at >= 0 {
+		return !slices.ContainsFunc(lowestGroups[:at], func(group string) bool { return within(from, group) })
 	}
 	room := ""
 	for candidate := range mayImport {

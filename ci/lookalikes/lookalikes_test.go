@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/capsize-raft/capsize/internal/base/known/shipped"
+	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/systems/dragonboat"
 	"github.com/capsize-raft/capsize/systems/etcdraft"
 	"github.com/capsize-raft/capsize/systems/hashicorp"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/payload"
+	"github.com/capsize-raft/capsize/internal/nodes/payload"
 )
 
 // ofLargeValues is the guarantee of a system that stores text.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/capsize-raft/capsize/internal/base/buildcache"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/statements"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 

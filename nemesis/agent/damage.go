@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	damaging "github.com/capsize-raft/capsize/internal/base/damage"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	damaging "github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // The kinds of [Damage].

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // maxDump is how much of the end of a log is searched for the beginning of a crash.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // Keys asks when the keys of a script appeared in the files of a process, were synced, and disappeared. The first

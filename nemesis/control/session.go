@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 

@@ -1,6 +1,6 @@
 package control
 
-import "github.com/capsize-raft/capsize/internal/base/stall"
+import "github.com/capsize-raft/capsize/internal/faults/stall"
 
 // StallError reports that the system under test does not do its part of healing a fault: a restarted node does not
 // serve, or the cluster does not change its members. That is no failure of the harness. Its field Pending has the nodes

@@ -23,7 +23,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // System is the system's own interface to the members of its cluster.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 

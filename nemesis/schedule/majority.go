@@ -3,8 +3,8 @@ package schedule
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // MajorityWorks reports whether some majority of the nodes can work together under the active steps: there is a node

@@ -1,6 +1,6 @@
 package schedule
 
-import "github.com/capsize-raft/capsize/internal/base/faultspec"
+import "github.com/capsize-raft/capsize/internal/faults/faultspec"
 
 // mechanism provides an ability on one kind of cluster.
 type mechanism struct {

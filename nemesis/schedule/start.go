@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Part selects the steps that a nemesis performs. The first start of a cluster has a nemesis of its own, and the steps

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sync"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // hosts has what outlives the nodes of a seed. The seeds of a process run one after the other.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // endpoint is one end of a connection. Read and Write wait, and socket.go has the methods that do not.

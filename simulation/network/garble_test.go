@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestOnlyALinkThatGarblesChangesTheData(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // defaultKeepAlive is what package net sets for the connections that it dials and accepts.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // maxBacklog is the number of connections that wait for Accept (SOMAXCONN was 128 for long). More are not answered.

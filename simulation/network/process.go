@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // Process is a program that runs on a host, from its start until [Process.Kill]. Its methods can be called

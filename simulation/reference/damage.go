@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/internal/adapters/refclient"
-	"github.com/capsize-raft/capsize/internal/base/damage"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 )
 

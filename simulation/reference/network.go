@@ -3,7 +3,7 @@ package reference
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 )
 
 // OwnRequest is a request of an application, whose meaning Capsize does not know. Its templates are those of a node,

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 // Known describes findings that are known already. They are counted, but are no violations.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/payload"
+	"github.com/capsize-raft/capsize/internal/nodes/payload"
 )
 
 // compileLines validates the regular expressions for the lines of a node's log.

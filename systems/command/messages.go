@@ -10,7 +10,7 @@ import (
 	"mime"
 	"net/http"
 
-	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // message is one part of an answer that a node sends piece by piece.

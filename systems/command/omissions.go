@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // omissions decides whether a client program's answers without a value are a mistake. Many encoders omit a field that
@@ -60,7 +60,7 @@ func (o *omissions) update(r request, change func(*valueForms)) {
 
 // noteOnLock counts an answer in the workload lock, whose operations many lock services do not have.
 func (o *omissions) noteOnLock(r request, a answer) {
-	if r.Workload != lockWorkload || r.F == "read" && r.Key == durable.ReadyKey {
+	if r.Workload != lockWorkload || r.F == "read" && r.Key == keyscan.ReadyKey {
 		return
 	}
 	o.update(r, func(forms *valueForms) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/payload"
+	"github.com/capsize-raft/capsize/internal/nodes/payload"
 )
 
 // httpAnswer is an answer, with the data that selectors and conditions can refer to.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
-	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
 // heldProgram starts when the file "go" exists, and then answers one request.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
 const (

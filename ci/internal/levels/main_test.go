@@ -12,7 +12,7 @@ import (
 
 func TestOnlyPackagesWhoseTestsAskForTheLevelAreListed(t *testing.T) {
 	// The tests of disktest ask through package testenv, and those of summary do not ask.
-	list, err := exec.Command("go", "list", "-deps", "-test", "-json", "../summary", "../../../internal/base/disktest").Output()
+	list, err := exec.Command("go", "list", "-deps", "-test", "-json", "../summary", "../../../internal/faults/disktest").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@ package search
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -1,7 +1,7 @@
 package search
 
 import (
-	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/statuses"
 )
 

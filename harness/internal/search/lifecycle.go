@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/plankey"
-	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

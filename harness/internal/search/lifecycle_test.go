@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 func TestOnlyPromisedFaultsAreDrawnAndTheOthersAreAdvised(t *testing.T) {

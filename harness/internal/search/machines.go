@@ -2,7 +2,7 @@ package search
 
 import (
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
 
 // librarySnapshots has the values of --library-snapshots that the drawn tests get in turn, beginning with the second

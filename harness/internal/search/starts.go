@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
 
 // This file finds the value with which the cluster of a test did not start. A value is blamed only if the cluster fails

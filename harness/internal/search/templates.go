@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/loglines"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 const maxLogBytes = 4 << 20 // that are read of one node in one test

@@ -7,8 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/doubts"
-	"github.com/capsize-raft/capsize/internal/base/missing"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -41,7 +40,7 @@ func (h *History) ending() ending {
 	change := -1
 	running := make(map[int]bool)
 	for i := range h.events {
-		if e := &h.events[i]; e.Process >= 0 && !missing.IsAssumed(e.Process) {
+		if e := &h.events[i]; e.Process >= 0 && !doubts.IsAssumed(e.Process) {
 			running[e.Process] = e.Type != histories.Info
 			if e.F != "read" {
 				change = i
@@ -54,7 +53,7 @@ func (h *History) ending() ending {
 		e := &h.events[i]
 		before, hasRead := latest[e.Process]
 		switch {
-		case missing.IsAssumed(e.Process):
+		case doubts.IsAssumed(e.Process):
 		case e.Process >= 0 && e.Type == histories.Invoke:
 			if hasRead {
 				end.reads[before].last = false

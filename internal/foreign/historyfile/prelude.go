@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/missing"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -64,7 +64,7 @@ func (p *prelude) lacksProcesses(orphans []histories.Event) bool {
 	present := make(map[int]bool)
 	highest := -1
 	note := func(process int) {
-		if process < missing.FirstProcess {
+		if process < doubts.FirstAssumedProcess {
 			present[process] = true
 			highest = max(highest, process)
 		}
@@ -79,7 +79,7 @@ func (p *prelude) lacksProcesses(orphans []histories.Event) bool {
 }
 
 func (p *prelude) add(f, key string, value histories.Value) {
-	process := missing.FirstProcess + len(p.events)
+	process := doubts.FirstAssumedProcess + len(p.events)
 	p.events = append(p.events, histories.Event{Process: process, F: f, Key: key, Value: value})
 }
 

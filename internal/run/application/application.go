@@ -12,9 +12,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -123,5 +123,5 @@ func (g *generator) Completed(op histories.Operation) {
 
 // Final returns a read that shows whether a node has recovered.
 func (*generator) Final() []workloads.Op {
-	return []workloads.Op{{F: requests.Read, Key: durable.ReadyKey, Final: true}}
+	return []workloads.Op{{F: requests.Read, Key: keyscan.ReadyKey, Final: true}}
 }

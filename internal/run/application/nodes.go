@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/jsondiff"
+	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
 // mayDescribeNode reports whether a field is where servers say something about themselves, as in "header.member".

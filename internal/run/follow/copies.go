@@ -3,7 +3,7 @@ package follow
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // Copy is a file that appeared with keys which the node had stored before, as a snapshot does. A log that is written

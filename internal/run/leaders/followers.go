@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // Followers is how the healthy followers of a system answer.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 func TestOnlyNodesThatAnswerInTurnContradictAGuess(t *testing.T) {

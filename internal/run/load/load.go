@@ -3,7 +3,7 @@
 package load
 
 import (
-	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/application"
 	"github.com/capsize-raft/capsize/internal/run/plainlock"
 	"github.com/capsize-raft/capsize/workloads"

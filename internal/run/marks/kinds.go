@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
-	"github.com/capsize-raft/capsize/internal/base/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -110,7 +110,7 @@ func increment(key string, _ int64) workloads.Op {
 func transfer(key string, value int64) workloads.Op {
 	const accounts = 5
 	var from int64
-	if key == durable.ReadyKey {
+	if key == keyscan.ReadyKey {
 		from = value % accounts
 	}
 	return workloads.Op{F: "transfer", Key: key, Value: histories.Ints(from, (from+1)%accounts, 1)}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -84,7 +84,7 @@ func TestTheBankOfTheReadyKeyNeverRunsOutOfMoney(t *testing.T) {
 	m := In("bank", systems.Queues{})
 	var gains [5]int64
 	for range 1000 {
-		transfer, _ := m.WriteOp(durable.ReadyKey, m.Unused(1)).Value.Ints()
+		transfer, _ := m.WriteOp(keyscan.ReadyKey, m.Unused(1)).Value.Ints()
 		gains[transfer[0]] -= transfer[2]
 		gains[transfer[1]] += transfer[2]
 	}

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 )
 

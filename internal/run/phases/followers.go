@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/answers"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/nemesis/schedule"

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
-	"github.com/capsize-raft/capsize/internal/base/openbugs"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 )
 
 // knownLogs has what the logs of the nodes say about known findings. The history records when they said it, because a

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -209,7 +209,7 @@ func (p *prober) leader(ctx context.Context) string {
 }
 
 func (r *Run) readReadyKey(ctx context.Context, client systems.KV) error {
-	_, err := r.marks.Read(ctx, client, durable.ReadyKey)
+	_, err := r.marks.Read(ctx, client, keyscan.ReadyKey)
 	return err
 }
 

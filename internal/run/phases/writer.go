@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
-	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
@@ -34,7 +34,7 @@ func (r *Run) writeOf(value int64) attempt {
 		if probe := systems.ClientCapabilitiesOf(client).Probe; probe != nil {
 			return probe(ctx)
 		}
-		_, err := r.marks.Write(ctx, client, durable.ReadyKey, r.marks.Unused(value))
+		_, err := r.marks.Write(ctx, client, keyscan.ReadyKey, r.marks.Unused(value))
 		return err
 	}
 }

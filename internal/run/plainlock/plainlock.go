@@ -15,9 +15,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
-	"github.com/capsize-raft/capsize/internal/base/requests"
 	"github.com/capsize-raft/capsize/internal/checks/fencing"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -142,5 +142,5 @@ func (g *generator) isHeld(lock string) bool {
 
 // Final shows whether a node has recovered.
 func (*generator) Final() []workloads.Op {
-	return []workloads.Op{{F: requests.Probe, Key: durable.ReadyKey, Final: true}}
+	return []workloads.Op{{F: requests.Probe, Key: keyscan.ReadyKey, Final: true}}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 // anomalyKinds are the kinds of violations between operations, by the checkers that find them.

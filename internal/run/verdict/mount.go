@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/linereader"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -87,7 +87,7 @@ func findCrossDeviceError(path string) string {
 		return ""
 	}
 	defer func() { _ = log.Close() }() // it is only read
-	lines := linereader.New(log, maxLine)
+	lines := files.NewLineReader(log, maxLine)
 	for {
 		line, err := lines.Next()
 		if hasCrossDeviceError(line) {

@@ -3,7 +3,7 @@ package tally
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 // AddKnown records the known findings of one test, with the entries that it has not met. It reports whether the test is

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
 
 // nameChange is the creation, removal or renaming of a file.

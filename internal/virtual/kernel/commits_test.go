@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/disktest"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/disktest"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func checkCases(t *testing.T, cases []disktest.Case) {

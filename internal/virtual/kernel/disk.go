@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/diskrules"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
-	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/internal/faults/diskrules"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
 
 // disk remembers how to undo what was not synced. The files themselves are real, so that mmap, locks and everything

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // A limited processor delays whichever goroutine passes some places, so the queues between goroutines stay short. Many

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 func TestOneKindOfGoroutineWaitsAndWorksInTurn(t *testing.T) {

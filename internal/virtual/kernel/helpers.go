@@ -8,7 +8,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // Helper describes a process that runs beside the host's own, such as a client or a tool of an operator. Faults of the

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/durable"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/simulation/network"
 )
 
@@ -160,14 +160,14 @@ func TestAHostKnowsWhereItHasWritten(t *testing.T) {
 	onHost(t, "data", 1, func(p testProcess) {
 		p.call(unix.SYS_MKDIRAT, unix.AT_FDCWD, "data", 0o755)
 		p.create("data/pid", "1000", 0)
-		p.create("state", durable.ReadyKey, 0)
+		p.create("state", keyscan.ReadyKey, 0)
 		p.create("config", "no key", 0)
 		state := "/capsize-n1/node/state"
 		if s := p.host.Storage(); s.Used || !slices.Contains(s.Elsewhere, state) || len(s.ReadBack) > 0 {
 			t.Errorf("with a pid file: %+v", s)
 		}
 		p = p.restart()
-		p.create("data/log", strings.Repeat("x", durable.MinBytes), 0)
+		p.create("data/log", strings.Repeat("x", keyscan.MinStateBytes), 0)
 		for _, name := range []string{"state", "config"} {
 			fd := p.call(unix.SYS_OPENAT, unix.AT_FDCWD, name, unix.O_RDONLY)
 			p.call(unix.SYS_READ, fd, unsafe.Pointer(new([8]byte)), 8)

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
 
 // mapping is real memory that mmap has returned. Reading a mapped file is exact, because the file is real.

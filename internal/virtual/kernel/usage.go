@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/durable"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // usage is where the processes of a host have written. It survives power failures.
@@ -31,7 +31,7 @@ func (h *Host) Storage() histories.Storage {
 	h.disk.flushAll()
 	u := &h.disk.usage
 	storage := histories.Storage{
-		Node: h.name, Data: h.Shown(h.disk.data), Used: u.dataBytes >= durable.MinBytes,
+		Node: h.name, Data: h.Shown(h.disk.data), Used: u.dataBytes >= keyscan.MinStateBytes,
 		ReadBack: lists.Filter(u.readBack, h.hasReadyKey),
 	}
 	if !storage.Used {
@@ -47,7 +47,7 @@ func (h *Host) hasReadyKey(path string) bool {
 	}
 	defer func() { _ = file.Close() }() // it is only read
 	content, _ := io.ReadAll(io.LimitReader(file, maxSearched))
-	return durable.HasReadyKey(content)
+	return keyscan.HasReadyKey(content)
 }
 
 func (f *file) noteWritten(size int64) {

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 const etcdRaft = "go.etcd.io/raft/v3"

@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 const hashicorpRaft = "github.com/hashicorp/raft"

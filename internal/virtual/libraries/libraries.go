@@ -17,8 +17,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/base/edit"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 // library is a range of releases with the same hooks.

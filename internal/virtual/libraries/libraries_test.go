@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 

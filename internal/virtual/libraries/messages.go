@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/edit"
-	"github.com/capsize-raft/capsize/internal/base/peerlog"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
+	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/jsondiff"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
 // Report has the first finding of each kind, or nil.

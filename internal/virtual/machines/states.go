@@ -8,7 +8,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/jsondiff"
+	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
 // buffer keeps a snapshot unless it is too large. It never fails, so the application does not notice that.

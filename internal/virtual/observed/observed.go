@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // Position identifies an entry, and with it the whole log up to that entry (Raft paper 5.3).

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/statements"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
 )
 
 // With [Options].Cover, each block of the program's own packages begins with a store to an array that all processes

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/statements"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
 )
 
 // Each @ is where a block begins, and each $ where it can be delayed.

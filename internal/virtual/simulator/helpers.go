@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/adapters/helper"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 )
 

@@ -5,7 +5,7 @@ package simulator
 import (
 	"path/filepath"
 
-	"github.com/capsize-raft/capsize/internal/base/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"

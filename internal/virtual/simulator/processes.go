@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/damage"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // processes lets two parties end and start the processes of the nodes: the nemesis, and the procedures that run beside

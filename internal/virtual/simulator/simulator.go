@@ -17,8 +17,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/certs"
 	"github.com/capsize-raft/capsize/internal/base/child"
-	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/systems"

@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/journal"
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // syncPoint is an fsync that has begun. It covers the changes up to the sequence number mark.

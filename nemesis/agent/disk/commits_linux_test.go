@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/disktest"
+	"github.com/capsize-raft/capsize/internal/faults/disktest"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/syncs"
 )
 

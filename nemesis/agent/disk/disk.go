@@ -27,7 +27,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Operations a fault can be on.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 var errOnlyLinux = fmt.Errorf("%w: only on Linux", ErrUnsupported)

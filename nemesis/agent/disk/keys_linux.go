@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // Keys returns what the layer has seen of the keys of a script since the first call, without a number of changes that

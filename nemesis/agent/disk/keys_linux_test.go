@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 func TestTheLayerFollowsKeysWithoutMeetingAFault(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/diskrules"
-	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/internal/faults/diskrules"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
 
 // powerFailure takes back what is not durable: newest first, so that each undo meets the

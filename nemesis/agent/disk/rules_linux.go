@@ -13,8 +13,8 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 

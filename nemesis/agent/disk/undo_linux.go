@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/journal"
-	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // The bounds of the undo log. Before it exceeds one, everything is synced and a new log begins. If that fails, the

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/disktest"
+	"github.com/capsize-raft/capsize/internal/faults/disktest"
 )
 
 // The reference node must work on any POSIX file system, so this one always has strict names.

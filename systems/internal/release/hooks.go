@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/announce"
-	"github.com/capsize-raft/capsize/internal/base/openbugs"
+	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 )
 
 // compile runs a go command that builds the node. modfile is its flag for the go.mod in work.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/durable"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 const (
@@ -122,7 +122,7 @@ func (t *Tracker) measure() {
 		if info, err := entry.Info(); err == nil {
 			size += info.Size() + int64(len(entry.Name()))
 		}
-		t.used = size >= durable.MinBytes || durable.HasReadyKey([]byte(entry.Name())) || hasReadyKey(path)
+		t.used = size >= keyscan.MinStateBytes || keyscan.HasReadyKey([]byte(entry.Name())) || hasReadyKey(path)
 		return nil
 	})
 }
@@ -217,5 +217,5 @@ func hasReadyKey(path string) bool {
 	}
 	defer func() { _ = file.Close() }()                         // it was only read
 	content, _ := io.ReadAll(io.LimitReader(file, maxKeyBytes)) // a part is searched too
-	return durable.HasReadyKey(content)
+	return keyscan.HasReadyKey(content)
 }

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 func TestTheStateOfAProcessIsToldFromItsOtherFiles(t *testing.T) {
-	state := strings.Repeat("put "+durable.ReadyKey+" 1\n", 5)
+	state := strings.Repeat("put "+keyscan.ReadyKey+" 1\n", 5)
 	for name, c := range map[string]struct {
 		writes              map[string]string // below the directory of the node, n1
 		reads               string            // after a restart
@@ -21,7 +21,7 @@ func TestTheStateOfAProcessIsToldFromItsOtherFiles(t *testing.T) {
 		elsewhere, readBack []string
 	}{
 		"state in data": {writes: map[string]string{"data/wal": state}, reads: "data/wal", used: true},
-		"a tiny state":  {writes: map[string]string{"data/s": durable.ReadyKey}, used: true},
+		"a tiny state":  {writes: map[string]string{"data/s": keyscan.ReadyKey}, used: true},
 		"a log for people beside it": {
 			writes: map[string]string{"data/wal": state, "app.log": state}, reads: "data/wal", used: true,
 		},

@@ -18,7 +18,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 // Variable is the environment variable of a node with the causes that the test knows, separated by commas.

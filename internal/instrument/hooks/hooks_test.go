@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/overlay"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/instrument/overlay"
 )
 
 // TestWithTheOverlay runs the tests whose names begin with TestHooked in a program that has the hooks.

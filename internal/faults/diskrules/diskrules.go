@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // SectorSize is the number of bytes that a disk writes completely or not at all.

@@ -1,6 +1,4 @@
-// Package durable tells the files in which a node keeps its state from those that it writes besides, such as a pid file
-// or a configuration. Disk faults test something only if they reach the former.
-package durable
+package keyscan
 
 import (
 	"bytes"
@@ -11,16 +9,16 @@ import (
 // ReadyKey is the key that every run writes before its clients start, so the state of every node has it.
 const ReadyKey = "capsize-ready"
 
-// MinBytes is the size, with the names of its files, from which a directory may hold a state. A pid file and a lock
+// MinStateBytes is the size, with the names of its files, from which a directory may hold a state. A pid file and a lock
 // file have less.
-const MinBytes = 64
+const MinStateBytes = 64
 
 // HasReadyKey reports whether the content of a file has [ReadyKey], as text or within base64.
 func HasReadyKey(content []byte) bool {
-	return slices.ContainsFunc(forms, func(form []byte) bool { return bytes.Contains(content, form) })
+	return slices.ContainsFunc(encodedReadyKeys, func(form []byte) bool { return bytes.Contains(content, form) })
 }
 
-var forms = readyKeyForms()
+var encodedReadyKeys = readyKeyForms()
 
 // readyKeyForms returns the key, and its base64 for each place that it can have in a group of three bytes.
 func readyKeyForms() [][]byte {

@@ -7,8 +7,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Written has the sizes of files by their paths below the data directory. The zeros at the end of a file do not count,

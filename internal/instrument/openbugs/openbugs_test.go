@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/known/shipped"
+	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 )
 
 func sightingsIn(lines ...string) (all []Sighting) {

@@ -1,4 +1,4 @@
-package linereader
+package files
 
 import (
 	"bufio"
@@ -11,15 +11,17 @@ import (
 )
 
 func TestLinesAreThoseOfABufferAsLargeAsTheLimit(t *testing.T) {
-	const limit = 4 * bufferSize
-	lengths := rapid.SampledFrom([]int{0, 1, bufferSize - 1, bufferSize, 2*bufferSize + 1, limit - 1, limit, 2*limit + 1})
+	const limit = 4 * lineBufferSize
+	lengths := rapid.SampledFrom([]int{
+		0, 1, lineBufferSize - 1, lineBufferSize, 2*lineBufferSize + 1, limit - 1, limit, 2*limit + 1,
+	})
 	rapid.Check(t, func(t *rapid.T) {
 		var lines []string
 		for _, length := range rapid.SliceOfN(lengths, 0, 4).Draw(t, "lengths") {
 			lines = append(lines, strings.Repeat("x", length))
 		}
 		text := strings.Join(lines, "\n")
-		r := New(strings.NewReader(text), limit)
+		r := NewLineReader(strings.NewReader(text), limit)
 		large := bufio.NewReaderSize(strings.NewReader(text), limit)
 		for {
 			got, err := r.Next()

@@ -1,4 +1,4 @@
-package durable
+package keyscan
 
 import (
 	"encoding/base64"

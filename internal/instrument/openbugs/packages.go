@@ -3,7 +3,7 @@ package openbugs
 import (
 	"regexp"
 
-	"github.com/capsize-raft/capsize/internal/base/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 // This file says where the conditions in _hooks are called. A simulation rewrites the uses of package variables and
