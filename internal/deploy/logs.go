@@ -42,9 +42,12 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 		arrivals[node] = new(logtime.Arrivals)
 		readers = append(readers, func(ctx context.Context, old bool) {
 			began := time.Now()
-			size := read(ctx, func(line string) { d.Phases.Logged(node, line, old, time.Since(previous)) })
+			size, isComplete := read(ctx, func(line string) { d.Phases.Logged(node, line, old, time.Since(previous)) })
 			arrivals[node].Add(size, cmp.Or(previous, started), time.Now())
-			previous = began
+			if isComplete {
+				previous = began
+			}
+			d.Phases.LogPolled(node, time.Since(previous))
 		})
 	}
 	ctx, cancel := context.WithTimeout(ctx, oldLogTimeout)
@@ -92,15 +95,15 @@ func (d *Deployment) LogReader(node string) func(ctx context.Context, each func(
 	return func(ctx context.Context, each func(string)) { read(ctx, each) }
 }
 
-// logReader is like [Deployment.LogReader], and its function returns the offset up to which it has come. Without
-// needsAll, it skips a backlog of lines.
-func (d *Deployment) logReader(node string, needsAll bool) func(ctx context.Context, each func(line string)) int64 {
+// logReader is like [Deployment.LogReader], and its function returns the offset up to which it has come, and
+// whether the agent has answered. Without needsAll, it skips a backlog of lines.
+func (d *Deployment) logReader(node string, needsAll bool) func(context.Context, func(line string)) (int64, bool) {
 	request := agent.Lines{Process: d.Process(node).Name}
-	return func(ctx context.Context, each func(string)) int64 {
+	return func(ctx context.Context, each func(string)) (int64, bool) {
 		for more := true; more; {
 			reply, err := control.Call(ctx, d.Controller, node, request)
 			if err != nil {
-				break // the controller reports a lost agent
+				return request.From, false // the controller reports a lost agent
 			}
 			for _, line := range reply.Lines {
 				each(line)
@@ -111,7 +114,7 @@ func (d *Deployment) logReader(node string, needsAll bool) func(ctx context.Cont
 				request.From = reply.Size
 			}
 		}
-		return request.From
+		return request.From, true
 	}
 }
 

@@ -27,9 +27,14 @@ type knownLogs struct {
 type knownLog struct {
 	causes openbugs.Reader
 	met    []string // the causes that the history has
-	// The beginning of the log is kept if an entry has a pattern for it, which can span any number of lines.
+	// The latest part of the log is kept if an entry has a pattern for it, because a pattern can span many lines.
 	text  []byte
 	lines []timedLine
+	// firstMatch has the time of the first matching line for each pattern that has been found.
+	firstMatch map[string]time.Duration
+	// If the log is polled, all lines from before readUntil have been read. A simulation passes each line on at once.
+	isPolled  bool
+	readUntil time.Duration
 }
 
 // timedLine is a line that was written after a time of the history.
@@ -38,21 +43,64 @@ type timedLine struct {
 	since time.Duration
 }
 
+// of returns the log of a node. The caller holds the lock.
+func (k *knownLogs) of(node string) *knownLog {
+	if k.byNode[node] == nil {
+		k.byNode[node] = &knownLog{firstMatch: make(map[string]time.Duration)}
+	}
+	return k.byNode[node]
+}
+
+// add keeps a line. If too much text has accumulated, it searches that text and then discards its older half.
+func (l *knownLog) add(line string, since time.Duration, entries known.List) {
+	l.text = append(l.text, line+"\n"...)
+	l.lines = append(l.lines, timedLine{len(l.text), since})
+	if len(l.text) < logfile.HeadSize {
+		return
+	}
+	l.search(entries)
+	middle := len(l.lines) / 2
+	discarded := l.lines[middle].end
+	l.text = slices.Delete(l.text, 0, discarded)
+	l.lines = slices.Delete(l.lines, 0, middle+1)
+	for i := range l.lines {
+		l.lines[i].end -= discarded
+	}
+}
+
+// search looks in the kept text for the patterns that have not matched yet.
+func (l *knownLog) search(entries known.List) {
+	for _, entry := range entries {
+		if _, hasMatched := l.firstMatch[entry.Log]; hasMatched {
+			continue
+		}
+		if offset := entry.FindIn(l.text); offset >= 0 {
+			first := sort.Search(len(l.lines)-1, func(i int) bool { return l.lines[i].end > offset })
+			l.firstMatch[entry.Log] = l.lines[first].since
+		}
+	}
+}
+
+// LogPolled notes that [Run.Logged] has received every line of a node that is older than age. It is safe for concurrent
+// use.
+func (r *Run) LogPolled(node string, age time.Duration) {
+	r.knownLogs.mu.Lock()
+	defer r.knownLogs.mu.Unlock()
+	log := r.knownLogs.of(node)
+	log.isPolled = true
+	log.readUntil = max(0, r.History.Elapsed()-age)
+}
+
 // readKnown looks for the conditions of known findings in a line that a node has logged at most the time age ago.
 func (r *Run) readKnown(node, line string, age time.Duration) {
 	defer hooks.Leave().Enter() // a simulated process must not be killed with the lock
 	k := &r.knownLogs
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	log := k.byNode[node]
-	if log == nil {
-		log = new(knownLog)
-		k.byNode[node] = log
-	}
+	log := k.of(node)
 	since := max(0, r.History.Elapsed()-age)
-	if r.Known.HasLogs() && len(log.text) < logfile.HeadSize {
-		log.text = append(log.text, line+"\n"...)
-		log.lines = append(log.lines, timedLine{len(log.text), since})
+	if r.Known.HasLogs() {
+		log.add(line, since, r.Known)
 	}
 	sighting, found := log.causes.Read(line)
 	if !found || k.hasEnded {
@@ -100,25 +148,27 @@ func (r *Run) HasEndedAtKnownCause() bool {
 	return r.knownLogs.hasEnded
 }
 
-// recordKnownLogs records for each node when the pattern of each entry can have matched at the earliest.
+// recordKnownLogs records for each node when the pattern of each entry can have matched at the earliest. A pattern that
+// has not matched yet may still do so, for example at the shutdown, but only after the log was last read.
 func (r *Run) recordKnownLogs() {
 	defer hooks.Leave().Enter()
 	r.knownLogs.mu.Lock()
 	defer r.knownLogs.mu.Unlock()
 	for _, node := range r.Nodes {
-		log := r.knownLogs.byNode[node]
-		if log == nil || len(log.lines) == 0 {
-			continue
+		log := r.knownLogs.of(node)
+		log.search(r.Known)
+		if !log.isPolled {
+			log.readUntil = r.History.Elapsed()
 		}
 		for _, entry := range r.Known {
 			if entry.Log == "" {
 				continue
 			}
-			first := len(log.lines) - 1 // the pattern may still match in later lines, such as those of the shutdown
-			if at := entry.FindIn(log.text); at >= 0 {
-				first = sort.Search(first, func(i int) bool { return log.lines[i].end > at })
+			since, hasMatched := log.firstMatch[entry.Log]
+			if !hasMatched {
+				since = log.readUntil
 			}
-			Observed(r.History, histories.Event{F: known.LogEvent, Key: entry.Log, Node: node, Since: log.lines[first].since})
+			Observed(r.History, histories.Event{F: known.LogEvent, Key: entry.Log, Node: node, Since: since})
 		}
 	}
 }
