@@ -159,6 +159,10 @@ var excuseRules = []excuseRule{
 		"compared) changed in a failover, but not when that was repeated."),
 	doubtRule(doubts.UnprovenObservation, onlySafety, "A script saw [what its rule forbids](rules.md#results), but a "+
 		"late status, an incomplete cut or another kind of quorum may explain that."),
+	doubtRule(doubts.Mistake, []Class{ClassSafety, ClassLiveness}, "The run has shown [a wrong setup](#a-wrong-setup), "+
+		"and the finding depends on the part that is wrong."),
+	doubtRule(doubts.MistakenStart, onlyCrash, "A node crashes after it was restarted or its membership was changed, "+
+		"and a wrong setup can have spoilt the commands for that."),
 }
 
 // doubtRule returns the row for the doubts of a run that name it.

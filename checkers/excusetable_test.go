@@ -121,6 +121,8 @@ func excusingCases() []excusingCase {
 		{rule: doubts.UnknownQuorum, setup: doubting(doubts.UnknownQuorum), ofLiveness: ownDuring},
 		{rule: doubts.UnrepeatedChange, setup: doubting(doubts.UnrepeatedChange), ofSafety: ownDuring},
 		{rule: doubts.UnprovenObservation, setup: doubting(doubts.UnprovenObservation), ofSafety: ownDuring},
+		{rule: doubts.Mistake, setup: doubting(doubts.Mistake), ofSafety: ownDuring, ofLiveness: ownDuring},
+		{rule: doubts.MistakenStart, setup: doubting(doubts.MistakenStart), ofCrash: ownDuring},
 		{rule: "not-ready", crash: stop{inSetup: true}, ofCrash: always},
 		{rule: "machine", crash: stop{exit: killed}, ofCrash: always},
 		{rule: "lost-host", events: events{observedEvent(10, histories.Event{F: histories.Lost})}, ofLiveness: fromThen, ofCrash: ownFromThen},

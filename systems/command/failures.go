@@ -11,6 +11,7 @@ import (
 	"text/template"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -152,40 +153,64 @@ func (s *System) noteFailure(err error) {
 	}
 }
 
-// mistake is the capability Mistake.
+// mistake implements the capability Mistake. Of several mistakes, it returns the one that can explain the most.
 func (s *System) mistake() error {
-	spec, c := s.spec, &s.spec.Client
+	if err := s.mistakeInCommands(); err != nil {
+		return err
+	}
+	if err := s.mistakeInAnswers(); err != nil {
+		return doubts.Misreading{Part: doubts.PartAnswers, Err: err}
+	}
+	if s.spec.Status == nil {
+		return nil
+	}
+	if err := s.spec.Status.leader.mistake(true); err != nil {
+		return doubts.Misreading{Part: doubts.PartRoles, Err: err}
+	}
+	return nil
+}
+
+// mistakeInCommands returns a mistake in the parts of the file that start and administer the nodes.
+func (s *System) mistakeInCommands() error {
+	found := []error{s.failure.get()}
+	for _, call := range s.spec.calls {
+		found = append(found, call.mistake())
+	}
+	for _, action := range s.spec.Maintenance {
+		found = append(found, action.mistake())
+	}
+	if m := s.spec.Members; m != nil {
+		found = append(found, m.List.learner.mistake(false), m.List.joint.mistake(false))
+		if !m.List.learner.held.Load() {
+			found = append(found, s.unreadLearner.get())
+		}
+	}
+	return chooseMistake(found)
+}
+
+// mistakeInAnswers returns a mistake in how the clients read their answers.
+func (s *System) mistakeInAnswers() error {
+	c := &s.spec.Client
 	found := []error{
-		s.failure.get(), c.Get.mistake(), c.GetStale.mistake(), c.Put.mistake(), c.CAS.mistake(), c.Delete.mistake(),
-		s.omitted.mistake(),
+		c.Get.mistake(), c.GetStale.mistake(), c.Put.mistake(), c.CAS.mistake(), c.Delete.mistake(), s.omitted.mistake(),
 	}
 	for _, requests := range c.Operations {
 		for _, r := range requests {
 			found = append(found, r.mistake())
 		}
 	}
-	for _, call := range spec.calls {
-		found = append(found, call.mistake())
-	}
-	for _, action := range spec.Maintenance {
-		found = append(found, action.mistake())
-	}
 	if c.Watch != nil {
 		found = append(found, c.Watch.mistake(), c.Watch.Change.deleted.mistake(false))
 	}
-	if spec.Status != nil {
-		found = append(found, spec.Status.leader.mistake(true))
-	}
-	if m := spec.Members; m != nil {
-		found = append(found, m.List.learner.mistake(false), m.List.joint.mistake(false))
-		if !m.List.learner.held.Load() {
-			found = append(found, s.unreadLearner.get())
-		}
-	}
+	return chooseMistake(found)
+}
+
+// chooseMistake returns one of the errors that are not nil. The choice must not depend on the order of a map, because a
+// seed repeats its history.
+func chooseMistake(found []error) error {
 	found = slices.DeleteFunc(found, func(err error) bool { return err == nil })
 	if len(found) == 0 {
 		return nil
 	}
-	// The choice must not depend on the order of a map, because a seed repeats its history.
 	return slices.MaxFunc(found, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
 }

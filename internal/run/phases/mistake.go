@@ -3,6 +3,7 @@ package phases
 import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -23,6 +24,6 @@ func (r *Run) recordMistake() {
 		return
 	}
 	if err := r.Can.Mistake(); err != nil {
-		Observed(r.History, histories.Event{F: histories.Mistaken, Error: shortText(err)})
+		Observed(r.History, histories.Event{F: histories.Mistaken, Key: doubts.PartOf(err), Error: shortText(err)})
 	}
 }

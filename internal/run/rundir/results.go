@@ -74,7 +74,7 @@ type Judgement struct {
 	// Warnings are what is alarming about the system, although it proves no violation. An invalid run has none.
 	Warnings []Warning `json:"warnings,omitempty"`
 	// Mistake says what the run has shown to be wrong with the setup, such as the system file or a client program. The
-	// run then has no violation, because the clients and the faults may have misunderstood the system.
+	// run is then unknown, unless it has a violation that the mistake cannot explain.
 	Mistake string `json:"mistake,omitempty"`
 	// AllLead is true if the mistake is only inferred, from the fact that all nodes led the same term.
 	AllLead bool `json:"allLead,omitempty"`

@@ -4,16 +4,22 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/run/application"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // mistake is what a run has shown to be wrong with its setup. The zero value is none.
 type mistake struct {
 	title, text string
-	allLead     bool // see [rundir.Judgement]
+	part        string // See [doubts.PartOf].
+	allLead     bool   // See [rundir.Judgement].
 }
 
 // mistake returns the mistake of a run that has these results.
@@ -22,6 +28,7 @@ func (t *trial) mistake(results []checkers.Result) mistake {
 		if e := &t.events[i]; e.Process == histories.Observer && e.F == histories.Mistaken {
 			return mistake{
 				title: "The system file or its client program has a mistake", text: "the system file has a mistake: " + e.Error,
+				part: e.Key,
 			}
 		}
 	}
@@ -73,31 +80,71 @@ func (t *trial) termOfFirstLeaders(results []checkers.Result) (term uint64, shar
 	return first.Term, isFirst && first.Group == "" && len(first.Claims) == len(t.Facts.Nodes)
 }
 
-// apply lets the results of a run begin with the mistake, and have no violation, because the clients and the faults may
-// have misunderstood the system.
-func (m mistake) apply(j *rundir.Judgement) {
+// addMistake lets the results of a run begin with a mistake, and tells the table of excuses what that can explain.
+func (t *trial) addMistake(j *rundir.Judgement, m mistake, run *checkers.Run) {
 	if m.text == "" {
 		return
 	}
 	j.Mistake = m.text
 	j.AllLead = m.allLead
+	if m.part == "" {
+		run.Doubts = append(run.Doubts, t.doubtsAboutStarts()...)
+	}
 	all := []checkers.Result{{Checker: rundir.NeedSystemFile, Verdict: checkers.Unknown, Summary: m.text}}
 	for _, r := range j.Results {
-		if r.Checker == rundir.NeedSystemFile { // what else the file lacks may follow from the mistake
-			continue
+		if t.canMislead(m, r.Checker) {
+			doubt := doubts.Doubt{Rule: doubts.Mistake, Checkers: []string{r.Checker}, Reason: mistakeReason}
+			run.Doubts = append(run.Doubts, doubt)
 		}
-		if r.Verdict == checkers.Invalid {
-			r = checkers.Result{
-				Checker: r.Checker, Verdict: checkers.Unknown, Took: r.Took,
-				Summary: "this may follow from the mistake in the system file: " + r.Summary,
-			}
+		if r.Checker != rundir.NeedSystemFile { // Whatever else the file lacks may follow from the mistake.
+			all = append(all, checkers.ApplyExcuses(run, r))
 		}
-		all = append(all, r)
 	}
 	j.Results = all
-	if !slices.Contains(j.Missing, rundir.NeedSystemFile) {
+	if checkers.Overall(all) != checkers.Invalid && !slices.Contains(j.Missing, rundir.NeedSystemFile) {
 		j.Missing = append(j.Missing, rundir.NeedSystemFile)
 	}
+}
+
+const mistakeReason = "this may follow from the mistake in the system file"
+
+// recordCheckers judge what the nodes record or report about themselves. A condition that fails is false, so it cannot
+// even invent a second leader.
+var recordCheckers = []checkers.Checker{
+	&checkers.Leaders{}, &checkers.Votes{}, &checkers.AppliedEntries{}, &checkers.Invariants{}, &checkers.Agreement{},
+	&checkers.Assertions{}, application.MachinesChecker{},
+}
+
+// canMislead reports whether a mistake can make a checker find a wrong answer or a timeout in a correct system.
+func (t *trial) canMislead(m mistake, checker string) bool {
+	isNamed := func(c checkers.Checker) bool { return c.Name() == checker }
+	switch {
+	case isNamed(&checkers.Logs{}): // No setup causes a data race.
+		return false
+	case m.part == doubts.PartRoles && slices.ContainsFunc(t.options.Workload, isNamed):
+		return false
+	}
+	return m.part == "" || !slices.ContainsFunc(recordCheckers, isNamed)
+}
+
+// doubtsAboutStarts returns when each node was restarted or had its membership changed. Until then it has run with the
+// command of its first start, which was checked before the run.
+func (t *trial) doubtsAboutStarts() (all []doubts.Doubt) {
+	add := func(from time.Duration, nodes []string) {
+		all = append(all, doubts.Doubt{Rule: doubts.MistakenStart, Nodes: nodes, From: from, Reason: mistakeReason})
+	}
+	for _, f := range t.timeline.Faults {
+		mayStop := func(node string) bool { return t.timeline.MayStop(&f, node) }
+		if f.ChangesMembers() || slices.ContainsFunc(f.Nodes, mayStop) {
+			add(f.Inject, f.Nodes)
+		}
+	}
+	requests := evidence.Observations(t.events, evidence.RequestEvent, evidence.RestartRequested,
+		evidence.RemovalRequested)
+	for _, e := range requests {
+		add(e.Time, strings.Fields(e.Node))
+	}
+	return all
 }
 
 // putBypassFirst lets the checker of faults name a run whose nodes have bypassed their links, because that is why other

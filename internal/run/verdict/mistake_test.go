@@ -3,9 +3,12 @@ package verdict
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -45,7 +48,8 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2", "n3"}}, History: &histories.History{Events: c.events}}
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "any", Verdict: c.verdict, Evidence: c.evidence}}}
-		newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true}).mistake(j.Results).apply(j)
+		tried := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
+		tried.addMistake(j, tried.mistake(j.Results), new(checkers.Run))
 		got := checkers.Overall(j.Results)
 		if c.want == "" && (got != c.verdict || j.Mistake != "") {
 			t.Errorf("%s: %s: %s", name, got, j.Mistake)
@@ -70,6 +74,47 @@ func TestBypassedLinksNameAnUndecidedRun(t *testing.T) {
 		putBypassFirst(results)
 		if got := Headline("unknown", results); got != want {
 			t.Errorf("with %d bypassed faults: %s", bypassed, got)
+		}
+	}
+}
+
+func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
+	workload := &checkers.Stats{} // Any checker can stand for those of a workload.
+	kill := histories.Event{
+		Time: 5 * time.Second, Process: histories.Nemesis,
+		Fault: &histories.Fault{ID: 1, Name: "kill", Phase: histories.Inject, Nodes: []string{"n1"}},
+	}
+	for name, c := range map[string]struct {
+		checker string
+		class   checkers.Class
+		node    string
+		second  time.Duration
+		want    string // It has the verdicts for a mistake in the roles, in the answers, and in a command.
+	}{
+		"a crash before the restart": {"exits", checkers.ClassCrash, "n1", 2, "invalid invalid invalid"},
+		"a crash of another node":    {"exits", checkers.ClassCrash, "n2", 9, "invalid invalid invalid"},
+		"a crash after the restart":  {"exits", checkers.ClassCrash, "n1", 9, "invalid invalid unknown"},
+		"a data race":                {"logs", checkers.ClassSafety, "n1", 9, "invalid invalid invalid"},
+		"different states":           {"state-agreement", checkers.ClassSafety, "n1", 9, "invalid invalid unknown"},
+		"a wrong answer":             {workload.Name(), checkers.ClassSafety, "n1", 2, "invalid unknown unknown"},
+		"a timeout":                  {"progress", checkers.ClassLiveness, "n1", 2, "unknown unknown unknown"},
+	} {
+		got := lists.Join([]string{doubts.PartRoles, doubts.PartAnswers, ""}, " ", func(part string) string {
+			events := []histories.Event{kill, {Time: time.Minute, Process: histories.Observer, F: histories.Mistaken, Key: part}}
+			run := &checkers.Run{History: events, Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}}}
+			f := checkers.Finding{Class: c.class, Nodes: []string{c.node}, From: c.second * time.Second, To: c.second * time.Second}
+			result := checkers.Result{Checker: c.checker, Verdict: checkers.Invalid, Evidence: &checkers.Table{}}
+			j := &rundir.Judgement{Results: []checkers.Result{result.WithFindings(f)}}
+			tried := newTrial(&rundir.Run{History: &histories.History{Events: events}}, withTimeline(run, nil).timeline,
+				Options{Workload: []checkers.Checker{workload}})
+			tried.addMistake(j, tried.mistake(j.Results), run)
+			if kept := j.Results[1]; j.Mistake == "" || kept.Evidence == nil || len(kept.Findings()) != 1 {
+				t.Errorf("%s: the mistake or the finding is lost: %+v", name, j)
+			}
+			return string(checkers.Overall(j.Results))
+		})
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }

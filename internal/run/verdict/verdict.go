@@ -75,7 +75,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 		waiveNeeds(j.Results)
 	}
 	wrong := tried.mistake(j.Results)
-	wrong.apply(j)
+	tried.addMistake(j, wrong, evidence)
 	Conclude(j)
 	tried.addCaveats(j)
 	setTitle(j, timed)
