@@ -1,0 +1,60 @@
+# A regression test for checker regress. It found: Two leaders in term 2: n2 and n3
+# capsize-version: 769cb4d6ba81
+name: ""
+seed: 1405046848
+time-limit: 1.695s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=candidate-votes-again
+    - sync=true
+agent-binary: ""
+ready-limit: 42s
+workload: members-register
+concurrency: 6
+rate: 17
+load: steady
+keys: 25
+ops-per-key: 120
+op-timeout: 1.147s
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 895ms
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 42s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

@@ -1,0 +1,7 @@
+# Which fault, when, on which nodes. To replay it: checker run --schedule FILE
+seed: 1329623125
+steps:
+  - at: 125ms
+    duration: 525ms
+    fault: pause
+    target: leader

@@ -1,0 +1,62 @@
+# A regression test for checker regress. It found: Lost write of key k1000000013
+# capsize-version: 769cb4d6ba81
+name: ""
+seed: 48969626
+time-limit: 7.378s
+overtime: 59.144s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 11ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=old-leader-accepted
+    - sync=true
+agent-binary: ""
+ready-limit: 45s
+workload: members-register
+concurrency: 12
+rate: 35
+load: steady
+keys: 10
+ops-per-key: 120
+op-timeout: 1.447s
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 45s
+probe-each-node: true
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false
