@@ -103,3 +103,19 @@ func TestAnEntryWithALogAppliesOnlyToRunsWithThatLine(t *testing.T) {
 		t.Error("an entry with a log applies before the logs are read")
 	}
 }
+
+func TestAProposalHasTheOtherFormsOfAFindingThatAreNotListed(t *testing.T) {
+	listed := List{{Kind: "stale-read", Note: "by design"}}
+	for kind, want := range map[string]string{
+		"no-service": "\n  - {kind: outage, match: '.'}",
+		"lost-write": "\n  - {kind: lost-write}\n  - {kind: stale-update}",
+		"g1c":        "\n  - {kind: g1c}",
+		"stale-read": "",
+		Crash:        "",
+	} {
+		_, got, _ := strings.Cut(Entry{Kind: kind}.WithOtherForms().Proposal("Add:", listed), "Add:")
+		if got != want {
+			t.Errorf("%s: %q, want %q", kind, got, want)
+		}
+	}
+}

@@ -105,3 +105,41 @@ func failedFunction(lines []string) string {
 	}
 	return ""
 }
+
+// anyOutage accepts every finding that something did not happen in time.
+var anyOutage = Entry{Kind: Outage, Match: "."}
+
+// WithOtherForms returns the entries that accept a finding under each kind that it can get in another test. Which kind
+// a stuck cluster gets depends on when it got stuck, and a lost write is a stale read until later reads prove the loss.
+func (e Entry) WithOtherForms() List {
+	if e.Match != "" {
+		return List{e}
+	}
+	switch e.Kind {
+	case "no-recovery", "no-service", "writes-after-healing", "progress":
+		return List{anyOutage}
+	case "lost-write":
+		return List{e, {Kind: "stale-read"}, {Kind: "stale-update"}}
+	}
+	return List{e}
+}
+
+// Proposal returns an instruction that is followed by the entries in YAML, or "" if no entry is left. It omits invalid
+// entries and listed ones, because a file may not repeat an entry.
+func (l List) Proposal(instruction string, listed List) string {
+	var caution, items string
+	for _, entry := range l {
+		isListed := slices.ContainsFunc(listed, func(other Entry) bool { return other.String() == entry.String() })
+		if isListed || entry.Validate() != nil {
+			continue
+		}
+		items += "\n  - " + entry.String()
+		if entry.Match == "" || entry == anyOutage {
+			caution = "An entry also hides other bugs of its kind. If this bug logs a line of its own, add log: PATTERN.\n"
+		}
+	}
+	if items == "" {
+		return ""
+	}
+	return caution + instruction + items
+}

@@ -20,7 +20,7 @@ import (
 
 // hintFor says what to add to the system file so that the finding of an invalid run is none any more. Its lines of YAML
 // can be pasted as they are. listed are the entries that the file has.
-func hintFor(j *rundir.Judgement, run *judged, rule string, o Options, listed known.List) string {
+func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) string {
 	result := evidence.Deciding(j.Verdict, j.Results)
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
@@ -28,35 +28,60 @@ func hintFor(j *rundir.Judgement, run *judged, rule string, o Options, listed kn
 	if hint := removalHint(*result, run, o); hint != "" {
 		return hint
 	}
-	isAdded := slices.ContainsFunc(o.Registered, func(c checkers.Checker) bool { return c.Name() == result.Checker })
-	entry := entryFor(*result, entryKind(j.Kind), isAdded)
+	entries := entriesFor(j, run, o.Registered)
 	purpose := "To accept this finding and look for others"
-	switch {
+	switch entry := entries[0]; {
 	case entry.Kind == known.Crash && entry.Match == "":
 		return "No line of the node's output reads like the reason for its exit. To accept this finding,\n" +
 			"add an entry of the kind crash to the list known in the system file, with a match for the line that is."
 	case entry.Validate() != nil:
 		return ""
-	case entry.Match != "":
 	case entry.Kind == evidence.AnswersEvent:
-		return "If this field may change, list it under ignore in its read in the system file, as in ignore: [NAME].\n" +
-			"If the order of a list may change, set unordered: true there."
-	case entry.Kind == evidence.MachinesEvent:
-	case entry.Kind == string(checkers.StaleRead) && isNothingLost(j.Results, run):
+		purpose = "If this field may change, list it under ignore in its read in the system file, as in ignore: [NAME].\n" +
+			"If the order of a list may change, set unordered: true there.\n" + purpose
+	case len(entries) == 1 && entry.Kind == string(checkers.StaleRead) && isNothingLost(j.Results, run):
 		// Every weaker consistency model would give up more than reads.
 		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else.\nTo do so"
-	case rule != "":
-		entry.Rule = rule
-	default:
-		entry.Fault = faultBefore(run, failureOf(result, evidence.NewWallClock(run.Started, run.History, j.Results)))
 	}
 	if e, isStall := result.Evidence.(*checkers.ServingEvidence); isStall && len(e.Silent) > 0 {
 		purpose = stallHint(e.Silent[0], run) + "\n" + purpose
 	}
 	if len(listed) == 0 {
-		return purpose + ", add to the system file:\nknown:\n  - " + entry.String()
+		return entries.Proposal(purpose+", add to the system file:\nknown:", nil)
 	}
-	return purpose + ", add to the list known in the system file:\n  - " + entry.String()
+	return entries.Proposal(purpose+", add to the list known in the system file:", listed)
+}
+
+// maxProposedFindings is how many findings of each checker are examined for their kinds. A run can have thousands.
+const maxProposedFindings = 20
+
+// entriesFor returns the entries that accept an invalid run. The first is for its deciding finding, and is invalid if
+// no pattern describes that finding. One bug usually fails several checkers, so their findings get entries too.
+//
+// No entry names the rule or a fault of the run, because the next search would reach the same bug in another way.
+func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) known.List {
+	entryOf := func(result checkers.Result, kind string) known.Entry {
+		isAdded := slices.ContainsFunc(added, func(c checkers.Checker) bool { return c.Name() == result.Checker })
+		return entryFor(result, kind, isAdded)
+	}
+	entries := entryOf(*evidence.Deciding(j.Verdict, j.Results), entryKind(j.Kind)).WithOtherForms()
+	if entries[0].Match != "" && entries[0].Kind != known.Outage {
+		return entries // The pattern identifies the bug, so a finding without it may be another one.
+	}
+	for _, result := range j.Results {
+		if result.EffectiveVerdict() != checkers.Invalid {
+			continue
+		}
+		open := lists.Filter(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
+		for _, f := range open[:min(len(open), maxProposedFindings)] {
+			for _, entry := range entryOf(result.About(f).WithFindings(f), named(f, result, run).Kind).WithOtherForms() {
+				if entry.Validate() == nil && !slices.Contains(entries, entry) {
+					entries = append(entries, entry)
+				}
+			}
+		}
+	}
+	return entries
 }
 
 // stallHint names the keys that allow a stall. A quorum without a leader may have waited for a node that never leads.
@@ -126,31 +151,6 @@ func isOutsideCluster(r *judged, node string, at time.Duration) bool {
 		isActive := fault.Inject <= at && at <= fault.End(histories.Forever) && (fault.HasEffect || fault.Trouble == "")
 		return r.Faults[fault.Kind].Rejoins && isActive && slices.Contains(fault.Nodes, node)
 	})
-}
-
-// faultBefore returns the fault to which an entry restricts a failure. Of those that took effect before it, that is one
-// which damages files, or else one which acts on a process, because these are rarer than faults of links.
-func faultBefore(run *judged, f failure) string {
-	const recently = 5 * time.Second
-	name, best := known.NoFault, -1
-	for _, fault := range run.timeline.Faults {
-		rank := 0
-		switch {
-		case !fault.HasEffect:
-			continue
-		case f.to > 0 && (fault.TookEffect > f.to || fault.End(histories.Forever) < f.from-recently):
-		case fault.LosesPower || fault.Kind == "disk":
-			rank = 3
-		case !run.Faults.Of(fault.Kind).Links && len(fault.Cut) == 0:
-			rank = 2
-		default:
-			rank = 1
-		}
-		if rank >= best {
-			name, best = fault.Kind, rank
-		}
-	}
-	return name
 }
 
 // entryFor returns the entry for the first finding of a result that counts. kind is that of the run. A checker that

@@ -14,12 +14,12 @@ import (
 )
 
 // hint returns the title of a run and its hint.
-func (s *script) hint(t *testing.T, rule string, checker checkers.Checker, added ...checkers.Checker) string {
+func (s *script) hint(t *testing.T, checker checkers.Checker, added ...checkers.Checker) string {
 	s.Nodes = []string{"n1", "n2", "n3"}
 	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), WithFaults(&s.Run), []checkers.Checker{checker})}
 	Conclude(j)
 	SetTitle(j, &s.Run)
-	return j.Title + "\n" + hintFor(j, withTimeline(&s.Run, nil), rule, Options{Registered: added}, nil)
+	return j.Title + "\n" + hintFor(j, withTimeline(&s.Run, nil), Options{Registered: added}, nil)
 }
 
 func (s *script) fault(name, node string, phases ...histories.Phase) {
@@ -32,15 +32,15 @@ func (s *script) fault(name, node string, phases ...histories.Phase) {
 
 func TestStaleReadsAreOfferedOnlyIfNothingWasLost(t *testing.T) {
 	for name, c := range map[string]struct {
-		rule, fault, node string
-		later             int64 // the answer of that node to a final read
-		title, entry      string
+		fault, node  string
+		later        int64 // the answer of that node to a final read
+		title, entry string
 	}{
-		"the node catches up":     {"a-rule", "", "n2", 2, "Stale read", "{kind: stale-read}"},
-		"only another one has it": {"a-rule", "", "n1", 2, "Stale read", "{kind: stale-read, rule: a-rule}"},
-		"no node has it":          {"a-rule", "kill", "n3", 1, "Lost write", "{kind: lost-write, rule: a-rule}"},
-		"without a script":        {"", "power-failure", "n3", 1, "Lost write", "{kind: lost-write, fault: power-failure}"},
-		"without a fault":         {"", "", "n3", 1, "Lost write", "{kind: lost-write, fault: none}"},
+		"the node catches up":     {"", "n2", 2, "Stale read", "{kind: stale-read}"},
+		"only another one has it": {"", "n1", 2, "Stale read", "{kind: stale-read}"},
+		"no node has it":          {"kill", "n3", 1, "Lost write", "{kind: lost-write}"},
+		"after a power failure":   {"power-failure", "n3", 1, "Lost write", "{kind: lost-write}"},
+		"without a fault":         {"", "n3", 1, "Lost write", "{kind: lost-write}"},
 	} {
 		s := new(script)
 		s.do("write", "n1", 1)
@@ -53,9 +53,9 @@ func TestStaleReadsAreOfferedOnlyIfNothingWasLost(t *testing.T) {
 		s.do("read", c.node, c.later)
 		s.History[len(s.History)-2].Final = true
 		s.History[len(s.History)-1].Final = true
-		got := s.hint(t, c.rule, &linearizability.Checker{Object: linearizability.Register})
+		got := s.hint(t, &linearizability.Checker{Object: linearizability.Register})
 		offers := strings.Contains(got, "allow stale reads")
-		if !strings.HasPrefix(got, c.title) || !strings.HasSuffix(got, c.entry) || offers != (name == "the node catches up") {
+		if !strings.HasPrefix(got, c.title) || !strings.Contains(got, c.entry) || offers != (name == "the node catches up") {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
@@ -72,7 +72,7 @@ func TestAnExitAfterARemovalLeadsToItsKey(t *testing.T) {
 		s.do("write", "n1", 1)
 		s.fault(c.fault, "n1", histories.Inject, histories.TookEffect)
 		s.exit("n1", c.output)
-		if got := s.hint(t, "", new(checkers.Exits)); !strings.Contains(got, c.want) {
+		if got := s.hint(t, new(checkers.Exits)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
@@ -94,7 +94,7 @@ func (c ownCheck) Check(context.Context, *checkers.Run) checkers.Result {
 func TestTheHintForAnOwnCheckCoversOneMessage(t *testing.T) {
 	const entry = `{kind: check-a, match: '^n\d+ leaked \d+ files$'}`
 	check := ownCheck{"n1 leaked 3 files", "n2 has no lock"}
-	if got := new(script).hint(t, "a-rule", check, check); !strings.HasSuffix(got, entry) {
+	if got := new(script).hint(t, check, check); !strings.HasSuffix(got, entry) {
 		t.Fatal(got)
 	}
 	list := known.List{entryForMessage("check-a", check[0])}
@@ -114,6 +114,24 @@ func TestAStallWithoutALeaderLeadsToNeverLead(t *testing.T) {
 		s.add(histories.Event{Process: histories.Observer, Node: leader, Status: &histories.Status{Up: true, Role: "leader"}})
 		if got := stallHint(stall, withTimeline(&s.Run, nil)); strings.Contains(got, "If n2 or n3 never leads") != want {
 			t.Errorf("with the leader %s: %s", leader, got)
+		}
+	}
+}
+
+func TestProposedEntriesAcceptTheWholeRunUnderOtherFaultsButNoOtherKind(t *testing.T) {
+	reads := func(value int64) *script {
+		s := new(script)
+		s.do("write", "n1", 1)
+		s.do("write", "n1", 2)
+		s.do("read", "n2", value)
+		return s
+	}
+	second := ownCheck{"n2 lags"}
+	list := hinted(t, reads(1), &linearizability.Checker{Object: linearizability.Register}, second)
+	list = list.In("another-rule", []string{"clock"})
+	for value, want := range map[int64]checkers.Verdict{1: checkers.Valid, 77: checkers.Invalid} {
+		if got, kind, _ := reads(value).judge(t, list, second); got != want {
+			t.Errorf("a read of %d is %s (%s) with %v", value, got, kind, list)
 		}
 	}
 }

@@ -202,14 +202,6 @@ func (k *knownFindings) hintForPlan(j *rundir.Judgement) string {
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
 	}
-	entry := entryFor(*result, entryKind(j.Kind), false)
-	if entry.Validate() != nil {
-		return ""
-	}
-	if entry.Match == "" {
-		clock := evidence.NewWallClock(k.run.Started, k.run.History, j.Results)
-		entry.Fault = faultBefore(k.run, failureOf(result, clock))
-	}
-	return "To accept this finding and look for others, add to the list known in capsize.yaml, or to a file for " +
-		"--known:\n  - " + entry.String()
+	return entriesFor(j, k.run, nil).Proposal("To accept this finding and look for others, add to the list known in "+
+		"capsize.yaml, or to a file for --known:", k.list)
 }

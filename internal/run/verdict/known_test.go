@@ -142,11 +142,11 @@ func TestAKnownCrashHidesNoOtherCrash(t *testing.T) {
 }
 
 // hinted returns the entries that the hint for a run adds to the system file.
-func hinted(t *testing.T, s *script, checker checkers.Checker) known.List {
-	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), &s.Run, []checkers.Checker{checker})}
+func hinted(t *testing.T, s *script, all ...checkers.Checker) known.List {
+	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), &s.Run, all)}
 	Conclude(j)
 	SetTitle(j, &s.Run)
-	_, lines, _ := strings.Cut(hintFor(j, withTimeline(&s.Run, nil), "", Options{}, nil), "file:\n")
+	_, lines, _ := strings.Cut(hintFor(j, withTimeline(&s.Run, nil), Options{}, nil), "file:\n")
 	var file map[string]known.List
 	if err := yaml.Unmarshal([]byte(lines), &file); err != nil || len(file) > 1 {
 		t.Fatalf("%s: %v", lines, err)

@@ -87,7 +87,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	j.Advice = unmatched(run, o)
 	j.Notes = append(j.Notes, j.Advice...)
 	if o.HasSystemFile {
-		j.Hint = hintFor(j, timed, ruleOf(run), o, listed)
+		j.Hint = hintFor(j, timed, o, listed)
 	}
 	switch {
 	case j.Status == rundir.StatusUnknown && facts.Refusal != "":
