@@ -11,15 +11,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
-// Written has the sizes of files by their paths below the data directory. The zeros at the end of a file do not count,
-// since some programs allocate files in advance.
+// Written maps the path of each file, relative to the data directory, to the number of bytes written to it. Zeros at
+// the end of a file do not count, because some programs preallocate their files.
 type Written map[string]int64
 
 // numbers matches the decimal and hexadecimal numbers in a name.
 var numbers = lazy.Compile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`)
 
-// Choose returns a random file that is not empty; "" if there is none. Files whose paths differ only in numbers are of
-// one kind. Each kind is as likely as any other, because a small file with the vote matters as much as a large log.
+// Choose returns a random file that is not empty, or "" if there is none. Files whose paths differ only in numbers,
+// such as the segments of a log, count as one kind. All kinds are equally likely, because the small file that holds the
+// vote matters as much as a large log.
 func (w Written) Choose(random *rand.Rand) string {
 	byKind := make(map[string][]string)
 	for _, name := range slices.Sorted(maps.Keys(w)) {
@@ -33,16 +34,18 @@ func (w Written) Choose(random *rand.Rand) string {
 	}
 	kinds := slices.Sorted(maps.Keys(byKind))
 	names := byKind[kinds[random.IntN(len(kinds))]]
-	if random.IntN(2) == 0 { // the older ones may never be read again
+	// The last file of a kind is preferred, because the node may never read the older ones again.
+	if random.IntN(2) == 0 {
 		return names[len(names)-1]
 	}
 	return names[random.IntN(len(names))]
 }
 
-// edgeBytes is the size of the beginning and of the end of a file, where headers and trailers are.
+// edgeBytes is the number of bytes at each end of a file that are likely to hold a header or a trailer.
 const edgeBytes = 128
 
-// ChooseByte returns a random offset in a file. A quarter are at its beginning, and an eighth at its end.
+// ChooseByte returns a random offset in a file. It aims a quarter of its choices at the header and an eighth at the
+// trailer, which a uniform choice would seldom hit in a large file.
 func (w Written) ChooseByte(random *rand.Rand, name string) int64 {
 	size := w[name]
 	switch random.IntN(8) {
@@ -54,8 +57,9 @@ func (w Written) ChooseByte(random *rand.Rand, name string) int64 {
 	return random.Int64N(size)
 }
 
-// Following returns [Reply].Following for a byte. wal is the pattern of [Request].WAL: if it is not empty, only the
-// last matching file of each directory can end with an interrupted write.
+// Following returns the number of written bytes after the offset at, for [Reply].Following. It returns [math.MaxInt32]
+// if the file cannot end with an interrupted write. wal is the pattern in [Request].WAL. If it is not empty, only the
+// last matching file of each directory can end that way.
 func (w Written) Following(name string, at int64, wal string) int64 {
 	mayBeTorn := faultspec.MatchesFile(wal, name)
 	for other, size := range w {

@@ -1,5 +1,6 @@
-// Package damage changes the data files of a process that does not run, and restores them. The agent of real runs and
-// the kernel of simulated programs use it for the faults file and amnesia.
+// Package damage corrupts or removes the data files of a stopped process, and restores them later. The agent of real
+// runs and the kernel of simulated programs use it for the faults "file" and "amnesia". It saves a copy of the matching
+// files before it damages them, and never touches anything outside the directory of the run.
 package damage
 
 import (
@@ -17,14 +18,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
-// The kinds of a [Request], besides the kinds of damage in package faultspec.
+// The Kind of a [Request] is one of these values, or one of the kinds of damage in package faultspec.
 const (
-	Keep    = "keep"    // copies the files, for a later swap; the process may run
-	Wipe    = "wipe"    // all files are removed
-	Restore = "restore" // all files are as before the damage with the same mark
+	// Keep copies the files, so that a later swap can bring them back. The process may be running.
+	Keep = "keep"
+	// Wipe removes all files.
+	Wipe = "wipe"
+	// Restore returns the files to their state before the damage that had the same Mark.
+	Restore = "restore"
 )
 
-// Request is a change of the files in Dir. Package agent explains the fields, at its type Damage.
+// Request asks for a change to the files in Dir. Its fields are documented at agent.Damage.
 type Request struct {
 	Process, Dir, Kind, Mark, Files string
 	Seed                            uint64
@@ -32,21 +36,24 @@ type Request struct {
 	WAL                             string
 }
 
-// Reply describes what has changed. Package agent explains the fields, at its type DamageReply.
+// Reply describes what has changed. Its fields are documented at agent.DamageReply.
 type Reply struct {
 	What       string
 	Following  int64
 	RolledBack bool
 }
 
-// dataFiles are the data files of a process, in the directory of the run and nowhere else.
+// dataFiles gives access to the data files of a process. All access goes through root, so that no path or symbolic link
+// can lead out of the directory of the run.
 type dataFiles struct {
-	root  *os.Root
-	dir   string // below root
-	files string // pattern
+	root *os.Root
+	// dir is the data directory, relative to root.
+	dir string
+	// files is the pattern that selects the files. An empty pattern selects all of them.
+	files string
 }
 
-// Apply changes files below the directory root. It syncs what it writes, so that the process reads it.
+// Apply performs a request, whose Dir must be below root. It syncs each file that it writes.
 func Apply(root string, d Request) (reply Reply, err error) {
 	name, err := filepath.Rel(root, d.Dir)
 	if err != nil || !filepath.IsLocal(name) || name == "." {
@@ -56,7 +63,7 @@ func Apply(root string, d Request) (reply Reply, err error) {
 	if err != nil {
 		return reply, fmt.Errorf("damage %s: %w", d.Dir, err)
 	}
-	defer func() { _ = run.Close() }() // what was written through it is synced
+	defer func() { _ = run.Close() }() // Every file that was written has already been synced.
 	f := dataFiles{run, filepath.ToSlash(name), d.Files}
 	if err := f.apply(d, &reply); err != nil {
 		return Reply{}, fmt.Errorf("%s files of %s in %s: %w", d.Kind, d.Process, d.Dir, err)
@@ -97,7 +104,8 @@ func (f dataFiles) apply(d Request, reply *Reply) error {
 	}
 }
 
-// differsByOneByte reports whether the matching files are those of another directory, except for at most one byte.
+// differsByOneByte reports whether the matching files equal their copies in the directory other, except for at most one
+// byte.
 func (f dataFiles) differsByOneByte(other string) bool {
 	names, err := f.list(f.dir)
 	others, otherErr := f.list(other)
@@ -120,8 +128,8 @@ func (f dataFiles) differsByOneByte(other string) bool {
 	return different <= 1
 }
 
-// save copies the matching files to a directory, which has nothing else then. After an error the directory is
-// unchanged.
+// save replaces the directory to with a copy of the matching files. It makes the copy under a temporary name, so that a
+// failed copy leaves the directory unchanged.
 func (f dataFiles) save(what *string, to string) error {
 	part := to + ".part"
 	if err := f.root.RemoveAll(part); err != nil {
@@ -136,8 +144,8 @@ func (f dataFiles) save(what *string, to string) error {
 	return f.root.Rename(part, to)
 }
 
-// list returns the relative paths of the matching regular files below a directory. It leaves out files that are removed
-// meanwhile, since the process may run.
+// list returns the relative paths of the matching regular files below dir. It tolerates files that disappear during the
+// walk, because the process may be running.
 func (f dataFiles) list(dir string) ([]string, error) {
 	var found []string
 	err := fs.WalkDir(f.root.FS(), dir, func(name string, entry fs.DirEntry, err error) error {
@@ -159,7 +167,7 @@ func (f dataFiles) list(dir string) ([]string, error) {
 	return found, err
 }
 
-// replace replaces the matching files below one directory by those below another.
+// replace removes the matching files in the destination, and then copies the matching files of the source there.
 func (f dataFiles) replace(what *string, from, to string) error {
 	files, err := f.list(from)
 	if err != nil {
@@ -194,7 +202,7 @@ func (f dataFiles) replace(what *string, from, to string) error {
 	return nil
 }
 
-// errVanished: a file was removed between the listing and the copying.
+// errVanished means that a file was removed after it was listed and before it could be copied.
 var errVanished = errors.New("it was removed meanwhile")
 
 func (f dataFiles) copy(from, to string) (int64, error) {
@@ -208,7 +216,7 @@ func (f dataFiles) copy(from, to string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = in.Close() }() // only read
+	defer func() { _ = in.Close() }() // The file was only read.
 	info, err := in.Stat()
 	if err != nil {
 		return 0, err
@@ -221,7 +229,7 @@ func (f dataFiles) copy(from, to string) (int64, error) {
 	return n, errors.Join(err, out.Sync(), out.Close())
 }
 
-// choose returns a random matching file, and the sizes of all.
+// choose returns a random matching file, and the written sizes of all matching files.
 func (f dataFiles) choose(random *rand.Rand) (name string, written Written, err error) {
 	files, err := f.list(f.dir)
 	if err != nil {
@@ -239,13 +247,13 @@ func (f dataFiles) choose(random *rand.Rand) (name string, written Written, err 
 	return name, written, nil
 }
 
-// written returns where the last byte of a file that is not zero ends.
+// written returns the size of a file without the zeros at its end.
 func (f dataFiles) written(name string) (end int64, err error) {
 	file, err := f.root.Open(name)
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = file.Close() }() // only read
+	defer func() { _ = file.Close() }() // The file was only read.
 	block := make([]byte, 1<<20)
 	for at := int64(0); ; {
 		n, err := io.ReadFull(file, block)

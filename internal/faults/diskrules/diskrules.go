@@ -1,5 +1,7 @@
-// Package diskrules decides what the rules of a faulty disk do to an operation. The disk layer of real runs, the
-// kernel of simulated programs and the simulator of the reference node apply the same decisions.
+// Package diskrules decides whether an operation on a faulty disk waits, fails or has its data corrupted. The disk
+// layer of real runs, the kernel of simulated programs and the simulator of the reference node all call [Set.Judge], so
+// a disk fault means the same in each of them. The caller supplies the time and the random numbers, which keeps the
+// decisions of a simulation repeatable.
 package diskrules
 
 import (
@@ -15,42 +17,49 @@ import (
 // SectorSize is the number of bytes that a disk writes completely or not at all.
 const SectorSize = 512
 
-// Set has the rules that are active. It is not safe for concurrent use.
+// Set holds the rules that are active on one disk. It is not safe for concurrent use.
 type Set []*Active
 
-// Active is a rule with what it has met so far.
+// Active is a rule in effect. It counts the operations that have matched it, and how often it has fired.
 type Active struct {
 	faultspec.Rule
 	Matched, Fired int64
-	Path           string // of the file on which it has fired last
+	// Path names the file on which the rule fired most recently.
+	Path string
 
 	bytes int64
-	free  time.Time // when the throttle lets the next byte pass
+	// throttledUntil is the time at which the rate limit lets the next byte pass.
+	throttledUntil time.Time
 }
 
-// Operation is an operation of the program.
+// Operation describes one access of the program to its disk, such as a write or an fsync.
 type Operation struct {
 	On, File string
 	Offset   int64
-	Size     int64 // bytes that it moves
-	Data     bool  // they are the program's, and could be torn or flipped
+	// Size is the number of bytes that the operation transfers.
+	Size int64
+	// Data is true if these bytes are the program's own data, which a rule can tear or flip.
+	Data bool
 }
 
-// Verdict is what happens to an operation.
+// Verdict tells the caller what to do with an operation. The zero value lets it proceed normally.
 type Verdict struct {
-	Errno     syscall.Errno
-	Lose      bool
-	Torn      bool
-	Keep      int64 // bytes of a write to write; zero is all
-	Flip      bool
-	Cut       float64 // random, from 0 to 1: which bit flips
-	Corrupter *Active // the rule of Torn, Keep and Flip
+	Errno syscall.Errno
+	Lose  bool
+	Torn  bool
+	// Keep is the number of bytes that a torn or short write stores. Zero means all of them.
+	Keep int64
+	Flip bool
+	// Cut is a random fraction from 0 to 1 that selects the bit to flip.
+	Cut float64
+	// Corrupter is the rule that has set Torn, Keep or Flip.
+	Corrupter *Active
 	Stalls    []*Active
 	Slows     []*Active
 	Delay     time.Duration
 }
 
-// Replace returns the set of other rules. Those that stay the same keep their counts.
+// Replace returns a set with exactly the given rules. A rule that is already in s keeps its counters.
 func (s Set) Replace(rules []faultspec.Rule) Set {
 	var next Set
 	for _, rule := range rules {
@@ -73,8 +82,8 @@ func (s Set) HasFired(rule faultspec.Rule) bool {
 	return slices.ContainsFunc(s, func(a *Active) bool { return a.Rule == rule && a.Fired > 0 })
 }
 
-// Judge asks every rule. What waits comes first, then an error; where there is none, what spoils data, if this
-// operation has some that it can spoil.
+// Judge applies the rules to an operation. Stalls and delays come first, and add up. After them, the first rule that
+// fires with an error fails the operation. Only if there is no error can a rule corrupt the data, and at most one does.
 func (s Set) Judge(o Operation, now time.Time, random *rand.Rand) Verdict {
 	v := Verdict{Cut: random.Float64()}
 	met := lists.Filter(s, func(a *Active) bool { return a.meets(o) })
@@ -107,7 +116,7 @@ func (s Set) Judge(o Operation, now time.Time, random *rand.Rand) Verdict {
 	return v
 }
 
-// meets counts an operation that a rule is on.
+// meets reports whether the rule matches an operation, and counts the operation if it does.
 func (a *Active) meets(o Operation) bool {
 	if a.On != o.On || !faultspec.MatchesFile(a.Files, o.File) {
 		return false
@@ -131,21 +140,21 @@ func (a *Active) fires(o Operation, random *rand.Rand) bool {
 	return true
 }
 
-// delay returns how much longer an operation on that number of bytes takes.
+// delay returns the extra time that an operation on size bytes takes.
 func (a *Active) delay(size int64, now time.Time) time.Duration {
 	d := a.Delay
 	if a.Rate > 0 {
-		if a.free.Before(now) {
-			a.free = now
+		if a.throttledUntil.Before(now) {
+			a.throttledUntil = now
 		}
-		a.free = a.free.Add(time.Duration(float64(size) / float64(a.Rate) * float64(time.Second)))
-		d += min(a.free.Sub(now), faultspec.MaxDiskDelay)
+		a.throttledUntil = a.throttledUntil.Add(time.Duration(float64(size) / float64(a.Rate) * float64(time.Second)))
+		d += min(a.throttledUntil.Sub(now), faultspec.MaxDiskDelay)
 	}
 	return d
 }
 
-// allows reports whether an effect can apply to an operation: a sector is written completely or not at all, a single
-// byte cannot be written in part, and without a byte there is no bit to flip.
+// allows reports whether an effect can corrupt the data of the operation. A torn write must span two sectors, because a
+// sector is written atomically. A short write needs at least two bytes, and a flipped bit needs one.
 func (o Operation) allows(effect string) bool {
 	switch effect {
 	case faultspec.EffectTorn:
@@ -172,7 +181,7 @@ func (a *Active) corrupt(v *Verdict, o Operation, random *rand.Rand) {
 	}
 }
 
-// SectorsIn counts the ends of sectors inside a range: where a write of it can be torn.
+// SectorsIn counts the sector boundaries inside the n bytes at offset. A write can be torn only at such a boundary.
 func SectorsIn(offset, n int64) int64 {
 	return max(0, (offset+n-1)/SectorSize-offset/SectorSize)
 }

@@ -12,10 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Kernel makes a system call that must succeed. The arguments are of the types int and string.
+// Kernel makes a system call on a real or a simulated kernel, and fails the test if the call fails. Each argument is an
+// int or a string.
 type Kernel func(trap uintptr, arguments ...any) int
 
-// RealKernel returns the kernel of this machine.
+// RealKernel returns a Kernel that makes real system calls on this machine.
 func RealKernel(t testing.TB) Kernel {
 	return func(trap uintptr, arguments ...any) int {
 		var args [6]uintptr
@@ -43,11 +44,11 @@ func RealKernel(t testing.TB) Kernel {
 	}
 }
 
-// Perform makes the system calls of the step in a directory.
+// Perform makes the system calls of the step. The names of its files are relative to dir.
 func (s Step) Perform(call Kernel, dir string) {
 	const here = unix.AT_FDCWD
 	path := filepath.Join(dir, s.File)
-	size, _ := strconv.Atoi(s.Argument) // only some calls have one
+	size, _ := strconv.Atoi(s.Argument) // Only truncate and allocate take a size.
 	withFile := func(flags int, trap uintptr, arguments ...any) {
 		fd := call(unix.SYS_OPENAT, here, path, flags|unix.O_CLOEXEC, 0)
 		call(trap, append([]any{fd}, arguments...)...)
@@ -89,7 +90,7 @@ func (s Step) Perform(call Kernel, dir string) {
 	}
 }
 
-// DescribeDir is [Describe] for the files below a directory.
+// DescribeDir reads all files below dir, and lists them in the format of [Describe].
 func DescribeDir(t testing.TB, dir string) string {
 	t.Helper()
 	files := make(map[string]string)

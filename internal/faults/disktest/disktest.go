@@ -1,5 +1,6 @@
-// Package disktest has the one table of what a power failure leaves. The tests of every model of a disk run it, and the
-// test of this package compares it with a real ext4.
+// Package disktest holds the test cases that define which data survives a power failure. Every model of a disk runs the
+// same cases, so the models cannot drift apart. The test of this package also runs them on a real ext4, because a model
+// that loses more than a real file system would accuse correct programs.
 package disktest
 
 import (
@@ -8,24 +9,28 @@ import (
 	"strings"
 )
 
-// Case is what a program does in its data directory, and what remains if everything is lost that can be.
+// Case describes what a program does in its data directory, and which files remain after a power failure that discards
+// as much as it may.
 type Case struct {
-	Name   string
-	Script string // calls with their arguments, separated by semicolons
-	Ext4   string // the files that remain, as [Describe] lists them
-	Strict string // the same if only an fsync of its directory saves a name
+	Name string
+	// Script lists the calls with their arguments, separated by semicolons.
+	Script string
+	// Ext4 lists the files that remain on ext4, in the format of [Describe].
+	Ext4 string
+	// Strict lists the files that remain if a name becomes durable only when its directory is synced.
+	Strict string
 }
 
-// setup leaves the durable files a and b, which have the content "1" and "2".
+// setup runs before every script. It creates the durable files a and b, which contain "1" and "2".
 const setup = "create a; write a 1; fsync a; create b; write b 2; fsync b; syncdir .; "
 
-// The outcomes of most cases.
+// Many cases end with one of these outcomes.
 const (
 	unchanged = "a=1 b=2"
 	renamed   = "b=2 c=1"
 )
 
-// Cases is the table. A write begins at the offset 0.
+// Cases lists the cases that every model of a disk must pass. Each write begins at offset 0.
 var Cases = []Case{
 	{"nothing is synced", "write a 34; create c; remove b", unchanged, unchanged},
 	{"an fsync saves only its own data", "write a 34; write b 5; fsync a", "a=34 b=2", "a=34 b=2"},
@@ -75,10 +80,10 @@ var Cases = []Case{
 	{"syncfs saves everything before it", "write a 34; rename b c; syncfs .; write c 5", "a=34 c=2", "a=34 c=2"},
 }
 
-// Step is a call of a script.
+// Step is one call in a script, such as "rename a c".
 type Step struct{ Call, File, Argument string }
 
-// Steps returns the calls of the case, beginning in an empty directory.
+// Steps returns the calls of the common setup, followed by the calls of the script. They need an empty directory.
 func (c Case) Steps() (steps []Step) {
 	for text := range strings.SplitSeq(setup+c.Script, ";") {
 		words := append(strings.Fields(text), "")
@@ -87,7 +92,7 @@ func (c Case) Steps() (steps []Step) {
 	return steps
 }
 
-// Want returns the outcome for a model.
+// Want returns the files that must remain in the strict model if strictNames is true, and on ext4 otherwise.
 func (c Case) Want(strictNames bool) string {
 	if strictNames {
 		return c.Strict
@@ -95,7 +100,7 @@ func (c Case) Want(strictNames bool) string {
 	return c.Ext4
 }
 
-// Describe lists the contents of files by their paths.
+// Describe formats a map from paths to contents as a sorted list, such as "a=1 b=2".
 func Describe(files map[string]string) string {
 	var words []string
 	for _, path := range slices.Sorted(maps.Keys(files)) {

@@ -16,7 +16,8 @@ import (
 
 func TestARealExt4LeavesWhatTheTableSays(t *testing.T) {
 	testenv.Slow(t)
-	runtime.LockOSThread() // the thread ends with the test, and its mounts with it
+	// The thread is never unlocked, so it ends with the test and takes its private mounts with it.
+	runtime.LockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
 		t.Skip("mounting an image needs root:", err)
 	}
@@ -30,7 +31,7 @@ func TestARealExt4LeavesWhatTheTableSays(t *testing.T) {
 	}
 	for _, c := range Cases {
 		got := ""
-		// A sync by any program on this machine saves the image too.
+		// A case gets several attempts, because a sync by any other program on this machine saves the image too.
 		for attempt := 0; attempt < 3 && got != c.Ext4; attempt++ {
 			got = afterPowerFailure(t, empty, c)
 		}
@@ -40,7 +41,8 @@ func TestARealExt4LeavesWhatTheTableSays(t *testing.T) {
 	}
 }
 
-// afterPowerFailure runs a case. A copy of a mounted image is its disk after a power failure.
+// afterPowerFailure runs a case and returns the files that survive. It imitates the power failure by copying the image
+// while it is mounted, because the copy contains only what has reached the disk.
 func afterPowerFailure(t *testing.T, empty string, c Case) (files string) {
 	withCopy(t, empty, func(image, dir string) {
 		for _, step := range c.Steps() {
@@ -54,7 +56,7 @@ func afterPowerFailure(t *testing.T, empty string, c Case) (files string) {
 	return files
 }
 
-// awaitNextTick returns when a write would get another time of modification.
+// awaitNextTick waits until the kernel's coarse clock advances, so that the next write changes the modification time.
 func awaitNextTick(t *testing.T) {
 	began := time.Now().UnixNano()
 	for coarse := (unix.Timespec{}); coarse.Nano() <= began; time.Sleep(time.Millisecond) {
@@ -71,7 +73,7 @@ func withCopy(t *testing.T, original string, use func(image, dir string)) {
 	if out, err := exec.Command("cp", "--sparse=always", original, image).CombinedOutput(); err != nil {
 		t.Fatalf("cp: %v: %s", err, out)
 	}
-	defer func() { _ = os.Remove(image) }() // the test removes what remains
+	defer func() { _ = os.Remove(image) }() // If this fails, the cleanup of the test removes the file.
 	mount := exec.Command("mount", "-text4", "-oloop,commit=600,noatime,noauto_da_alloc", image, dir)
 	if out, err := mount.CombinedOutput(); err != nil {
 		t.Skipf("mounting an image needs a loop device: %v: %s", err, out)

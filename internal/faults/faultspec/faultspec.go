@@ -1,6 +1,6 @@
-// Package faultspec has the values that say what a fault does to links, clocks, disks and members. Schedules plan them,
-// and the agent or a simulation applies them. It imports nothing of Capsize, so a simulation does not link the agent,
-// whose packages have aliases of these names.
+// Package faultspec defines the values that describe what a fault does to links, clocks, disks and members. A schedule
+// plans these values, and the agent or a simulation applies them. The package does not depend on the agent, so a
+// simulation can use it without linking the agent. The agent's packages export aliases of these names.
 package faultspec
 
 import (
@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The names of abilities. Package agent explains each.
+// These are the names of the abilities that a fault can need. Package agent documents each of them.
 const (
 	Partitions      = "partitions"
 	Clients         = "partitions.clients"
@@ -36,12 +36,14 @@ const (
 	Freezing        = "freeze"
 )
 
-// Ability is something that an agent can do on its node, or the reason why it cannot.
+// Ability says whether an agent can do something on its node, and either how it does it or why it cannot.
 type Ability struct {
 	Name string `json:"name"`
-	How  string `json:"how,omitempty"` // the mechanism: "nftables", "vDSO hook"; empty if there is none
-	Why  string `json:"why,omitempty"` // there is none, and what to do about it
-	// Lack says who would have to provide the ability. If an agent leaves it empty, that is its machine.
+	// How names the mechanism, such as "nftables" or "vDSO hook". It is empty if the ability is missing.
+	How string `json:"how,omitempty"`
+	// Why explains why the ability is missing, and what the user can do about it.
+	Why string `json:"why,omitempty"`
+	// Lack says who would have to provide the missing ability. If an agent leaves it empty, it means [MachineLacks].
 	Lack Lack `json:"lack,omitempty"`
 }
 
@@ -49,38 +51,43 @@ type Ability struct {
 type Lack string
 
 const (
-	SystemLacks  Lack = "system"  // its file lacks a key, or its adapter an interface
-	MachineLacks Lack = "machine" // the machine or the user lacks a privilege or a device
-	ClusterLacks Lack = "cluster" // this kind of cluster cannot do it on any machine
+	// SystemLacks means that the system file lacks a key, or that the adapter does not implement an interface.
+	SystemLacks Lack = "system"
+	// MachineLacks means that the machine or the user lacks a privilege or a device.
+	MachineLacks Lack = "machine"
+	// ClusterLacks means that this kind of cluster does not have the ability on any machine.
+	ClusterLacks Lack = "cluster"
 )
 
-// Pair is one direction between two nodes, or between a node and [clusters.Client]: what From sends to To.
+// Pair identifies the traffic that From sends to To. Both are nodes, or one of them is [clusters.Client].
 type Pair struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 }
 
-// ShapedPair is one direction between two nodes, with what happens to its packets.
+// ShapedPair says what happens to the packets in one direction between two nodes.
 type ShapedPair struct {
 	Pair
 	Shape Shape `json:"shape"`
 }
 
-// ClockLayer is one change of the clocks, identified by its ID.
+// ClockLayer is one change to the clocks of a node. Its ID distinguishes it from other changes that are active.
 type ClockLayer struct {
 	ID        string     `json:"id"`
 	Realtime  ClockShift `json:"realtime"`
 	Monotonic ClockShift `json:"monotonic"`
 }
 
-// ClockShift is the change of one class of clocks.
+// ClockShift describes a change to either the real-time clocks or the monotonic clocks.
 type ClockShift struct {
 	Jump time.Duration `json:"jump,omitempty"`
-	Rate float64       `json:"rate"` // relative to the kernel's; 0 freezes, 1 is unchanged
+	// Rate is the speed relative to the kernel's clock. A rate of 0 freezes the clock, and 1 leaves its speed
+	// unchanged.
+	Rate float64 `json:"rate"`
 }
 
-// The operations and effects of a [Rule], the modes of a power failure, and the kinds of damage to files. Packages disk
-// and agent explain each.
+// These constants name the operations and effects of a [Rule], the modes of a power failure, and the kinds of damage to
+// files. Packages disk and agent document each of them.
 const (
 	OnRead         = "read"
 	OnWrite        = "write"
@@ -101,29 +108,36 @@ const (
 	DamageSwap     = "swap"
 )
 
-// A Rule is one fault of a disk. It counts the operations that match it, and fires on one in
-// 1/Probability of them, after the first After, at most Count times. It fires only where it
-// has its effect: a torn write needs two sectors, a flipped bit something to read. Each
-// operation is judged once, as it begins.
+// Rule describes one fault of a disk. It lets the first After matching operations pass, and then fires on each further
+// one with the given Probability, at most Count times. It fires only where it can have its effect, so a torn write
+// needs two sectors, and a flipped bit needs something to read. Each operation is judged once, when it begins.
 type Rule struct {
-	ID string `json:"id"` // unique in its set
+	// ID must be unique among the rules of one disk.
+	ID string `json:"id"`
 	On string `json:"on"`
-	// pattern (path.Match) of the file's name or path below the directory; empty is every file
-	Files       string  `json:"files,omitempty"`
-	Effect      string  `json:"effect"`
-	Errno       string  `json:"errno,omitempty"`       // EIO, ENOSPC, EROFS or EDQUOT; empty is EIO
-	Probability float64 `json:"probability,omitempty"` // zero is 1
-	After       int64   `json:"after,omitempty"`       // matching operations that pass first
-	// bytes that matching operations move first: when a disk is full
-	AfterBytes int64         `json:"after_bytes,omitempty"`
-	Count      int64         `json:"count,omitempty"` // zero is without end
-	Delay      time.Duration `json:"delay,omitempty"`
-	Rate       int64         `json:"rate,omitempty"` // bytes in a second
+	// Files is a [path.Match] pattern for the name or the relative path of a file. If it is empty, every file matches.
+	Files  string `json:"files,omitempty"`
+	Effect string `json:"effect"`
+	// Errno is EIO, ENOSPC, EROFS or EDQUOT. The default is EIO.
+	Errno string `json:"errno,omitempty"`
+	// Probability is the chance that the rule fires on a matching operation. Zero is treated as 1.
+	Probability float64 `json:"probability,omitempty"`
+	// After is the number of matching operations that pass before the rule can fire.
+	After int64 `json:"after,omitempty"`
+	// AfterBytes is the number of bytes that matching operations may transfer before the rule can fire. It models a
+	// disk that fills up.
+	AfterBytes int64 `json:"after_bytes,omitempty"`
+	// Count limits how often the rule fires. Zero means no limit.
+	Count int64         `json:"count,omitempty"`
+	Delay time.Duration `json:"delay,omitempty"`
+	// Rate limits the throughput of a rule with EffectDelay, in bytes per second.
+	Rate int64 `json:"rate,omitempty"`
 	// Final makes every matching operation fail with EIO after the rule has fired once.
 	Final bool `json:"final,omitempty"`
 }
 
-// MatchesFile reports whether a valid pattern is empty, or matches the path or the name of a file.
+// MatchesFile reports whether a pattern matches the path or the base name of a file. An empty pattern matches every
+// file, and a malformed one matches none.
 func MatchesFile(pattern, file string) bool {
 	if pattern == "" {
 		return true
@@ -133,7 +147,7 @@ func MatchesFile(pattern, file string) bool {
 	return whole || name
 }
 
-// State is what a node is to the cluster.
+// State says whether a node is a voter, a learner or no longer a member of the cluster.
 type State uint8
 
 const (
@@ -144,7 +158,7 @@ const (
 
 func (s State) String() string { return [...]string{"a voter", "a learner", "removed"}[s] }
 
-// Bounds of the rules of a disk.
+// These constants limit the number of rules on one disk, and the delay that a rule can ask for.
 const (
 	MaxRules     = 64
 	MaxDiskDelay = 10 * time.Minute
@@ -182,7 +196,7 @@ var effectOn = map[string][]string{
 	EffectStall: {OnRead, OnWrite, OnFsync, OnCreate},
 }
 
-// Errnos are the errors that a rule can name.
+// Errnos maps each valid value of [Rule].Errno to its error number.
 var Errnos = map[string]syscall.Errno{
 	"": syscall.EIO, "EIO": syscall.EIO, "ENOSPC": syscall.ENOSPC, "EROFS": syscall.EROFS, "EDQUOT": syscall.EDQUOT,
 }

@@ -5,17 +5,19 @@ import (
 	"math/rand/v2"
 )
 
-// Garbler flips bits in the packets of a link. Most packets are heartbeats and small appends, so a share of all packets
-// would seldom include a vote or a snapshot. The first packets of each order of magnitude are therefore hit more often.
-// The zero value is ready for use.
+// Garbler flips bits in the packets of a link. Most packets are heartbeats and small appends, so a uniform sample would
+// seldom include a vote or a snapshot. It therefore groups the packets by size, and hits the first packets of each
+// group more often. The zero value is ready for use.
 type Garbler struct {
-	seen [bits.UintSize + 1]int // packets, by the number of bits of their size
+	// seen counts the packets of each group. The index is the bit length of a packet's size.
+	seen [bits.UintSize + 1]int
 }
 
-// headerBytes is the beginning of a packet, which has a quarter of the flips because lengths and types are there.
+// headerBytes is the assumed size of a message header. A quarter of the flips aim at the header, because it holds
+// lengths and types.
 const headerBytes = 16
 
-// Garble may flip a bit of a packet, and reports whether it has. share is [Shape].Garble.
+// Garble may flip one bit of a packet in place, and reports whether it did. share is the fraction in [Shape].Garble.
 func (g *Garbler) Garble(random *rand.Rand, share float64, packet []byte) bool {
 	if share == 0 || len(packet) == 0 {
 		return false

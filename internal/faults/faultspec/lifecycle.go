@@ -1,20 +1,22 @@
 package faultspec
 
-// The names of faults that several layers refer to.
+// The names of these faults are defined here because several layers refer to them.
 const (
 	LateStart = "late-start"
 	DNS       = "dns"
 )
 
-// The abilities that these faults need.
+// The faults above need these abilities.
 const (
-	LateStarts  = "late starts"  // the phases start the nodes of a simulation
-	HiddenNames = "hidden names" // the nodes find each other by names, which the cluster can make unresolvable
+	// LateStarts means that a simulation lets the run start its nodes, so the run can start one of them late.
+	LateStarts = "late starts"
+	// HiddenNames means that the nodes find each other by names, which the cluster can make unresolvable.
+	HiddenNames = "hidden names"
 )
 
-// Rejoin is the parameter of a step that removes the data of a node. It is RejoinRequired if the system promises to
-// take the node back.
+// Rejoin names a parameter of the steps that remove the data of a node. Its value is RejoinRequired if the system
+// promises to take the empty node back.
 const Rejoin, RejoinRequired = "rejoin", "required"
 
-// MustRejoin reports whether the parameters of a step have that promise.
+// MustRejoin reports whether the parameters of a step require the node to rejoin after it has lost its data.
 func MustRejoin(params map[string]string) bool { return params[Rejoin] == RejoinRequired }

@@ -6,35 +6,37 @@ import (
 	"time"
 )
 
-// Bounds of a shape.
+// These constants limit the delay and the rate of a [Shape]. Rates are in bytes per second.
 const (
 	MaxDelay = time.Minute
-	MinRate  = 1 << 10 // bytes per second
+	MinRate  = 1 << 10
 	MaxRate  = 1 << 40
 )
 
-// Shape is what happens to the packets of one source. The fractions are independent
-// probabilities for each packet, from 0 to 1.
+// Shape describes how the network degrades the packets from one source. Each fraction is a probability from 0 to 1,
+// which applies to each packet independently.
 type Shape struct {
-	Delay  time.Duration `json:"delay,omitempty"`  // of each packet
-	Jitter time.Duration `json:"jitter,omitempty"` // by which the delay varies, see [Jitter]; packets keep their order
+	Delay time.Duration `json:"delay,omitempty"`
+	// Jitter is the most by which the delay varies in either direction. It does not reorder packets (see [Jitter]).
+	Jitter time.Duration `json:"jitter,omitempty"`
 	Loss   float64       `json:"loss,omitempty"`
 	// Duplicate is the fraction of the packets that arrive twice.
 	Duplicate float64 `json:"duplicate,omitempty"`
-	// Reorder is the fraction that is not held and so overtakes what is; it takes a delay.
+	// Reorder is the fraction of the packets that skip the delay, and so overtake others. It requires a Delay.
 	Reorder float64 `json:"reorder,omitempty"`
-	// Corrupt is the fraction in which one bit is flipped behind the first 8 bytes that follow
-	// the IP header. The receiving kernel's checksum discards such a packet, except a
-	// datagram that was sent without one: a correct program never sees the flipped bit.
+	// Corrupt is the fraction of the packets in which one bit is flipped. The IP header and the 8 bytes after it are
+	// spared. The receiving kernel discards such a packet because its checksum is wrong, so a program sees the flipped
+	// bit only in a datagram that was sent without a checksum.
 	Corrupt float64 `json:"corrupt,omitempty"`
-	Rate    int64   `json:"rate,omitempty"` // bytes per second, IP headers included; 0 is no limit
-	// Reset is the fraction that resets its connection. Only link proxies do that.
+	// Rate limits the bandwidth in bytes per second, including IP headers. Zero means no limit.
+	Rate int64 `json:"rate,omitempty"`
+	// Reset is the fraction of the packets that reset their connection. Only link proxies support it.
 	Reset float64 `json:"reset,omitempty"`
-	// Garble is the fraction in which a flipped bit reaches the program: see [Garbler].
+	// Garble is the fraction of the packets in which a flipped bit reaches the program (see [Garbler]).
 	Garble float64 `json:"garble,omitempty"`
 }
 
-// Validate returns what is impossible about the shape.
+// Validate returns an error if a field is out of range, or if the fields contradict each other.
 func (s Shape) Validate() error {
 	if s.Delay < 0 || s.Delay > MaxDelay {
 		return fmt.Errorf("delay %s, want 0 to %s", s.Delay, MaxDelay)
@@ -62,7 +64,7 @@ func (s Shape) Validate() error {
 	return nil
 }
 
-// And returns what two shapes do together to the same packets.
+// And returns the combined effect of two shapes that apply to the same packets.
 func (s Shape) And(t Shape) Shape {
 	either := func(a, b float64) float64 { return 1 - (1-a)*(1-b) }
 	both := Shape{
@@ -78,7 +80,7 @@ func (s Shape) And(t Shape) Shape {
 	return both
 }
 
-// Add adds what was done elsewhere.
+// Add returns the sum of two counts.
 func (c Count) Add(d Count) Count {
 	return Count{
 		Seen: c.Seen + d.Seen, Delayed: c.Delayed + d.Delayed, Limited: c.Limited + d.Limited, Lost: c.Lost + d.Lost,
@@ -88,45 +90,53 @@ func (c Count) Add(d Count) Count {
 	}
 }
 
-// Count is what was done to the packets of one source since it was first shaped.
+// Count records what has happened to the packets from one source since a shape was first applied to them.
 type Count struct {
-	Seen       uint64 `json:"seen"`
-	Delayed    uint64 `json:"delayed,omitempty"` // held for a delay
-	Limited    uint64 `json:"limited,omitempty"` // held for their turn at the limited rate
+	Seen uint64 `json:"seen"`
+	// Delayed counts the packets that were held because of a delay.
+	Delayed uint64 `json:"delayed,omitempty"`
+	// Limited counts the packets that had to wait because of the rate limit.
+	Limited    uint64 `json:"limited,omitempty"`
 	Lost       uint64 `json:"lost,omitempty"`
 	Duplicated uint64 `json:"duplicated,omitempty"`
-	Reordered  uint64 `json:"reordered,omitempty"` // sent ahead of one that was held
-	Corrupted  uint64 `json:"corrupted,omitempty"`
-	Reset      uint64 `json:"reset,omitempty"`
-	Overflowed uint64 `json:"overflowed,omitempty"` // lost since the rate's queue was full
-	Early      uint64 `json:"early,omitempty"`      // released before their time, since too much was held
-	Unread     uint64 `json:"unread,omitempty"`     // released without being read
+	// Reordered counts the packets that overtook a held packet.
+	Reordered uint64 `json:"reordered,omitempty"`
+	Corrupted uint64 `json:"corrupted,omitempty"`
+	Reset     uint64 `json:"reset,omitempty"`
+	// Overflowed counts the packets that were dropped because the queue of the rate limit was full.
+	Overflowed uint64 `json:"overflowed,omitempty"`
+	// Early counts the packets that were released ahead of time because too many were being held.
+	Early uint64 `json:"early,omitempty"`
+	// Unread counts the packets that the shaper missed because they arrived faster than it could read them.
+	Unread uint64 `json:"unread,omitempty"`
 }
 
 const (
-	// jitterSpeed is how fast a delay changes, in seconds a second. Below 1, no packet overtakes
-	// the one before it.
+	// jitterSpeed is how fast the delay changes, in seconds per second. It is below 1, so that no packet overtakes the
+	// one before it.
 	jitterSpeed = 0.5
-	// jitterTurn is after how many times the most jitter a delay turns back halfway, in the mean: so
-	// that traffic with a rhythm of its own does not meet the same delays again and again.
+	// jitterTurn is the mean time between two random reversals of the delay's direction, as a multiple of the maximum
+	// jitter. Without these reversals, periodic traffic could meet the same delays again and again.
 	jitterTurn = 16
 )
 
-// Jitter is the difference between the delay of a link and its mean. It is uniformly distributed from -most to most,
-// with a mean of zero at any rate of packets. The zero value is ready for use.
+// Jitter generates the amounts by which the delay of a link differs from its mean. They are uniformly distributed
+// within the maximum that [Jitter.Next] is given, and average zero at any packet rate. The zero value is ready for use.
 //
-// Packets keep their order, so with an independent jitter for each packet a busy link would be too slow: each packet
-// would wait for those before it, and arrive as late as the latest of them. Instead the delay rises and falls like that
-// of a link whose queues fill and drain. Packets that are too far apart to meet have independent delays.
+// Packets keep their order, so an independent jitter for each packet would make a busy link too slow: each packet would
+// have to wait for the slowest one before it. Instead the delay rises and falls gradually, as it does on a link whose
+// queues fill and drain. Packets that are too far apart to hold each other up get independent delays.
 type Jitter struct {
 	begun bool
-	last  time.Duration // when the packet before was sent
-	// phase is where in its way from -most up to most and down again the delay is: from 0 to 4·most.
+	// last is the time at which the previous packet was sent.
+	last time.Duration
+	// phase is the position in a cycle in which the jitter rises from -most to most and falls back. It ranges from 0 to
+	// 4*most.
 	phase time.Duration
 }
 
-// Next returns the jitter of a packet that is sent at a time, not earlier than the packet before. chance is a random
-// number from 0 to 1.
+// Next returns the jitter, from -most to most, for a packet that is sent at the given time. That time must not be
+// earlier than in the previous call. chance is a random number from 0 to 1.
 func (j *Jitter) Next(at, most time.Duration, chance float64) time.Duration {
 	gap := max(0, at-j.last)
 	round := 4 * most

@@ -1,13 +1,14 @@
 package faultspec
 
-// The faults with which the healed cluster can be probed.
+// After the cluster has been healed, a run can use these faults to look for latent damage.
 const (
 	ProbePause     = "pause"
 	ProbeKill      = "kill"
 	ProbePartition = "partition"
 	ProbeTransfer  = "transfer"
 	ProbeDemote    = "demote"
-	ProbeLimits    = "limits" // requests at the limits that a system declares
+	// ProbeLimits sends requests at the limits that the system declares.
+	ProbeLimits = "limits"
 )
 
 // ProbeFaults returns all faults with which the healed cluster can be probed.

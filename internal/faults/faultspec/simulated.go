@@ -1,26 +1,35 @@
 package faultspec
 
-// VirtualNode is the only node in the survey of a cluster in virtual time, whose nodes all have the same abilities.
+// VirtualNode stands for all nodes in the survey of a simulated cluster, because they all have the same abilities.
 const VirtualNode = "virtual time"
 
-// The abilities in which clusters in virtual time differ. Each such cluster can cut links, and pause, kill and start
+// Only some simulated clusters have the following abilities. All of them can cut links, and pause, kill and start
 // processes.
 const (
-	CutResets     = "partitions.reset" // reset the connections of a cut link
-	Holds         = "hold"             // hold messages and requests
-	WallClock     = "clock.wall"       // set the wall clock, and change its rate
-	TimeoutClock  = "clock.timeouts"   // change the rate of the clock for timeouts
-	KillPoints    = "disk.kill"        // end a process within a write or an fsync
-	Goroutines    = "goroutines"       // delay one kind of goroutine
-	BitFlips      = "files.flip"       // change one bit of a file
-	Stops         = "stop"             // ask a process to exit
-	DataDirectory = "data directory"   // know where a node keeps its data
+	// CutResets is the ability to reset the connections of a link that is cut.
+	CutResets = "partitions.reset"
+	// Holds is the ability to hold back messages and requests.
+	Holds = "hold"
+	// WallClock is the ability to set the wall clock and to change its rate.
+	WallClock = "clock.wall"
+	// TimeoutClock is the ability to change the rate of the clock that measures timeouts.
+	TimeoutClock = "clock.timeouts"
+	// KillPoints is the ability to kill a process in the middle of a write or an fsync.
+	KillPoints = "disk.kill"
+	// Goroutines is the ability to delay one kind of goroutine.
+	Goroutines = "goroutines"
+	// BitFlips is the ability to flip one bit of a file.
+	BitFlips = "files.flip"
+	// Stops is the ability to ask a process to exit.
+	Stops = "stop"
+	// DataDirectory means that the cluster knows where a node keeps its data.
+	DataDirectory = "data directory"
 )
 
 // PacketShapes are the abilities of a simulated network that applies a [Shape], except for garbling.
 var PacketShapes = []string{PacketDelay, PacketLoss, PacketDuplicate, PacketReorder, PacketCorrupt, PacketRate}
 
-// Simulated returns the abilities of a cluster in virtual time that has these.
+// Simulated returns an available [Ability] for each name, with "simulation" as its mechanism.
 func Simulated(names ...string) []Ability {
 	abilities := make([]Ability, len(names))
 	for i, name := range names {

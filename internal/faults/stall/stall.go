@@ -1,5 +1,6 @@
-// Package stall has the errors that tell who is the cause if a fault cannot be healed: the system under test, or the
-// harness. Real runs and virtual time use the same ones.
+// Package stall defines the errors that say whether the system under test or the harness is to blame when a fault
+// cannot be healed. The difference matters, because a failure of the harness is no evidence against the system. Real
+// runs and simulations use the same errors.
 package stall
 
 import "errors"
@@ -10,13 +11,14 @@ var ErrEnded = errors.New("the process has ended")
 // ErrStopped means that a run no longer waits for its nodes, because one of them has crashed.
 var ErrStopped = errors.New("the run was stopped after a crash")
 
-// ReadyLimitKey says in a message where the time for a node to serve is set.
+// ReadyLimitKey tells the reader of an error message where to set how long a node may take until it serves.
 const ReadyLimitKey = "--ready-limit, or ready-limit in a system file"
 
-// Error reports that the system under test does not do its part of healing a fault: a restarted node does not serve,
-// or the cluster does not change its members. That is no failure of the harness.
+// Error reports that the system under test has not done its part in healing a fault. For example, a restarted node does
+// not serve, or the cluster does not change its members. It is not a failure of the harness.
 type Error struct {
-	// Pending are the nodes on which a part of the fault may be left, so that their silence is no evidence.
+	// Pending lists the nodes on which the fault may still be partly active. They are not to blame if they do not
+	// answer.
 	Pending []string
 	Err     error
 }
@@ -44,7 +46,8 @@ func Is(err error) (pending []string, stalled bool) {
 	return nil, false
 }
 
-// HarnessError is implemented by the errors of the harness itself, which must not be taken for an [Error].
+// HarnessError marks an error of the harness itself. It must not be wrapped in an [Error], which would blame the
+// system.
 type HarnessError interface {
 	error
 	OfHarness()
