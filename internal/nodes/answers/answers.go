@@ -1,5 +1,7 @@
-// Package answers has the limits for what a system under test answers, so that a history stays small whatever the
-// system does. An answer beyond a limit is never used in part: its operation is indeterminate, and says why.
+// Package answers limits the size of the answers that clients read from the system under test, so that a history stays
+// small whatever the system sends. An oversized answer is never used in part. Instead its operation gets an unknown
+// result, with [ErrTooLong] as the reason. The package also helps callers to tell an error that a node has sent from an
+// answer that never arrived.
 package answers
 
 import (
@@ -14,8 +16,8 @@ import (
 const (
 	// MaxBytes is the size of the largest answer that a client reads.
 	MaxBytes = 1 << 20
-	// MaxElements is the length of the longest list that a history records as a result. It limits the clients whose
-	// library reads the answer. No answer of MaxBytes has more.
+	// MaxElements is the length of the longest list that a history records as a result. It is needed for clients whose
+	// library reads the answer, where MaxBytes cannot be enforced. No answer within MaxBytes has more elements.
 	MaxElements = MaxBytes / 2
 	// MaxErrorBytes is the size of the longest error text that a history records for an operation.
 	MaxErrorBytes = 1 << 10
@@ -26,8 +28,9 @@ var ErrTooLong = errors.New("the answer was cut off, because it exceeds Capsize'
 
 // Error is an error with which a node has answered, as opposed to a timeout or a lost connection.
 type Error struct {
-	Text      string
-	Unmatched uint16 // the HTTP status, if no rule of the system file matches the answer
+	Text string
+	// Unmatched is the HTTP status if no rule of the system file matches the answer, and 0 otherwise.
+	Unmatched uint16
 }
 
 func (e Error) Error() string { return e.Text }
@@ -38,22 +41,23 @@ func UnmatchedStatus(err error) uint16 {
 	return answer.Unmatched
 }
 
-// Reader reads an answer, and returns [ErrTooLong] instead of anything beyond MaxBytes.
+// Reader reads up to MaxBytes of an answer, and fails with [ErrTooLong] if there is more.
 type Reader struct {
 	from io.Reader
 	read int
 }
 
-// NewReader returns a reader of the first answer.
+// NewReader returns a Reader that is ready for the first answer on a connection.
 func NewReader(from io.Reader) *Reader { return &Reader{from: from} }
 
-// Allow raises the limit of the present answer, for one that contains a large value that the client wrote.
+// Allow raises the limit for the current answer by the given number of bytes. A client calls it if the answer may
+// contain a large value that the workload wrote.
 func (r *Reader) Allow(bytes int64) *Reader {
 	r.read -= int(bytes)
 	return r
 }
 
-// Reset begins the next answer on the same connection.
+// Reset restores the full limit for the next answer on the same connection.
 func (r *Reader) Reset() { r.read = 0 }
 
 func (r *Reader) Read(p []byte) (int, error) {
@@ -76,7 +80,7 @@ func Shorten(text string) string {
 	}
 	const head, tail = MaxErrorBytes * 5 / 8, MaxErrorBytes / 4
 	shortened := fmt.Sprintf("%s … (%d bytes cut) … %s", text[:head], len(text)-head-tail, text[len(text)-tail:])
-	return strings.ToValidUTF8(shortened, "") // a cut may have split a character
+	return strings.ToValidUTF8(shortened, "") // A cut may have split a character.
 }
 
 type missingKey struct{}
@@ -87,7 +91,8 @@ func WatchMissing(ctx context.Context) (context.Context, func() bool) {
 	return context.WithValue(ctx, missingKey{}, missing), missing.Load
 }
 
-// NoteMissing tells the caller that a request only seems to have succeeded, since no answer has confirmed it.
+// NoteMissing records in ctx that a request only seems to have succeeded. No answer has confirmed it, so the caller of
+// [WatchMissing] must expect that it may still take effect later.
 func NoteMissing(ctx context.Context) {
 	if missing, watched := ctx.Value(missingKey{}).(*atomic.Bool); watched {
 		missing.Store(true)

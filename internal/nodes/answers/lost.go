@@ -2,7 +2,8 @@ package answers
 
 import "github.com/capsize-raft/capsize/internal/base/lazy"
 
-// Lost matches the errors of Go's network packages, and of most programs, for lost connections and time-outs.
+// Lost matches the messages with which Go's network packages, and most other programs, report a lost connection or a
+// timeout.
 var Lost = lazy.Compile(`(?i)context (deadline exceeded|canceled)|time(d )?-?out|deadline exceeded|connection (refused|reset|aborted|closed|is shut)|broken pipe|\bEOF\b` +
 	`|no route to host|(network|host) is (unreachable|down)|use of closed network connection|server closed idle connection|transport is closing` +
 	`|operation was canceled`)

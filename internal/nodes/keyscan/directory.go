@@ -9,18 +9,20 @@ import (
 	"strings"
 )
 
-// Directory is the [Files] below a real directory, which need not exist. It follows no symbolic link below that, and
-// opens nothing but regular files and directories.
+// Directory implements [Files] for a real directory, which need not exist yet. It follows no symbolic link below that
+// directory, and reads only regular files and directories.
 type Directory struct {
 	Path string `json:"path"`
-	// Ignored are the beginnings of the names, relative to Path, of what is no part of the node's state: a log for people
-	// may have the keys too.
+	// Ignored holds prefixes, relative to Path, of the files that are not part of the node's state. For example, a
+	// diagnostic log may mention a key that the node has never stored.
 	Ignored []string `json:"ignored,omitempty"`
 }
 
-// DirectoryOf returns a directory in which some absolute paths are ignored, unless they are empty or outside of it.
+// DirectoryOf returns a Directory that ignores the given absolute paths. A path that is empty or outside the directory
+// has no effect.
 func DirectoryOf(path string, ignored ...string) Directory {
-	d := Directory{Path: path, Ignored: []string{"lost+found"}} // only root can read it
+	// Only root can read lost+found, so listing it would fail.
+	d := Directory{Path: path, Ignored: []string{"lost+found"}}
 	for _, file := range ignored {
 		if name, isBelow := strings.CutPrefix(file, path+"/"); isBelow && name != "" {
 			d.Ignored = append(d.Ignored, name)
@@ -29,7 +31,7 @@ func DirectoryOf(path string, ignored ...string) Directory {
 	return d
 }
 
-// maxEntries is the number of names that are listed at most.
+// maxEntries limits the number of names that one call of List visits.
 const maxEntries = 2000
 
 var errTooManyFiles = errors.New("too many files")
@@ -69,7 +71,7 @@ func (d Directory) Open(info Info) (io.ReaderAt, error) {
 	return open(filepath.Join(d.Path, info.Name), info)
 }
 
-// readNames returns the sorted names in a directory, and an error if there are more than a limit.
+// readNames returns up to limit names in a directory, in sorted order. It also returns an error if there are more.
 func readNames(path string, limit int) ([]string, error) {
 	names, err := someNames(path, limit+1)
 	slices.Sort(names)

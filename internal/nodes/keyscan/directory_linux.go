@@ -11,19 +11,19 @@ import (
 
 const (
 	directoryFlags = unix.O_RDONLY | unix.O_DIRECTORY | unix.O_CLOEXEC
-	// O_NONBLOCK is for a name that has become a FIFO since it was listed.
+	// O_NONBLOCK keeps open from hanging if a FIFO has replaced the file since it was listed.
 	fileFlags = unix.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
 	statFlags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_EMPTY_PATH
 )
 
-// someNames returns the names in a directory, up to a number. Package os would make twice as many system calls, in a
-// vain attempt to add the directory to its poller.
+// someNames returns up to most names in a directory. It avoids package os, which would make twice as many system calls
+// in a futile attempt to add the directory to its poller.
 func someNames(path string, most int) (names []string, err error) {
 	dir, err := unix.Open(path, directoryFlags, 0)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = unix.Close(dir) }() // it was only read
+	defer func() { _ = unix.Close(dir) }() // The directory was only read.
 	var buffer [4096]byte
 	for len(names) < most {
 		n, err := unix.ReadDirent(dir, buffer[:])
@@ -41,7 +41,8 @@ func describeAt(dir int, path string) (Info, fs.FileMode, error) {
 	const wanted = unix.STATX_TYPE | unix.STATX_INO | unix.STATX_SIZE | unix.STATX_CTIME | unix.STATX_BTIME
 	var stat unix.Statx_t
 	err := unix.Statx(dir, path, statFlags, wanted, &stat)
-	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // of an old kernel, or an old seccomp profile
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
+		// Old kernels lack statx, and old seccomp profiles forbid it.
 		var old unix.Stat_t
 		err = unix.Fstatat(dir, path, &old, statFlags)
 		return Info{Inode: old.Ino, Size: old.Size, Changed: old.Ctim.Nano()}, typeOf(old.Mode), err
@@ -70,15 +71,15 @@ func open(path string, listed Info) (io.ReaderAt, error) {
 	}
 	info, _, err := describeAt(fd, "")
 	if err == nil && (info.Inode != listed.Inode || info.Created != listed.Created) {
-		_ = unix.Close(fd) // nothing was written
+		_ = unix.Close(fd) // Nothing was written.
 		return nil, fs.ErrNotExist
 	}
-	// What the kernel reads ahead of a preallocated file would be no hole any more.
-	_ = unix.Fadvise(fd, 0, 0, unix.FADV_RANDOM) // it only saves time
+	// Read-ahead is turned off, because the preallocated pages that the kernel reads would no longer count as holes.
+	_ = unix.Fadvise(fd, 0, 0, unix.FADV_RANDOM) // A failure only makes later reads slower.
 	return Descriptor(fd), nil
 }
 
-// Descriptor is an open file, as [Watcher.Wrote] needs it. Its position changes.
+// Descriptor wraps a file descriptor for [Watcher.Wrote]. The watcher may move its file offset when it looks for holes.
 type Descriptor int
 
 // ReadAt implements [io.ReaderAt].
@@ -101,7 +102,8 @@ func (d Descriptor) dataFrom(offset int64) (from, to int64) {
 	if err == nil {
 		to, err = unix.Seek(int(d), from, unix.SEEK_HOLE)
 	}
-	if err != nil { // the file system knows no holes
+	if err != nil {
+		// The file system cannot report holes, so the rest of the file counts as data.
 		return offset, math.MaxInt64 - blockSize
 	}
 	return from, to

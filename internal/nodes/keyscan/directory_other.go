@@ -12,13 +12,13 @@ import (
 
 var nameSeed = maphash.MakeSeed()
 
-// someNames returns the names in a directory, up to a number.
+// someNames returns up to most names in a directory.
 func someNames(path string, most int) ([]string, error) {
 	dir, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = dir.Close() }() // it was only read
+	defer func() { _ = dir.Close() }() // The directory was only read.
 	names, err := dir.Readdirnames(most)
 	if errors.Is(err, io.EOF) {
 		return nil, nil
@@ -26,7 +26,8 @@ func someNames(path string, most int) ([]string, error) {
 	return names, err
 }
 
-// describe takes a file that has replaced another one for the same.
+// describe returns the metadata of a file. It uses a hash of the path in place of an inode, so it cannot tell that one
+// file has replaced another.
 func describe(path string) (Info, fs.FileMode, error) {
 	stat, err := os.Lstat(path)
 	if err != nil {

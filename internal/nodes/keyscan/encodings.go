@@ -8,16 +8,19 @@ import (
 	"strconv"
 )
 
-// An encoding is a way in which programs commonly store a key, its number, or a command that has one of them.
+// encoding is a format in which programs commonly store a key, its number, or a command that contains one of them.
 type encoding struct {
-	anchor string // two bytes that all keys share, or a range of them
-	before int    // the bytes before the anchor that decode needs
+	// anchor holds two bytes that all keys, or a range of keys, contain in this format. The search calls decode only
+	// where it finds them.
+	anchor string
+	// before is the number of bytes before the anchor that decode needs.
+	before int
 	decode func(data []byte) Key
 }
 
 const (
 	digits = 7
-	// maxReach is the distance from its anchor within which the bytes decide a match.
+	// maxReach bounds the distance between an anchor and the bytes that decide whether a key is there.
 	maxReach = 32
 )
 
@@ -25,12 +28,13 @@ var encodings = []encoding{
 	{"70", 1, fromText},
 	{"37", 2, fromHex},
 	{"55", 0, fromByteList},
-	// The first digit is the first, the second or the third byte of a group of base64.
+	// Base64 needs three anchors, because the first digit can be at any position in a group of three bytes.
 	{"Nz", 4, func(data []byte) Key { return fromBase64(data, 2) }},
 	{"cw", 2, func(data []byte) Key { return fromBase64(data, 0) }},
 	{"3M", 3, func(data []byte) Key { return fromBase64(data, 1) }},
 
-	// Integers of 32 or 64 bits, the varints of Protocol Buffers without and with a sign, and the integers of gob.
+	// The binary formats are integers of 32 or 64 bits, the unsigned and signed varints of Protocol Buffers, and the
+	// integers of gob.
 	{"\x6a\x00", 2, fromFixed(binary.LittleEndian)},
 	{"\x00\x6a", 0, fromFixed(binary.BigEndian)},
 	{"\xab\x03", 2, fromUvarint},
@@ -39,7 +43,7 @@ var encodings = []encoding{
 	{"\xfd\xd5", 0, fromGob},
 }
 
-// encodingAt has the position in [encodings], from 1, of the one with each anchor.
+// encodingAt maps each anchor to its index in [encodings] plus one. It is 0 for any other pair of bytes.
 var encodingAt [1 << 16]uint8
 
 func init() {
@@ -48,7 +52,7 @@ func init() {
 	}
 }
 
-// find calls a function for each key in some bytes, with the position of its anchor.
+// find calls found for each key in data, with the position of the key's anchor.
 func find(data []byte, found func(at int, key Key)) {
 	var pair uint16
 	for i := 0; i < len(data); i++ {
@@ -62,7 +66,8 @@ func find(data []byte, found func(at int, key Key)) {
 		}
 		e, at := &encodings[encodingAt[pair]-1], i-1
 		window := data[max(0, at-e.before):min(len(data), at+maxReach)]
-		if at < e.before { // at the beginning of a file; "A" is neutral in every encoding of text
+		if at < e.before {
+			// The data begins too close to the anchor. It is padded with "A", which is neutral in every text encoding.
 			window = append(bytes.Repeat([]byte{'A'}, e.before-at), window...)
 		}
 		if key := e.decode(window); key.IsValid() {
@@ -71,7 +76,8 @@ func find(data []byte, found func(at int, key Key)) {
 	}
 }
 
-// leadingZeros counts the zero bytes at the beginning of data, in whole words. They fill most pages of a database.
+// leadingZeros counts the zero bytes at the beginning of data, in whole words. Skipping them saves much time, because
+// zeros fill most pages of a database.
 func leadingZeros(data []byte) (count int) {
 	const wordSize = 8
 	for len(data) >= wordSize && binary.LittleEndian.Uint64(data) == 0 {
@@ -83,8 +89,8 @@ func leadingZeros(data []byte) (count int) {
 
 func isDigit(b byte) bool { return '0' <= b && b <= '9' }
 
-// fromText decodes the digits that follow the first byte. Unless that is the "k" of a name, they must not be a part of
-// a longer number, such as a timestamp.
+// fromText decodes the digits that follow the first byte, and returns 0 if there are too few. Unless that byte is the
+// "k" of a key's name, it also rejects digits that are part of a longer number, such as a timestamp.
 func fromText(text []byte) (key Key) {
 	if len(text) < 1+digits {
 		return 0
@@ -104,18 +110,18 @@ func fromText(text []byte) (key Key) {
 
 func fromHex(data []byte) Key {
 	var text [2 + digits]byte
-	n, _ := hex.Decode(text[:], data[:min(len(data), 2*len(text))]) // the bytes before an error count
+	n, _ := hex.Decode(text[:], data[:min(len(data), 2*len(text))]) // The bytes before an error are still valid.
 	return fromText(text[:n])
 }
 
-// fromBase64 decodes the text that begins after some bytes of the first group.
+// fromBase64 decodes base64, drops the first skipped bytes of the result, and passes the rest to [fromText].
 func fromBase64(data []byte, skipped int) Key {
 	var text [12]byte
 	data = data[:min(len(data), 16)]
 	if end := bytes.IndexFunc(data, isNotBase64); end >= 0 {
 		data = data[:end]
 	}
-	n, _ := base64.RawStdEncoding.Decode(text[:], data) // the bytes before an error count
+	n, _ := base64.RawStdEncoding.Decode(text[:], data) // The bytes before an error are still valid.
 	return fromText(text[min(skipped, n):n])
 }
 
@@ -131,7 +137,7 @@ func fromByteList(data []byte) Key {
 	}
 	text := []byte{'k'}
 	for i := range digits {
-		digit, _ := strconv.ParseUint(string(data[i*width:i*width+2]), 10, 8) // 0 is no digit
+		digit, _ := strconv.ParseUint(string(data[i*width:i*width+2]), 10, 8) // An error gives 0, a non-digit.
 		text = append(text, byte(digit))
 	}
 	return fromText(text)
@@ -147,16 +153,16 @@ func fromFixed(order binary.ByteOrder) func([]byte) Key {
 }
 
 func fromUvarint(data []byte) Key {
-	n, _ := binary.Uvarint(data) // 0 after an error
+	n, _ := binary.Uvarint(data) // An error gives 0, which is not a valid key.
 	return Key(n)
 }
 
 func fromVarint(data []byte) Key {
-	n, _ := binary.Varint(data) // 0 after an error
+	n, _ := binary.Varint(data) // An error gives 0, which is not a valid key.
 	return Key(n)
 }
 
-// fromGob decodes a count of three bytes, and an integer whose last bit is its sign.
+// fromGob decodes an integer of package gob: a length byte, followed by three bytes whose lowest bit is the sign.
 func fromGob(data []byte) Key {
 	n := fromFixed(binary.BigEndian)(data) & (1<<24 - 1)
 	if n%2 != 0 {

@@ -10,21 +10,33 @@ import (
 	"time"
 )
 
-// file is what is known of the content of one file.
+// file holds what the watcher knows about the content of one file.
 type file struct {
-	number int  // see [Change].File; 0 until it has a key
-	isOld  bool // see [Change].Old
-	isNew  bool // it has been listed, but not yet read or passed over
+	// number is reported as [Change].File. It is 0 until a key is found in the file.
+	number int
+	// isOld is true if the file existed before the watcher was created.
+	isOld bool
+	// isNew is true if the file has been listed, but has not yet been read or skipped.
+	isNew bool
 
-	info          Info          // when it was last read
-	changed, read time.Duration // when info last differed, and when it was last read
-	isSilent      bool          // it has changed although info did not, as a mapped file does
+	// info is the metadata that the file had when it was last read.
+	info Info
+	// changed is when the watcher last saw the metadata change, and read is when it last read the file.
+	changed, read time.Duration
+	// isSilent is true if the content has ever changed without the metadata, as happens with a memory-mapped file.
+	isSilent bool
 
-	sums     map[int64]uint64 // of the blocks that have other bytes than zeros, by offset; nil until it changes
-	matches  []match          // in the order of their offsets
-	counts   map[Key]int      // of the matches
-	touched  []Key            // whose counts have changed since [file.settle]
-	keys     map[Key]bool     // as they were recorded
+	// sums maps the offset of each block that is not all zeros to its checksum. It is nil until the file is first read
+	// or written.
+	sums map[int64]uint64
+	// matches lists the occurrences of keys, sorted by offset.
+	matches []match
+	// counts holds the number of matches for each key.
+	counts map[Key]int
+	// touched lists the keys whose counts have changed since the last call of [file.settle].
+	touched []Key
+	// keys holds the keys that are recorded as stored in the file.
+	keys     map[Key]bool
 	unsynced []Key
 }
 
@@ -36,15 +48,20 @@ type match struct {
 
 const (
 	blockSize = 4 << 10
-	chunkSize = 64 << 10 // that is read at a time
-	// maxFileBytes is how much of a file is read at most, without its holes. A script writes far less.
+	// chunkSize is the number of bytes that are read at a time.
+	chunkSize = 64 << 10
+	// maxFileBytes limits how much of a file is read, not counting its holes. A script writes far less.
 	maxFileBytes = 16 << 20
-	maxMatches   = 1 << 20 // in one file
+	// maxMatches limits the number of matches in one file.
+	maxMatches = 1 << 20
 
-	unknownSum = 1 << 32 // differs from every checksum
+	// unknownSum differs from every 32-bit checksum, so a block with this sum is always searched again.
+	unknownSum = 1 << 32
 
-	timestampPrecision = 10 * time.Millisecond // of the times of files on Linux, at worst
-	maxUnread          = time.Second           // how long a file that has ever changed is not read at most
+	// timestampPrecision is the coarsest resolution of file times on Linux.
+	timestampPrecision = 10 * time.Millisecond
+	// maxUnread is the longest time for which polls skip a file that has ever changed.
+	maxUnread = time.Second
 )
 
 var zeros [blockSize]byte
@@ -53,8 +70,8 @@ func (f *file) looksLike(info Info) bool {
 	return info.Size == f.info.Size && info.Changed == f.info.Changed
 }
 
-// needsPoll reports whether a poll should read the file. A description does not show every change, so a file that has
-// changed is read again at growing intervals.
+// needsPoll reports whether a poll should read the file. The metadata does not show every change, so a file that has
+// changed once is read again at growing intervals.
 func (f *file) needsPoll(info Info, now time.Duration) bool {
 	isDue := f.sums != nil && now-f.read >= min(4*(f.read-f.changed), maxUnread)
 	return f.isNew || !f.looksLike(info) || f.isSilent || isDue
@@ -70,7 +87,8 @@ func (f *file) forgetSums(from, to int64) {
 	}
 }
 
-// readAll searches the blocks of a file that have changed since a time, and reports whether there were any.
+// readAll searches the blocks of a file whose checksums have changed, and reports whether there were any. after is the
+// earliest time at which they can have changed.
 func (w *Watcher) readAll(f *file, content io.ReaderAt, after time.Duration) (hasChanged bool) {
 	sums := w.sumsOf(content)
 	var changed []int64
@@ -99,7 +117,7 @@ type sparse interface {
 	dataFrom(offset int64) (from, to int64)
 }
 
-// sumsOf returns the checksums of the blocks that have other bytes than zeros.
+// sumsOf returns the checksum of each block that is not all zeros, by the offset of the block.
 func (w *Watcher) sumsOf(content io.ReaderAt) map[int64]uint64 {
 	sums := make(map[int64]uint64)
 	var offset, total int64
@@ -131,7 +149,8 @@ func (w *Watcher) sumsOf(content io.ReaderAt) map[int64]uint64 {
 	}
 }
 
-// readAt returns bytes that are valid until the next call. They are fewer than length at the end of the file.
+// readAt reads length bytes, or fewer at the end of the file. The result is valid only until the next call, which
+// reuses the buffer.
 func (w *Watcher) readAt(content io.ReaderAt, offset, length int64) []byte {
 	w.buffer = slices.Grow(w.buffer[:0], int(length))
 	n, err := content.ReadAt(w.buffer[:length], offset)
@@ -163,7 +182,7 @@ func (f *file) position(offset int64) int {
 	return i
 }
 
-// replace replaces the matches between two positions.
+// replace puts found in place of f.matches[from:to], and updates the counts of the keys.
 func (f *file) replace(from, to int, found []match) {
 	if slices.Equal(f.matches[from:to], found) {
 		return
@@ -199,7 +218,7 @@ func (f *file) settle() (stored, gone []Key) {
 	return stored, gone
 }
 
-// takeUnsynced removes some keys from the unsynced ones, and returns those that were among them.
+// takeUnsynced removes the given keys from f.unsynced, and returns the ones that it has found there.
 func (f *file) takeUnsynced(keys []Key) (taken []Key) {
 	set := KeysOf(keys...)
 	f.unsynced = slices.DeleteFunc(f.unsynced, func(key Key) bool {

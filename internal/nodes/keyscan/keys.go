@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// Key is a key of a script, and also the value that the script writes to it. All keys have seven digits, so that they
-// do not occur in a file by chance, and none is the beginning of another. They fit into a float32 and an int32.
+// Key is a key that a script writes, and also the value that it writes there. All keys have seven digits, so they are
+// unlikely to occur in a file by chance, and none is a prefix of another. They fit into a float32 and an int32.
 type Key int64
 
-// The keys are above the values of all workloads and marks, and below the keys of the extra clients. A script
-// that writes more is followed only up to LastKey.
+// The range of keys lies above the values that the workloads and Capsize's own checks write, and below the keys of the
+// extra clients. If a script writes more keys, the ones after LastKey are not tracked.
 const (
 	FirstKey Key = 7_000_001
 	LastKey  Key = 7_009_999
@@ -22,14 +22,14 @@ const (
 // String returns the name of the key in an operation.
 func (k Key) String() string { return "k" + strconv.FormatInt(int64(k), 10) }
 
-// IsValid reports whether the key is one of those that are searched for.
+// IsValid reports whether the key is in the range that a [Watcher] searches for.
 func (k Key) IsValid() bool { return FirstKey <= k && k <= LastKey }
 
-// Keys is a set of keys, as the first and the last key of each run, in ascending order. A snapshot thus needs little
-// more room than a single write.
+// Keys is a set of keys. It stores the first and the last key of each consecutive range, in ascending order, so the
+// many keys of a snapshot need little more room than a single write.
 type Keys [][2]Key
 
-// KeysOf returns the set of some keys.
+// KeysOf returns the set that contains the given keys.
 func KeysOf(keys ...Key) (set Keys) {
 	keys = slices.Clone(keys)
 	slices.Sort(keys)
@@ -49,7 +49,7 @@ func (s Keys) Has(key Key) bool {
 	return i < len(s) && s[i][0] <= key
 }
 
-// UpTo returns the part of the set that is not above a key.
+// UpTo returns the keys of the set that are less than or equal to last.
 func (s Keys) UpTo(last Key) (part Keys) {
 	for _, run := range s {
 		if run[0] <= last {
@@ -73,23 +73,26 @@ func (s Keys) All() iter.Seq[Key] {
 	}
 }
 
-// Kind is what has happened to some keys in a file.
+// Kind says what has happened to the keys of a [Change].
 type Kind string
 
-// The kinds of a [Change].
 const (
-	Stored Kind = "stored" // the file has the keys
-	Synced Kind = "synced" // an fsync has covered them, although the name of the file may still be lost
-	Gone   Kind = "gone"   // the file was truncated, overwritten or removed
-	// Replaced means that another file has taken the name of one that had keys. These follow as Gone.
+	// Stored means that the keys have appeared in the file.
+	Stored Kind = "stored"
+	// Synced means that an fsync has covered the keys. A power failure may still lose the name of the file.
+	Synced Kind = "synced"
+	// Gone means that the keys have disappeared, because the file was truncated, overwritten or removed.
+	Gone Kind = "gone"
+	// Replaced means that another file has taken the name of a file with keys. A later change lists these keys as Gone.
 	Replaced Kind = "replaced"
 )
 
-// Change is an observation of one file. It has neither the name of the file nor anything of its content but keys.
+// Change is one observation of a file. It reveals neither the name of the file nor any content other than keys.
 type Change struct {
 	Kind Kind `json:"kind" mask:"-"`
 	Keys Keys `json:"keys,omitempty"`
-	// File numbers the files of a node, in the order in which keys were first seen in them.
+	// File identifies the file. The files of a node are numbered from 1, in the order in which keys first appeared in
+	// them.
 	File int `json:"file"`
 	// Old is true if the file existed before the observation began.
 	Old bool `json:"old,omitempty"`

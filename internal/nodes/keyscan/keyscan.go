@@ -1,7 +1,10 @@
-// Package keyscan finds the keys of scripts in the files of a node, without knowing any format.
+// Package keyscan finds the keys that a script has written in the files of a node, which shows what the node has stored
+// and when. It knows no file format, and searches for common encodings of the keys instead. It can therefore miss a
+// key, for example in compressed data. It only reads the files, and a [Report] says if it could not read all of them.
 //
-// A [Watcher] records when a file gets a key, when that is synced, and when it is gone. The disk layer and the
-// simulated disks tell it of each write and each fsync. Anything else calls [Watcher.Poll] at intervals.
+// A [Watcher] records when a key appears in a file, when it is synced, and when it disappears. The disk layer and the
+// simulated disks notify the watcher of each write and each fsync. A caller that cannot see these calls [Watcher.Poll]
+// at intervals.
 package keyscan
 
 import (
@@ -12,10 +15,10 @@ import (
 	"time"
 )
 
-// Files are the files of a node.
+// Files gives a [Watcher] access to the files of a node.
 type Files interface {
-	// List returns the regular files in a fixed order, also with an error. [fs.ErrNotExist] means that a file was removed
-	// or renamed meanwhile.
+	// List returns the regular files in a fixed order. After an error it still returns the files that it has found.
+	// [fs.ErrNotExist] means that a file was removed or renamed during the listing.
 	List() ([]Info, error)
 	// Open opens a file for reading. If the result is an [io.Closer], the caller closes it.
 	Open(Info) (io.ReaderAt, error)
@@ -23,44 +26,59 @@ type Files interface {
 
 // Info describes a file.
 type Info struct {
-	Name    string
-	Inode   uint64 // stays the same when the file is renamed
-	Created int64  // tells two files apart that had the same inode, which ext4 reuses at once
+	Name string
+	// Inode identifies the file, and stays the same when the file is renamed.
+	Inode uint64
+	// Created distinguishes two files with the same inode, because ext4 reuses a free inode at once.
+	Created int64
 	Size    int64
-	Changed int64 // differs after a write, unless that went through mapped memory or followed the last one closely
+	// Changed is the time of the last change. It can miss a write that went through mapped memory, or that closely
+	// followed the previous one.
+	Changed int64
 }
 
-// Watcher has the observations of one node. It is safe for concurrent use. A nil watcher ignores what it is told.
+// Watcher records which keys the files of one node contain over time. It is safe for concurrent use. A nil watcher
+// ignores notifications such as [Watcher.Wrote], so a disk need not check whether it is being watched.
 type Watcher struct {
 	files     Files
 	now       func() time.Duration
 	seesSyncs bool
 
-	mu       sync.Mutex
-	present  []*file // in the order of the list
-	byInode  map[uint64]*file
-	removed  []*file       // whose keys are not yet recorded as gone
-	numbered int           // the files that have had a key
-	listed   time.Duration // when the last complete look began
-	buffer   []byte
-	work     int64 // the bytes that were read, and an estimate for the rest
-	changes  []Change
-	weight   int // of the changes
-	partial  bool
+	mu sync.Mutex
+	// present holds the existing files, in the order in which List returned them.
+	present []*file
+	byInode map[uint64]*file
+	// removed holds the removed files whose keys have not yet been recorded as gone.
+	removed []*file
+	// numbered counts the files that have ever contained a key.
+	numbered int
+	// listed is the time at which the last complete scan began.
+	listed time.Duration
+	buffer []byte
+	// work is the cost of the current poll: the bytes that it has read, plus an estimate for listing the files.
+	work    int64
+	changes []Change
+	// weight is the total weight of the changes (see maxWeight).
+	weight  int
+	partial bool
 }
 
 const (
-	// The weight of changes is about their size in JSON, in units of 20 bytes. A reply of an agent has at most 1 MiB.
-	maxWeight       = 200_000 // after which a watcher ends
+	// The weight of a change approximates its size in JSON, in units of 20 bytes. A watcher stops recording above
+	// maxWeight. maxReportWeight keeps a report within the 1 MiB that a reply of an agent may have.
+	maxWeight       = 200_000
 	maxReportWeight = 20_000
-	changeWeight    = 5    // plus one for each run of keys
-	maxRuns         = 1000 // in one change
+	// changeWeight is the weight of a change without keys. Each range of keys adds one.
+	changeWeight = 5
+	// maxRanges limits the number of key ranges in one change.
+	maxRanges = 1000
 
-	workPerName = 4 << 10 // listing a file takes as long as reading so many bytes
+	// workPerName is the number of bytes that can be read in the time that it takes to list one file.
+	workPerName = 4 << 10
 )
 
-// New returns a watcher of files that have no keys yet, so it never reads those that do not change. seesSyncs is true
-// if the caller tells it of each change and each fsync.
+// New returns a watcher. It assumes that the files contain no keys yet, so polls skip a file until it changes.
+// seesSyncs is true if the caller will notify the watcher of each change and each fsync.
 func New(files Files, now func() time.Duration, seesSyncs bool) *Watcher {
 	w := &Watcher{files: files, now: now, seesSyncs: seesSyncs}
 	w.look(func(*file, Info) bool { return false })
@@ -88,7 +106,7 @@ func (w *Watcher) NamesChanged() {
 	w.locked(func() { w.look(func(f *file, _ Info) bool { return f.isNew }) })
 }
 
-// AllChanged is called after a change of any files, such as a power failure.
+// AllChanged is called after an event that may have changed any file, such as a power failure.
 func (w *Watcher) AllChanged() {
 	w.locked(func() { w.look(func(*file, Info) bool { return true }) })
 }
@@ -99,7 +117,7 @@ func (w *Watcher) Watches(inode uint64) (watches bool) {
 	return watches
 }
 
-// Wrote is called after the bytes between two offsets of a file have changed. A truncation changes all up to [End].
+// Wrote is called after the bytes between two offsets of a file have changed. After a truncation, to is [End].
 func (w *Watcher) Wrote(inode uint64, content io.ReaderAt, from, to int64) {
 	w.locked(func() {
 		f := w.byInode[inode]
@@ -120,7 +138,8 @@ func (w *Watcher) Wrote(inode uint64, content io.ReaderAt, from, to int64) {
 // End is an offset beyond the end of every file.
 const End = math.MaxInt64
 
-// Sync is an fsync that has begun. It covers the keys that its file had then. The zero value covers none.
+// Sync is an fsync in progress. It covers only the keys that its file contained when it began. The zero value covers no
+// keys.
 type Sync struct {
 	watcher *Watcher
 	file    *file
@@ -155,20 +174,25 @@ func (w *Watcher) SyncedAll() {
 	})
 }
 
-// Report is a part of the observations of a [Watcher], with the times of its clock.
+// Report holds a consecutive part of the changes that a [Watcher] has recorded. Its times are on the watcher's clock.
 type Report struct {
-	Skipped int           `json:"skipped,omitempty"` // the number of earlier changes
-	Changes []Change      `json:"changes,omitempty"`
-	More    bool          `json:"more,omitempty"` // further changes did not fit
-	Now     time.Duration `json:"now"`
-	Until   time.Duration `json:"until"` // up to which all changes are known
+	// Skipped is the number of changes that precede the ones in this report.
+	Skipped int      `json:"skipped,omitempty"`
+	Changes []Change `json:"changes,omitempty"`
+	// More is true if further changes did not fit into this report.
+	More bool          `json:"more,omitempty"`
+	Now  time.Duration `json:"now"`
+	// Until is the time up to which the watcher knows all changes.
+	Until time.Duration `json:"until"`
 
 	SeesSyncs bool `json:"seesSyncs,omitempty"`
-	Partial   bool `json:"partial,omitempty"` // some file could not be read completely
-	Ended     bool `json:"ended,omitempty"`   // there were too many changes
+	// Partial is true if some file could not be searched completely.
+	Partial bool `json:"partial,omitempty"`
+	// Ended is true if the watcher has stopped because there were too many changes.
+	Ended bool `json:"ended,omitempty"`
 }
 
-// Report returns the changes after those that the caller has already.
+// Report returns the next changes. skipped is the number of changes that the caller has already received.
 func (w *Watcher) Report(skipped int) Report {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -206,9 +230,9 @@ func (w *Watcher) locked(f func()) {
 	}
 }
 
-// add records a change that has happened since a time.
+// add records a change to the given keys, which happened between after and now.
 func (w *Watcher) add(kind Kind, f *file, keys []Key, after time.Duration) {
-	for part := range slices.Chunk(KeysOf(keys...), maxRuns) {
+	for part := range slices.Chunk(KeysOf(keys...), maxRanges) {
 		w.addChange(Change{Kind: kind, Keys: part, After: after}, f)
 	}
 }

@@ -54,13 +54,13 @@ func (w *watched) write(name string, offset int64, text string) {
 	w.must(err)
 }
 
-// poll polls a second later.
+// poll advances the clock by one second, and then polls.
 func (w *watched) poll() (work int64) {
 	w.time += time.Second
 	return w.Poll()
 }
 
-// expect compares the changes since the last call, each as its kind, its file and the numbers of its keys from 1.
+// expect checks the changes since its last call. Each is written as "kind file: keys", where FirstKey is 1.
 func (w *watched) expect(want ...string) {
 	w.t.Helper()
 	var got []string
@@ -112,7 +112,7 @@ func TestAPollFindsAWriteToMappedMemory(t *testing.T) {
 	defer func() { w.must(unix.Munmap(memory)) }()
 	copy(memory, "k7000001")
 	w.poll()
-	copy(memory[100:], "k7000002") // the page is dirty already, so the file keeps its times
+	copy(memory[100:], "k7000002") // The page is already dirty, so the times of the file do not change.
 	w.poll()
 	w.expect("stored 1: 1", "stored 1: 2")
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// look lists the files, reads those that a function selects, and records what has changed.
+// look scans the node's files. It lists them, reads the ones for which selects returns true, and records the changes.
 func (w *Watcher) look(selects func(*file, Info) bool) {
 	began := w.now()
 	after := w.listed
@@ -19,7 +19,8 @@ func (w *Watcher) look(selects func(*file, Info) bool) {
 	infos, err := w.files.List()
 	w.work += int64(len(infos)) * workPerName
 	if !w.isSettled(err) {
-		return // a file that was being renamed would seem to be gone
+		// The list may lack a file that was being renamed, whose keys would then seem to be gone.
+		return
 	}
 	w.identify(infos)
 	first := len(w.changes)
@@ -37,7 +38,7 @@ func (w *Watcher) look(selects func(*file, Info) bool) {
 		w.recordRemovals(infos, after)
 		w.listed = began
 	}
-	// A key that has moved from one file to another was never missing from the node.
+	// Losses are sorted last, so that a key that has moved between two files never seems to be missing from the node.
 	slices.SortStableFunc(w.changes[first:], func(a, b Change) int { return lastIfGone(a) - lastIfGone(b) })
 }
 
@@ -48,7 +49,8 @@ func lastIfGone(c Change) int {
 	return 0
 }
 
-// isSettled reports whether trying again would give the same result. Such an error makes the observations partial.
+// isSettled reports whether a result is final. It is not if a file has vanished during the scan, because the next scan
+// may find it. Any other error is final, and marks the observations as partial.
 func (w *Watcher) isSettled(err error) bool {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false
@@ -57,7 +59,8 @@ func (w *Watcher) isSettled(err error) bool {
 	return true
 }
 
-// identify finds the files of a list among the known ones, also under another name, and notes those that it lacks.
+// identify matches the listed files with the known ones by their inodes, so that it recognizes a renamed file. It adds
+// the known files that are no longer listed to w.removed.
 func (w *Watcher) identify(infos []Info) {
 	present := make([]*file, len(infos))
 	byInode := make(map[uint64]*file, len(infos))
@@ -79,7 +82,8 @@ func (w *Watcher) identify(infos []Info) {
 	w.byInode = byInode
 }
 
-// read reads a file whose changes have happened since a time, unless they were invisible in its description.
+// read searches a file, and records its changes with after as their earliest time. If the metadata shows no change,
+// earlier polls may have missed one, so the time of the previous read is used instead.
 func (w *Watcher) read(f *file, info Info, after time.Duration) error {
 	began := w.now()
 	content, err := w.files.Open(info)
@@ -99,14 +103,14 @@ func (w *Watcher) read(f *file, info Info, after time.Duration) error {
 		return err
 	}
 	if closer, is := content.(io.Closer); is {
-		defer func() { _ = closer.Close() }() // it was only read
+		defer func() { _ = closer.Close() }() // The file was only read.
 	}
 	hasChanged := w.readAll(f, content, after)
 	f.isSilent = f.isSilent || hasChanged && looksUnchanged && after-f.changed > timestampPrecision
 	return nil
 }
 
-// recordRemovals records the end of the files that are no longer in the list.
+// recordRemovals records that the keys of the removed files are gone.
 func (w *Watcher) recordRemovals(infos []Info, after time.Duration) {
 	for _, f := range w.removed {
 		isReplaced := func(info Info) bool { return info.Name == f.info.Name }

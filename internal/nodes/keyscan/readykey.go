@@ -6,21 +6,23 @@ import (
 	"slices"
 )
 
-// ReadyKey is the key that every run writes before its clients start, so the state of every node has it.
+// ReadyKey is the key that a run writes to find out whether the cluster serves. Afterwards it is part of the replicated
+// state, so it helps to recognize the files in which a node keeps that state.
 const ReadyKey = "capsize-ready"
 
-// MinStateBytes is the size, with the names of its files, from which a directory may hold a state. A pid file and a lock
-// file have less.
+// MinStateBytes is the smallest size, including file names, at which a directory may hold the state of a node. A
+// directory with only a pid file and a lock file is smaller.
 const MinStateBytes = 64
 
-// HasReadyKey reports whether the content of a file has [ReadyKey], as text or within base64.
+// HasReadyKey reports whether content contains [ReadyKey], as plain text or encoded in base64.
 func HasReadyKey(content []byte) bool {
 	return slices.ContainsFunc(encodedReadyKeys, func(form []byte) bool { return bytes.Contains(content, form) })
 }
 
 var encodedReadyKeys = readyKeyForms()
 
-// readyKeyForms returns the key, and its base64 for each place that it can have in a group of three bytes.
+// readyKeyForms returns the plain key and three forms of it in base64, because the encoding depends on where the key
+// begins in a group of three bytes.
 func readyKeyForms() [][]byte {
 	all := [][]byte{[]byte(ReadyKey)}
 	for skipped := range 3 {

@@ -1,5 +1,7 @@
-// Package loglines reads roles, votes and applied entries from the lines that a system logs, by the regular expressions
-// in its system file. A nil expression matches no line.
+// Package loglines extracts facts from the lines that a system logs. It reads roles, votes and applied entries with the
+// regular expressions of the system file, where a nil expression matches no line. It rejects a value that may have been
+// cut off, because half of a term or a digest could accuse a correct node. Lines about snapshots are recognized by
+// common words instead, so what a [SnapshotLine] reports is only a guess.
 package loglines
 
 import (
@@ -10,15 +12,15 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-// Restart is the line that the agent logs before it starts a process again, if the system has such expressions. It
-// continues a line that the process did not complete.
+// Restart is the marker that the agent writes to a log before it restarts a process, if the system file has expressions
+// for log lines. If the process left its last line incomplete, the marker appears at the end of that line.
 const Restart = "[capsize: the process is started again]"
 
 // generationPrefix begins the line that follows [Restart] once the cluster has been restored or rebuilt.
 const generationPrefix = "[capsize: the cluster was restored or rebuilt, generation "
 
-// Preamble returns the lines that precede the output of a process which is started again. generation is that of
-// histories.Status.
+// Preamble returns the lines that precede the output of a restarted process. generation is the number of times that the
+// cluster has been restored or rebuilt.
 func Preamble(markRestarts bool, generation uint64) string {
 	switch {
 	case generation > 0:
@@ -42,17 +44,21 @@ func ParseGeneration(line string) (generation uint64, ok bool) {
 // maxLine is the length from which a line may have been cut, so that a value at its end may be incomplete.
 const maxLine = 4000
 
-// Record is the content of a line.
+// Record holds the values that an expression has captured in a line.
 type Record struct {
-	Group  string // the Raft group, as in histories.GroupStatus; empty if the expression names none
-	Number uint64 // the term or the index
-	Value  string // the role, the candidate or the digest
+	// Group names the Raft group, as in histories.GroupStatus. It is empty if the expression captures none.
+	Group string
+	// Number is the term or the index.
+	Number uint64
+	// Value is the role, the candidate or the digest.
+	Value string
 }
 
-// leaderRole matches the usual names of the role, such as LEADER, StateLeader and RAFT_STATE_LEADER.
+// leaderRole matches the usual names of the leader's role, such as LEADER, StateLeader and RAFT_STATE_LEADER.
 var leaderRole = lazy.Compile(`(?i)^(.*[_:.])?(state|role)?leader$`)
 
-// ParseRole returns the term of a line about a new leader or about any role, and whether the node leads.
+// ParseRole parses a line in which a node announces that it leads (leaderLine) or that it has some role (roleLine). It
+// returns the term in r.Number, and reports whether the node is the leader.
 func ParseRole(leaderLine, roleLine *regexp.Regexp, line string) (r Record, leads, ok bool) {
 	if r, ok = Parse(leaderLine, line, "term", ""); ok {
 		return r, true, true
@@ -61,8 +67,9 @@ func ParseRole(leaderLine, roleLine *regexp.Regexp, line string) (r Record, lead
 	return r, ok && leaderRole.MatchString(r.Value), ok
 }
 
-// Parse returns the groups with the names number and value, and the groups "group" and "incarnation". If no group has
-// the name number, the first one counts. value may be empty.
+// Parse matches a line against pattern. number and value name the capture groups that fill the fields Number and Value,
+// and the groups "group" and "incarnation" fill Group. If the pattern has no group for the number, its first group is
+// used. value is empty if the caller needs no value.
 func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok bool) {
 	if pattern == nil || strings.HasSuffix(line, Restart) {
 		return r, false
@@ -79,7 +86,9 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 			name = number
 		}
 		switch {
-		case from == to || name == "": // the alternatives of a pattern may repeat a name
+		case from == to || name == "":
+			// An empty group is skipped, because another alternative of the pattern may have a group with the same
+			// name.
 		case to == len(line) && len(line) >= maxLine:
 			return r, false
 		case name == number:

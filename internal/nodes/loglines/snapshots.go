@@ -6,8 +6,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-// A node also takes, loads and restores snapshots of its own, so these words prove no transfer. Neither does a line
-// that denies a snapshot, such as a dump of the node's state with "receiving snapshot: false".
+// These patterns recognize what a line says about a snapshot. The words "take", "load" and "restore" do not prove a
+// transfer, because a node also does that with its own snapshots. Neither does a line that denies a snapshot, such as a
+// dump of the node's state with "receiving snapshot: false".
 var (
 	receivesSnapshot = lazy.Compile(`(?i)\b(install|receiv|replac)[^/]{0,40}snapshot|` +
 		`snapshot[^/]{0,40}\b(installed|received|from (the )?leader)\b`)
@@ -15,10 +16,10 @@ var (
 	deniesSnapshot = lazy.Compile(`(?i)snapshots?\W{1,4}(false|no|none|nil|null|off|disabled|0)(\s|[,;)}]|$)|` +
 		`\b(no|not|never|without|skip\w*)\b[^/]{0,30}snapshot`)
 	failsSnapshot = lazy.Compile(`(?i)\b(fail\w*|abort\w*|cannot|unable)\b`)
-	// A structured logger also prints the field of an error that did not occur.
+	// deniesError matches text such as "error=nil", which a structured logger prints when no error has occurred.
 	deniesError = lazy.Compile(`(?i)\b(err\w*|fail\w*|abort\w*)"?\s*[=:]\s*("?(<nil>|nil|null|none|false|0)"?|"")` +
 		`(?P<next>\s*[,;)}]|\s*$|\s[\w.-]+[=:])|\b(no|0|without( an| any)?) (error|failure)s?\b`)
-	// What a node receives may be the order to take a snapshot of its own.
+	// ordersSnapshot matches a request to take a snapshot, which must not be mistaken for a received snapshot.
 	ordersSnapshot = lazy.Compile(`(?i)\b(request|signal|command|ask)\w*[^/]{0,30}\bto (take|create|make|save|trigger)\b|` +
 		`\breceiv\w*[^/]{0,20}\b(take|create|trigger|user|manual)[ _-]?snapshot`)
 
@@ -33,8 +34,8 @@ var (
 		`snapshot[^/]{0,40}\b(applied|restored|loaded)\b`)
 )
 
-// SnapshotLine is a line that may be about a snapshot. No system file says how a system words those, so its methods go
-// by the words that most systems use.
+// SnapshotLine is a log line that may be about a snapshot. A system file does not describe such lines, so the methods
+// rely on the words that most systems use.
 type SnapshotLine string
 
 // HasWord reports whether the line has the word "snapshot", without which it has no [Action].
@@ -63,24 +64,27 @@ func (l SnapshotLine) MaySend() bool { return sendsSnapshot.MatchString(string(l
 // Fails reports whether the line says that something has failed.
 func (l SnapshotLine) Fails() bool { return failsSnapshot.MatchString(l.withoutDenials()) }
 
-// Action is what a node does with a snapshot. Histories have these values.
+// Action is what a node does with a snapshot. The values are stored in histories, so they must not change.
 type Action string
 
-// The actions.
 const (
-	Takes    Action = "taken"
-	Installs Action = "installed" // it has come from another node
-	Loads    Action = "loaded"    // it may be the node's own, at a start
-	Sends    Action = "sent"
-	Fails    Action = "failed" // at any of these
+	Takes Action = "taken"
+	// Installs means that the snapshot has come from another node.
+	Installs Action = "installed"
+	// Loads means that the node loads a snapshot, which may be its own, for example when it starts.
+	Loads Action = "loaded"
+	Sends Action = "sent"
+	// Fails means that one of the other actions has failed.
+	Fails Action = "failed"
 )
 
-// Action returns what the node that has logged the line does with a snapshot; "" if the line does not say.
+// Action returns what the node that logged the line does with a snapshot, or "" if the line does not say.
 func (l SnapshotLine) Action() Action {
 	if !l.namesSnapshot() {
 		return ""
 	}
-	line := path.ReplaceAllString(l.withoutDenials(), "$1") // the words in the names of directories say nothing
+	// Directories are removed from paths, because a name such as /srv/install/snapshots would look like an action.
+	line := path.ReplaceAllString(l.withoutDenials(), "$1")
 	switch l = SnapshotLine(line); {
 	case !l.namesSnapshot():
 		return ""
@@ -100,13 +104,13 @@ func (l SnapshotLine) Action() Action {
 	return ""
 }
 
-// Actions remembers the actions of lines, because a node repeats a few lines with other numbers.
+// Actions caches the action of each line. That saves time, because a node repeats a few lines with different numbers.
 type Actions map[SnapshotLine]Action
 
-// The bounds of [Actions]: the number of its lines, and the length of each.
+// These constants limit the number of lines that [Actions] caches, and the length of each line.
 const maxActions, maxActionLine = 1 << 10, 1 << 10
 
-// Of returns [SnapshotLine.Action].
+// Of returns the same result as [SnapshotLine.Action], from the cache if possible.
 func (a Actions) Of(line SnapshotLine) Action {
 	line = line.withEqualDigits()
 	action, isKnown := a[line]
@@ -120,7 +124,8 @@ func (a Actions) Of(line SnapshotLine) Action {
 	return action
 }
 
-// withEqualDigits replaces each digit by 1, except for the number 0, which can deny a snapshot or an error.
+// withEqualDigits replaces each digit with 1, so that similar lines share an entry in the cache. It keeps the number 0,
+// which can change the meaning of a line, as in "0 errors".
 func (l SnapshotLine) withEqualDigits() SnapshotLine {
 	isDigit := func(i int) bool { return 0 <= i && i < len(l) && '0' <= l[i] && l[i] <= '9' }
 	text := []byte(l)

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	maxWords    = 12 // that describe a line
+	// maxWords limits the number of words that [Words] returns.
+	maxWords    = 12
 	maxWordSize = 40
 )
 

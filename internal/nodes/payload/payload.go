@@ -1,6 +1,9 @@
 // Package payload turns the integers of a workload into large values and back, so that a system stores megabytes while
-// the history has only the integers. The text of a value is 17_4096_xkq…: the integer, the length of the whole text,
-// and letters that follow from both. So a compare-and-swap can name a value, and a read detects damage.
+// the history holds only the integers.
+//
+// A value such as 17_4096_xkq… consists of the integer, the length of the whole text, and letters that are derived from
+// these two. The encoding is deterministic, so a compare-and-swap can rebuild the value that it expects, and a read can
+// detect a damaged value.
 package payload
 
 import (
@@ -11,7 +14,7 @@ import (
 	"sync"
 )
 
-// MaxSize is the largest size of a value.
+// MaxSize is the size of the largest supported value, in bytes.
 const MaxSize = 16 << 20
 
 type sizeKey struct{}
@@ -34,14 +37,15 @@ func WithExactSize(ctx context.Context, size int) context.Context {
 	return context.WithValue(WithSize(ctx, int64(size)), exactKey{}, true)
 }
 
-// Size returns the size of the largest value in ctx; 0 if values are integers.
+// Size returns the maximum size of a value in ctx, or 0 if values are plain integers.
 func Size(ctx context.Context) int64 {
 	size, _ := ctx.Value(sizeKey{}).(int64)
 	return size
 }
 
-// Encode returns the text of an integer: only its digits, unless ctx has a size. Half of the values then have at least
-// three quarters of that size, and the others are smaller by up to four orders of magnitude.
+// Encode returns the text that stands for an integer. If ctx has no size, the text is just its digits. With [WithSize],
+// about half of the values have at least three quarters of that size, and the others are smaller by up to four orders
+// of magnitude.
 func Encode(ctx context.Context, value int64) string {
 	size := Size(ctx)
 	if size == 0 {
@@ -55,7 +59,8 @@ func Encode(ctx context.Context, value int64) string {
 	return text(value, int(size-random.Int64N(size/4+1)))
 }
 
-// letters do not repeat within the window of a fast compression.
+// letters returns the random text that pads the values. It is longer than the window of a fast compression algorithm,
+// so that such an algorithm finds no repetition in a value.
 var letters = sync.OnceValue(func() string {
 	random := rand.New(rand.NewPCG(0, 0))
 	all := make([]byte, 100_003)
@@ -81,8 +86,8 @@ func text(value int64, length int) string {
 	return b.String()
 }
 
-// Decode returns the integer of a text. For a damaged value it returns the negative of the integer, which no workload
-// with large values writes, so the checkers reject the read.
+// Decode returns the integer that a text stands for. If the value is damaged, it returns the negated integer. No
+// workload with large values writes a negative number, so the checkers then reject the read.
 func Decode(encoded string) (int64, error) {
 	digits, rest, large := strings.Cut(encoded, "_")
 	value, err := strconv.ParseInt(digits, 10, 64)
@@ -90,7 +95,8 @@ func Decode(encoded string) (int64, error) {
 	case err != nil || !large:
 		return value, err
 	case !strings.Contains(rest, "_"):
-		return 0, &strconv.NumError{Func: "ParseInt", Num: encoded, Err: strconv.ErrSyntax} // it is no value of Encode
+		// Encode never produces a text with a single underscore.
+		return 0, &strconv.NumError{Func: "ParseInt", Num: encoded, Err: strconv.ErrSyntax}
 	case encoded != text(value, len(encoded)):
 		return -value, nil
 	}

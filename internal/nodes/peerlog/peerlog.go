@@ -1,5 +1,6 @@
-// Package peerlog is the record of the messages between the nodes of an observed Raft library. It is a text file in
-// the run directory, with the times and the names of the report, so that people can search it:
+// Package peerlog formats and reads the log of the messages that the nodes of an observed Raft library exchange. The
+// log only helps to explain a run, and no verdict depends on it. It is a text file in the run directory, which uses the
+// same times and node names as the report, so that people can search it:
 //
 //	member 2 n2
 //	1.652000 sent n1 n2 MsgApp term=2 index=7
@@ -20,7 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-// File is the name of the record.
+// File is the name of the log in the run directory.
 const File = "messages.txt"
 
 // Message is a message that a node has sent or received.
@@ -28,13 +29,14 @@ type Message struct {
 	At         time.Duration
 	IsReceived bool
 	From, To   string
-	Text       string // on one line
+	// Text describes the message. It must not contain a line break.
+	Text string
 }
 
-// Members has the names of the nodes, by the IDs with which the library logs them.
+// Members maps the IDs that the library uses in its logs to the names of the nodes.
 type Members map[string]string
 
-// Append appends the lines of the members, which begin a record.
+// Append appends one line for each member to record. These lines come first in the file.
 func (m Members) Append(record []byte) []byte {
 	for _, id := range slices.Sorted(maps.Keys(m)) {
 		record = fmt.Appendf(record, "member %s %s\n", id, m[id])
@@ -42,7 +44,8 @@ func (m Members) Append(record []byte) []byte {
 	return record
 }
 
-// Append appends the line of a message. It avoids package fmt, because each test of a search has thousands.
+// Append appends the message to record as one line. It avoids package fmt for speed, because each test of a search has
+// thousands of messages.
 func (m Message) Append(record []byte) []byte {
 	verb := "sent"
 	if m.IsReceived {
@@ -55,7 +58,7 @@ func (m Message) Append(record []byte) []byte {
 	return append(record, '\n')
 }
 
-// Load reads the record in a run directory. No verdict depends on it, so a missing one is empty.
+// Load reads the log in a run directory. It treats a missing file as empty, because no verdict depends on it.
 func Load(dir string) (Members, []Message) {
 	if dir == "" {
 		return nil, nil
@@ -64,7 +67,7 @@ func Load(dir string) (Members, []Message) {
 	return parse(string(record))
 }
 
-// parse skips the lines that it does not understand.
+// parse decodes the text of a log, and skips the lines that it does not understand.
 func parse(record string) (members Members, messages []Message) {
 	members = make(Members)
 	for line := range strings.SplitSeq(record, "\n") {
@@ -79,14 +82,14 @@ func parse(record string) (members Members, messages []Message) {
 	return members, messages
 }
 
-// memberID matches the places at which etcd-raft logs an ID. A short one looks like an index or a term, so the words
-// around it decide.
+// memberID matches the IDs in a log line of etcd-raft. A short ID looks like an index or a term, so it is recognized by
+// the words around it.
 var memberID = lazy.Compile(`\b([0-9a-f]{8,16})\b` +
 	`|(?:(?:INFO|WARN|DEBUG|ERROR|raft\.node): |newRaft )([0-9a-f]+) (?:\[|[a-z]+ )` +
 	`|(?:Msg\w+(?: [a-z]+)*?|\]|leadership|messages) (?:from|to|for) ([0-9a-f]+)\b` +
 	`|(?:leader|progress of|same node|vote:) ([0-9a-f]+)\b|leader from ([0-9a-f]+) to ([0-9a-f]+)\b`)
 
-// Name replaces the IDs in a line of a log, which has no timestamp, by the names of their nodes.
+// Name replaces the IDs in a log line with the names of their nodes. The caller must have removed the timestamp.
 func (m Members) Name(line string) string {
 	if len(m) == 0 {
 		return line

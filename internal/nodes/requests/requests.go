@@ -1,5 +1,6 @@
-// Package requests has what the clients of a system file share with the two workloads that only such a file can
-// describe: an application's own requests, and a plain lock.
+// Package requests defines the names and types of the two workloads that only a system file can describe: an
+// application's own requests, and a plain lock. The workloads and the clients of a system file share these definitions,
+// so that neither has to import the other.
 package requests
 
 import (
@@ -8,14 +9,15 @@ import (
 	"time"
 )
 
-// The names of the workloads.
+// These are the names by which a plan selects the two workloads.
 const (
 	Application = "application"
 	PlainLock   = "plain-lock"
 )
 
-// The operations of [Application]. Their value is the name of the request, and for a change also a unique number.
-// Without a name the client chooses a request, for callers that only ask whether the system serves.
+// These are the operations of [Application]. The value of an operation is the name of its request, and a change also
+// carries a unique number. If the name is missing, the client chooses a request, which suits callers that only want to
+// know whether the system serves.
 const (
 	Change = "change"
 	Read   = "read"
@@ -26,13 +28,16 @@ type Request struct {
 	Name    string
 	IsRead  bool
 	UsesKey bool
-	// Needs are the values that other requests must have kept for the same key, and Keeps those that this one keeps.
+	// Keeps names the values that this request saves from its answer. Needs names the values that other requests must
+	// have saved for the same key before this one can be sent.
 	Needs, Keeps []string
-	Ignore       []string // patterns of the fields that are not compared
-	Unordered    bool     // the order of the elements of arrays is not compared
+	// Ignore holds patterns for the fields that are left out when answers are compared.
+	Ignore []string
+	// Unordered is true if the comparison ignores the order of the elements in arrays.
+	Unordered bool
 }
 
-// Answer is what a read has returned.
+// Answer holds the result of a read.
 type Answer struct {
 	Found bool
 	Data  []byte
@@ -44,10 +49,10 @@ type Client interface {
 	Send(ctx context.Context, name, key string, value int64) (Answer, error)
 }
 
-// ErrNotKept means that a request was not sent, because it needs a value that no answer has had.
+// ErrNotKept means that a request was not sent, because it needs a value that no earlier answer has provided.
 var ErrNotKept = errors.New("no earlier answer has the value that the request needs")
 
-// The operations of [PlainLock]. Their value is the number of the owner.
+// These are the operations of [PlainLock]. The value of an operation is the number that identifies the owner.
 const (
 	Acquire = "acquire"
 	Renew   = "renew"
@@ -56,10 +61,13 @@ const (
 	Probe = "probe"
 )
 
-// Lock is what a system file says about its locks.
+// Lock holds the properties that a system file declares for its locks.
 type Lock struct {
-	IsStated bool          // the file says whether there is a lease
-	Lease    time.Duration // 0: a lock is held until it is released
-	Renews   bool
-	Fencing  bool // each grant of a lock has a greater token than the earlier ones
+	// IsStated is true if the file says whether locks have a lease.
+	IsStated bool
+	// Lease is the time after which a lock expires. Zero means that a lock is held until it is released.
+	Lease  time.Duration
+	Renews bool
+	// Fencing is true if each grant of a lock carries a greater token than all earlier grants.
+	Fencing bool
 }

@@ -1,8 +1,9 @@
-// Package startup measures the time in which client programs start.
+// Package startup measures how long client programs take to start, so that the system under test is not blamed for that
+// time.
 //
-// That can take seconds on a busy machine, and happens again after each timeout. No request reaches the system under
-// test meanwhile, so this time must not count towards a limit of the system. The code that waits for a program calls
-// [Begin], and the code that sets a limit uses a [Meter].
+// A start can take seconds on a busy machine, and happens again after each timeout. The request does not reach the
+// system meanwhile, so this time must not count towards a timeout that judges the system. Code that waits for a program
+// calls [Begin], and code that sets a timeout uses a [Meter]. No timeout grows beyond [Longest].
 package startup
 
 import (
@@ -18,7 +19,8 @@ import (
 // Timeout is how long a program may take to start.
 const Timeout = 30 * time.Second
 
-// ErrUnfinished is why a request was not sent. Such a failure says nothing about the system.
+// ErrUnfinished means that a request was not sent, because its client program was still starting. Such a failure says
+// nothing about the system.
 var ErrUnfinished = errors.New("the timeout was spent on the start of a client program")
 
 // Observer is called when a start begins. The function that it returns is called at the end of that start.
@@ -26,7 +28,7 @@ type Observer func() (end func())
 
 type observerKey struct{}
 
-// Observe returns a context whose starts are reported to an observer, and also to those of its parent.
+// Observe returns a context that reports each start to observer, and also to the observers of parent.
 func Observe(parent context.Context, observer Observer) context.Context {
 	return context.WithValue(parent, observerKey{}, Observer(func() func() {
 		endOwn := observer()
@@ -38,7 +40,8 @@ func Observe(parent context.Context, observer Observer) context.Context {
 	}))
 }
 
-// Begin tells the observers of a context that its request waits for a start, until end is called.
+// Begin tells the observers of ctx that a request is waiting for a program to start. The caller must call end when the
+// wait is over.
 func Begin(ctx context.Context) (end func()) {
 	if observer, has := ctx.Value(observerKey{}).(Observer); has {
 		return observer()
@@ -46,15 +49,18 @@ func Begin(ctx context.Context) (end func()) {
 	return func() {}
 }
 
-// Meter adds up the time in which any start is in progress. The zero value is ready, and safe for concurrent use.
+// Meter adds up the time during which at least one start is in progress. The zero value is ready for use, and it is
+// safe for concurrent use.
 type Meter struct {
 	mu     sync.Mutex
 	active int
-	since  time.Time     // when active became positive
-	ended  time.Duration // the total before that
+	// since is the time at which active last became positive.
+	since time.Time
+	// ended is the total length of the periods of activity that are over.
+	ended time.Duration
 }
 
-// Begin is an [Observer].
+// Begin records the beginning of a start. It can be used as an [Observer].
 func (m *Meter) Begin() (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,20 +96,22 @@ func (m *Meter) total() time.Duration {
 	return m.ended + time.Since(m.since)
 }
 
-// Longest returns what starts can make of a limit. It suffices for requests of a second between starts of ten.
+// Longest returns the maximum to which starts can extend a timeout. It is enough even if each second of requests is
+// followed by a start of ten seconds.
 func Longest(limit time.Duration) time.Duration { return 12*limit + Timeout }
 
-// Extend returns a function that returns a limit plus the time of the starts since this call, up to [Longest].
+// Extend returns a function that computes the extended timeout: limit plus the time that starts have taken since the
+// call of Extend, but no more than [Longest].
 func (m *Meter) Extend(limit time.Duration) (extended func() time.Duration) {
 	before := m.total()
 	return func() time.Duration { return min(limit+m.total()-before, Longest(limit)) }
 }
 
-// poll is the shortest time between two looks at a limit that a start keeps extending.
-const poll = 10 * time.Millisecond
+// minCheckInterval is the shortest time between two checks of a timeout that a start keeps extending.
+const minCheckInterval = 10 * time.Millisecond
 
-// WithLimit is like [context.WithTimeout], but the time of starts does not count. The meter also observes the starts of
-// the new context, whose Deadline is the latest possible one.
+// WithLimit is like [context.WithTimeout], but the time that starts take does not count. The meter observes the starts
+// in the new context. The context's Deadline is the latest time at which it can expire.
 func (m *Meter) WithLimit(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	began := time.Now()
 	extended := m.Extend(limit)
@@ -111,7 +119,7 @@ func (m *Meter) WithLimit(parent context.Context, limit time.Duration) (context.
 	ctx := &limited{Context: longest, done: make(chan struct{})}
 	go func() {
 		left := limit
-		for left > 0 && wait.Sleep(longest, max(left, poll)) {
+		for left > 0 && wait.Sleep(longest, max(left, minCheckInterval)) {
 			left = extended() - time.Since(began)
 		}
 		ctx.err = cmp.Or(longest.Err(), context.DeadlineExceeded)
@@ -124,7 +132,8 @@ func (m *Meter) WithLimit(parent context.Context, limit time.Duration) (context.
 type limited struct {
 	context.Context
 	done chan struct{}
-	err  error // valid once done is closed
+	// err may be read only after done is closed.
+	err error
 }
 
 func (l *limited) Done() <-chan struct{} { return l.done }

@@ -11,7 +11,8 @@ import (
 func TestALimitDoesNotCountTheTimeOfStarts(t *testing.T) {
 	const limit = 10 * time.Second
 	for name, c := range map[string]struct {
-		starts []time.Duration // all begin after a second
+		// starts holds the durations of the starts, which all begin after one second.
+		starts []time.Duration
 		want   time.Duration
 	}{
 		"no start":             {nil, limit},

@@ -1,6 +1,6 @@
-// Package traits has the keys of a system file that say how its Raft behaves. The file, the phases of a run and the
-// checkers all have the same struct, so a new key needs a field here and its use, and nothing copies it on the way.
-// The comment of a field is the description that checker schema shows.
+// Package traits defines the keys of a system file that say how its Raft behaves. The file, the phases of a run and the
+// checkers all share one struct, so a new key needs only a field here and the code that uses it. The comment of each
+// field is written for users, because "checker schema" shows it as the description of the key.
 package traits
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Declared is what a system file says. The zero value is an ordinary Raft.
+// Declared holds the traits that a system file declares. The zero value describes an ordinary Raft.
 type Declared struct {
 	// NeverLead names the nodes that vote but never campaign, such as witnesses: n3, or n4 and n5. A quorum that needs
 	// one of them does not have to serve, because only that node may have the newest log.
@@ -25,7 +25,7 @@ type Declared struct {
 	Survives []string `yaml:"survives,omitempty"`
 }
 
-// The values of [Declared].Survives.
+// These are the values that [Declared].Survives can list.
 const (
 	LateNode        = "late-node"
 	EarlyPartition  = "early-partition"
@@ -34,16 +34,16 @@ const (
 	EmptyNode       = "empty-node"
 )
 
-// Survivable has all of them.
+// Survivable lists all valid values of [Declared].Survives.
 var Survivable = []string{LateNode, EarlyPartition, EarlyCrash, UnresolvedNames, EmptyNode}
 
-// Promises reports whether Survives has a value.
+// Promises reports whether the system promises to survive the situation that value names.
 func (d Declared) Promises(value string) bool { return slices.Contains(d.Survives, value) }
 
 // IsSelfManaged reports whether the system is declared to change its members by itself.
 func (d Declared) IsSelfManaged() bool { return d.ManagesMembers != nil && *d.ManagesMembers }
 
-// MayLead returns those of some nodes that campaign.
+// MayLead returns the given nodes without the ones that never campaign.
 func (d Declared) MayLead(nodes []string) []string {
 	return lists.Filter(nodes, func(node string) bool { return !slices.Contains(d.NeverLead, node) })
 }
