@@ -1,5 +1,6 @@
-// Package edit adds calls of hooks to the source of a Go package. An [Edit] finds its place by a text, and adds no
-// line, so stack traces keep their line numbers. [Apply] makes either all edits or none.
+// Package edit inserts calls to hooks into the source of a Go package. An [Edit] finds its place by searching for a
+// piece of text. It adds no line, so stack traces keep their line numbers. [Apply] makes either all edits or none, so a
+// library whose source has changed never gets only a part of a hook.
 package edit
 
 import (
@@ -11,28 +12,32 @@ import (
 	"strings"
 )
 
-// Edit replaces each occurrence of a text in a file.
+// Edit replaces each occurrence of Old in File with New.
 type Edit struct {
 	File, Old, New string
-	// Methods must each have the text, because a hook that sees only some events of a kind would cause false alarms.
+	// Methods lists the methods that must each contain Old. The edit fails otherwise, because a hook that sees only
+	// some events of a kind would cause false alarms.
 	Methods []string
 
-	isLimited bool // to Methods
+	// isLimited is true if the edit changes nothing outside of Methods.
+	isLimited bool
 }
 
-// Replace returns the edit that replaces a text.
+// Replace returns an edit that replaces old with code.
 func Replace(file, old, code string) Edit { return Edit{File: file, Old: old, New: code} }
 
-// Before returns the edit that puts a statement before a text.
+// Before returns an edit that inserts the statement code before anchor.
 func Before(file, anchor, code string) Edit { return Replace(file, anchor, code+"; "+anchor) }
 
-// After returns the edit that puts code after a text.
+// After returns an edit that inserts code after anchor.
 func After(file, anchor, code string) Edit { return Replace(file, anchor, anchor+" "+code) }
 
-// Requires changes nothing. Its text has the variables that the code of another edit uses.
+// Requires returns an edit that changes nothing, but fails if the file lacks text. It checks that the variables exist
+// which the code of another edit uses.
 func Requires(file, text string) Edit { return Replace(file, text, text) }
 
-// In returns an edit whose text must be in each of some methods.
+// In returns a copy of the edit that fails unless each of the given methods contains its text. It still applies to the
+// whole file.
 func (e Edit) In(methods ...string) Edit {
 	e.Methods = methods
 	return e
@@ -65,17 +70,18 @@ func (e Edit) apply(source string) (string, error) {
 	return strings.ReplaceAll(source, e.Old, e.New), nil
 }
 
-// Files has the texts of changed and added files, by their paths.
+// Files maps the paths of changed and added files to their contents.
 type Files map[string][]byte
 
-// Apply returns a copy of some files with edits. It reads those that are missing from a directory.
+// Apply returns a copy of files with the edits applied, and writes nothing to disk. If an edit names a file that is not
+// in the map yet, Apply reads it from dir.
 func Apply(files Files, dir string, edits []Edit) (Files, error) {
 	files = maps.Clone(files)
 	for _, e := range edits {
 		path := filepath.Join(dir, e.File)
 		text, read := files[path]
 		if !read {
-			text, _ = os.ReadFile(path) // a missing file lacks the text, too
+			text, _ = os.ReadFile(path) // If the file is missing, the edit reports that it lacks the text.
 		}
 		edited, err := e.apply(string(text))
 		if err != nil {
@@ -93,7 +99,7 @@ func (f Files) Write() (undo func() error, err error) {
 	}
 	originals := make(Files)
 	for path, text := range f {
-		originals[path], _ = os.ReadFile(path) // nil for an added file
+		originals[path], _ = os.ReadFile(path) // The original of a new file is nil, so undo removes it.
 		if err := os.WriteFile(path, text, 0o644); err != nil {
 			return nil, fmt.Errorf("add code to the library: %w", err)
 		}

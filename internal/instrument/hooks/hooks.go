@@ -1,10 +1,12 @@
-// Package hooks runs ordinary Go code as the processes of a cluster inside one bubble of testing/synctest.
+// Package hooks runs ordinary Go code as the processes of a cluster inside one bubble of testing/synctest. A bubble is
+// a group of goroutines that share a virtual clock, which advances only when all of them are blocked.
 //
-// It needs a program that package overlay has built. In such a program virtual time also passes while goroutines wait
-// for a lock or run a busy loop, and a [Process] has its own clock and can be paused and killed. In any other program
-// [Installed] is false, and the functions do as much as the unchanged runtime allows.
+// The package needs a program that package overlay has built. In such a program virtual time also passes while
+// goroutines wait for a lock or run a busy loop, and [Seed] makes a run repeatable. Each [Process] has its own clock,
+// and can be paused and killed. In any other program [Installed] is false, and the functions do as much as the
+// unchanged runtime allows.
 //
-// Code of the simulator that a process calls is like a system call. It begins with
+// When a process calls into the simulator, the call acts like a system call. The simulator's function begins with
 //
 //	defer hooks.Leave().Enter()
 //
@@ -18,7 +20,8 @@ import (
 	"time"
 )
 
-// patched is the interface of the overlay's runtime. It is nil without the overlay.
+// patched gives access to the functions that the overlay adds to the runtime, and is nil without the overlay. They are
+// found by a type assertion, so that this package also compiles with an unchanged runtime.
 var patched, _ = any(new(runtime.Frames)).(interface {
 	CapsizeProcess(name string, value any) any
 	CapsizeValue() any
@@ -33,27 +36,28 @@ var patched, _ = any(new(runtime.Frames)).(interface {
 // Installed reports whether the program was built with the overlay.
 func Installed() bool { return patched != nil }
 
-// Reset prepares for the next bubble. It empties every sync.Pool, because a timer or a channel of another bubble is
-// fatal.
+// Reset prepares for the next bubble. It empties every sync.Pool, because using a timer or a channel from an earlier
+// bubble is a fatal error.
 func Reset() {
 	if Installed() {
 		patched.CapsizeReset()
 		return
 	}
 	runtime.GC()
-	runtime.GC() // a pool keeps its values for one more cycle
+	runtime.GC() // The values in a pool survive the first collection.
 }
 
-// Seed determines the order of goroutines, the choices of selects, the order of maps and all random numbers in the
-// bubbles that begin on one processor from now on. Code that depends on nothing else then does the same in each.
+// Seed sets the seed for all later bubbles that begin with GOMAXPROCS=1. It determines the order of goroutines, the
+// choices of select statements, the order of maps and all random numbers. Code that depends on nothing else therefore
+// behaves the same in each of these bubbles.
 func Seed(seed uint64) {
 	if Installed() {
 		patched.CapsizeSeed(seed)
 	}
 }
 
-// Run runs a function in a new bubble, on one processor. It needs the hooks, but no test. Goroutines can remain, but f
-// must kill its processes, so that they hold no locks.
+// Run calls f in a new bubble with GOMAXPROCS=1. It requires the hooks, but works outside of a test. Blocked goroutines
+// may outlive f, but f must kill its processes, so that their locks are released.
 func Run(f func()) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	Reset()
@@ -71,8 +75,8 @@ func GoroutinesRemain(cause any) bool {
 	return isError && strings.Contains(err.Error(), "blocked goroutines remain")
 }
 
-// Process is one life of a node: the goroutines of [Process.Go], and the goroutines and timers that those start.
-// Without the hooks it is nil, and only Go has an effect.
+// Process represents a node from one start until it is killed. It consists of the goroutines that [Process.Go] starts,
+// and all goroutines and timers that descend from them. Without the hooks a *Process is nil, and only Go has an effect.
 type Process struct{ runtime process }
 
 type process interface {
@@ -84,11 +88,12 @@ type process interface {
 	Waits(nanoseconds int64) map[uint64][]uint64
 }
 
-// NewProcess returns a process in the caller's bubble, which must run with GOMAXPROCS=1. Stacks show its name.
+// NewProcess returns a process in the caller's bubble, which must run with GOMAXPROCS=1. The name appears in stack
+// traces.
 //
-// The overlay's packages ask value, if it is not nil, to simulate the operating system, and the process then has no
-// finalizers. If value has the methods CapsizePanic(any) and CapsizeFatal(string), they get each panic which would end
-// the program, and each fatal error of a lock or a map.
+// If value is not nil, the modified standard library calls it to simulate the operating system, and the process has no
+// finalizers. If value has the methods CapsizePanic(any) and CapsizeFatal(string), they receive each unrecovered panic
+// and each fatal misuse of a lock or a map, which would otherwise end the whole program.
 func NewProcess(name string, value any) *Process {
 	if !Installed() {
 		return nil
@@ -96,7 +101,8 @@ func NewProcess(name string, value any) *Process {
 	return &Process{patched.CapsizeProcess(name, value).(process)}
 }
 
-// Current returns the value of the caller's process. It is nil outside a process, and between Leave and Enter.
+// Current returns the value that was passed to [NewProcess] for the caller's process. It returns nil outside a process,
+// and between [Leave] and [Left.Enter].
 func Current() any {
 	if !Installed() {
 		return nil
@@ -117,7 +123,7 @@ func (p *Process) Go(f func()) {
 // settling allows only one goroutine at a time to wait for the others, as synctest demands.
 var settling sync.Mutex
 
-// whenBlocked calls f when all other goroutines are blocked, so that none is stopped between two of its steps.
+// whenBlocked calls f once all other goroutines are blocked, so that f stops none of them in the middle of its work.
 func whenBlocked(f func()) {
 	defer Leave().Enter()
 	settling.Lock()
@@ -126,7 +132,7 @@ func whenBlocked(f func()) {
 	f()
 }
 
-// Pause holds each goroutine of the process where it next wakes. Its clock continues.
+// Pause suspends each goroutine of the process when it next wakes. The clock of the process keeps running.
 func (p *Process) Pause() {
 	if p != nil {
 		whenBlocked(p.runtime.Pause)
@@ -148,14 +154,16 @@ func (p *Process) Kill() {
 	}
 }
 
-// Clock describes the clocks of a process from now on. A rate of 1 is right, and 0 stands still.
+// Clock describes how the clocks of a process run. A rate of 1 is normal speed, and 0 stops a clock.
 type Clock struct {
-	Rate       float64 // of the monotonic clock, and thus of durations and timers, including those that are running
-	WallRate   float64
-	WallOffset time.Duration // from the true time, at this moment
+	// Rate is the speed of the monotonic clock. It affects all durations and timers, including running timers.
+	Rate     float64
+	WallRate float64
+	// WallOffset is how far the wall clock is ahead of the true time when [Process.SetClock] is called.
+	WallOffset time.Duration
 }
 
-// slowestRate stands for 0, from which the remaining time of a timer could not be restored.
+// slowestRate replaces a rate of 0, because the remaining time of a timer could not be restored after scaling by 0.
 const slowestRate = 1e-6
 
 // SetClock changes the clocks of the process.
@@ -165,7 +173,7 @@ func (p *Process) SetClock(c Clock) {
 	}
 }
 
-// Left is the state of a goroutine before [Leave].
+// Left remembers whether a goroutine was already outside its process when it called [Leave].
 type Left struct{ outside bool }
 
 // Leave takes the calling goroutine out of its process. Calls can be nested.

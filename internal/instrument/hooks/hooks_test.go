@@ -123,7 +123,8 @@ func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {
 	}
 }
 
-// Only the first test of a simulator runs the function of a sync.Once of the standard library.
+// A sync.Once in the standard library runs its function only in the first test of a simulator. If that took virtual
+// time, the first test would differ from its repetitions.
 func TestHookedOnceTakesNoTimeInABusyGoroutine(t *testing.T) {
 	hooked(t, func(p, _ *Process) {
 		timeOf := func(steps int, once *sync.Once) time.Duration {
@@ -139,7 +140,8 @@ func TestHookedOnceTakesNoTimeInABusyGoroutine(t *testing.T) {
 			<-done
 			return time.Since(began)
 		}
-		for steps := 980; steps < 1020; steps++ { // around the first sleep
+		// A busy goroutine is first put to sleep within this range of steps.
+		for steps := 980; steps < 1020; steps++ {
 			var once sync.Once
 			first := timeOf(steps, &once)
 			if again := timeOf(steps, &once); again != first {
@@ -181,7 +183,8 @@ func TestHookedKillEndsEveryKindOfWait(t *testing.T) {
 				want = 0
 			}
 			time.Sleep(time.Millisecond)
-			if kill && strings.Count(dump(), "killed node waiting") != 1 { // a lock of another goroutine wakes it later
+			// The goroutine that waits for the test's lock remains, because it wakes only when that lock is released.
+			if kill && strings.Count(dump(), "killed node waiting") != 1 {
 				t.Errorf("goroutines remain: %s", dump())
 			}
 			close(closed)
@@ -379,7 +382,7 @@ func orderOfSyncMap() (order []any) {
 
 func TestHookedSeedDeterminesEveryChoiceOfTheRuntime(t *testing.T) {
 	first, other := choices(t, 1), choices(t, 2)
-	defer debug.SetGCPercent(debug.SetGCPercent(1)) // collections must change nothing
+	defer debug.SetGCPercent(debug.SetGCPercent(1)) // Frequent garbage collections must not change any choice.
 	again := choices(t, 1)
 	if len(first) != 10 || !maps.Equal(first, again) {
 		t.Errorf("one seed gave\n%v\nand\n%v", first, again)

@@ -10,25 +10,28 @@ import (
 	"sync"
 )
 
-// OriginCalls is the number of calls in an [Origin].
+// OriginCalls is the number of stack frames in an [Origin].
 const OriginCalls = 5
 
-// Origin has the innermost calls of the goroutine that has started another one, as [runtime.Callers] returns them.
+// Origin identifies where a goroutine was started. It holds the innermost frames of the parent's stack, as
+// [runtime.Callers] returns them.
 type Origin [OriginCalls]uintptr
 
-// RecordOrigins decides whether the goroutines that processes start from now on remember their [Origin]. Each of these
-// then calls the method CapsizeDelay([OriginCalls]uintptr) int64 of its process's value, if that has one, whenever it
-// wakes, makes a system call or wants a lock, unless it holds one. It sleeps for as many nanoseconds and calls the
-// method again, until the result is 0.
+// RecordOrigins sets whether the goroutines that processes start from now on remember their [Origin]. That allows a
+// fault to delay one kind of goroutine.
+//
+// If the value of the process has the method CapsizeDelay([OriginCalls]uintptr) int64, such a goroutine calls it
+// whenever it wakes, makes a system call or is about to take a lock, unless it already holds a lock. It sleeps for the
+// returned number of nanoseconds and calls the method again, until the result is 0.
 func RecordOrigins(record bool) {
 	if Installed() {
 		patched.CapsizeRecordOrigins(record)
 	}
 }
 
-// Place returns the go statement and the call of its function, as in "raft.(*Raft).goFunc (state.go:147) in
-// raft.NewRaft (api.go:612)". The call is needed because many programs start all goroutines in one function. The result
-// is empty if both are in the standard library.
+// Place describes the function that contains the go statement, and its caller, as in "raft.(*Raft).goFunc
+// (state.go:147) in raft.NewRaft (api.go:612)". The caller is needed because many programs start all goroutines in one
+// function. The result is empty if both are in the standard library.
 func (o Origin) Place() string {
 	const placeCalls = 2
 	var calls []string
@@ -62,8 +65,8 @@ var modules = sync.OnceValue(func() []string {
 	return paths
 })
 
-// isStandard reports whether a function belongs to the standard library. The path of another package mostly begins
-// with a domain, but a module that is never published can have any name.
+// isStandard reports whether a function belongs to the standard library. Most other import paths begin with a domain,
+// but an unpublished module can have any name, so the modules of the program are checked too.
 func isStandard(function string, modules []string) bool {
 	if first, _, hasPath := strings.Cut(function, "/"); hasPath && strings.Contains(first, ".") {
 		return false

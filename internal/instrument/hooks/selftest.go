@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// SelfTest proves that the hooks work. If virtual time stands still in it, it does not return, so the caller needs a
-// timeout.
+// SelfTest checks that the hooks work in this program. Broken hooks can stop virtual time, in which case it never
+// returns, so the caller needs a timeout.
 func SelfTest() (err error) {
 	if !Installed() {
 		return errors.New("the program has no hooks for virtual time")
@@ -35,7 +35,8 @@ func inherits(p *Process) bool {
 	return <-values == "value" && Current() == nil
 }
 
-// waitsForLocks also needs the kill to release the lock.
+// waitsForLocks checks that time passes while a goroutine waits for a lock, that the deadlock is detected, and that a
+// kill releases the lock.
 func waitsForLocks(p *Process) bool {
 	var lock sync.Mutex
 	p.Go(func() {
@@ -76,7 +77,8 @@ func stops(p *Process) bool {
 	return after(p.Resume, 15) == 1 && after(p.Pause, 10) == 1 && after(p.Resume, 2) == 2 && after(p.Kill, 60) == 2
 }
 
-// takesTurns needs goroutines to run in a random order. Go's own begins with the last one, and then takes the first.
+// takesTurns checks that goroutines run in a random order. Go's own scheduler would run the newest one first, and then
+// the others in the order of their creation.
 func takesTurns(p *Process) bool {
 	const count = 32
 	ran := make(chan int, count)
@@ -95,7 +97,7 @@ func takesTurns(p *Process) bool {
 	return descents > count/8
 }
 
-// drifts halves the rate in the middle of a sleep.
+// drifts checks that a running timer follows a change of the clock, by halving the rate in the middle of a sleep.
 func drifts(p *Process) bool {
 	began := time.Now()
 	measured := make(chan time.Duration)

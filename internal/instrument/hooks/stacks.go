@@ -11,27 +11,33 @@ import (
 	"time"
 )
 
-// goroutine is a goroutine of a bubble, as the runtime prints it.
+// goroutine describes one goroutine of a bubble, as parsed from a stack dump.
 type goroutine struct {
 	id, bubble uint64
-	state      string // such as "sync.Mutex.Lock (durable)"
-	node       string // such as "node n1" or "killed node n1"
-	stack      string // with its first line
-	rank       int    // see rankOf
+	// state says what the goroutine is doing, such as "sync.Mutex.Lock (durable)".
+	state string
+	// node names its process, such as "node n1" or "killed node n1".
+	node string
+	// stack is the stack trace, including its header line.
+	stack string
+	// rank is the result of [rankOf].
+	rank int
 }
 
 var header = regexp.MustCompile(
 	`^goroutine (\d+) [^\[]*\[([^,\]]+).*, synctest bubble (\d+)(?:, ((?:\w+ )?node [^ \]]+))?`)
 
-// goroutinesIn returns those of the newest bubble in a dump of all stacks.
+// goroutinesIn returns the goroutines of the newest bubble in a dump of all stacks. It omits the goroutines of killed
+// processes, unless they stop virtual time.
 func goroutinesIn(dump string) []goroutine {
 	var all []goroutine
 	var newest uint64
 	for stack := range strings.SplitSeq(dump, "\n\n") {
 		first, _, _ := strings.Cut(stack, "\n")
 		if found := header.FindStringSubmatch(first); found != nil {
-			id, _ := strconv.ParseUint(found[1], 10, 64)     // it has only digits
-			bubble, _ := strconv.ParseUint(found[3], 10, 64) // likewise
+			// The pattern allows only digits in both numbers.
+			id, _ := strconv.ParseUint(found[1], 10, 64)
+			bubble, _ := strconv.ParseUint(found[3], 10, 64)
 			g := goroutine{id: id, bubble: bubble, state: found[2], node: found[4], stack: strings.TrimSpace(stack)}
 			g.rank = rankOf(g)
 			all = append(all, g)
@@ -54,7 +60,7 @@ func dump() string {
 
 func (g goroutine) stopsTime() bool { return !strings.Contains(g.state, "(durable)") }
 
-// place is the same for the goroutines of a node that wait in the same way at the same lines of the source.
+// place returns a key that is equal for the goroutines of a node that have the same state and the same call stack.
 func (g goroutine) place() string {
 	var place strings.Builder
 	place.WriteString(g.node + g.state)
@@ -66,12 +72,13 @@ func (g goroutine) place() string {
 	return place.String()
 }
 
-// rankOf orders goroutines by how likely they are the reason why nothing happens.
+// rankOf estimates how likely a goroutine is to be the reason why nothing happens. The likeliest have rank 0.
 func rankOf(g goroutine) int {
 	switch {
 	case g.stopsTime():
 		return 0
-	case strings.Contains(g.stack, "network.(*Process).Pass("): // it is paused, perhaps with a lock
+	case strings.Contains(g.stack, "network.(*Process).Pass("):
+		// The goroutine is paused, and may hold a lock that others need.
 		return 1
 	case strings.Contains(g.state, "Mutex"), strings.Contains(g.stack, ").Close("):
 		return 2
@@ -83,7 +90,8 @@ func rankOf(g goroutine) int {
 
 func byRank(a, b goroutine) int { return cmp.Or(a.rank-b.rank, cmp.Compare(a.id, b.id)) }
 
-// format returns the stacks by rank. Of several goroutines at the same place it shows one.
+// format returns the stacks in the order of their ranks. If several goroutines are at the same place, it shows one and
+// counts the others.
 func format(goroutines []goroutine) string {
 	slices.SortFunc(goroutines, byRank)
 	var stacks []string
@@ -107,22 +115,24 @@ func format(goroutines []goroutine) string {
 	return strings.Join(stacks, "\n\n")
 }
 
-// Stacks returns the stacks of the blocked goroutines of the newest bubble, first those that wait for a lock or in a
-// method Close. With the hooks these are the goroutines of the processes that were not killed.
+// Stacks returns the stacks of the blocked goroutines in the newest bubble. Likely causes of a hang come first, such as
+// goroutines that wait for a lock or in a Close method. With the hooks, it omits goroutines outside of any process.
 func Stacks() string {
 	return format(slices.DeleteFunc(goroutinesIn(dump()), func(g goroutine) bool {
 		return strings.HasPrefix(g.state, "run") || Installed() && g.node == ""
 	}))
 }
 
-// Responsible returns the stacks of the newest bubble in a dump of the runtime, first those that stop virtual time.
+// Responsible extracts the stacks of the newest bubble from a dump of the runtime. The goroutines that stop virtual
+// time come first.
 func Responsible(dump string) string { return format(goroutinesIn(dump)) }
 
-// deadlockAge is how long all goroutines of a deadlock have waited.
+// deadlockAge is how long a goroutine must have waited for a lock before it can count as deadlocked.
 const deadlockAge = time.Second
 
-// Deadlock returns the stacks of goroutines of the process that wait for each other's locks, or for a lock whose holder
-// has ended. It returns nothing if there are none, or if the program may unlock in another goroutine than it locks.
+// Deadlock returns the stacks of the goroutines of the process that wait for each other's locks, or for a lock whose
+// holder has ended. It returns "" if there are none, or if the program may release locks in a different goroutine
+// than the one that took them.
 func (p *Process) Deadlock() string {
 	if p == nil {
 		return ""

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// beatEvery is the virtual time between two beats, and the real time between two looks of the watchdog. It counts
-	// its looks instead of reading a clock, so that a suspended or overloaded machine does not look like a standstill.
+	// beatEvery is both the virtual time between two heartbeats and the real time between two checks by the watchdog.
+	// The watchdog counts its checks instead of reading a clock, so that a suspended or overloaded machine does not
+	// look like a standstill.
 	beatEvery = 100 * time.Millisecond
-	// blockedLimit and busyLimit are the real time for which virtual time may stand still. The latter applies if a
-	// goroutine calculates or is in a system call, which can end by itself.
+	// blockedLimit and busyLimit say for how much real time virtual time may stand still. The longer busyLimit applies
+	// if a goroutine is computing or in a system call, because that can end by itself.
 	blockedLimit = 3 * time.Second
 	busyLimit    = 10 * time.Second
 )
@@ -26,26 +27,28 @@ func Heartbeat(beat func()) {
 
 // Watchdog notices when virtual time stands still. The zero value is ready for use.
 type Watchdog struct {
-	missed   atomic.Int64 // looks since the last beat
+	// missed counts the checks since the last heartbeat.
+	missed   atomic.Int64
 	disabled atomic.Bool
 }
 
-// Disable lets virtual time stand still for any time from now on, as it does under a debugger.
+// Disable turns the watchdog off. That is needed under a debugger, where virtual time can stand still indefinitely.
 func (w *Watchdog) Disable() { w.disabled.Store(true) }
 
-// Beat is the argument of [Heartbeat].
+// Beat tells the watchdog that virtual time is advancing. Pass it to [Heartbeat].
 func (w *Watchdog) Beat() { w.missed.Store(0) }
 
-// Standing returns for about how long virtual time has stood still.
+// Standing returns approximately how long virtual time has stood still.
 func (w *Watchdog) Standing() time.Duration { return time.Duration(w.missed.Load()) * beatEvery }
 
-// Watch is called outside the bubble. Until stop is called, it calls stalled once if the beats cease, with an
-// explanation and the stacks of the bubble, first those that are responsible.
+// Watch starts the watchdog, and must be called outside the bubble. If the heartbeats cease before stop is called, it
+// calls stalled once, with an explanation and the stacks of the bubble. The responsible goroutines come first.
 func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 	w.Beat()
 	stopped := make(chan struct{})
-	// The first ticker of a program takes a lock that the timers of the bubble need too. If the goroutine were preempted
-	// with that lock, virtual time would pass while they wait for it, and the seed would have another history.
+	// The ticker is created before the goroutine starts, because the first ticker of a program takes a lock that the
+	// timers of the bubble need too. If the goroutine were preempted while holding it, virtual time would pass while
+	// they wait, and the same seed would produce a different history.
 	looks := time.NewTicker(beatEvery)
 	go func() {
 		defer looks.Stop()
@@ -73,15 +76,16 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 	}
 }
 
-// isBlocked reports whether a goroutine holds up virtual time, and none works. A large cluster can take seconds from
-// one beat to the next, and if all its goroutines wait durably just then, its clock is about to advance.
+// isBlocked reports whether some goroutine holds up virtual time while none is busy. It is not enough that none is
+// busy: a large cluster can take seconds between two heartbeats, and if all its goroutines happen to be durably
+// blocked, its clock is about to advance.
 func isBlocked(goroutines []goroutine) bool {
 	return slices.ContainsFunc(goroutines, goroutine.stopsTime) && !slices.ContainsFunc(goroutines, goroutine.isBusy)
 }
 
 func (g goroutine) isBusy() bool { return strings.HasPrefix(g.state, "run") || g.state == "syscall" }
 
-// cause explains the state of the goroutine that is shown first.
+// cause explains why virtual time stands still, judging by the state of the goroutine that is shown first.
 func cause(goroutines []goroutine) string {
 	var first goroutine
 	if len(goroutines) > 0 {

@@ -1,13 +1,15 @@
-// Package openbugs recognizes the open bugs of other systems by their causes, because one bug has so many consequences
-// that a list of them is never complete, and also fits new bugs.
+// Package openbugs recognizes the known, unfixed bugs of other systems, so that a search can go past them and still
+// report new ones. It recognizes a bug by its cause. A list of symptoms would never be complete, and would also match
+// new bugs.
 //
-// [Package.Hook] adds the condition of each cause to the source of a library. If it holds, the node logs a line, which
-// a [Reader] turns into a [Sighting]. The hooks need only the standard library, so they work in real processes and in
-// any simulated program.
+// [Package.Hook] adds a check for each cause to the source of a library. When the check fires, the node logs a line,
+// which a [Reader] turns into a [Sighting]. The hooks need only the standard library, so they work in real processes
+// and in any simulated program.
 //
-// A cause that would do lasting damage is recognized just before it does. If the test has listed it in [Variable], the
-// hook then blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer and no wrong state
-// needs an excuse. Any other cause delays the cluster or spoils one read. It is logged for as long as it lasts.
+// A cause that would do lasting damage is recognized just before the damage happens. If the test has listed it in
+// [Variable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer or
+// wrong state has to be excused. The other causes only delay the cluster or affect one read, and are logged for as long
+// as they last.
 package openbugs
 
 import (
@@ -21,27 +23,33 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
-// Variable is the environment variable of a node with the causes that the test knows, separated by commas.
+// Variable names the environment variable that tells a node which causes the test treats as known. Its value is a list
+// separated by commas.
 const Variable = "_CAPSIZE_CAUSES"
 
-// Package is a package with open bugs.
+// Package describes a third-party Go package with open bugs, and the hooks that detect them.
 type Package struct {
-	Module, Dir string // Dir is relative to the module
+	// Module is the path of the module, and Dir is the directory of the package within it.
+	Module, Dir string
 
-	name     string         // in its package clause
-	versions *regexp.Regexp // of the module, with which the hooks compile; nil: all
-	source   string         // the file in _hooks with the conditions
-	shared   []edit.Edit    // that all causes need
-	causes   []cause
+	// name is the name in the package clause.
+	name string
+	// versions matches the versions of the module with which the hooks compile. If it is nil, any version is accepted.
+	versions *regexp.Regexp
+	// source names the file in _hooks that contains the checks.
+	source string
+	// shared holds the edits that are applied before the edits of any cause.
+	shared []edit.Edit
+	causes []cause
 }
 
-// cause has the edits that call the condition of one bug.
+// cause holds the edits that insert the check for one bug.
 type cause struct {
 	name  string
 	edits []edit.Edit
 }
 
-// Packages returns all that have hooks.
+// Packages returns all packages for which hooks exist.
 func Packages() []Package { return []Package{hashicorp, etcdRaft, dragonboat, breaker} }
 
 // Causes returns the names of all causes.
@@ -61,15 +69,15 @@ func (p Package) ImportPath() string { return path.Join(p.Module, p.Dir) }
 //go:embed _hooks/*.go
 var sources embed.FS
 
-// Hook returns the files that give the package in a directory its hooks, and writes nothing. The notes name the bugs
-// whose hooks do not fit. Their findings then count as new.
+// Hook returns the changed and added files that give the package in dir its hooks. It writes nothing to disk. The notes
+// name the bugs whose hooks do not fit this version of the source, and which will therefore be reported as new.
 func (p Package) Hook(dir, version string) (files edit.Files, notes []string) {
 	if p.versions != nil && !p.versions.MatchString(version) {
 		return nil, []string{Unrecognized(p.ImportPath(), fmt.Errorf("it does not support %s", version))}
 	}
 	files = make(edit.Files)
 	for _, name := range []string{"report.go", p.source} {
-		text, _ := sources.ReadFile("_hooks/" + name) // it is embedded
+		text, _ := sources.ReadFile("_hooks/" + name) // The file is embedded, so reading it cannot fail.
 		renamed := strings.Replace(string(text), "package hooks", "package "+p.name, 1)
 		files[filepath.Join(dir, "capsize."+name)] = []byte(renamed)
 	}
@@ -88,7 +96,7 @@ func (p Package) Hook(dir, version string) (files edit.Files, notes []string) {
 	return files, notes
 }
 
-// Unrecognized returns the note about a cause or a library without hooks.
+// Unrecognized returns the note that tells the user why a cause or a library has no hooks.
 func Unrecognized(what string, why error) string {
 	return fmt.Sprintf("Capsize's detection of open bugs does not cover %s, because %v", what, why)
 }

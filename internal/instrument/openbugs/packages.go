@@ -6,8 +6,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
-// This file says where the conditions in _hooks are called. A simulation rewrites the uses of package variables and
-// counts statements before it adds hooks, so each text is a part of one statement without such a variable.
+// This file says where the checks in _hooks are called. Before a simulation adds these hooks, it rewrites the uses of
+// package variables and inserts statement counters. The text that an edit searches for must survive that, so it must
+// lie within one statement and contain no package variable.
 
 var hashicorp = Package{
 	Module: "github.com/hashicorp/raft", name: "raft", source: "hashicorp.go",
@@ -110,7 +111,8 @@ func atVoteRequest(code string) edit.Edit {
 	return edit.Before("raft.go", "r.observe(*req)", code).In("requestVote")
 }
 
-// aroundAnswer watches a statement that counts an answer for VerifyLeader. sent is the time of its request.
+// aroundAnswer wraps a statement that counts a follower's answer for VerifyLeader. sent is an expression for the time
+// at which the request was sent.
 func aroundAnswer(method, statement, sent string) edit.Edit {
 	code := "s.capsizeAnswers.count(" + sent + ", resp.Success, func() { " + statement + " })"
 	return edit.Replace("replication.go", statement, code).OnlyIn(method)

@@ -7,8 +7,9 @@ import (
 
 // Sighting says that a node has met the cause of an open bug.
 type Sighting struct {
-	Cause    string
-	EndsTest bool // the bug does lasting damage
+	Cause string
+	// EndsTest is true if the bug does lasting damage, so that the test cannot continue.
+	EndsTest bool
 }
 
 // Reader finds causes in the log of one node. The zero value is ready for use.
@@ -16,7 +17,7 @@ type Reader struct {
 	etcd etcdStore
 }
 
-// Read takes the next line of the log.
+// Read examines the next line of the log, and reports whether it shows the cause of an open bug.
 func (r *Reader) Read(line string) (s Sighting, found bool) {
 	_, report, isOfHook := strings.Cut(line, "[capsize: the cause of the open bug ")
 	if isOfHook {
@@ -31,11 +32,16 @@ func (r *Reader) Read(line string) (s Sighting, found bool) {
 
 const lostSnapshot = "etcd-snapshot-rename"
 
-// etcdStore follows the database of a member of etcd, whose own log shows the cause of a bug.
+// etcdStore tracks the database of an etcd member through its log. That log shows the cause of the bug lostSnapshot, so
+// no hook is needed.
 type etcdStore struct {
-	revision                          uint64 // that was restored last
-	installedIndex, installedRevision uint64 // of the last snapshot from a leader
-	startIndex                        uint64 // that the database has claimed at a start, until its revision is logged
+	// revision is the revision that the member restored most recently.
+	revision uint64
+	// installedIndex and installedRevision describe the last snapshot that the member received from a leader.
+	installedIndex, installedRevision uint64
+	// startIndex is the index that the database claimed when the member started. It is reset once the revision has been
+	// logged.
+	startIndex uint64
 }
 
 // hasLostSnapshot reports whether a line shows that the member has started with a database which has the index of an
@@ -49,7 +55,7 @@ func (s *etcdStore) hasLostSnapshot(line string) bool {
 		Index    uint64 `json:"consistent-index"`
 		Revision uint64 `json:"current-rev"`
 	}
-	_ = json.Unmarshal([]byte(line), &fields) // any other line has no message
+	_ = json.Unmarshal([]byte(line), &fields) // A line that is not JSON leaves Message empty.
 	switch fields.Message {
 	case "restored mvcc store":
 		s.installedIndex = fields.Index

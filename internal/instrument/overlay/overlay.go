@@ -1,8 +1,10 @@
-// Package overlay builds programs with hooks in Go's standard library, which package hooks uses.
+// Package overlay builds programs with a modified copy of Go's standard library. The modifications let package hooks
+// run all nodes of a cluster in one process, in virtual time and in a repeatable order.
 //
-// [Generate] edits copies of a few files of the installed toolchain and adds those of the directory _std, and
-// [Overlay.Go] passes them to the go command with -overlay. The installation is only read. The copies are named by
-// their content, so Go's build cache keeps the compiled standard library for all later builds.
+// [Generate] edits copies of a few files of the installed toolchain, and adds the files in the directory _std.
+// [Overlay.Go] passes them to the go command with -overlay. The installation itself is never changed, and a toolchain
+// is used only if every edit fits it. The copies are named after a hash of their content, so later builds find the
+// compiled standard library in Go's build cache.
 package overlay
 
 import (
@@ -37,11 +39,13 @@ var edits = slices.Concat(processEdits, turnEdits, programEdits)
 // edit replaces a text in a file of the standard library. It adds no line, so that stacks match the installed source.
 type edit struct {
 	file, old, new string
-	times          int    // that old must occur; 0: once
-	release        string // the only one that needs it, such as go1.26; empty: all
+	// times is how often old must occur in the file. Zero means once.
+	times int
+	// release limits the edit to one release of Go, such as go1.26. If it is empty, the edit applies to all releases.
+	release string
 }
 
-// editsFor returns the edits of a release of Go.
+// editsFor returns the edits that apply to a release of Go.
 func editsFor(release string) []edit {
 	return lists.Filter(edits, func(e edit) bool { return e.release == "" || e.release == release })
 }
@@ -52,25 +56,26 @@ func only(release string, e edit) edit {
 	return e
 }
 
-// anyNumber is the times of an edit whose text must occur at least once.
+// anyNumber is the value of edit.times that accepts one or more occurrences.
 const anyNumber = -1
 
 func before(file, anchor, code string) edit { return edit{file: file, old: anchor, new: code + anchor} }
 func after(file, anchor, code string) edit  { return edit{file: file, old: anchor, new: anchor + code} }
 
-// Overlay is a set of files that replace or add to those of a toolchain.
+// Overlay is a set of files that replace or extend the standard library of a toolchain.
 type Overlay struct {
-	// Version is that of the toolchain, such as go1.26.8.
+	// Version is the version of the toolchain, such as go1.26.8.
 	Version string
 
 	toolchain *toolchain
 	cache     string
-	root      string // GOROOT, as the go command must see it
-	replace   map[string]string
+	// root is the GOROOT that the go command is given. It is a symbolic link if the toolchain is in the module cache.
+	root    string
+	replace map[string]string
 }
 
-// Generate returns the overlay for the toolchain that the go command uses in a directory, or for another one if that is
-// not supported. If there is none, the error tells the user what to set.
+// Generate returns the overlay for the toolchain that the go command uses in dir. If that toolchain is not supported,
+// it selects one that is. If none is available, the error tells the user what to set or install.
 func Generate(ctx context.Context, dir string) (*Overlay, error) {
 	t, err := findToolchain(ctx, dir)
 	if err != nil {
@@ -83,7 +88,8 @@ func Generate(ctx context.Context, dir string) (*Overlay, error) {
 	o := &Overlay{
 		Version: versionOf(t.GOVERSION), toolchain: t, cache: cache, root: t.GOROOT, replace: make(map[string]string),
 	}
-	// The go command replaces no file below GOMODCACHE, where it keeps the toolchains that it has downloaded.
+	// The go command refuses to replace files below GOMODCACHE, where it keeps the toolchains that it has downloaded. A
+	// symbolic link gives such a toolchain a path outside of that directory.
 	if strings.HasPrefix(t.GOROOT, filepath.Clean(t.GOMODCACHE)+string(filepath.Separator)) {
 		o.root = filepath.Join(cache, "goroot-"+digest([]byte(t.GOROOT)))
 		if err := os.Symlink(t.GOROOT, o.root); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -111,7 +117,7 @@ func edited(source fs.FS, goVersion string) (map[string][]byte, error) {
 	for _, e := range editsFor(release) {
 		text, read := texts[e.file]
 		if !read {
-			text, _ = fs.ReadFile(source, e.file) // a missing file lacks the text, too
+			text, _ = fs.ReadFile(source, e.file) // If the file is missing, the edit does not fit.
 		}
 		if !e.fits(text) {
 			return nil, fmt.Errorf("the hooks for virtual time do not support this %s, whose %s is not that of %s",
@@ -147,7 +153,7 @@ func cacheDirectory() (string, error) {
 
 func digest(data []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(data)) }
 
-// store returns a file of the cache with that content. Several processes can do so at once.
+// store saves text in the cache, and returns the path of the file. Several processes can safely call it at once.
 func (o *Overlay) store(name string, text []byte) (string, error) {
 	path := filepath.Join(o.cache, digest(text)+"-"+name)
 	if present, err := os.ReadFile(path); err == nil && bytes.Equal(present, text) {
@@ -163,7 +169,8 @@ func (o *Overlay) store(name string, text []byte) (string, error) {
 	return path, nil
 }
 
-// Flag returns the flag with which the go command builds with the overlay. It stays valid, since it names the cache.
+// Flag returns the -overlay flag for the go command. The flag stays valid after this process has exited, because it
+// refers to a file in the cache.
 func (o *Overlay) Flag() (string, error) {
 	text, err := json.Marshal(struct{ Replace map[string]string }{o.replace})
 	if err != nil {
@@ -173,7 +180,8 @@ func (o *Overlay) Flag() (string, error) {
 	return "-overlay=" + file, err
 }
 
-// OwnRoot returns the GOROOT whose go command must get [Overlay.Flag]. It is empty if that in PATH can.
+// OwnRoot returns the GOROOT whose go command must be used with [Overlay.Flag]. It returns "" if the go command in PATH
+// will do.
 func (o *Overlay) OwnRoot() string {
 	if o.root == o.toolchain.GOROOT && !o.toolchain.selected {
 		return ""
@@ -181,7 +189,7 @@ func (o *Overlay) OwnRoot() string {
 	return o.root
 }
 
-// ListEnv returns the variables with which the go command in PATH lists the packages that [Overlay.Go] builds.
+// ListEnv returns the environment variables that make "go list" use the same toolchain as [Overlay.Go].
 func (o *Overlay) ListEnv() []string {
 	if !o.toolchain.selected {
 		return nil
@@ -189,18 +197,20 @@ func (o *Overlay) ListEnv() []string {
 	return []string{"GOTOOLCHAIN=" + o.toolchain.GOTOOLCHAIN}
 }
 
-// Command is a run of go build or go test -c.
+// Command describes an invocation of "go build" or "go test -c".
 type Command struct {
-	Dir      string
-	Env      []string // in addition to that of this process
-	Args     []string // beginning with "build" or "test"
+	Dir string
+	// Env is added to the environment of this process.
+	Env []string
+	// Args begins with "build" or "test".
+	Args     []string
 	Progress io.Writer
 }
 
-// progressEvery is the time between two lines of progress. A build from Go's cache ends before the first one.
+// progressEvery is the minimum time between two progress messages. It is long enough that a cached build prints none.
 const progressEvery = 10 * time.Second
 
-// Go runs the go command with the overlay. Its error has the messages of the compiler.
+// Go runs the go command with the overlay. If the build fails, the error includes the messages of the compiler.
 func (o *Overlay) Go(ctx context.Context, c Command) error {
 	flag, err := o.Flag()
 	if err != nil {
@@ -210,7 +220,8 @@ func (o *Overlay) Go(ctx context.Context, c Command) error {
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	out, err := o.command(ctx, c, flag).CombinedOutput() // again, for the messages without the commands of -x
+	// The failed build is repeated without -x, whose output would bury the messages of the compiler.
+	out, err := o.command(ctx, c, flag).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("go %s: %w\n%s", c.Args[0], err, bytes.TrimSpace(out))
 	}
@@ -226,7 +237,7 @@ func (o *Overlay) command(ctx context.Context, c Command, flags ...string) *exec
 	return command
 }
 
-// showProgress runs a go command that prints its own commands, and counts those of the compiler.
+// showProgress runs a go command that has the flag -x, and regularly reports how many packages it has compiled.
 func showProgress(command *exec.Cmd, progress io.Writer) error {
 	out, err := command.StderrPipe()
 	if err != nil {

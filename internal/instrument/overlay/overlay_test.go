@@ -80,7 +80,8 @@ func TestOnlyABuildForADebuggerKeepsTheStandardLibraryOptimized(t *testing.T) {
 	}
 }
 
-// otherGo stands for a go command of another release. It answers for the real one if GOTOOLCHAIN names a tested release.
+// otherGo is a script that imitates the go command of another release. It describes the real toolchain if GOTOOLCHAIN
+// names a tested release.
 const otherGo = `#!/bin/sh
 case "$1 $GOTOOLCHAIN" in
 "list "*) echo "$REQUIRED" ;;
@@ -105,7 +106,8 @@ func TestAnotherReleaseOfGoSelectsAToolchainOrSaysWhatToSet(t *testing.T) {
 		{installed: "go1.25.3", required: "go1.24", policy: "auto", selects: "go1.26.8"},
 		{installed: "go1.28.1", required: "go1.26.0", policy: "auto", selects: "go1.27.5"},
 		{installed: "devel go1.29-abc", required: "go", policy: "auto", selects: "go1.27.5"},
-		{installed: "go1.26.99", required: "go1.26.99", policy: "auto", selects: "go1.27.5"}, // its runtime differs
+		// This release is supported, but the edits do not fit the runtime of this version.
+		{installed: "go1.26.99", required: "go1.26.99", policy: "auto", selects: "go1.27.5"},
 		{installed: "go1.28.1", required: "go1.28", policy: "auto", advice: "requires go1.28: lower the go line"},
 		{installed: "go1.25.3", required: "go1.24", policy: "local", advice: "set GOTOOLCHAIN=go1.26.8"},
 		{installed: "go1.28.1", required: "go1.24", policy: "auto", offline: "yes", advice: "download failed"},
@@ -124,7 +126,7 @@ func TestAnotherReleaseOfGoSelectsAToolchainOrSaysWhatToSet(t *testing.T) {
 	}
 }
 
-// This downloads each toolchain, and compiles its standard library.
+// This test runs only at night, because it downloads each toolchain and compiles its standard library.
 func TestTheHooksWorkWithEachTestedToolchain(t *testing.T) {
 	testenv.Nightly(t)
 	for _, name := range tested {

@@ -3,7 +3,7 @@ package overlay
 // processEdits connect the runtime, sync and time to the files that _std adds to them. Package hooks describes the
 // result.
 var processEdits = []edit{
-	// Goroutines and timers belong to a process.
+	// These edits assign each goroutine and each timer to a process.
 	after("runtime/runtime2.go", "\tvalgrindStackID uintptr", "; capsize capsizeG"),
 	after("runtime/proc.go", "newg.bubble = callergp.bubble", "; capsizeInherit(newg, callergp)"),
 	after("runtime/proc.go", "\tgp.bubble = nil", "; gp.capsize = capsizeG{}"),
@@ -16,19 +16,20 @@ var processEdits = []edit{
 	after("runtime/panic.go", "func internal_sync_fatal(s string) {", "capsizeFatal(s)"),
 	after("runtime/panic.go", "func maps_fatal(s string) {", "capsizeFatal(s)"),
 	after("runtime/debug.go", "func GOMAXPROCS(n int) int {", "if getg().capsize.process != nil { n = 0 };"),
-	// Finalizers run outside the bubble, where they reach neither its channels nor what the value of a process simulates.
+	// A process with a simulated operating system gets no finalizers. They would run outside the bubble, where they can
+	// reach neither its channels nor that operating system.
 	after("runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {",
 		"if finalizer != nil && CapsizeValue() != nil { return };"),
 	after("runtime/mcleanup.go", "(ptr *T, cleanup func(S), arg S) Cleanup {",
 		"if CapsizeValue() != nil { return Cleanup{} };"),
 
-	// The clock of a process.
+	// These edits give each process its own clock.
 	after("runtime/time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {",
 		"if p := getg().capsize.current(); p != nil && getg().bubble != nil { return p.now() };"),
 	before("runtime/time.go", "if when <= 0 {\n\t\tthrow(\"timer when", "when, period = t.capsizeSet(when, period);"),
 	before("runtime/time.go", "t.unlockAndRun(now, bubble)\n\tassertLockHeld", "if t.capsizePostpone() { goto Redo };"),
 
-	// Steps.
+	// These edits add steps, which are the points at which a goroutine notices that its process was paused or killed.
 	{file: "runtime/chan.go", old: "func chansend(", new: "func capsizeChansend("},
 	{file: "runtime/chan.go", old: "func chanrecv(", new: "func capsizeChanrecv("},
 	before("runtime/select.go", "return casi, recvOK", "CapsizeStep();"),
@@ -41,12 +42,13 @@ var processEdits = []edit{
 	after("runtime/proc.go", "func Gosched() {", "CapsizeStep()"),
 	{file: "time/sleep.go", old: "go arg.(func())()", new: "go capsizeCall(arg.(func()))"},
 
-	// Busy loops without steps.
+	// These edits use preemption to detect busy loops that never reach a step, which would stop virtual time.
 	after("runtime/proc.go", "func gopreempt_m(gp *g) {", "capsizePreempted(gp)"),
 	{file: "runtime/proc.go", old: "usleep(delay)", new: "usleep(capsizeSoon(delay, 20))"},
 	{file: "runtime/proc.go", old: "+forcePreemptNS <=", new: "+capsizeSoon[int64](forcePreemptNS, 50e3) <="},
 
-	// Locks.
+	// These edits let virtual time pass while a goroutine waits for a lock. They also let the runtime track who holds
+	// each lock, so that a kill can release it.
 	after("runtime/runtime2.go", "var isIdleInSynctest = [len(waitReasonStrings)]bool{",
 		"waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true, waitReasonSyncRWMutexRLock: true, "+
 			"waitReasonSyncWaitGroupWait: true,"),

@@ -2,8 +2,8 @@ package overlay
 
 import "slices"
 
-// ProcessVariables are the exported variables of the standard library of which each process of a simulated program has
-// its own. For os.Args the function os.CapsizeArgs returns its address, and so on.
+// ProcessVariables lists the exported variables of the standard library that each simulated process needs its own copy
+// of. The overlay adds a function that returns the address of that copy, such as os.CapsizeArgs for os.Args.
 var ProcessVariables = []string{
 	"os.Args", "flag.CommandLine", "flag.Usage", "net/http.DefaultServeMux", "net/http.DefaultClient",
 	"net/http.DefaultTransport", "net/rpc.DefaultServer",
@@ -13,12 +13,12 @@ var ProcessVariables = []string{
 // effect in other binaries.
 var programEdits = slices.Concat(variableEdits, systemEdits, signalEdits, pollEdits, networkEdits)
 
-// first puts a statement at the beginning of a function.
+// first returns an edit that inserts a statement at the beginning of a function.
 func first(file, function, statement string) edit {
 	return edit{file: file, old: "\nfunc " + function + " {\n", new: "\nfunc " + function + " { " + statement + "\n"}
 }
 
-// every replaces a text that occurs at least once.
+// every returns an edit that replaces all occurrences of old. There must be at least one.
 func every(file, old, replacement string) edit {
 	return edit{file: file, old: old, new: replacement, times: anyNumber}
 }
@@ -69,16 +69,18 @@ var systemEdits = []edit{
 		`if capsizeRefuses("a child process") { return 0, ENOSYS }`),
 	first("os/exec.go", "StartProcess(name string, argv []string, attr *ProcAttr) (*Process, error)",
 		inProgram+"return nil, capsizeRefuseProcess(name) }"),
-	after("os/exec.go", "func Getpid() int {", inProgram+"return 1000 };"), // the same in every run
+	// The process ID is constant, so that it cannot make two runs differ.
+	after("os/exec.go", "func Getpid() int {", inProgram+"return 1000 };"),
 	first("os/proc.go", "Exit(code int)", inProcess+"p.Exit(code) }"),
 	first("os/file_posix.go", "(f *File) write(b []byte) (n int, err error)",
 		"if f.capsizeIsOutput() { return syscall.Write(f.pfd.Sysfd, b) }"),
 	first("os/file_posix.go", "(f *File) read(b []byte) (n int, err error)",
 		"if f.capsizeIsInput() { return capsizeReadInput(b) }"),
-	first("os/file_unix.go", "(file *file) close() error", // all processes share os.Stdin, os.Stdout and os.Stderr
+	// A process must not close os.Stdin, os.Stdout or os.Stderr, because all simulated processes share them.
+	first("os/file_unix.go", "(file *file) close() error",
 		"if file != nil && (file.stdoutOrErr || file.pfd.Sysfd == syscall.Stdin) && runtime.CapsizeInProgram() "+
 			"{ return nil }"),
-	// These bypass the functions above.
+	// The following system calls need their own edits, because they bypass Syscall, Syscall6 and RawSyscall6.
 	every("syscall/zsyscall_linux_amd64.go", "rawSyscallNoError(", "capsizeCallNoError("),
 	every("syscall/zsyscall_linux_arm64.go", "rawSyscallNoError(", "capsizeCallNoError("),
 	every("syscall/syscall_linux_amd64.go", ":= gettimeofday(", ":= capsizeGettimeofday("),
@@ -103,7 +105,8 @@ const (
 	simulated = "if pd.capsize != nil { "
 )
 
-// pollEdits replace the runtime's poller. Packages net and os are unchanged above it, and make their system calls.
+// pollEdits replace the runtime's poller with a simulated one. Packages net and os work on top of it as usual, and
+// still make their system calls.
 var pollEdits = []edit{
 	after(pollFile, "\ntype pollDesc struct {", " capsize capsizePoller"),
 	first(pollFile, "(pd *pollDesc) init(fd *FD) error", "if capsizeInProgram() { return pd.capsizeInit(fd) }"),
@@ -115,12 +118,12 @@ var pollEdits = []edit{
 		simulated+"return convertErr(pd.capsize.Wait(mode), isFile) }"),
 	before(pollFile, "runtime_pollSetDeadline(fd.pd.runtimeCtx, d, mode)",
 		"if fd.pd.capsize != nil { fd.pd.capsize.SetDeadline(d, mode); return nil };"),
-	// Its pool of pipes would pass descriptors from one node to another.
+	// Splice is turned off, because its pool of pipes would pass descriptors from one node to another.
 	first("internal/poll/splice_linux.go", "Splice(dst, src *FD, remain int64) (written int64, handled bool, err error)",
 		"if capsizeInProgram() { return 0, false, nil }"),
 }
 
-// networkEdits answer the questions about the network for which package net would ask the real machine.
+// networkEdits keep package net from asking the real machine about interfaces, protocols and host names.
 var networkEdits = []edit{
 	first("net/interface_linux.go", "interfaceTable(ifindex int) ([]Interface, error)",
 		"if capsizeInProgram() { return capsizeSystem().Interfaces(ifindex), nil }"),

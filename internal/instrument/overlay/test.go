@@ -17,13 +17,15 @@ import (
 
 // Test says how to build the running test again, with the hooks.
 type Test struct {
-	Dir      string // in which the test has started
-	Output   string
-	Cover    string // the mode, or empty
+	// Dir is the working directory in which the test started.
+	Dir    string
+	Output string
+	// Cover is the coverage mode, or empty if coverage is off.
+	Cover    string
 	Progress io.Writer
 }
 
-// Build builds the package of the running test with the flags of its own build.
+// Build compiles the running test again with the hooks, using the flags with which it was originally built.
 func (t Test) Build(ctx context.Context) error {
 	info, known := debug.ReadBuildInfo()
 	if !known {
@@ -43,7 +45,8 @@ func (t Test) Build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// go test has just built the test, but a program of go test -c can be older than its source.
+	// If "go test" runs the test, it has just built it. A binary from "go test -c" can be older than its source, so the
+	// source must be checked.
 	if byGo := flag.Lookup("test.paniconexit0"); byGo == nil || byGo.Value.String() != "true" {
 		if err := o.checkSource(ctx, dir, slices.Concat(flags, packages)); err != nil {
 			return err
@@ -55,10 +58,11 @@ func (t Test) Build(ctx context.Context) error {
 	})
 }
 
-// goCommand returns the directory and the arguments of the go command that runs this test. Only Linux tells them.
+// goCommand returns the directory and the arguments of the go command that runs this test. It reads them from /proc,
+// which only Linux has. If it finds no go command, it returns the directory otherwise and no arguments.
 func goCommand(otherwise string) (dir string, arguments []string) {
 	parent := fmt.Sprintf("/proc/%d/", os.Getppid())
-	line, _ := os.ReadFile(parent + "cmdline") // without it there are no arguments
+	line, _ := os.ReadFile(parent + "cmdline") // After an error the check below finds no go command.
 	arguments = strings.Split(string(line), "\x00")
 	dir, err := os.Readlink(parent + "cwd")
 	if err != nil || filepath.Base(arguments[0]) != "go" {
@@ -70,23 +74,26 @@ func goCommand(otherwise string) (dir string, arguments []string) {
 	return dir, arguments
 }
 
-// unrecorded are the flags of the go command that a program does not record, or not always or not completely.
+// unrecorded lists the flags of the go command that can be missing or incomplete in the build information of a program.
+// They are taken from the command line and GOFLAGS instead.
 var unrecorded = []string{"asmflags", "coverpkg", "gcflags", "ldflags", "mod", "modfile", "overlay", "toolexec"}
 
-// Optimized must follow a flag that turns the optimizations off, as debuggers do. Without them the hooks for system
-// calls need more stack than the linker allows for functions that cannot grow it.
+// Optimized is the flag that keeps the standard library optimized. It must follow any flag that turns optimizations
+// off, as debuggers do. Otherwise the hooks for system calls need more stack than the linker allows for functions that
+// cannot grow it.
 const Optimized = "-gcflags=std="
 
 var unoptimized = regexp.MustCompile(`^-gcflags=.*-N\b`)
 
-// settings returns the flags and the environment of a build.
+// settings reconstructs the flags and the environment of a build from its recorded settings and its command line.
 func (t Test) settings(recorded []debug.BuildSetting, arguments []string) (flags, env []string) {
 	for _, s := range recorded {
 		switch s.Key {
 		case "-tags", "-trimpath", "-race", "-msan", "-asan", "-gcflags", "-ldflags", "-asmflags":
 			flags = append(flags, s.Key+"="+s.Value)
 		default:
-			if s.Key == strings.ToUpper(s.Key) { // such as CGO_ENABLED
+			// A key in upper case, such as CGO_ENABLED, is an environment variable.
+			if s.Key == strings.ToUpper(s.Key) {
 				env = append(env, s.Key+"="+s.Value)
 			}
 		}
@@ -112,7 +119,8 @@ func (t Test) settings(recorded []debug.BuildSetting, arguments []string) (flags
 // takeOverlay moves the user's own overlay from the flags into this one, because the go command takes only one.
 func (o *Overlay) takeOverlay(dir string, flags []string) (others []string, err error) {
 	absolute := func(path string) string {
-		if path == "" || filepath.IsAbs(path) { // an empty replacement deletes a file
+		// An empty path must stay empty, because it tells the go command to treat the file as deleted.
+		if path == "" || filepath.IsAbs(path) {
 			return path
 		}
 		return filepath.Join(dir, path)
@@ -126,7 +134,7 @@ func (o *Overlay) takeOverlay(dir string, flags []string) (others []string, err 
 		}
 		text, err := os.ReadFile(absolute(file))
 		if err == nil {
-			own.Replace = nil // the last flag counts
+			own.Replace = nil // Only the last -overlay flag counts.
 			err = json.Unmarshal(text, &own)
 		}
 		if err != nil {
@@ -139,7 +147,8 @@ func (o *Overlay) takeOverlay(dir string, flags []string) (others []string, err 
 	return others, nil
 }
 
-// checkSource fails if a build would not be that of the running program, because a file is missing or newer.
+// checkSource returns an error if the source is missing or newer than the running program, because a new build would
+// then test different code.
 func (o *Overlay) checkSource(ctx context.Context, dir string, arguments []string) error {
 	program, err := os.Executable()
 	if err != nil {

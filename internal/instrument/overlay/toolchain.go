@@ -15,15 +15,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// tested has a toolchain of each release of Go whose runtime the edits were written for, the oldest first.
+// tested lists one toolchain for each release of Go that the edits support, with the oldest first.
 var tested = []string{"go1.26.8", "go1.27.5"}
 
 // toolchain is an installation of Go, as go env describes it.
 type toolchain struct {
 	GOROOT, GOVERSION, GOMODCACHE, GOTOOLCHAIN string
 
-	selected bool              // the go command would use another one by itself
-	texts    map[string][]byte // the files of the overlay, by their path in the standard library
+	// selected is true if Capsize has chosen this toolchain in place of the one that the go command would use.
+	selected bool
+	// texts holds the files of the overlay, by their path in the standard library.
+	texts map[string][]byte
 }
 
 // findToolchain returns the toolchain that the go command uses in a directory. If the edits do not fit that one, it
@@ -79,9 +81,10 @@ func (t *toolchain) edit() (err error) {
 	return err
 }
 
-// requiredVersion returns the newest go line of the main modules in a directory, such as go1.28.0, or nothing.
+// requiredVersion returns the highest version of Go that a main module in dir requires, such as go1.28.0. It returns ""
+// if there is none.
 func requiredVersion(ctx context.Context, dir string) (required string) {
-	out, _ := goOutput(ctx, dir, nil, "list", "-m", "-f=go{{.GoVersion}}") // the build reports a broken module
+	out, _ := goOutput(ctx, dir, nil, "list", "-m", "-f=go{{.GoVersion}}") // The build will report a broken module.
 	for line := range strings.FieldsSeq(string(out)) {
 		if version.Compare(line, required) > 0 {
 			required = line
@@ -90,14 +93,15 @@ func requiredVersion(ctx context.Context, dir string) (required string) {
 	return required
 }
 
-// nearest returns the tested toolchain that is closest to a release, among those that a module allows.
+// nearest returns the tested toolchain that is closest to release and not older than required.
 func nearest(release, required string) (name string, found bool) {
 	allowed := lists.Filter(tested, func(name string) bool { return version.Compare(name, required) >= 0 })
 	if len(allowed) == 0 {
 		return "", false
 	}
 	at := slices.IndexFunc(allowed, func(name string) bool { return version.Compare(name, release) >= 0 })
-	if at < 0 || release == "" { // a toolchain in development has no release, and is newer than all
+	// A development toolchain has no release, and counts as newer than all tested ones.
+	if at < 0 || release == "" {
 		at = len(allowed) - 1
 	}
 	return allowed[at], true
@@ -110,10 +114,11 @@ func versionOf(goVersion string) string {
 	return name
 }
 
-// releaseOf returns go1.26 for such a GOVERSION.
+// releaseOf returns the release to which a GOVERSION belongs, such as go1.26 for go1.26.8.
 func releaseOf(goVersion string) string { return version.Lang(versionOf(goVersion)) }
 
-// goOutput runs the go command with additional variables. Its error has what the command has complained about.
+// goOutput runs the go command with additional environment variables, and returns its output. If the command fails, the
+// error includes what it wrote to standard error.
 func goOutput(ctx context.Context, dir string, env []string, arguments ...string) ([]byte, error) {
 	var complaint bytes.Buffer
 	command := exec.CommandContext(ctx, "go", arguments...)

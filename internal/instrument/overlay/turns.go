@@ -1,24 +1,26 @@
 package overlay
 
-// turnEdits make a bubble on one P repeatable. _std/runtime/capsize_turns.go describes how.
+// turnEdits make a synctest bubble repeatable if it runs with GOMAXPROCS=1. Its goroutines then take turns, as
+// _std/runtime/capsize_turns.go describes.
 var turnEdits = []edit{
-	// The order of goroutines.
+	// These edits let the seed determine the order of goroutines.
 	before("runtime/synctest.go", "\t// This is newproc,", "capsizeBeginTurns(gp); defer capsizeEndTurns(gp)"),
 	first("runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if capsizeAwaitsTurn(gp) { return }"),
 	before("runtime/proc.go", "\tif bubble != nil {\n\t\tbubble.decActive()\n\t}\n\n\tschedule()", "capsizeParked(gp);"),
 	first("runtime/proc.go", "goexit0(gp *g)", "capsizePassTurn(gp)"),
 	first("runtime/proc.go", "gosched_m(gp *g)", "capsizeYield(gp)"),
 	after("runtime/coro.go", "setGNoWB(&mp.curg, gnext)", "; capsizeSwitch(gp, gnext)"),
-	// The lock of a file is no semaphore of the runtime, so a goroutine that waits for it must pass the turn on.
+	// A goroutine keeps its turn while it waits for the runtime. The lock of a file is held by another goroutine,
+	// however, so waiting for it must pass the turn on, as with a mutex.
 	first("runtime/sema.go", "poll_runtime_Semacquire(addr *uint32)",
 		"semacquire1(addr, false, semaBlockProfile, 0, waitReasonSyncMutexLock); return"),
 	{file: "runtime/select.go", old: "cheaprandn(", new: "capsizeChoose("},
-	// A select would add its timers to the heap in the order of their addresses.
+	// A select would otherwise add its timers to the heap in the order of their addresses, which differs between runs.
 	before("runtime/select.go", "\t\tif c.timer != nil {\n\t\t\tblockTimerChan(c)",
 		"}; for _, casei := range pollorder { c = scases[casei].c;"),
 	{file: "runtime/time.go", old: "t.rand = cheaprand()", new: "t.rand = capsizeChoose(1<<32 - 1)"},
 
-	// What depends on real time, on the machine, on the garbage collector or on earlier bubbles.
+	// These edits remove the influence of real time, the machine, the garbage collector and earlier bubbles.
 	first("runtime/debug.go", "NumCPU() int", "if capsizeTakesTurns(getg()) { return capsizeProcessors }"),
 	first("runtime/sema.go", "internal_sync_nanotime() int64",
 		"if gp := getg(); capsizeTakesTurns(gp) { return gp.bubble.now }"),
@@ -27,7 +29,7 @@ var turnEdits = []edit{
 	first("sync/once.go", "(o *Once) doSlow(f func())", "defer runtime.CapsizeForgetSteps(runtime.CapsizeResetSteps())"),
 	after("sync/once.go", "\nimport (", `"runtime"`),
 
-	// Random numbers.
+	// These edits make random numbers repeatable.
 	after("runtime/rand.go", "\nfunc rand() uint64 {", " return capsizeTurns.salt }; func capsizeTrueRand() uint64 {"),
 	first("runtime/rand.go", "legacy_fastrand() uint32", "return uint32(capsizeRand())"),
 	first("runtime/rand.go", "legacy_fastrandn(n uint32) uint32", "return uint32(capsizeRand() >> 32 * uint64(n) >> 32)"),
@@ -41,7 +43,7 @@ var turnEdits = []edit{
 	first("crypto/internal/sysrand/rand.go", "Read(b []byte)", "if runtime.CapsizeRandom(b) { return }"),
 	after("crypto/internal/sysrand/rand.go", "\nimport (", `"runtime"`),
 
-	// Addresses in the keys of maps. _std/runtime/capsize_maps.go describes what replaces them.
+	// These edits keep the addresses in the keys of a map from affecting its order (see _std/runtime/capsize_maps.go).
 	hashIn("map.go"), hashIn("table.go"), hashIn("runtime.go"), only("go1.26", hashIn("runtime_fast64.go")),
 	only("go1.27", rehash("key", 2)), only("go1.27", rehash("uint64((uintptr)(key))", 1)),
 	{file: "internal/sync/hashtriemap.go", old: "ht.keyHash = mapType.Hasher",
@@ -54,7 +56,7 @@ func hashIn(file string) edit {
 	return edit{file: "internal/runtime/maps/" + file, old: "typ.Hasher(", new: "CapsizeHash(typ, ", times: anyNumber}
 }
 
-// rehash does so where the function is written out for a key of 64 bits.
+// rehash replaces the hash where Go's maps compute it inline for a 64-bit key, which [hashIn] does not cover.
 func rehash(key string, times int) edit {
 	e := after("internal/runtime/maps/runtime_fast64.go", "hash = memHash64Fallback("+key+", m.seed)\n\t}",
 		"; hash = capsizeRehash(typ, "+key+", m.seed, hash)")
@@ -62,12 +64,12 @@ func rehash(key string, times int) edit {
 	return e
 }
 
-// constantHashKeys gives a map the same order in every process.
+// constantHashKeys replaces the random keys of the hash function, so that a map has the same order in every process.
 func constantHashKeys(file string) edit {
 	return edit{file: file, old: "bootstrapRand()", new: "uint64(i+1) * 0x9e3779b97f4a7c15", times: 2}
 }
 
-// streamIn lets a package draw from the seeded stream.
+// streamIn makes a file take its random numbers from the seeded generator.
 func streamIn(file string) edit {
 	return edit{file: file, old: "runtime_rand runtime.rand\n", new: "runtime_rand runtime.capsizeRand\n"}
 }

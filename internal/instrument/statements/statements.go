@@ -1,26 +1,32 @@
-// Package statements records which statements of a Go program have run.
+// Package statements records which statements of a Go program have run. The simulator returns a [Profile] for each
+// test, and a search merges them, so that it can tell the user which code no test has reached. A profile says only
+// whether a block was entered, and not how often.
 package statements
 
-// Profile has the functions of a program, and which of their statements have run.
+// Profile lists the functions of a program, and says which of their statements have run.
 type Profile struct {
 	Functions []Function `json:",omitempty"`
-	// Ran has one byte for each block of each function, in their order. It is 1 if the block was entered.
+	// Ran holds one byte for each block, in the order of Functions and their Blocks. It is 1 if the block was entered.
 	Ran []byte `json:",omitempty"`
 }
 
-// Function is a function or a method, with the function literals in it.
+// Function describes a function or a method, including the function literals inside it.
 type Function struct {
-	Package string // its import path
-	Name    string // such as "Server.installSnapshot"
-	File    string // without its directory
-	Line    int
-	// ForTests is true if its name, its file or its comment says that it is a mock, or a helper of tests.
+	// Package is the import path.
+	Package string
+	// Name includes the receiver of a method, as in "Server.installSnapshot".
+	Name string
+	// File is the name of the source file without its directory.
+	File string
+	Line int
+	// ForTests is true if the name, the file or the comment of the function shows that it is a mock or a test helper.
 	ForTests bool `json:",omitempty"`
-	// Blocks has the number of statements in each part of the function that has no branch before its end.
+	// Blocks holds the number of statements in each block. A block is a sequence of statements that branches only at
+	// its end.
 	Blocks []int
 }
 
-// Add adds another run of the same program. An empty profile adds nothing.
+// Add merges the profile of another run of the same program into p. An empty profile changes nothing.
 func (p *Profile) Add(run Profile) {
 	if p.Ran == nil && run.Ran != nil {
 		p.Functions = run.Functions
@@ -31,7 +37,7 @@ func (p *Profile) Add(run Profile) {
 	}
 }
 
-// Each calls a function with each function of the program, the number of its statements, and how many of them have run.
+// Each calls each for every function, with the number of its statements and the number of statements that have run.
 func (p *Profile) Each(each func(f Function, statements, ran int)) {
 	block := 0
 	for _, f := range p.Functions {
