@@ -1,6 +1,6 @@
-// Package plankey has the keys of a plan, which are also the flags of checker run. Each key is one row of a table, with
-// its help, its group and the kinds of test to which it applies. Code names a key by its variable, so a misspelt one
-// does not compile, and a [Set] says which keys the user has set.
+// Package plankey defines the keys of a plan, which are also the flags of "checker run". Each key is one row of a
+// table, which gives its help text, its group and the kinds of test to which it applies. Code refers to a key by its
+// variable, so a misspelt key does not compile. A [Set] records which keys the user has set.
 package plankey
 
 import (
@@ -12,18 +12,19 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Key is a row of the table. It is never changed.
+// Key describes one setting of a plan. Keys are compared by pointer, and must not be modified.
 type Key struct {
-	Name  string // in a file, and of the flag
+	// Name is both the key in a configuration file and the name of the flag.
+	Name  string
 	Group Group
 	Help  string
 	trait Trait
 }
 
-// Group is a heading of the help.
+// Group is the heading under which the help lists a key.
 type Group string
 
-// The groups, in the order of the help.
+// Each key belongs to one of these groups.
 const (
 	RunGroup     Group = "Run"
 	SystemGroup  Group = "System under test"
@@ -33,10 +34,11 @@ const (
 	CheckGroup   Group = "Checks"
 )
 
-// Groups are all groups.
+// Groups lists all groups in the order in which the help shows them.
 var Groups = []Group{RunGroup, SystemGroup, ClusterGroup, ClientGroup, FaultGroup, CheckGroup}
 
-// Trait says where a key applies, and what it means to a search. Every key applies to real processes.
+// Trait is a set of bits that say in which simulations a key applies, and how it affects a search. There is no bit for
+// real processes, because every key is accepted there.
 type Trait uint8
 
 const (
@@ -46,9 +48,10 @@ const (
 	InReference
 	// ChoosesFaults marks a key with which a user chooses the faults, so that a search does not.
 	ChoosesFaults
-	// ExcludesScripts marks a key whose value a script would replace, so a search has no scripts if it is set.
+	// ExcludesScripts marks a key whose value a script would override. If the user sets it, a search runs no scripts.
 	ExcludesScripts
-	// AlwaysSaved marks a drawn key that every release has saved in the plan of a run.
+	// AlwaysSaved marks a key that a search chooses at random, and that every release has saved in the plan of a run. A
+	// plan that sets all of these keys is taken for a saved run, which a simulation repeats without new choices.
 	AlwaysSaved
 
 	onlyReal   Trait = 0
@@ -58,7 +61,7 @@ const (
 // SystemOfFile is the value of [System] which means that [SystemFile] describes the system.
 const SystemOfFile = "command"
 
-// All has the keys in the order of the table.
+// All lists every key, in the order of the table.
 var All []*Key
 
 func add(name string, group Group, trait Trait, help string) *Key {
@@ -67,7 +70,7 @@ func add(name string, group Group, trait Trait, help string) *Key {
 	return key
 }
 
-// Named returns the key with a name, or nil.
+// Named returns the key with the given name, or nil if there is none.
 func Named(name string) *Key {
 	i := slices.IndexFunc(All, func(key *Key) bool { return key.Name == name })
 	if i < 0 {
@@ -76,7 +79,7 @@ func Named(name string) *Key {
 	return All[i]
 }
 
-// OfField returns the key of a field of the plan.
+// OfField returns the key that the YAML tag of a field of harness.Plan names.
 func OfField(field reflect.StructField) *Key {
 	name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 	return Named(name)
@@ -85,25 +88,26 @@ func OfField(field reflect.StructField) *Key {
 // Is reports whether the key has a trait.
 func (k *Key) Is(trait Trait) bool { return k.trait&trait != 0 }
 
-// In returns the keys of some groups.
+// In returns the keys that belong to any of the given groups.
 func In(groups ...Group) []*Key {
 	return lists.Filter(All, func(key *Key) bool { return slices.Contains(groups, key.Group) })
 }
 
-// Lacking returns the keys that have none of some traits.
+// Lacking returns the keys that have none of the given traits.
 func Lacking(traits Trait) []*Key {
 	return lists.Filter(All, func(key *Key) bool { return !key.Is(traits) })
 }
 
-// Names returns the names of keys.
+// Names returns the names of the given keys.
 func Names(keys ...*Key) []string {
 	return lists.Map(keys, func(key *Key) string { return key.Name })
 }
 
-// Set has the keys that the user has set. A search keeps their values, and draws the others.
+// Set holds the keys that the user has set. A search keeps their values, and is free to choose the others.
 type Set map[*Key]bool
 
-// SetOf returns the set for a function of the public API, which knows the keys by name. A nil function has no keys.
+// SetOf returns the set of the keys for which isSet returns true. The public API uses such functions, because it knows
+// keys only by name. If isSet is nil, no key is set.
 func SetOf(isSet func(name string) bool) Set {
 	set := make(Set)
 	for _, key := range All {
@@ -112,7 +116,7 @@ func SetOf(isSet func(name string) bool) Set {
 	return set
 }
 
-// HasNamed is the inverse of [SetOf].
+// HasNamed reports whether the key with the given name is set. It has the form that the public API and [SetOf] take.
 func (s Set) HasNamed(name string) bool { return s[Named(name)] }
 
 // HasAny reports whether the set has a key with a trait.

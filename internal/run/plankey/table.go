@@ -1,6 +1,6 @@
 package plankey
 
-// The table of the keys, in the order of the help. Each has a field in harness.Plan.
+// This table defines the keys in the order in which the help shows them. Each key has a field in harness.Plan.
 var (
 	TimeLimit = add("time-limit", RunGroup, everywhere|ExcludesScripts|AlwaysSaved,
 		"how long the clients run")

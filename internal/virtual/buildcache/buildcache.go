@@ -1,7 +1,9 @@
-// Package buildcache keeps the results of builds for later commands.
+// Package buildcache keeps the programs that were built for simulations, so that later commands need not build them
+// again.
 //
-// An entry is a directory that never changes, so a command keeps its program while another one builds edited source. A
-// process holds a shared lock on each entry that it uses, and old entries are removed only if nobody holds them.
+// An entry is a directory that never changes, so one command can keep running its program while another builds a newer
+// version of the source. A process holds a shared lock on each entry that it uses, and an entry is removed only if no
+// process holds it.
 package buildcache
 
 import (
@@ -19,22 +21,25 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
-// The bounds of a cache. Entries that are in use remain in spite of them.
+// These constants limit the number of entries, and how long an unused one is kept. An entry that is in use is never
+// removed, even if it exceeds them.
 const (
 	maxEntries = 10
 	maxUnused  = 7 * 24 * time.Hour
 )
 
-// suffix marks the names of entries.
+// suffix ends the name of each entry, and distinguishes entries from other files in the directory.
 const suffix = ".built"
 
-// Cache is an existing directory.
+// Cache is the path of the directory that holds the entries. The directory must exist.
 type Cache string
 
 // Key identifies an entry.
 type Key struct {
-	Target  string // what is built, such as a package with its flags
-	Version string // the state of its source; a cache keeps the latest one of each target
+	// Target says what is built, such as a package with its flags.
+	Target string
+	// Version identifies the state of the source. Adding a version removes the unused versions of the same target.
+	Version string
 }
 
 func (k Key) prefix() string { return fmt.Sprintf("%.8x-", sha256.Sum256([]byte(k.Target))) }
@@ -43,13 +48,14 @@ func (c Cache) pathOf(k Key) string {
 	return filepath.Join(string(c), fmt.Sprintf("%s%.8x%s", k.prefix(), sha256.Sum256([]byte(k.Version)), suffix))
 }
 
-// Entry is a directory that remains in its cache for as long as this value is reachable.
+// Entry is a directory in the cache. The caller must keep this value reachable while it uses the directory, because the
+// garbage collector would otherwise release its lock.
 type Entry struct {
 	Dir  string
 	lock *os.File
 }
 
-// Get returns the entry of a key, or an error that wraps [fs.ErrNotExist].
+// Get returns the entry for key. If there is none, the error wraps [fs.ErrNotExist].
 func (c Cache) Get(key Key) (*Entry, error) { return hold(c.pathOf(key)) }
 
 func hold(dir string) (*Entry, error) {
@@ -57,11 +63,14 @@ func hold(dir string) (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = platform.LockShared(lock) // on a file system without locks nothing is removed either
-	if !isAt(lock, dir) {         // another process has removed it before the lock was taken
+	// If the file system has no locks, the entry is still safe, because removing it requires a lock too.
+	_ = platform.LockShared(lock)
+	if !isAt(lock, dir) {
+		// Another process removed the entry before the lock was taken.
 		return nil, errors.Join(fs.ErrNotExist, lock.Close())
 	}
-	_ = os.Chtimes(dir, time.Time{}, time.Now()) // without the time of this use it is only removed earlier
+	// The modification time records the last use. If it cannot be set, the entry is merely evicted earlier.
+	_ = os.Chtimes(dir, time.Time{}, time.Now())
 	return &Entry{Dir: dir, lock: lock}, nil
 }
 
@@ -74,7 +83,7 @@ func isAt(file *os.File, path string) bool {
 	return err == nil && os.SameFile(opened, present)
 }
 
-// Put moves a directory of the same file system into the cache, and removes old entries.
+// Put moves the directory fresh into the cache, and removes old entries. Both must be on the same file system.
 func (c Cache) Put(key Key, fresh string) (*Entry, error) {
 	entry, err := hold(fresh)
 	if err != nil {
@@ -86,19 +95,21 @@ func (c Cache) Put(key Key, fresh string) (*Entry, error) {
 		c.trim(key)
 		return entry, nil
 	}
-	_ = entry.lock.Close()       // it was only locked
-	if files.Exists(entry.Dir) { // another process has been faster
+	_ = entry.lock.Close() // The directory was opened only to lock it.
+	if files.Exists(entry.Dir) {
+		// Another process has added the same entry first.
 		return c.Get(key)
 	}
 	return nil, err
 }
 
-// trim removes the other versions of a target, and what exceeds the bounds.
+// trim removes the other versions of the added target, and the entries that exceed maxEntries or maxUnused.
 func (c Cache) trim(added Key) {
 	kept := 0
 	for _, info := range c.newestFirst() {
 		isOld := time.Since(info.ModTime()) > maxUnused
-		isEntry := strings.HasSuffix(info.Name(), suffix) // earlier releases use their files without a lock
+		// Other files are removed only when they are old, because earlier releases use them without a lock.
+		isEntry := strings.HasSuffix(info.Name(), suffix)
 		isSurplus := isEntry && (kept >= maxEntries || strings.HasPrefix(info.Name(), added.prefix()))
 		path := filepath.Join(string(c), info.Name())
 		if isOld || isSurplus {
@@ -111,7 +122,7 @@ func (c Cache) trim(added Key) {
 }
 
 func (c Cache) newestFirst() (infos []fs.FileInfo) {
-	listed, _ := os.ReadDir(string(c)) // what cannot be listed remains
+	listed, _ := os.ReadDir(string(c)) // Files that cannot be listed simply stay in the cache.
 	for _, item := range listed {
 		if info, err := item.Info(); err == nil {
 			infos = append(infos, info)
@@ -121,7 +132,8 @@ func (c Cache) newestFirst() (infos []fs.FileInfo) {
 	return infos
 }
 
-// removeUnlessHeld ignores errors, because what remains only takes space.
+// removeUnlessHeld removes an entry unless a process has locked it. It ignores errors, because a leftover entry only
+// wastes space.
 func removeUnlessHeld(path string) {
 	lock, err := os.Open(path)
 	if err != nil {
@@ -132,7 +144,8 @@ func removeUnlessHeld(path string) {
 	if err != nil || !isAt(lock, path) {
 		return
 	}
-	// Under its own name, a part that a killed process has left would be taken for the whole entry.
+	// The entry is renamed first. Otherwise, if this process were killed halfway, the rest would look like a whole
+	// entry.
 	removed := path + ".removed"
 	_ = os.Rename(path, removed)
 	_ = os.RemoveAll(removed)
