@@ -7,10 +7,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// maxNamedFiles bounds the names in the evidence of a power failure, which is a line of the history.
+// maxNamedFiles limits how many files the evidence of a power failure names, because it is one line of the history.
 const maxNamedFiles = 5
 
-// NameFiles lists the files that have lost data in a power failure, each name once.
+// NameFiles returns a phrase that names each of the files that have lost data in a power failure once. If there are
+// many, it names the first few and counts the rest.
 func NameFiles(paths []string) string {
 	names := slices.Compact(slices.Sorted(slices.Values(paths)))
 	if others := len(names) - maxNamedFiles; others > 1 {

@@ -1,26 +1,28 @@
 // Package journal decides what an fsync makes durable besides the content of its own file. The disk layer of real runs
-// and the kernel of simulated programs apply the same decisions.
+// and the kernel of simulated programs both use it. By default, an injected power failure must not discard anything
+// that ext4 would keep, because that would accuse a program that is correct on a real disk.
 //
-// ext4 collects all changes of names and sizes in one transaction of its journal. An fsync commits that transaction
-// only if its own file needs it (fs/ext4/fsync.c), which a [Journal] keeps track of. POSIX promises less: see
-// [DirectorySync].
+// ext4 collects all changes to names and sizes in one running transaction of its journal. An fsync commits the whole
+// transaction, but only if its own file has a change in it (fs/ext4/fsync.c). A [Journal] tracks which files do. POSIX
+// promises less than ext4, and [DirectorySync] models that weaker promise.
 package journal
 
 import "maps"
 
-// Journal knows which files have changes in the running transaction. F identifies a file. Where it cannot know, it
-// assumes a change, so that nothing is lost that ext4 would keep. The zero value has no changes and knows no file. It
-// is not safe for concurrent use.
+// Journal tracks which files have changes in the running transaction. F is the type that identifies a file. When in
+// doubt it assumes a change, so that nothing is lost that ext4 would keep. The zero value is an empty journal. It is
+// not safe for concurrent use.
 type Journal[F comparable] struct {
-	serial  uint64
-	changed map[need[F]]uint64 // the serial number of the latest change that is not committed
-	// allocating has the files whose writes need new blocks. ext4 allocates these only when it writes the data, so the
-	// commit for another file does not cover them.
+	serial uint64
+	// changed holds, for each file and call, the serial number of the latest change that the call has to commit.
+	changed map[need[F]]uint64
+	// allocating holds the files whose writes need new blocks. ext4 allocates these blocks only when it writes the
+	// data, so a commit on behalf of another file does not cover them.
 	allocating map[F]bool
 	allocated  map[F]blocks
 }
 
-// need is a call for a file that has to commit the transaction.
+// need says that a certain call on a certain file has to commit the transaction.
 type need[F comparable] struct {
 	file F
 	call Call
@@ -29,17 +31,21 @@ type need[F comparable] struct {
 // Call is a way to sync a file.
 type Call int
 
-// The calls.
 const (
-	Fsync     Call = iota // also a write with O_SYNC
-	Fdatasync             // also a write with O_DSYNC, and msync
-	Directory             // either of them for a directory, which always commits
+	// Fsync stands for fsync, and for a write with O_SYNC.
+	Fsync Call = iota
+	// Fdatasync stands for fdatasync, for msync, and for a write with O_DSYNC.
+	Fdatasync
+	// Directory stands for an fsync or fdatasync of a directory, which always commits the transaction.
+	Directory
 )
 
-// maxFiles bounds the files whose blocks are known. At the bound all of them are forgotten.
+// maxFiles limits the number of files whose blocks are tracked. At the limit the journal forgets all blocks, which is
+// safe because later syncs then save more, and never less.
 const maxFiles = 10_000
 
-// Touched notes a change that reading a file does not depend on: that of its times, its mode or its names.
+// Touched records a change to the times, the mode or the names of a file. Reading the file does not depend on these, so
+// an fsync commits such a change but an fdatasync does not.
 func (j *Journal[F]) Touched(file F) {
 	if j.changed == nil {
 		j.changed = make(map[need[F]]uint64)
@@ -50,14 +56,14 @@ func (j *Journal[F]) Touched(file F) {
 	j.changed[need[F]{file, Fsync}] = j.serial
 }
 
-// Resized notes that a file was created, truncated or preallocated, so that it may have no blocks from an offset on.
+// Resized records that a file was created, truncated or preallocated. Its blocks from offset on count as unwritten.
 func (j *Journal[F]) Resized(file F, offset int64) {
 	j.Touched(file)
 	j.changed[need[F]{file, Fdatasync}] = j.serial
 	j.allocated[file].removeFrom(offset)
 }
 
-// Wrote notes a write between two offsets of a file that had oldSize bytes.
+// Wrote records a write between two offsets. oldSize is the size of the file before the write.
 func (j *Journal[F]) Wrote(file F, from, to, oldSize int64) {
 	j.Touched(file)
 	if j.allocated[file] == nil {
@@ -72,20 +78,21 @@ func (j *Journal[F]) Wrote(file F, from, to, oldSize int64) {
 	}
 }
 
-// Sync is a call that has begun. It covers only the changes before that.
+// Sync is a sync in progress. It covers only the changes that were made before it began.
 type Sync[F comparable] struct {
-	File    F
-	Commits bool // it saves the changes of all names, and the truncations of all files
+	File F
+	// Commits is true if the sync commits the transaction, which saves all changes to names and all truncations.
+	Commits bool
 	serial  uint64
 }
 
-// Begin is called when a sync begins.
+// Begin is called when a sync begins, and decides whether it commits the transaction.
 func (j *Journal[F]) Begin(file F, call Call) Sync[F] {
 	commits := call == Directory || j.allocating[file] || j.changed[need[F]{file, call}] > 0
 	return Sync[F]{File: file, Commits: commits, serial: j.serial}
 }
 
-// Finish is called when a sync has succeeded. isClean reports that the file has no unsynced data left.
+// Finish is called when a sync has succeeded. isClean is true if the file has no unsynced data left.
 func (j *Journal[F]) Finish(s Sync[F], isClean bool) {
 	if isClean {
 		delete(j.allocating, s.File)
@@ -95,7 +102,7 @@ func (j *Journal[F]) Finish(s Sync[F], isClean bool) {
 	}
 }
 
-// blocks is the set of the blocks of a file that were written, as words with a bit for each.
+// blocks is a sparse bitmap of the blocks of a file that have been written. Each entry covers 64 blocks.
 type blocks map[int64]uint64
 
 const (

@@ -2,30 +2,37 @@ package journal
 
 import "slices"
 
-// NameChange has the directories that the creation, removal or renaming of a file involves. D identifies a directory,
-// and its zero value is none.
+// NameChange lists the directories that are involved when a file is created, removed or renamed. D is the type that
+// identifies a directory, and its zero value means that a field does not apply.
 type NameChange[D comparable] struct {
-	In      D // has gained or lost the name
-	From    D // had the file before a rename
-	Created D // is the new file
-	Removed D // is the file that was removed or replaced
+	// In is the directory that has gained or lost the name.
+	In D
+	// From is the directory that contained the file before a rename.
+	From D
+	// Created identifies the new file, which matters only if it is a directory.
+	Created D
+	// Removed identifies the removed or replaced file, which matters only if it is a directory.
+	Removed D
 }
 
-// DirectorySync finds the changes of names that an fsync of a directory saves if the file system promises no more than
-// POSIX. That includes the changes on which those of the directory depend: a move between two directories, or the
-// removal of one, saves all earlier changes in both, and their creation. Otherwise a file that was durable in one of
-// them might be in neither.
+// DirectorySync decides which changes to names an fsync of a directory saves, on a file system that promises no more
+// than POSIX. It saves the changes in that directory, and the changes that they depend on. If it saves a move between
+// two directories, or the removal of one from the other, it also saves the creation of both and all earlier changes in
+// them. Otherwise a file that was durable in one directory could end up in neither.
 type DirectorySync[D comparable] struct {
-	saved  map[D]bool // directories whose names are durable
-	needed map[D]bool // those whose creation is durable too
+	// saved holds the directories whose entries the fsync makes durable.
+	saved map[D]bool
+	// needed holds the directories whose own creation must become durable too.
+	needed map[D]bool
 }
 
-// NewDirectorySync returns the fsync of a directory.
+// NewDirectorySync returns a DirectorySync for one fsync of dir.
 func NewDirectorySync[D comparable](dir D) DirectorySync[D] {
 	return DirectorySync[D]{saved: map[D]bool{dir: true}, needed: make(map[D]bool)}
 }
 
-// Saves reports whether the fsync saves a change. It must get the changes before the fsync, the newest first.
+// Saves reports whether the fsync saves a change. The caller must pass the changes that precede the fsync from the
+// newest to the oldest, because a later change decides whether an earlier one is needed.
 func (s DirectorySync[D]) Saves(c NameChange[D]) bool {
 	var none D
 	involved := []D{c.In}

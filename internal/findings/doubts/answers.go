@@ -1,4 +1,5 @@
 package doubts
 
-// UnrepeatedChange is the rule for an answer of an application that has changed in only one round of failovers.
+// UnrepeatedChange names the row in the table of excuses for an application's answer that has changed in only one round
+// of failovers.
 const UnrepeatedChange = "unrepeated-change"

@@ -1,7 +1,8 @@
 package doubts
 
-// FirstAssumedProcess is the first of the processes whose operations stand for the missing beginning of a history.
-// Readers of histories choose numbers far below and above it, so a checker can tell those operations from the file's.
+// FirstAssumedProcess is the lowest process number for the operations that Capsize assumes in place of the missing
+// beginning of a history. The readers of history files assign numbers far below or above it, so a checker can tell
+// assumed operations from recorded ones.
 const FirstAssumedProcess = 3 << 28
 
 // IsAssumed reports whether the operations of a process stand for the missing beginning of a history.

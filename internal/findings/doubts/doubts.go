@@ -1,6 +1,6 @@
-// Package doubts describes what may explain a violation although the history does not record it, such as the missing
-// beginning of a file. Whoever knows of such a circumstance adds a [Doubt] to the run and changes no result, because
-// only the table of excuses in package checkers decides whether a violation counts.
+// Package doubts describes circumstances that may explain a violation although the history does not record them, such
+// as the missing beginning of a file. Code that knows of such a circumstance adds a [Doubt] to the run instead of
+// changing a result, because only the table of excuses in package checkers decides whether a violation counts.
 package doubts
 
 import (
@@ -8,14 +8,19 @@ import (
 	"time"
 )
 
-// Doubt is a reason why some findings may not be the fault of the system. It makes them unknown, and never valid.
+// Doubt is a reason why some findings may not be the fault of the system. It can turn their result into unknown, but
+// never into valid.
 type Doubt struct {
-	Rule     string   // the row in the table of excuses
-	Checkers []string // whose findings it can explain; none: all
-	Nodes    []string // at which it can explain them; none: all
-	// From is the time of its cause, and To is when its effect has ended. A To of 0 means that it never ends.
+	// Rule names the row in the table of excuses that handles the doubt.
+	Rule string
+	// Checkers limits the doubt to the findings of these checkers. If it is empty, the doubt applies to all checkers.
+	Checkers []string
+	// Nodes limits the doubt to findings at these nodes. If it is empty, the doubt applies to all nodes.
+	Nodes []string
+	// From is when the circumstance arose, and To is when its effect ended. A To of 0 means that it never ends.
 	From, To time.Duration
-	Reason   string // continues the words "but"
+	// Reason explains the doubt to the user. It must read well after the word "but".
+	Reason string
 }
 
 // Covers reports whether the doubt can explain what a checker has found at some nodes between two times. A finding

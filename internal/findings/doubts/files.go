@@ -1,6 +1,6 @@
 package doubts
 
-// The rules for what the history file of another tool leaves open.
+// These rows of the table of excuses are for questions that the history file of another tool leaves open.
 const (
 	MissingBeginning = "missing-beginning"
 	InitialZero      = "initial-zero"

@@ -1,6 +1,7 @@
 package doubts
 
-// The rows for the findings that rest on statuses, or on who the voters are.
+// These rows of the table of excuses are for findings that depend on the statuses of nodes, on who the voters are, or
+// on what a script has observed.
 const (
 	UncheckedIndexes    = "unchecked-indexes"
 	DisturbedWitness    = "disturbed-witness"

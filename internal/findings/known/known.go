@@ -1,5 +1,7 @@
-// Package known has the findings that a user already knows, so that runs and searches can go past them. An [Entry]
-// names findings by their kind and by a pattern for their text, and [Suggest] writes the entry for one finding.
+// Package known describes the findings that a user already knows about, so that runs and searches can go past them and
+// look for new bugs. An [Entry] selects findings by their kind and by a pattern for their text, and [Suggest] writes
+// the entry for one finding. An entry that is too broad would hide new bugs, so [Entry.Validate] demands a pattern or a
+// condition for the most general kinds.
 package known
 
 import (
@@ -11,39 +13,43 @@ import (
 	"strings"
 )
 
-// Entry describes known findings.
+// Entry selects the findings that belong to one known bug.
 type Entry struct {
-	Kind  string `json:"kind" mask:"-"`
-	Match string `json:"match,omitempty"` // a regular expression for a part of the text; empty: any text
-	Note  string `json:"note,omitempty"`  // for people, such as the number of an issue
-	// Rule and Fault restrict the entry to some runs: see [List.In].
+	Kind string `json:"kind" mask:"-"`
+	// Match is a regular expression that must match a part of the finding's text. If it is empty, any text matches.
+	Match string `json:"match,omitempty"`
+	// Note is a remark for human readers, such as the number of an issue.
+	Note string `json:"note,omitempty"`
+	// Rule and Fault restrict the entry to the runs that play that rule or inject that fault (see [List.In]).
 	Rule  string `json:"rule,omitempty" mask:"-"`
 	Fault string `json:"fault,omitempty" mask:"-"`
 	// Log is a regular expression that must match in the log of a node. It tells bugs with the same finding apart.
-	Log  string `json:"log,omitempty"`
-	Name string `json:"name,omitempty"` // for people, instead of the other fields
+	Log string `json:"log,omitempty"`
+	// Name, if it is set, is shown to the user in place of the other fields.
+	Name string `json:"name,omitempty"`
 	// Cause names a condition of package openbugs, which must hold at the time of the finding.
 	Cause string `json:"cause,omitempty" mask:"-"`
 }
 
-// Outage is the kind of an entry for all findings that something did not happen in time. One stuck cluster is reported
-// as several of them, and which ones depends on when it got stuck.
+// Outage is the kind that matches every finding that something did not happen in time. One stuck cluster produces
+// several such findings, and which ones depends on when it got stuck.
 const Outage = "outage"
 
-// Any is the kind of an entry for all findings after its Log, which shows a bug that can have any consequence.
+// Any is the kind that matches every finding after the entry's Log or Cause was seen. It is for a bug that can have any
+// consequence.
 const Any = "any"
 
-// NoFault is the Fault of an entry for runs in which no fault takes effect.
+// NoFault is the value of [Entry].Fault that selects the runs in which no fault takes effect.
 const NoFault = "none"
 
 // Crash is the kind of an unexpected exit.
 const Crash = "crash"
 
-// endingKinds are Crash and the kinds of the log lines with which a process ends. One crash is reported as two of them,
-// so they are all the same to an entry.
+// endingKinds lists Crash and the kinds of log line that a process writes when it dies. One crash is reported both as
+// an exit and as such a line, so an entry with any of these kinds matches all of them.
 var endingKinds = []string{Crash, "panic", "fatal-error", "fatal-signal", "failed-assertion", "uncaught-exception"}
 
-// logKinds are the kinds of the other log lines.
+// logKinds lists the kinds of log line that are findings although the process may keep running.
 var logKinds = []string{"data-race", "memory-error", "line-forbidden-by-the-plan"}
 
 // IsCrash reports whether findings of a kind end the process of a node.
@@ -52,10 +58,11 @@ func IsCrash(kind string) bool { return slices.Contains(endingKinds, kind) }
 // isOfProcess reports whether findings of a kind are exits or log lines. Their kind says little about their cause.
 func isOfProcess(kind string) bool { return IsCrash(kind) || slices.Contains(logKinds, kind) }
 
-// ProcessKinds returns the kinds for which [isOfProcess] is true.
+// ProcessKinds returns the kinds of all findings that are exits or log lines.
 func ProcessKinds() []string { return slices.Concat(endingKinds, logKinds) }
 
-// Validate rejects an entry that would match no finding, or far more than was meant. It does not know all kinds.
+// Validate rejects an entry that would match no finding, or far more than was meant. It does not check that the kind
+// exists, because this package does not know all kinds.
 func (e Entry) Validate() error {
 	if e.Kind == "" {
 		return fmt.Errorf("kind: want the kind of a finding, such as %s", Crash)
@@ -63,7 +70,7 @@ func (e Entry) Validate() error {
 	if e.Match == "" && isOfProcess(e.Kind) {
 		return fmt.Errorf("match: want a pattern for the node's output, because every %s would be known otherwise", e.Kind)
 	}
-	// A run restarts such a process before it knows its later faults.
+	// A run must decide at once whether to restart a crashed process, before it knows its later faults and log lines.
 	if isOfProcess(e.Kind) && e.Rule+e.Fault+e.Log+e.Cause != "" {
 		return fmt.Errorf("kind: a %s is known by its match alone, without rule or fault, and without log or cause", e.Kind)
 	}
@@ -87,16 +94,17 @@ func checkPattern(key, text string) error {
 	return nil
 }
 
-// Matches reports whether a finding is one of a valid entry. In its pattern, ^ and $ match at every line.
+// Matches reports whether the kind and the text of a finding match the entry, which must be valid. In the pattern, ^
+// and $ match at the beginning and the end of each line.
 func (e Entry) Matches(kind, text string) bool {
 	if e.Kind != kind && e.Kind != Any && (!IsCrash(e.Kind) || !IsCrash(kind)) {
 		return false
 	}
-	matches, _ := regexp.MatchString("(?m)"+e.Match, text) // the entry is valid
+	matches, _ := regexp.MatchString("(?m)"+e.Match, text) // Validate has checked the pattern.
 	return matches
 }
 
-// FindIn returns the offset of the first match of a valid entry's Log in the log of a node, or -1.
+// FindIn returns the offset at which e.Log first matches the log of a node, or -1. The entry must be valid.
 func (e Entry) FindIn(log []byte) int {
 	if e.Log == "" {
 		return -1
@@ -108,10 +116,11 @@ func (e Entry) FindIn(log []byte) int {
 	return match[0]
 }
 
-// CutsOff reports whether a finding of the entry leaves the rest of its test unjudged, or without service.
+// CutsOff reports whether a finding of the entry makes the rest of its test uninformative, because later findings are
+// accepted too or because the cluster does not serve.
 func (e Entry) CutsOff() bool { return e.Kind == Any || e.Kind == Outage }
 
-// String returns the entry in YAML, without its note.
+// String returns the entry as one line of YAML, without its note and its name.
 func (e Entry) String() string {
 	text := "{kind: " + e.Kind
 	if e.Rule != "" {
@@ -132,22 +141,22 @@ func (e Entry) String() string {
 	return text + "}"
 }
 
-// JSON returns the whole entry, as the key known of a plan has it.
+// JSON returns the whole entry in the form in which a plan stores it under the key "known".
 func (e Entry) JSON() string {
-	text, _ := json.Marshal(e) // it has only strings
+	text, _ := json.Marshal(e) // Encoding a struct of strings cannot fail.
 	return string(text)
 }
 
 func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// Title returns the name of the entry, or else the entry itself.
+// Title returns the name of the entry, or its YAML if it has no name.
 func (e Entry) Title() string { return cmp.Or(e.Name, e.String()) }
 
-// List is all entries of a system.
+// List holds the entries for one system.
 type List []Entry
 
-// In returns the entries that apply to a run. It has played the script of a rule, or none if that is empty, and faults
-// names those that have taken effect.
+// In returns the entries that apply to a run. rule names the rule whose script the run has played, if any, and faults
+// names the faults that have taken effect.
 func (l List) In(rule string, faults []string) List {
 	if len(faults) == 0 {
 		faults = []string{NoFault}
@@ -157,8 +166,8 @@ func (l List) In(rule string, faults []string) List {
 	})
 }
 
-// Find returns the position of the first entry that matches a finding at any time, or -1. Any other entry needs an
-// [Occurrence].
+// Find returns the index of the first entry that matches a finding regardless of its time, or -1. It skips entries that
+// depend on a log line, a cause or a fault, because these apply only during an [Occurrence].
 func (l List) Find(kind, text string) int {
 	return slices.IndexFunc(l, func(e Entry) bool {
 		return e.Log+e.Cause == "" && (e.Fault == "" || e.Fault == NoFault) && e.Matches(kind, text)
@@ -168,7 +177,7 @@ func (l List) Find(kind, text string) int {
 // Has reports whether [List.Find] finds an entry.
 func (l List) Has(kind, text string) bool { return l.Find(kind, text) >= 0 }
 
-// Causes returns those of the entries.
+// Causes returns the causes that the entries name.
 func (l List) Causes() (causes []string) {
 	for _, e := range l {
 		if e.Cause != "" {
@@ -183,22 +192,24 @@ func (l List) HasLogs() bool {
 	return slices.ContainsFunc(l, func(e Entry) bool { return e.Log != "" })
 }
 
-// HasCrashes reports whether a process may end with a known finding.
+// HasCrashes reports whether any entry describes a crash.
 func (l List) HasCrashes() bool {
 	return slices.ContainsFunc(l, func(e Entry) bool { return IsCrash(e.Kind) })
 }
 
-// HasAnomalies reports whether an entry is about something else than exits and log lines.
+// HasAnomalies reports whether any entry describes something other than an exit or a log line.
 func (l List) HasAnomalies() bool {
 	return slices.ContainsFunc(l, func(e Entry) bool { return !isOfProcess(e.Kind) })
 }
 
-// Count is how often the findings of an entry have occurred.
+// Count records how often the findings of an entry have occurred.
 type Count struct {
 	Entry
-	Count   int    `json:"count"`             // of findings in a run, and of tests in a search
-	Example string `json:"example,omitempty"` // the title of one of them
-	// Report is that of the test which a search has kept for the entry.
+	// Count is the number of findings in a single run, or the number of affected tests in a search.
+	Count int `json:"count"`
+	// Example is the title of one of the findings.
+	Example string `json:"example,omitempty"`
+	// Report is the path of the report of the test that a search has kept as an example.
 	Report string `json:"report,omitempty" mask:"-"`
 }
 

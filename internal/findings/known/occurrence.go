@@ -2,23 +2,26 @@ package known
 
 import "time"
 
-// The values of F in the events of the observer that say when the condition of an entry began to hold on Node, which
-// was after Since.
+// The observer records an event with one of these values of F when it sees that the condition of an entry holds on a
+// node. The event's Since is the earliest time at which the condition can have begun.
 const (
-	CauseEvent = "known-cause" // Key is the Cause
-	EndEvent   = "known-end"   // the same for a cause that has ended the test
-	LogEvent   = "known-log"   // Key is the pattern Log, which has matched for the first time
+	// CauseEvent says that a node has met the cause of an open bug. Its Key is the entry's Cause.
+	CauseEvent = "known-cause"
+	// EndEvent is like CauseEvent, but the cause has also ended the test.
+	EndEvent = "known-end"
+	// LogEvent says that the entry's Log has matched for the first time. Its Key is that pattern.
+	LogEvent = "known-log"
 )
 
-// Occurrence is a part of a run in which the conditions of an entry hold. It concerns all nodes, because Raft passes
-// the damage of one on to the others.
+// Occurrence is a period of a run during which the conditions of an entry hold. It applies to all nodes, because Raft
+// passes the damage on one node on to the others.
 type Occurrence struct {
 	Entry
-	// From is the earliest time at which they can have held. To is when they have ended, or 0 if they last.
+	// From is the earliest time at which the conditions can have held. To is when they ended, or 0 if they never did.
 	From, To time.Duration
 }
 
-// Overlaps reports whether the occurrence has a moment between two times.
+// Overlaps reports whether any part of the occurrence lies between from and to.
 func (o Occurrence) Overlaps(from, to time.Duration) bool {
 	return o.From <= to && (o.To == 0 || from <= o.To)
 }

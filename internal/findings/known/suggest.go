@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
-// maxPatternRunes is how much of a line a suggested pattern describes.
+// maxPatternRunes limits how many characters of a line a suggested pattern quotes.
 const maxPatternRunes = 240
 
 const (
@@ -28,21 +28,24 @@ var (
 	// character before it, a timestamp, an address or an identifier, and a number.
 	varying = lazy.Compile(`([\s="']/[^\s:"']+)|(` + timestamp + `)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b` +
 		`|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
-	// sourceFile matches the text before the number of a line in the source, which tells two bugs with one message apart.
+	// sourceFile matches the name of a source file before a line number. That number stays in the pattern, because it
+	// distinguishes two bugs with the same message.
 	sourceFile = lazy.Compile(`\.(c|cc|cpp|h|rs|go|zig):$`)
 	// timePrefix matches the time with which a logger begins a line.
 	timePrefix = lazy.Compile(`^(\[?` + timestamp + `\]?|[\[\d][\d\s/:.,+TZ\[\]-]*)\s`)
-	// hidden matches a word with a masked secret, which the real text has in its place.
+	// hidden matches a word that contains a masked secret. A pattern must leave it out, because the real text has the
+	// secret in its place.
 	hidden = lazy.Compile(`\S*` + secrets.Redacted + `\S*`)
 	// goFrame matches a function in a stack trace of Go.
 	goFrame = lazy.Compile(`^([\w./-]+\.[\w.()*\[\]]+)\([^()]*\)$`)
-	// ofRuntime matches a message of Go's runtime, which many different bugs have.
+	// ofRuntime matches the messages of Go's runtime. Many different bugs share them, so a pattern for such a message
+	// also names the function that failed.
 	ofRuntime = lazy.Compile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
 		`|^fatal error: `)
 )
 
-// Suggest returns the entry for findings like one of a kind that line describes. Numbers, times and paths may differ in
-// them. after are the lines that follow it, of which a stack trace may name the function that has failed.
+// Suggest returns an entry for findings of the given kind whose text resembles line, apart from numbers, times and
+// paths. after holds the lines that follow it, in which a stack trace may name the function that failed.
 func Suggest(kind, line string, after []string) Entry {
 	pattern := patternOf(line)
 	if function := failedFunction(after); function != "" && ofRuntime.MatchString(line) {
@@ -79,7 +82,8 @@ func patternOf(line string) string {
 		written = at[1]
 		switch {
 		case runes >= maxPatternRunes:
-		case isTime && at[0] == 0: // a pattern of only a timestamp would match every line
+		case isTime && at[0] == 0:
+			// A leading timestamp is dropped, because a pattern with nothing else would match every line.
 		case isTime:
 			pattern.WriteString(`.+`)
 		case isNumber && sourceFile.MatchString(line[:at[0]]):
@@ -94,8 +98,8 @@ func patternOf(line string) string {
 	return strings.TrimSpace(pattern.String())
 }
 
-// failedFunction returns the first function in a stack trace of Go that is not the runtime's, without the directory of
-// its package; "" if there is none.
+// failedFunction returns the first function in a Go stack trace that does not belong to the runtime, without the
+// directory of its package. It returns "" if there is none.
 func failedFunction(lines []string) string {
 	for _, line := range lines {
 		frame := goFrame.FindStringSubmatch(line)

@@ -1,7 +1,9 @@
-// Package shipped has the known findings of the built-in systems, which are the open bugs in docs/real-bugs.md.
+// Package shipped provides the entries that "--known shipped" selects. They describe the open bugs of the built-in
+// systems, which docs/real-bugs.md lists, so that a search can go past these bugs.
 //
-// The entries of the libraries name causes, whose conditions are in package openbugs. Nearly all have the kind outage,
-// whatever their bug would do, because a node is stopped before it does lasting damage.
+// The entries for Raft libraries name causes, which package openbugs detects. Nearly all of them have the kind
+// "outage", whatever their bug would do, because the node is stopped before it does lasting damage. Such an entry never
+// accepts a wrong answer.
 package shipped
 
 import (
@@ -19,7 +21,7 @@ import (
 //go:embed *.yaml
 var files embed.FS
 
-// releases has the release of each system whose bugs its file describes.
+// releases maps each system to the release whose bugs its YAML file describes.
 var releases = map[string]string{
 	"hashicorp-raft": "v1.8.0",
 	"etcd-raft":      "v3.7.0",
@@ -28,7 +30,8 @@ var releases = map[string]string{
 	"nats":           "v2.15.3",
 }
 
-// formerLines has an example of each line that a node of an earlier release of Capsize logged, with its cause.
+// formerLines maps an example of each line that nodes logged in earlier releases of Capsize to the cause that has
+// replaced it. Entries that users have written may still refer to these lines.
 var formerLines = map[string]string{
 	"the pipeline to 1 has accepted no request for 5s":                     "hashicorp-raft-612",
 	"entry 1 was appended in term 1, which 1 leads":                        "hashicorp-raft-695",
@@ -45,7 +48,7 @@ var formerLines = map[string]string{
 var bySystem = sync.OnceValue(func() map[string]known.List {
 	all := make(map[string]known.List)
 	for system := range releases {
-		text, _ := files.ReadFile(system + ".yaml") // it is embedded
+		text, _ := files.ReadFile(system + ".yaml") // The file is embedded, so reading it cannot fail.
 		var file struct{ Known known.List }
 		if err := yaml.Unmarshal(text, &file); err != nil {
 			panic(err)
@@ -66,7 +69,8 @@ func OfLibraries() known.List {
 // Release returns the release of a system whose bugs the entries describe.
 func Release(system string) string { return releases[system] }
 
-// Has reports whether Capsize, and not the user, has chosen the condition of an entry.
+// Has reports whether Capsize, and not the user, has defined the condition of an entry. That is true of the shipped
+// entries, and of every entry that names a cause.
 func Has(entry known.Entry) bool {
 	for _, list := range bySystem() {
 		if slices.Contains(list, entry) {
@@ -76,7 +80,8 @@ func Has(entry known.Entry) bool {
 	return entry.Cause != ""
 }
 
-// Successors returns the entries that keep a valid entry working if it waits for a line that the node no longer logs.
+// Successors keeps an old entry working if its Log matches a line that nodes no longer write. It returns the shipped
+// entries for the causes that have replaced such lines. The entry must be valid.
 func Successors(system string, entry known.Entry) known.List {
 	if entry.Log == "" {
 		return nil
@@ -84,7 +89,8 @@ func Successors(system string, entry known.Entry) known.List {
 	pattern := regexp.MustCompile(entry.Log)
 	isAwaited := make(map[string]bool)
 	for line, cause := range formerLines {
-		// A single word of such a line, such as "snapshot", is probably meant for a line of the library.
+		// The pattern must match at least a third of the line. A single word, such as "snapshot", is probably meant for
+		// a line that the library itself logs.
 		if 3*len(pattern.FindString(line)) >= len(line) {
 			isAwaited[cause] = true
 		}
