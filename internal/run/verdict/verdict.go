@@ -71,6 +71,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	tried := newTrial(run, timed.timeline, o)
 	if familiar.end == nil {
 		tried.addMissing(j)
+		tried.nameSlowClients(j)
 	} else {
 		waiveNeeds(j.Results)
 	}
