@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -29,6 +30,9 @@ func (r *Run) Cause() causes.Cause {
 	}
 	place := ""
 	if crash := r.crashOf(&r.Results[at]); crash != nil {
+		if strings.Contains(c.LookAt, "("+filepath.Base(crash.Frame.File)+")") { // The advice has that place already.
+			return c
+		}
 		place = crash.Place()
 	}
 	if place == "" && c.LookAt != "" {

@@ -31,7 +31,8 @@ func execute(t *testing.T, statements string) *Run {
 	x := &execution{Run: Run{
 		Dir: "run", Verdict: "invalid", Nodes: []string{"n1", "n2", "n3"}, Keys: &follow.Record{Nodes: map[string]follow.Node{}},
 		Faults: histories.FaultEffects{
-			"partition": {Links: true}, "clock": {}, "kill": {Process: histories.ProcessEnded, Silences: true},
+			"partition": {Links: true}, "clock": {}, "pause": {Process: histories.ProcessPaused, Silences: true},
+			"kill":          {Process: histories.ProcessEnded, Silences: true},
 			"power-failure": {Process: histories.ProcessEnded, Silences: true},
 		},
 	}}
@@ -77,7 +78,7 @@ func (x *execution) do(id int, words []string) {
 			}
 		}
 		fault(*x.partition, histories.TookEffect, at)
-	case "kill", "power-failure", "clock": // until a time
+	case "kill", "power-failure", "clock", "pause": // until a time
 		f := histories.Fault{ID: id, Name: verb, Nodes: []string{node}}
 		fault(f, histories.TookEffect, at)
 		fault(f, histories.Healed, time.Duration(number(3))*time.Millisecond)
@@ -102,8 +103,8 @@ func (x *execution) do(id int, words []string) {
 		e := evidence.Request(verb, node)
 		e.Time, e.Process, e.Type = at, histories.Observer, histories.Info
 		x.History = append(x.History, e)
-	case "exits": // with the rest as its last words
-		exit := &histories.Exit{Code: 1, Tail: []string{strings.Join(words[3:], " ")}}
+	case "exits": // with the rest as its last lines, which bars separate
+		exit := &histories.Exit{Code: 1, Tail: strings.Split(strings.Join(words[3:], " "), "|")}
 		x.History = append(x.History, histories.Event{
 			Time: at, Process: histories.Observer, Type: histories.Info, F: histories.Exited, Node: node, Exit: exit,
 			Error: node + " exited", Status: new(histories.Status),

@@ -149,7 +149,8 @@ func (r *Run) minorityWrite() Cause {
 	wrong, _ := evidence.Subject(v)
 	alone := r.isolated(wrong)
 	inMinority := func(op histories.Operation) bool {
-		return op.Type == histories.OK && op.Return <= v.At && needsQuorum(op) && r.isolated(op)
+		isRelated := slices.ContainsFunc(v.Core, func(other histories.Operation) bool { return other.Key == op.Key })
+		return isRelated && op.Type == histories.OK && op.Return <= v.At && needsQuorum(op) && r.isolated(op)
 	}
 	inProof := lists.Filter(v.Core, inMinority)
 	for i, op := range slices.Concat(inProof, r.Timeline.Completed(inMinority)) {
@@ -212,6 +213,13 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 		c.LookAt += ", and, since its clock was changed, whether a lease uses a monotonic clock"
 	}
 	own, nodes := r.Timeline.ReportsUntil(op.Call)[op.Node], r.Timeline.ReportsUntil(op.Return)
+	if w, wasPaused := r.writeDuringPause(op); wasPaused {
+		c.Text = fmt.Sprintf("%s was paused as the leader while %s acknowledged a write, and then answered a read without "+
+			"that write.", op.Node, w.Op.Node)
+		c.Certainty = "likely: the pause lasted for the whole write"
+		c.LookAt += ", and whether its lease can outlast a pause"
+		return c
+	}
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.Restarted && other.Role == "leader" &&
 			other.Term > own.Term {
@@ -229,7 +237,24 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	return c
 }
 
-// oldValue: a stale read is a matter of timing only if the write was not lost.
+// writeDuringPause returns the write that a read has missed, if the other nodes committed it while the node of the read
+// was a paused leader, and that node had not been seen to learn of the new term.
+func (r *Run) writeDuringPause(read histories.Operation) (*timeline.Write, bool) {
+	w, found := r.Timeline.DecisiveWrite(r.Violations[0])
+	if !found || w.Missed.Node != read.Node || !w.IsAcknowledged() {
+		return nil, false
+	}
+	coversWrite := func(f timeline.Fault) bool {
+		isPause := r.Faults.Of(f.Kind).Process == histories.ProcessPaused
+		return isPause && slices.Contains(f.Nodes, read.Node) && f.IsActive(w.Op.Call) && f.IsActive(w.Op.Return)
+	}
+	before := r.Timeline.ReportsUntil(w.Op.Call)[read.Node]
+	after := r.Timeline.ReportsUntil(read.Call)[read.Node]
+	stillLeads := before.Role == "leader" && after.Role == "leader" && after.Term == before.Term && !after.Restarted
+	return w, stillLeads && slices.ContainsFunc(r.Timeline.Faults, coversWrite)
+}
+
+// oldValue explains a stale read as a matter of timing, which it is only if the write was not lost.
 func (r *Run) oldValue() Cause {
 	op, stale := r.staleRead()
 	if !stale || r.retried() {
@@ -239,20 +264,57 @@ func (r *Run) oldValue() Cause {
 	if !writeWasKept {
 		return Cause{}
 	}
-	nodes := strings.Join(evidence.NodesOf(evidence.Suspects(r.Violations[0])), " or ")
-	who := cmp.Or(nodes, checkers.NodeOf(op))
+	nodes := evidence.NodesOf(evidence.Suspects(r.Violations[0]))
+	who := cmp.Or(strings.Join(nodes, " or "), checkers.NodeOf(op))
 	c := Cause{
-		Text:      who + " answered before it had applied a write that another client had seen complete.",
+		Text:      who + " answered before it had applied a write that had already taken effect.",
 		Certainty: "likely: nothing suggests that the write was lost", At: op.Return, Mechanism: evidence.EarlyRead,
 	}
-	for _, e := range r.Timeline.ElectionsIn(op.Call-time.Second, op.Return) {
-		if e.Node == who && r.Timeline.StatusAt(who, op.Return).Role == "leader" {
-			c.Text += " It had just been elected" + histories.InTerm(" in term %d", e.Term) + "."
+	if w, found := r.Timeline.DecisiveWrite(r.Violations[0]); found && len(nodes) == 1 {
+		c.Text = r.describeMiss(w)
+		if e, isNew := r.electionAfter(w); isNew {
+			c.Text += " " + who + " had just been elected" + histories.InTerm(" in term %d", e.Term) + "."
 			return c.in(part("whether a new leader commits an entry of its own term before it answers a read", reads, server))
 		}
 	}
 	return c.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
 		"acknowledged before its commit", reads, server))
+}
+
+// describeMiss says which node has missed a write and which one had shown it, each with its role if that is known.
+func (r *Run) describeMiss(w *timeline.Write) string {
+	withRole := func(op histories.Operation) string {
+		role := r.Timeline.StatusAt(op.Node, op.Return).Role
+		if role != "leader" && role != "follower" {
+			return checkers.NodeOf(op)
+		}
+		return "the " + role + " " + op.Node
+	}
+	witness := withRole(w.Shown)
+	if w.Shown.Node == w.Missed.Node {
+		witness = "the same node"
+	}
+	verb := "already returned"
+	if w.IsAcknowledged() {
+		verb = "acknowledged"
+	}
+	return fmt.Sprintf("%s answered a %s without a write that %s had %s.", withRole(w.Missed), w.Missed.F, witness, verb)
+}
+
+// electionAfter returns the election that a node had just won when it missed a write of an earlier leader. It returns
+// false if the node had acknowledged a write since then, because that commits all earlier entries too.
+func (r *Run) electionAfter(w *timeline.Write) (timeline.Election, bool) {
+	elections := r.Timeline.ElectionsIn(-1, w.Missed.Return)
+	if len(elections) < 2 { // The first status of a run counts as an election, but no write precedes that leader.
+		return timeline.Election{}, false
+	}
+	e := elections[len(elections)-1]
+	leads := e.Node == w.Missed.Node && r.Timeline.StatusAt(e.Node, w.Missed.Return).Role == "leader"
+	isOfEarlierTerm := w.Op.Call < e.At && (w.Leader != e.Node || w.Term < e.Term)
+	ownWrites := r.Timeline.Completed(func(op histories.Operation) bool {
+		return op.Node == e.Node && op.Type == histories.OK && needsQuorum(op) && op.Call >= e.At && op.Return < w.Missed.Call
+	})
+	return e, leads && isOfEarlierTerm && e.At > w.Missed.Call-time.Second && len(ownWrites) == 0
 }
 
 // catchesUp reports whether the node of a stale read has later observed a value that had overwritten the stale one.

@@ -1,12 +1,15 @@
 package causes
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // inApplication returns the cause if a function of the application was seen to go wrong. A violated invariant of Raft
@@ -74,5 +77,36 @@ func (r *Run) crashInApplication(exits *checkers.ExitsEvidence, checker string) 
 	}
 	c := r.exit(exits.Ends[at]).in(part(function+", which the Raft library had called", stateMachine))
 	c.Checker = checker
-	return c
+	restore := r.restoreBefore(exits.Ends[at])
+	crashesWithoutRestore := func(end checkers.ProcessEnd) bool { return end.Excused == "" && r.restoreBefore(end) == nil }
+	if !applyFunction.MatchString(function) || slices.ContainsFunc(exits.Ends, crashesWithoutRestore) {
+		return c
+	}
+	c.Origin = restore
+	c.Text = fmt.Sprintf("%s crashed on a state that came from a snapshot, and no node crashed without one. %s",
+		restore.Node, restore.Describe())
+	c.Certainty = "likely: all nodes apply the same entries, so the restored state makes the difference"
+	lookAt := "what Snapshot and Persist save, and whether Restore"
+	if strings.Contains(stack, "dragonboat") {
+		lookAt = "what SaveSnapshot saves, and whether RecoverFromSnapshot"
+	}
+	return c.in(part(lookAt+" rebuilds all that "+function+" needs", snapshot, stateMachine))
+}
+
+// applyFunction matches the functions of a state machine that apply entries.
+var applyFunction = lazy.Compile(`\.(Apply|ApplyBatch|Update) `)
+
+// restoreBefore returns the event at which a process had taken its state from a snapshot before it exited, or nil. A
+// leader that has acknowledged writes since then does not count, because it would be the first to crash on any entry
+// that no node can apply.
+func (r *Run) restoreBefore(end checkers.ProcessEnd) *timeline.Origin {
+	o := r.Timeline.OriginOf(end.Node, 0, end.Time)
+	if o == nil || o.Kind != timeline.Installation && o.Snapshot == nil {
+		return nil
+	}
+	hasServed := func(e timeline.Election) bool { return e.Node == end.Node && r.Timeline.HasCommitted(e) }
+	if slices.ContainsFunc(r.Timeline.ElectionsIn(o.At, end.Time), hasServed) {
+		return nil
+	}
+	return o
 }

@@ -337,7 +337,7 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	}
 	c = c.in(r.placeOfExit(text, end.Time))
 	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil {
-		return r.failedStart(c, end.Node, stop)
+		return r.failedStart(c, end, stop)
 	}
 	return c
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -43,6 +44,9 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 	c.Finding = ""
 	c.Certainty = "likely: nearly all failed tests have such an event before their violation, and most others have none"
 	c.At = e.At
+	if c.Origin != nil && c.Origin.Kind == timeline.Restart && s.kind == crash && c.LookAt != "" {
+		return c // The reason for the exit says more than the restart that reveals it.
+	}
 	if c.Origin != nil {
 		return c.in(placeAfter(c.Origin, c, s))
 	}
@@ -86,20 +90,39 @@ func (r *Run) originAt(e evidence.SharedEvent) *timeline.Origin {
 	return nil
 }
 
-// failedStart completes the cause of an exit by the fault after which its node has not served again.
-func (r *Run) failedStart(c Cause, node string, stop *timeline.Fault) Cause {
+// failedStart completes the cause of an exit by the fault after which its node has not served again. A restart alone
+// does not point to storage, because a node that returns also gets the messages that reveal older damage.
+func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault) Cause {
 	if stop.Damages() {
 		c.Mechanism = evidence.FailedStart
 	}
-	c.Origin = r.Timeline.OriginOf(node, stop.Inject, c.At)
+	c.Origin = r.Timeline.OriginOf(end.Node, stop.Inject, c.At)
 	if c.Origin == nil {
 		return c
 	}
 	c.Text = c.Origin.Describe() + " It exited at " + checkers.Clock(c.At) + ", before it had served again."
-	if c.LookAt != "" {
+	if c.LookAt != "" || c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
 		return c
 	}
 	return c.in(placeAfter(c.Origin, c, symptom{kind: crash}))
+}
+
+// failsOnItsFiles reports whether more than its time connects an exit with a restart. That is so if the output speaks
+// of reading files, or if a fault had damaged the files and the node has not answered a poll since.
+func (r *Run) failsOnItsFiles(end checkers.ProcessEnd, restart *timeline.Origin) bool {
+	output := end.Text
+	if end.Exit != nil {
+		reason, isCrash := checkers.CauseOf(end.Exit.Tail)
+		output = reason
+		if isCrash { // The stack names the function, whereas earlier lines may tell of a successful recovery.
+			output = checkers.ExitText(end.Exit)
+		}
+	}
+	wasUp := slices.ContainsFunc(r.History, func(e histories.Event) bool {
+		return e.Node == end.Node && e.Status != nil && e.Status.Up && restart.At < e.Time && e.Time < end.Time
+	})
+	isDamaged := restart.Damage != nil || restart.Fault.LosesPower
+	return storageError.MatchString(output) || isDamaged && !wasUp
 }
 
 // hiddenBySnapshot are the mechanisms that a faulty snapshot can be mistaken for.

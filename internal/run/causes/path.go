@@ -84,6 +84,9 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if c.Origin != nil {
 		return c.in(placeAfter(c.Origin, c, symptom{}))
 	}
+	if c.LookAt != "" {
+		return c
+	}
 	return c.in(mechanismPlaces[c.Mechanism])
 }
 
@@ -223,7 +226,7 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 			text += fmt.Sprintf(" The log of %s ended with uncommitted writes of term %d.", tail.Node, tail.Term)
 		}
 		c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, suspect: successor.Node, Text: text}
-		return r.unlessOvertaken(w, c)
+		return r.unlessOvertaken(w, r.withCompactedVoter(c, w, successor))
 	}
 	if w.IsOn(w.Missed.Node, w.Missed.Call) != follow.Yes {
 		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}
@@ -293,7 +296,44 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 	if r.Timeline.OriginOf(w.Missed.Node, w.Op.Call, w.Missed.Return) != nil && len(w.ReturnedLater()) > 0 {
 		return Cause{} // a snapshot may have hidden the key before a look at the files found it
 	}
-	return r.withoutMajority(w, answer+", although no majority had stored it.")
+	// A follower may have moved the entry into a snapshot before its files were searched, or in an unreadable form.
+	mayHold := lists.Filter(r.Nodes, func(node string) bool {
+		return slices.Contains(holders, node) || r.mayHaveCompacted(node, w, w.Missed.Call)
+	})
+	if !r.Timeline.IsMajorityAt(mayHold, w.Shown.Return) {
+		return r.withoutMajority(w, answer+", although no majority had stored it.")
+	}
+	successor, found := w.Successor()
+	if !found || slices.Contains(mayHold, successor.Node) {
+		return Cause{}
+	}
+	text := answer + ". " + describeElection(successor) + " without it."
+	c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, suspect: successor.Node, Text: text}
+	return r.withCompactedVoter(c, w, successor)
+}
+
+// mayHaveCompacted reports whether a node could receive a write before it took effect, and has then taken or installed
+// a snapshot until a time.
+func (r *Run) mayHaveCompacted(node string, w *timeline.Write, until time.Duration) bool {
+	compacts := func(c timeline.Change) bool {
+		return c.At >= w.Op.Call && (c.Kind == timeline.OwnSnapshot || c.Kind == timeline.Installation)
+	}
+	return r.Timeline.Reaches(w.Leader, node, w.Op.Call, w.Shown.Return) &&
+		slices.ContainsFunc(r.Timeline.ChangesOf(node, until), compacts)
+}
+
+// withCompactedVoter points to the snapshot if a leader without a write needed the vote of a node that had compacted
+// its log since that write.
+func (r *Run) withCompactedVoter(c Cause, w *timeline.Write, successor timeline.Election) Cause {
+	hasCompacted := func(node string) bool { return node != successor.Node && r.mayHaveCompacted(node, w, successor.At) }
+	voters := r.votersOf(successor, r.Nodes)
+	compacted := lists.Filter(voters, hasCompacted)
+	if len(compacted) == 0 || r.Timeline.IsMajorityAt(slices.DeleteFunc(voters, hasCompacted), successor.At) {
+		return c
+	}
+	c.Text += " That needed the vote of " + strings.Join(compacted, " or ") + ", which had a snapshot by then."
+	return c.in(part("how voters compare logs, and whether a compacted log has the last index and term of its snapshot",
+		consensus, snapshot))
 }
 
 func crashName(crash timeline.Crash) string {

@@ -121,8 +121,13 @@ func (r *Run) fellWhileRunning(v invariants.Violation) bool {
 var (
 	missingEntries = lazy.Compile(
 		`tocommit\(\d+\) is out of range|committed, but the log ends|log not found|entry not in storage`)
-	replacedEntry = lazy.Compile(`conflict with committed entry|is committed with term`)
+	replacedEntry = lazy.Compile(`(?i)is committed with term|(conflict|truncat|overwrit|replac).*\bcommit|` +
+		`\bcommitted\b.*(conflict|truncat|overwrit|replac|differ|mismatch)`)
 )
+
+// storageError matches the output of a process that fails while it reads its files.
+var storageError = lazy.Compile(`\bEOF|(?i:corrupt|checksum|crc|decod|unmarshal|deserial|pars(e|ing)|no such file|` +
+	`(\b|_)(wal\b|torn\b|load|open|replay|restor|recover(y|ing|\b)))`)
 
 // placeOfExit concludes a place from an error that says which invariant is broken. Other errors have none, because they
 // only reveal damage that any layer can have done.
@@ -130,6 +135,7 @@ func (r *Run) placeOfExit(message string, at time.Duration) place {
 	switch {
 	case missingEntries.MatchString(message):
 		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
+	case storageError.MatchString(message): // A file can be truncated too.
 	case replacedEntry.MatchString(message) && !r.Timeline.KeepsVoters(0, at):
 		return part("which majorities commit and elect while the members change", replication, membership)
 	case replacedEntry.MatchString(message):

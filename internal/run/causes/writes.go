@@ -36,7 +36,9 @@ func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
 func (r *Run) deposedWriter() Cause {
 	for _, write := range r.acknowledgedWrites() {
 		own, nodes := r.Timeline.ReportsUntil(write.Return)[write.Node], r.Timeline.ReportsUntil(write.Call)
-		if !own.Up || own.Role != "leader" || own.Restarted || write.Attempts > 1 {
+		later := r.Timeline.StatusAt(write.Node, write.Return)
+		isElectedAgain := later.Role == "leader" && later.Term > own.Term // The poll that shows it may come late.
+		if !own.Up || own.Role != "leader" || own.Restarted || write.Attempts > 1 || isElectedAgain {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(nodes)) {
