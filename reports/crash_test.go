@@ -77,7 +77,7 @@ func TestAProofShowsRevisionsIfItRestsOnThem(t *testing.T) {
 	v.Order = []checkers.Precedence{{From: 1, To: 0, Kind: checkers.ByRevision, Contradicts: true}}
 	picture, _, _ := strings.Cut(written(t, WriteHTML, r), "<figcaption>")
 	wants(t, picture, "revision 429", "revision 427")
-	wants(t, written(t, plainText, r), "revision 429", "revision 427", "the revision of 2 (427) is not after that of 1 (429)")
+	wants(t, written(t, plainText, r), "revision 429", "revision 427", "the revision of B (427) is not after that of A (429)")
 }
 
 func TestAFailureNamesTheConditionsThatItNeeds(t *testing.T) {

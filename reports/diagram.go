@@ -49,7 +49,7 @@ func drawDiagram(core []histories.Operation, order []precedence, impossible time
 	moments := momentsOf(core)
 	names := make([]string, len(core))
 	for i, op := range core {
-		names[i] = fmt.Sprintf("%d: %s", i+1, describeWithRevision(op))
+		names[i] = fmt.Sprintf("%s: %s", operationLabel(i), describeWithRevision(op))
 		if op.Node != "" && nodeOf(op.Process, core) == "" {
 			names[i] += " on " + short(op.Node, 20)
 		}

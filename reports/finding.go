@@ -17,7 +17,7 @@ const maxCoreText = 12
 // heading returns the first line of every report: the title of a failure, or else the headline.
 func (r *Run) heading() string { return cmp.Or(r.Title, r.Headline) }
 
-// explanation returns the sentence that follows the title. It is empty if the numbered operations of the proof say the
+// explanation returns the sentence that follows the title. It is empty if the labelled operations of the proof say the
 // same, so that a report has the proof once.
 func (r *Run) explanation() string {
 	if r.Title == "" {
@@ -92,7 +92,7 @@ var laterEvidence = map[checkers.Anomaly]string{
 	checkers.DivergedReplica: "after a wait, the nodes still returned different values",
 }
 
-// reasons explains by their numbers why the operations of a short proof are not linearizable. It returns nothing if the
+// reasons explains by their labels why the operations of a short proof are not linearizable. It returns nothing if the
 // proof has no steps.
 func reasons(v checkers.Violation) (list []string) {
 	if v.Kind != "" || len(v.Core) > maxCoreText {
@@ -111,21 +111,21 @@ func reasons(v checkers.Violation) (list []string) {
 	return list
 }
 
-// Reason explains a step by the numbers of its operations.
+// Reason explains a step by the labels of its operations.
 func (p precedence) Reason() string {
 	format := map[checkers.PrecedenceKind]string{
-		checkers.ByRealTime: "%d returned before %d started",
-		checkers.WriteRead:  "%d wrote the value that %d observed",
-		checkers.ReadWrite:  "the result of %d is only possible before %d",
-		checkers.WriteWrite: "%d must precede %d, whose value was observed later",
-		checkers.ByRevision: "the revision of %d is not after that of %d",
+		checkers.ByRealTime: "%s returned before %s started",
+		checkers.WriteRead:  "%s wrote the value that %s observed",
+		checkers.ReadWrite:  "the result of %s is only possible before %s",
+		checkers.WriteWrite: "%s must precede %s, whose value was observed later",
+		checkers.ByRevision: "the revision of %s is not after that of %s",
 	}[p.Kind]
 	if p.Kind == checkers.ByRevision && p.revisions[0] > 0 && p.revisions[1] > 0 {
-		return fmt.Sprintf("the revision of %d (%d) is not after that of %d (%d)", p.Before(), p.revisions[0], p.After(),
+		return fmt.Sprintf("the revision of %s (%d) is not after that of %s (%d)", p.Before(), p.revisions[0], p.After(),
 			p.revisions[1])
 	}
 	if format == "" || p.Kind == checkers.WriteRead && p.Contradicts {
-		return fmt.Sprintf("%d before %d: %s", p.Before(), p.After(), p.Why)
+		return fmt.Sprintf("%s before %s: %s", p.Before(), p.After(), p.Why)
 	}
 	return fmt.Sprintf(format, p.Before(), p.After())
 }
@@ -162,7 +162,7 @@ func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
 		if op.IsInitial() {
 			who = "initial value"
 		}
-		t.line("  %2d  %12s – %-12s  %-12s %-6s %s", i+1, clock(op.Call), returned(op), who,
+		t.line("  %2s  %12s – %-12s  %-12s %-6s %s", operationLabel(i), clock(op.Call), returned(op), who,
 			printable(oneLine(op.Node)), printable(oneLine(did)))
 	}
 	t.list("why", reasons(v))

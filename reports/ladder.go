@@ -85,9 +85,10 @@ func operationsLadder(core []histories.Operation, order []precedence, impossible
 		op := core[m.op]
 		r := rung{lane: fmt.Sprint(op.Process), head: fmt.Sprintf("%s, process %d%s", clock(m.at), op.Process,
 			checkers.On(op))}
-		returns[m.op], r.text = i, fmt.Sprintf("%d: %s returns, %s", m.op+1, describeWithRevision(op), outcome(op.Type))
+		name := operationLabel(m.op)
+		returns[m.op], r.text = i, fmt.Sprintf("%s: %s returns, %s", name, describeWithRevision(op), outcome(op.Type))
 		if m.isCall {
-			calls[m.op], r.text = i, fmt.Sprintf("%d: %s starts", m.op+1, describe(asked(op)))
+			calls[m.op], r.text = i, fmt.Sprintf("%s: %s starts", name, describe(asked(op)))
 		} else if m.at == impossible {
 			r.guilty, r.text = true, "✗ "+r.text
 		}

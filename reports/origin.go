@@ -84,7 +84,7 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 		}
 	}
 	for i, op := range s.core {
-		who := fmt.Sprintf("%d: process %d", i+1, op.Process)
+		who := fmt.Sprintf("%s: process %d", operationLabel(i), op.Process)
 		if op.Node != "" {
 			who += " → " + op.Node
 		}

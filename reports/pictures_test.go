@@ -138,12 +138,12 @@ func TestAProofThatReachesBackIsInTheTableToo(t *testing.T) {
 	v := checkers.Find[*checkers.LinearizabilityEvidence](invalidRun(100).Results[0]).Violations[0]
 	v.Around = v.Around[3:]
 	rows := viewViolation(v).Rows
-	var numbers []int
+	var labels []string
 	for _, row := range rows {
-		numbers = append(numbers, row.Number)
+		labels = append(labels, row.Label)
 	}
-	if !slices.Equal(numbers, []int{1, 2, 3, 4, 0}) {
-		t.Errorf("the rows are numbered %v", numbers)
+	if !slices.Equal(labels, []string{"A", "B", "C", "D", ""}) {
+		t.Errorf("the rows are labelled %q", labels)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -26,11 +27,10 @@ type violationView struct {
 	Messages *exchange
 }
 
-// rowView is an operation near a violation. Number is its number in the proof, from 1; 0 where it is not part of the
-// proof.
+// rowView is an operation near a violation. Its Label is empty unless it is part of the proof.
 type rowView struct {
 	histories.Operation
-	Number int
+	Label string
 }
 
 // HasReasons reports whether the steps of the proof replace its explanation.
@@ -48,9 +48,12 @@ type precedence struct {
 	revisions [2]int64 // of these operations; 0: not reported
 }
 
-// Before and After are the numbers of the operations.
-func (p precedence) Before() int { return p.from + 1 }
-func (p precedence) After() int  { return p.to + 1 }
+// Before and After return the labels of the two operations.
+func (p precedence) Before() string { return operationLabel(p.from) }
+func (p precedence) After() string  { return operationLabel(p.to) }
+
+// operationLabel names an operation of a proof by a capital letter, because a number could be taken for a value.
+func operationLabel(i int) string { return strings.ToUpper(letter(i)) }
 
 func viewViolation(v checkers.Violation) violationView {
 	core := shownCore(v)
@@ -62,9 +65,9 @@ func viewViolation(v checkers.Violation) violationView {
 		view.Diagram = drawDiagram(core, view.Order, v.At)
 		view.Ladder = operationsLadder(core, view.Order, v.At)
 	}
-	number := make(map[int]int)
+	labels := make(map[int]string)
 	for i, op := range core {
-		number[op.Invoked] = i + 1
+		labels[op.Invoked] = operationLabel(i)
 	}
 	rows := slices.Clone(v.Around)
 	for _, op := range core {
@@ -74,7 +77,7 @@ func viewViolation(v checkers.Violation) violationView {
 	}
 	slices.SortStableFunc(rows, byCall)
 	for _, op := range rows {
-		view.Rows = append(view.Rows, rowView{op, number[op.Invoked]})
+		view.Rows = append(view.Rows, rowView{op, labels[op.Invoked]})
 	}
 	return view
 }

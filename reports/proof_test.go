@@ -84,8 +84,8 @@ func TestWhatTheNodesWroteStandsSideBySideByTime(t *testing.T) {
 	if trouble := []string{m.Nodes[1].Trouble, m.Nodes[3].Trouble}; trouble[0] != "no log; no trace" || trouble[1] != "no timestamps in the log; no trace" {
 		t.Errorf("what is missing: %q", trouble)
 	}
-	wants(t, written(t, WriteHTML, r), `<a href="nodes/n1/db.log#L2" tabindex="-1">2</a>`, "4: process 9001 → n1: read → 100045 returns, ok", "long before", "this log tells no times", "The proof begins earlier, at 12.290 s",
-		`1: process 9001 → n2: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 took effect")
+	wants(t, written(t, WriteHTML, r), `<a href="nodes/n1/db.log#L2" tabindex="-1">2</a>`, "D: process 9001 → n1: read → 100045 returns, ok", "long before", "this log tells no times", "The proof begins earlier, at 12.290 s",
+		`A: process 9001 → n2: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 took effect")
 	lacks(t, written(t, WriteHTML, r), "long after")
 }
 

@@ -92,7 +92,7 @@ func TestAValidPageSaysWhatWasTestedAndAccusesNobody(t *testing.T) {
 func TestAnInvalidPageExplainsTheViolation(t *testing.T) {
 	page := written(t, WriteHTML, invalidRun(2000))
 	wants(t, page, "INVALID: raftnode-register", "Why: key <code>k17</code> is not linearizable", "a stale read", "These 4 operations alone",
-		"2: cas 100045 → 100052, indeterminate", "4: read → 100045 on n1", "✗ violation", "key k17: violation at 13.330 s",
+		"B: cas 100045 → 100052, indeterminate", "D: read → 100045 on n1", "✗ violation", "key k17: violation at 13.330 s",
 		"fail: no leader", ">part of the proof</text>")
 }
 
@@ -215,7 +215,7 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 		t.Errorf("places %v in\n%s", order, text)
 	}
 	wants(t, text, "these operations are not linearizable (key k17)",
-		"2      12.296 s – never         process 9002 n1     cas 100045 → 100052", "report   runs/raftnode-register/20261123T073537Z/report.html", "rerun    checker run --config", "seed     5")
+		"B      12.296 s – never         process 9002 n1     cas 100045 → 100052", "report   runs/raftnode-register/20261123T073537Z/report.html", "rerun    checker run --config", "seed     5")
 	lacks(t, text, "\x1b")
 	wants(t, written(t, colouredText, invalidRun(500)), red+"INVALID"+plainColour)
 }

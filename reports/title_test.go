@@ -23,7 +23,7 @@ func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
 	}
 	for _, write := range []func(io.Writer, *Run) error{plainText, WriteSummary, WriteMessage} {
 		text := written(t, write, r)
-		wants(t, text, title, "3 returned before 4 started; but the result of 4 is only possible before 2")
+		wants(t, text, title, "C returned before D started; but the result of D is only possible before B")
 		if strings.Count(text, "read → 100045") != 1 || strings.Contains(text, v.Explanation[20:60]) {
 			t.Errorf("the proof is not there once:\n%s", text)
 		}
