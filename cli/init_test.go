@@ -153,7 +153,6 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"--system=etcd-raft":                                "missing --ci",
-		"--system=hashicorp-raft --ci=github":               "name that directory with --system-version",
 		"--system=etcd-raft --client=go":                    "are for a system file",
 		"hashicorp-raft --system-version=.. --ci=github":    "but it has go.etcd.io/raft/v3",
 		"etcd-raft --system-version=v3.6.0 --ci=github":     "a directory",
@@ -164,5 +163,21 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 		if !errors.As(err, new(*harness.UsageError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a usage error with %q", line, err, want)
 		}
+	}
+}
+
+func TestInitWarnsIfItTakesABuiltInSystemForANewFile(t *testing.T) {
+	for name, isBuiltIn := range map[string]bool{"dragonboat": true, "rowboat": false} {
+		t.Chdir(t.TempDir())
+		var output bytes.Buffer
+		root := newRoot(new(harness.Status))
+		root.SetArgs([]string{"init", "--system", name, "--ci=github", "--ref=v2", capsizeAddress})
+		root.SetOut(&output)
+		root.SetErr(&output)
+		if err := root.Execute(); err != nil || strings.Contains(output.String(), "warning: ") != isBuiltIn {
+			t.Errorf("%s: %v\n%s", name, err, &output)
+		}
+		wantInFile(t, name, "start:")
+		wantInFile(t, ".github/workflows/capsize.yml", `system: "./`+name+`"`)
 	}
 }
