@@ -127,13 +127,14 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 		want       []string
 	}{
 		{map[string]string{"go.mod": library}, "--system=etcd-raft --ci=github", ".github/workflows/capsize.yml", []string{
-			`system: "etcd-raft"` + "\n        command: simulate", "submodules: recursive",
+			`system: "etcd-raft"` + "\n        command: simulate", "submodules: recursive", "fetch-depth: 0",
 			"arguments: --budget 30m --system-version . --known shipped\n        artifact: capsize-simulate",
 			"command: explore\n        arguments: --budget 30m --system-version . --known shipped\n",
 		}},
 		{map[string]string{"store/go.mod": library}, "etcd-raft --system-version=. --ci=gitlab", ".gitlab-ci.yml", []string{
 			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 5m --system-version ./store --known shipped`,
 			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 30m`, "GIT_SUBMODULE_STRATEGY: recursive",
+			`GIT_DEPTH: "0"`,
 		}},
 		{map[string]string{"go.mod": server}, "rqlite --system-version=.. --ci=github", ".github/workflows/capsize.yml", []string{
 			"command: rules\n        arguments: --system-version . --known shipped\n        sudo: true", "--budget 1h",

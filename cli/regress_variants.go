@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	// savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request.
-	savedTestsTime = 20 * time.Minute
+	// savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request. The jobs that
+	// earlier releases have generated end after 30 minutes, which also have to cover the builds and a search of five.
+	savedTestsTime = 15 * time.Minute
 	// untimedVariants is the number for a search that only --explore ends.
 	untimedVariants = 1_000_000
 )
