@@ -38,7 +38,7 @@ data: data
 # Steps that form a cluster, if the nodes do not do that on their own.
 # form:
 #   - {command: ["{{.Dir}}/mystorectl", init]}
-#   - {for: others, method: POST, path: '/join?id={{.Node}}', answers: [{status: 200, means: ok}]}
+#   - {for: others, method: POST, path: '/join?id={{query .Node}}', answers: [{status: 200, means: ok}]}
 
 # The requests of clients. The first rule that matches an answer gives the outcome:
 #   ok          executed; "value" selects the value in the answer: a path in JSON, body, $1 for a group of "match"
@@ -69,7 +69,7 @@ client:
       - {status: 503, means: unknown}
   # cas:
   #   method: POST
-  #   path: /kv/{{path .Key}}?expected={{.Expected}}
+  #   path: /kv/{{path .Key}}?expected={{query .Expected}}
   #   body: "{{.Value}}"
   #   answers:
   #     - {status: 200, means: ok}

@@ -17,17 +17,17 @@ start:
 status: {method: GET, path: /status, term: term, leader: '{{eq .Answer.state "Leader"}}'}
 client:
   changes:
-    open: {method: POST, path: '/open/{{.Key}}?value=title-{{.Value}}', keep: {id: result}}
-    close: {method: POST, path: '/close/{{.Key}}?value={{.Kept "id"}}'}
-    assign: {method: POST, path: '/assign/{{.Key}}?value=user-{{.Value}}'}
+    open: {method: POST, path: '/open/{{path .Key}}?value=title-{{query .Value}}', keep: {id: result}}
+    close: {method: POST, path: '/close/{{path .Key}}?value={{query (.Kept "id")}}'}
+    assign: {method: POST, path: '/assign/{{path .Key}}?value=user-{{query .Value}}'}
   reads:
-    project: {method: GET, path: '/project/{{.Key}}'}
+    project: {method: GET, path: '/project/{{path .Key}}'}
   lock: {fencing: true}
   operations:
     plain-lock:
       acquire:
         method: POST
-        path: /lock/{{.Key}}?value={{.Value}}
+        path: /lock/{{path .Key}}?value={{query .Value}}
         answers:
           - {status: 200, means: ok, value: result}
           - &held {status: 409, means: refused}
@@ -35,5 +35,5 @@ client:
           - &open {status: 503, means: unknown}
       release:
         method: POST
-        path: /unlock/{{.Key}}?value={{.Value}}
+        path: /unlock/{{path .Key}}?value={{query .Value}}
         answers: [{status: 200, means: ok}, *held, *follower, *open]

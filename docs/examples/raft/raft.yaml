@@ -45,7 +45,7 @@ client:
       - {status: 504, means: unknown} # the next leader may have the entry of the write, or not
   cas:
     method: PUT
-    path: /kv/{{path .Key}}?expected={{.Expected}}
+    path: /kv/{{path .Key}}?expected={{query .Expected}}
     body: "{{.Value}}"
     answers:
       - {status: 200, means: ok, revision: revision}

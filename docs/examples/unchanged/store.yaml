@@ -30,7 +30,7 @@ client:
       - {status: 504, means: fail}
   put:
     method: PUT
-    path: /kv/{{path .Key}}?value={{.Value}}
+    path: /kv/{{path .Key}}?value={{query .Value}}
     answers:
       - {status: 200, means: ok}
       - {status: 503, means: not-leader}

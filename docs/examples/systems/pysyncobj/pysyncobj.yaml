@@ -34,7 +34,7 @@ client:
       - {status: 200, means: ok}
   cas:
     method: PUT
-    path: /{{path .Key}}?expected={{.Expected}}
+    path: /{{path .Key}}?expected={{query .Expected}}
     body: "{{.Value}}"
     answers:
       - {status: 200, means: ok}

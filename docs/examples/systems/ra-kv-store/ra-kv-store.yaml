@@ -43,13 +43,13 @@ client:
   put:
     method: PUT
     path: /{{path .Key}}
-    body: value={{.Value}}
+    body: value={{query .Value}}
     answers:
       - {status: 204, means: ok}
   cas:
     method: PUT
     path: /{{path .Key}}
-    body: value={{.Value}}&expected={{.Expected}}
+    body: value={{query .Value}}&expected={{query .Expected}}
     answers:
       - {status: 204, means: ok}
       - {status: 409, means: refused, value: body}
