@@ -22,15 +22,21 @@ import (
 // textTemplate is the template of an argument, a path or a body.
 type textTemplate struct{ parsed *template.Template }
 
-// functions are the template functions besides those of text/template.
+// functions are the functions of templates. They replace the built-in ones that can make a text longer.
 var functions = template.FuncMap{
-	"base64": func(v any) string { return base64.StdEncoding.EncodeToString([]byte(expanded(v))) },
+	"base64": func(v any) (string, error) { return bounded(base64.StdEncoding.EncodeToString([]byte(expanded(v)))) },
 	"json": func(v any) (string, error) {
-		data, err := json.Marshal(expanded(v))
-		return string(data), err
+		data, _ := json.Marshal(expanded(v)) // Every string can be encoded.
+		return bounded(string(data))
 	},
-	"path":  func(v any) string { return url.PathEscape(expanded(v)) },
-	"query": func(v any) string { return url.QueryEscape(expanded(v)) },
+	"path":     func(v any) (string, error) { return bounded(url.PathEscape(expanded(v))) },
+	"query":    func(v any) (string, error) { return bounded(url.QueryEscape(expanded(v))) },
+	"print":    boundedPrinter(fmt.Sprint),
+	"println":  boundedPrinter(fmt.Sprintln),
+	"html":     boundedPrinter(template.HTMLEscaper),
+	"js":       boundedPrinter(template.JSEscaper),
+	"urlquery": boundedPrinter(template.URLQueryEscaper),
+	"printf":   func(format string, args ...any) (string, error) { return bounded(fmt.Sprintf(format, args...)) },
 	"host": func(address string) (string, error) {
 		host, _, err := net.SplitHostPort(address)
 		return host, err
@@ -47,7 +53,7 @@ var functions = template.FuncMap{
 		_, _ = io.WriteString(sum, s) // a hash never returns an error
 		return int(sum.Sum32())
 	},
-	"join":  strings.Join,
+	"join":  func(list []string, separator string) (string, error) { return bounded(strings.Join(list, separator)) },
 	"arg":   func() string { return newArgument },
 	"eq":    equal,
 	"ne":    func(a, b any) bool { return !equal(a, b) },
@@ -88,6 +94,7 @@ func parseTemplate(where, s string) (textTemplate, error) {
 	if err != nil {
 		return textTemplate{}, fmt.Errorf("%s: %w", where, err)
 	}
+	addMarkers(parsed)
 	return textTemplate{parsed}, nil
 }
 
@@ -125,23 +132,16 @@ func parseTemplates(where string, list []string) ([]textTemplate, error) {
 	return parsed, nil
 }
 
-// The output of a template has at most maxTemplateBytes, besides valueCopies times the values of its operation. That
-// leaves room for values that are encoded, or appear several times.
-const (
-	maxTemplateBytes = 1 << 16
-	valueCopies      = 8
-)
-
+// fill executes the template within the limits of an [execution].
 func (t textTemplate) fill(with any) (string, error) {
-	var b strings.Builder
-	limited := &limitedWriter{w: &b, limit: maxTemplateBytes}
+	e := &execution{name: t.parsed.Name(), maxBytes: maxTemplateBytes}
 	if o, ok := with.(interface{ valueBytes() int }); ok {
-		limited.limit += valueCopies * o.valueBytes()
+		e.maxBytes += valueCopies * o.valueBytes()
 	}
-	if err := t.parsed.Execute(limited, with); err != nil {
+	if err := t.parsed.Execute(e, with); err != nil {
 		return "", err
 	}
-	return secrets.Expand(b.String()), nil
+	return secrets.Expand(e.output.String()), nil
 }
 
 // try executes a template with this data and explains the error, if any.
@@ -155,20 +155,6 @@ func (t textTemplate) try(with any) error {
 // explain returns an error of the template with its key in the file.
 func (t textTemplate) explain(err error, with any) error {
 	return fmt.Errorf("%s: %w", t.parsed.Name(), explainTemplateError(err, with))
-}
-
-// limitedWriter returns an error once the limit is exceeded.
-type limitedWriter struct {
-	w              io.Writer
-	written, limit int
-}
-
-func (b *limitedWriter) Write(p []byte) (int, error) {
-	b.written += len(p)
-	if b.written > b.limit {
-		return 0, fmt.Errorf("the output exceeds %d bytes", b.limit)
-	}
-	return b.w.Write(p)
 }
 
 // nodeView is the data of the templates of a node's command line.
