@@ -16,6 +16,7 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -27,6 +28,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
@@ -65,7 +67,7 @@ func execute(args []string) harness.Status {
 	if err == nil {
 		return status
 	}
-	fmt.Fprintln(errOut, "checker:", reports.Lines(err.Error()))
+	fmt.Fprintln(errOut, "checker:", shortenWords(reports.Lines(err.Error())))
 	if errors.As(err, new(*harness.UsageError)) {
 		return harness.StatusUsage
 	}
@@ -264,6 +266,16 @@ func announceWork(cmd *cobra.Command, count int, what string, budget time.Durati
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "Testing %s may take %s. Ctrl-C stops; %s NAME tests only one.\n",
 		reports.Plural(count, what), strings.TrimSuffix(budget.Round(time.Minute).String(), "0s"), cmd.CommandPath())
+}
+
+// shortenWords shortens what an error quotes from a huge input, and keeps the explanation that follows it.
+func shortenWords(message string) string {
+	const maxWordLength, maxWords = 500, 4000
+	all := strings.Split(message, " ")
+	if len(all) > maxWords {
+		all = slices.Concat(all[:maxWords/10], []string{"…"}, all[len(all)-maxWords/10:])
+	}
+	return lists.Join(all, " ", func(word string) string { return words.Short(word, maxWordLength) })
 }
 
 // usageError is for a mistake in the command line as a whole, such as an unknown flag.

@@ -188,9 +188,10 @@ func download(text string) template.URL {
 }
 
 // upright replaces the characters that turn the direction of the text around them, by which a
-// name could change how its neighbours read. The page itself has none.
+// name could change how its neighbours read, and the control characters that would act on a terminal which prints
+// the file. The page itself has none of them.
 func upright(r rune) rune {
-	if unicode.Is(unicode.Bidi_Control, r) {
+	if unicode.Is(unicode.Bidi_Control, r) || unicode.IsControl(r) && !unicode.IsSpace(r) {
 		return utf8.RuneError
 	}
 	return r

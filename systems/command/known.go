@@ -42,3 +42,16 @@ func (s *Spec) checkKnown() error {
 	}
 	return nil
 }
+
+// warningsOfKnown names the empty entries of the list known, which the decoder drops silently.
+func (s *Spec) warningsOfKnown() (warnings []string) {
+	if s.root == nil || valueOf(s.root, "known") == nil {
+		return nil
+	}
+	for i, entry := range valueOf(s.root, "known").Content {
+		if entry.ShortTag() == "!!null" {
+			warnings = append(warnings, fmt.Sprintf("known[%d]: the entry is empty, so it has no effect", i))
+		}
+	}
+	return warnings
+}

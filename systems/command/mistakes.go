@@ -49,7 +49,7 @@ func (s *Spec) Warnings() []string {
 	for _, t := range templates {
 		texts = append(texts, t.text)
 	}
-	warnings := s.warningsOfSequences()
+	warnings := append(s.warningsOfSequences(), s.warningsOfKnown()...)
 	if s.CreatesData != nil && s.Data == "" {
 		warnings = append(warnings, "creates-data: it has no effect, because the file has no key data")
 	}
