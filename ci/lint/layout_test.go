@@ -23,7 +23,8 @@ import (
 )
 
 // mayImport is the layout: a directory, and the directories below it that it may import.
-// The longest matching prefix counts. A directory may import its own subdirectories.
+// The longest matching prefix counts. A directory may import its own subdirectories. A name that ends with "/." is for
+// one package, without its subdirectories.
 var mayImport = map[string][]string{
 	"mistakes":                 {},
 	"cmd/checker":              {"cli"},
@@ -41,6 +42,7 @@ var mayImport = map[string][]string{
 	"internal/virtual":         {"internal/deploy/build", "internal/adapters", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation":               {"internal/search", "internal/publish", "internal/run", "internal/script", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/run", "internal/script", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"internal/search/.":        {"harness", "internal/search", "internal/deploy", "internal/virtual", "internal/publish", "internal/run", "internal/script", "mistakes", "reports", "checkers", "nemesis", "systems", "histories"},
 	"internal/search":          {"internal/run/evidence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
@@ -129,6 +131,9 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 
 // folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
 func folderOf(dir string) string {
+	if dir == "internal/search/." { // The driver of a search lies between harness.Run and its public names in harness/hunt.
+		return "harness"
+	}
 	if dir == "internal/scheduler" { // it would be in nemesis/internal, if simulation/faults could import it there
 		return "nemesis"
 	}
@@ -208,7 +213,7 @@ func TestNoCommentSilencesALinterThatDoesNotRun(t *testing.T) {
 }
 
 func TestTheLayoutRefusesUpwardImports(t *testing.T) {
-	for _, wrong := range [][2]string{{"checkers", "harness"}, {"histories", "checkers"}, {"raftnode/raft", "raftnode/wal"}, {"raftnode/server", "histories"}, {"nowhere", "histories"}} {
+	for _, wrong := range [][2]string{{"checkers", "harness"}, {"internal/search/tally", "harness"}, {"histories", "checkers"}, {"raftnode/raft", "raftnode/wal"}, {"raftnode/server", "histories"}, {"nowhere", "histories"}} {
 		if allowed(wrong[0], wrong[1]) {
 			t.Errorf("%s may import %s", wrong[0], wrong[1])
 		}
@@ -221,7 +226,7 @@ func allowed(from, to string) bool {
 	}
 	room := ""
 	for candidate := range mayImport {
-		if within(from, candidate) && len(candidate) > len(room) {
+		if within(from+"/.", candidate) && len(candidate) > len(room) {
 			room = candidate
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/internal/search"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/harness/internal/search"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/search"
 )
 
 // Hunt is the result of searching for one mutant.
