@@ -43,6 +43,8 @@ type Exploration struct {
 	// Rules has the results of the scripts, if the search has run them. With OnlyRules it has had no other tests.
 	Rules     Checklist `json:"rules,omitempty"`
 	OnlyRules bool      `json:"onlyRules,omitempty"`
+	// RulesLeftOut is the number of applicable rules if the search has run no scripts, for example because of its flags.
+	RulesLeftOut int `json:"rulesLeftOut,omitempty"`
 	// Stages has the results of the scripts that interrupt long procedures, if the search has run them.
 	Stages Stages `json:"stages,omitempty"`
 
@@ -54,6 +56,10 @@ type Exploration struct {
 	Notes       []string     `json:"notes,omitempty"`
 	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
 	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
+	// FirstWarnings has the first warning of each kind, and Caveats has the notes which say that a test checked less than
+	// it seems. Even a short output shows both.
+	FirstWarnings []rundir.Warning `json:"firstWarnings,omitempty"`
+	Caveats       []string         `json:"caveats,omitempty"`
 	// Known has each known finding of the system file with the number of its tests, and KnownTests counts the tests that
 	// have met any.
 	Known      []known.Count `json:"known,omitempty"`
@@ -315,9 +321,18 @@ func (f *Failure) details() []Field {
 	return fields
 }
 
-// WriteText writes the result for a terminal, what matters most last.
+// WriteText writes the result for a terminal, what matters most last. A search that has passed gets only one screen,
+// because its page has the rest.
 func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	e = mask.Record(e)
+	if e.Verdict != string(Valid) || e.OnlyRules {
+		return e.writeFullText(w, colour)
+	}
+	_, err := io.WriteString(w, e.screen(colour))
+	return err
+}
+
+func (e *Exploration) writeFullText(w io.Writer, colour bool) error {
 	t := &terminal{colour: colour}
 	items := func(fields []Field) {
 		for _, field := range fields {
@@ -393,7 +408,7 @@ func (e *Exploration) WriteAnnotations(w io.Writer) error {
 func (e *Exploration) WriteJUnit(w io.Writer) error {
 	e = mask.Record(e)
 	var text strings.Builder
-	if err := e.WriteText(&text, false); err != nil {
+	if err := e.writeFullText(&text, false); err != nil {
 		return err
 	}
 	properties := []property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}}

@@ -34,6 +34,8 @@ type Rule struct {
 	Evidence  []string    `json:"evidence,omitempty"`           // that confirms the situation
 	// BlockedBy is the rule whose simpler script shows the bug that made this one fail, or "calibration".
 	BlockedBy string `json:"blockedBy,omitempty" mask:"-"`
+	// NotTried is true if the rule was not reached because the search ended before its script did.
+	NotTried bool `json:"notTried,omitempty"`
 }
 
 // Observation is what a script has observed of the situation of its rule.
@@ -66,6 +68,9 @@ func (r Rule) label() string {
 	if r.isUnconfirmed() {
 		return "~ unconfirmed"
 	}
+	if r.NotTried {
+		return "? not tried"
+	}
 	signs := map[RuleResult]string{RuleHeld: "✓", RuleViolated: "✗", RuleNotReached: "?", RuleNotApplicable: "–"}
 	return signs[r.Result] + " " + r.Result.words()
 }
@@ -87,6 +92,10 @@ func (c Checklist) Count(result RuleResult) int {
 func (c Checklist) String() string {
 	var count checklist.Count
 	for _, r := range c {
+		if r.NotTried {
+			count.NotTried++
+			continue
+		}
 		line := checklist.Line{Result: checklist.Result(r.Result)}
 		if r.isUnconfirmed() {
 			line.Why = string(r.Observed)

@@ -55,7 +55,7 @@ func (s *search) prepareCells() {
 	for i, rule := range all {
 		line := &s.result.Stages[i]
 		*line = reports.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
-		line.Why = s.lackOfCell(rule)
+		line.Why = s.whyUntestable(rule)
 		if line.Why == "" && i%s.Shards == s.Shard-1 {
 			s.cells = append(s.cells, &cell{Rule: rule, line: line})
 		}
@@ -64,8 +64,8 @@ func (s *search) prepareCells() {
 	order.Shuffle(len(s.cells), func(i, j int) { s.cells[i], s.cells[j] = s.cells[j], s.cells[i] })
 }
 
-// lackOfCell says why a cell cannot be tested; "" if it can.
-func (s *search) lackOfCell(rule rules.Rule) string {
+// whyUntestable says why the script of a rule or a cell cannot run. It returns "" if it can.
+func (s *search) whyUntestable(rule rules.Rule) string {
 	if _, support := s.scriptTest(rule, 0); !support.Works {
 		return support.Why
 	}

@@ -12,15 +12,16 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// logInterval is the time between two lines with the state of a search, unless they replace each other.
-const logInterval = 10 * time.Second
+// In a log, the lines with the state of a search become rarer, so that they leave room on the screen for its result.
+// They never stop, because some CI systems end a job that is silent for ten minutes.
+const minLogInterval, maxLogInterval = 10 * time.Second, 9 * time.Minute
 
 // showProgress prints the state until stop is called.
 func (s *search) showProgress() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var showing sync.WaitGroup
 	showing.Go(func() {
-		for wait.Sleep(ctx, s.line.Interval(logInterval)) {
+		for pause := minLogInterval; wait.Sleep(ctx, s.line.Interval(pause)); pause = min(3*pause, maxLogInterval) {
 			s.line.Show(s.state())
 		}
 		s.line.Erase()

@@ -101,7 +101,7 @@ func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
 		return reports.Rule{
 			Name: rule.Name, Topic: rule.Topic, Section: rule.Section, Statement: rule.Statement,
 			Situation: rule.Situation,
-			Result:    reports.RuleNotReached, Why: "the search ended first",
+			Result:    reports.RuleNotReached, Why: "the search ended first", NotTried: true,
 		}
 	})
 	return lines, lists.Map(runningOrder(own, runsAll), func(i int) item { return item{own[i], &lines[i]} })
@@ -258,6 +258,7 @@ func (s *search) testOf(it item) (t test, applies bool) {
 	t, support := s.scriptTest(it.Rule, s.Plan.Seed+firstRuleSeed+uint64(position))
 	if !support.Works {
 		it.line.Result = reports.RuleNotApplicable
+		it.line.NotTried = false
 		it.line.Why = support.Why
 		it.line.Lack = support.Lack
 	}
@@ -311,6 +312,7 @@ func (s *search) recordRule(it item, o *outcome) {
 	reach := it.ReachIn(o.run.History)
 	line.Took = o.took
 	line.Result, line.Why = s.resultOf(o, reach)
+	line.NotTried = o.interrupted && line.Result == reports.RuleNotReached && !o.hasFindings()
 	if line.Result != reports.RuleNotApplicable {
 		observeSituation(line, reach)
 	}
@@ -412,7 +414,8 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 	line := checklist.LineOf(reach, undecided, o.lowersSnapshots())
 	switch {
 	case reach.NoSnapshot && o.lowersSnapshots():
-		line.Why += s.ofFile("; `vary` may lack a low threshold")
+		line.Why += ", although the test had " + lists.And(lists.Filter(o.plan.Settings, snapshotSetting.MatchString)) +
+			s.ofFile("; log a line when a node installs one, or report `snapshot` in `status`")
 	case reach.NoSnapshot:
 		line.Why += s.ofFile("; `vary` has no threshold for snapshots")
 	}
@@ -445,6 +448,9 @@ func (t *test) rule() string {
 func (s *search) concludeRules() {
 	r := &s.result
 	s.blameRules()
+	if len(r.Rules) == 0 && len(r.Failures) == 0 && r.Calibration != nil {
+		r.RulesLeftOut = len(lists.Filter(rules.All, func(rule rules.Rule) bool { return s.whyUntestable(rule) == "" }))
+	}
 	var count checklist.Count
 	for _, line := range r.Rules {
 		if line.Lack == "" {

@@ -181,3 +181,15 @@ func TestAScriptGetsTheSettingsThatSuitIt(t *testing.T) {
 		t.Errorf("%q with elections of %s", settings, election)
 	}
 }
+
+func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
+	s := &search{Options: Options{Plan: harness.Plan{SystemFile: "mine.yaml"}}}
+	for setting, want := range map[string]string{
+		"compact-after=8": "although the test had compact-after=8; log a line", "tick=1ms": "`vary` has no threshold",
+	} {
+		o := &outcome{test: test{plan: harness.Plan{Settings: []string{setting}}}, judgement: new(harness.Judgement)}
+		if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
+			t.Errorf("with %s: %s", setting, why)
+		}
+	}
+}

@@ -107,6 +107,7 @@ func addExploration(all, one *reports.Exploration) {
 		all.Seed = one.Seed
 		all.Started = one.Started
 		all.Budget = one.Budget
+		all.RulesLeftOut = one.RulesLeftOut
 	}
 	all.Tests += one.Tests
 	all.Outside += (one.Outside - all.Outside) * float64(one.Tests) / float64(max(1, all.Tests)) // a mean over the tests

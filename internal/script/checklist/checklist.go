@@ -51,8 +51,8 @@ func LineOf(reach rules.Reach, undecided string, mayHaveSnapshots bool) Line {
 	return Line{Held, reach.Unobserved}
 }
 
-// Count counts the results of a checklist.
-type Count struct{ Held, Unconfirmed, Violated, NotReached, NotApplicable int }
+// Count counts the results of a checklist. NotTried has the rules for which a search had no time.
+type Count struct{ Held, Unconfirmed, Violated, NotReached, NotTried, NotApplicable int }
 
 // Add counts a line. An unconfirmed rule also counts as held.
 func (c *Count) Add(line Line) {
@@ -83,7 +83,10 @@ func (c Count) String() string {
 	if c.Unconfirmed > 0 {
 		held += fmt.Sprintf(" (%d unconfirmed)", c.Unconfirmed)
 	}
-	return fmt.Sprintf("%s: %s, %d violated, %d not reached, %d not applicable",
-		words.Plural(c.Held+c.Violated+c.NotReached+c.NotApplicable, "rule"), held, c.Violated, c.NotReached,
-		c.NotApplicable)
+	missed := fmt.Sprint(c.NotReached, " not reached")
+	if c.NotTried > 0 {
+		missed += fmt.Sprintf(", %d not tried", c.NotTried)
+	}
+	all := words.Plural(c.Held+c.Violated+c.NotReached+c.NotTried+c.NotApplicable, "rule")
+	return fmt.Sprintf("%s: %s, %d violated, %s, %d not applicable", all, held, c.Violated, missed, c.NotApplicable)
 }

@@ -2,6 +2,7 @@ package tally
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -19,7 +20,14 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Known = t.known
 	e.KnownTests = t.knownTests
 	e.CutOffTests = t.cutOffTests
-	e.Notes = append(e.Notes, lists.Map(t.caveats, reports.Lines)...)
+	e.Caveats = lists.Map(t.caveats, reports.Lines)
+	isNew := func(caveat string) bool { return !slices.Contains(e.Notes, caveat) }
+	e.Notes = append(e.Notes, lists.Filter(e.Caveats, isNew)...)
+	for _, w := range t.warnings {
+		if !slices.ContainsFunc(e.FirstWarnings, func(first rundir.Warning) bool { return first.Kind == w.Kind }) {
+			e.FirstWarnings = append(e.FirstWarnings, rundir.Warning{Kind: w.Kind, Text: reports.Lines(w.Text)})
+		}
+	}
 	e.Warnings = lists.Union(e.Warnings, lists.Map(t.Warnings(), reports.Lines))
 
 	verdict := t.decide()
@@ -27,7 +35,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	case rundir.StatusInvalid:
 		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
 	case rundir.StatusValid:
-		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault")
+		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
 	}
 	e.Status, e.Verdict = int(verdict.Status), verdict.Status.String()
 	e.Headline = reports.Lines(t.qualified(verdict).Reason)
@@ -55,7 +63,7 @@ func Of(e *reports.Exploration) Tally {
 	t.Add(Failed, e.Failed)
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
-	t.addFeatures(e.Features)
+	t.Heed(Test{Caveats: e.Caveats, Warnings: e.FirstWarnings, Features: e.Features})
 	t.addKnown(e.KnownTests, e.Known)
 	t.cutOffTests = e.CutOffTests
 	for name, tookEffect := range e.Named {

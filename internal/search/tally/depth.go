@@ -1,0 +1,45 @@
+package tally
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+const (
+	// The verdict names the depth of a search that has left more than this share of the applicable rules untried.
+	maxUntriedShare = 0.1
+	// testsPerRule is the time that a search needs for each further rule, in average tests. Other tests run between the
+	// scripts, and the short scripts come first.
+	testsPerRule = 4
+)
+
+// depthOf returns the clause that keeps a reader from trusting a valid search which has tested few rules. It returns ""
+// if the search has tested most of them.
+func depthOf(e *reports.Exploration) string {
+	if e.RulesLeftOut > 0 {
+		return fmt.Sprintf(", but 0 of %s were tested; checker rules tries them",
+			reports.Plural(e.RulesLeftOut, "applicable rule"))
+	}
+	applicable := len(e.Rules) - e.Rules.Count(reports.RuleNotApplicable)
+	held := e.Rules.Count(reports.RuleHeld)
+	untried := len(lists.Filter(e.Rules, func(r reports.Rule) bool { return r.NotTried }))
+	clause := fmt.Sprintf(", but only %d of %s were tested", held, reports.Plural(applicable, "applicable rule"))
+	switch {
+	case float64(untried) > maxUntriedShare*float64(applicable):
+		return fmt.Sprintf("%s; --budget %.0fm should try them all", clause, math.Ceil(budgetFor(e, untried).Minutes()))
+	case 2*held < applicable: // Their scripts have run, so more time would not help.
+		return clause + "; checker rules says why"
+	}
+	return ""
+}
+
+// budgetFor estimates the budget with which a search at the same pace would also try some further rules.
+func budgetFor(e *reports.Exploration, rules int) time.Duration {
+	spent := max(e.Budget, e.Spent)
+	perTest := spent / time.Duration(max(1, e.Tests))
+	return spent + max(spent, perTest*time.Duration(testsPerRule*rules))
+}

@@ -1,0 +1,148 @@
+package reports
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// This file fits a search that has passed on a screen of 24 lines, together with its progress. A terminal wraps long
+// lines, but replaces its line of progress. A log does neither.
+const (
+	screenColumns    = 80
+	maxTerminalLines = 19
+	maxLogLines      = 15
+
+	maxAdviceShown = 3
+	// A warning or a caveat is shortened to maxConcernLength characters, and further if there are many.
+	maxConcernLength, minConcernLength = 400, 68
+)
+
+// screenLabels is the order of the items on the screen.
+var screenLabels = []string{"tests", "rules", "faults", "code", "known", "unknown", "note", "add"}
+
+// screen returns the text for a search that has passed. Whatever qualifies the verdict is always shown, and the other
+// items are added as long as they fit.
+func (e *Exploration) screen(colour bool) string {
+	fits := func(items []Field, concernLength int) bool {
+		text := e.screenWith(items, concernLength, false)
+		return strings.Count(Wrap(text, screenColumns), "\n") <= maxTerminalLines &&
+			strings.Count(Wrap(text, math.MaxInt), "\n") <= maxLogLines
+	}
+	items := e.essentialItems()
+	concernLength := maxConcernLength
+	for concernLength > minConcernLength && !fits(items, concernLength) {
+		concernLength--
+	}
+	for _, item := range e.optionalItems() {
+		if fits(append(items, item), concernLength) {
+			items = append(items, item)
+		}
+	}
+	return e.screenWith(items, concernLength, colour)
+}
+
+// essentialItems returns what was tested, and one item for all known findings.
+func (e *Exploration) essentialItems() []Field {
+	tests := fmt.Sprintf("%d in %s, %d decided; ", e.Tests, duration(e.Spent), e.Decided)
+	if e.Virtual > 0 {
+		tests += duration(e.Virtual) + " of virtual time; "
+	}
+	items := []Field{{"tests", tests + fmt.Sprint("seed ", e.Seed, " ", e.Shard)}}
+	if len(e.Rules) > 0 {
+		items = append(items, Field{"rules", e.Rules.String()})
+	}
+	if rows := e.knownRows(); len(rows) > 0 {
+		items = append(items, Field{"known", firstOf(lists.Map(rows, func(row knownRow) string { return row.Text }), 120)})
+	}
+	return items
+}
+
+// optionalItems returns the other items, the most useful first.
+func (e *Exploration) optionalItems() []Field {
+	var items []Field
+	add := func(label string, texts ...string) {
+		for _, text := range texts {
+			if text != "" {
+				items = append(items, Field{label, text})
+			}
+		}
+	}
+	advice := e.Advice[:min(len(e.Advice), maxAdviceShown)]
+	first := min(len(advice), 1)
+	add("faults", firstOf(lists.Map(namesByCount(e.Coverage.Faults), func(name string) string {
+		return fmt.Sprint(name, " ", e.Coverage.Faults[name])
+	}), 55))
+	add("add", advice[:first]...)
+	add("code", e.Coverage.CodeSummary())
+	add("note", lists.Filter(e.remarks(), func(note string) bool { return !slices.Contains(e.Caveats, note) })...)
+	add("unknown", firstOf(lists.Map(e.Undecided, func(u Undecided) string {
+		return fmt.Sprintf("%s (%s)", plural(u.Tests, "test"), u.Reason)
+	}), 55))
+	add("add", advice[first:]...)
+	return items
+}
+
+// firstOf joins as many texts as fit into a length, and counts the others.
+func firstOf(texts []string, length int) string {
+	shown := len(texts)
+	for shown > 1 && len(strings.Join(texts[:shown], "; ")) > length {
+		shown--
+	}
+	joined := short(strings.Join(texts[:shown], "; "), length)
+	if shown < len(texts) {
+		joined += fmt.Sprintf("; %d more", len(texts)-shown)
+	}
+	return joined
+}
+
+func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) string {
+	t := &terminal{colour: colour}
+	t.line("")
+	for _, label := range screenLabels {
+		for _, item := range items {
+			if item.Key == label {
+				t.item(label, item.Value)
+			}
+		}
+	}
+	t.line("")
+	t.verdict(e.Verdict, e.Headline)
+	warnings := lists.Map(e.FirstWarnings, func(w rundir.Warning) string { return w.Text })
+	if len(warnings) == 0 { // Earlier releases have not saved the kinds.
+		warnings = e.Warnings
+	}
+	for _, warning := range warnings {
+		t.line("  %s  %s", t.paint(yellow, "warning"), safeLine(warning, concernLength))
+	}
+	for _, caveat := range oneOfEachForm(e.Caveats) {
+		t.item("note", safeLine(caveat, concernLength))
+	}
+	t.item("page", e.Page())
+	return t.String()
+}
+
+// oneOfEachForm leaves out the texts that differ from an earlier one only in a few words, such as the name of a field,
+// and adds their number to it. A system with many such fields would otherwise fill the screen.
+func oneOfEachForm(texts []string) (shown []string) {
+	for len(texts) > 0 {
+		first := texts[0]
+		others := lists.Filter(texts, func(text string) bool { return !hasSameForm(first, text) })
+		if similar := len(texts) - len(others) - 1; similar > 0 {
+			first += fmt.Sprintf(" (the page has %d more like this)", similar)
+		}
+		shown = append(shown, first)
+		texts = others
+	}
+	return shown
+}
+
+func hasSameForm(a, b string) bool {
+	ours, theirs := strings.Fields(a), strings.Fields(b)
+	different := lists.Filter(ours, func(word string) bool { return !slices.Contains(theirs, word) })
+	return len(ours) == len(theirs) && 5*len(different) <= len(ours)
+}

@@ -1,0 +1,46 @@
+package reports
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+func TestAPassingSearchFitsOnAScreenAndKeepsWhatQualifiesItsVerdict(t *testing.T) {
+	e := &Exploration{Verdict: "valid", Headline: "No violation", Rules: Checklist{{Result: RuleNotReached, NotTried: true}}}
+	for i := range 12 {
+		e.Advice = append(e.Advice, fmt.Sprint("advice ", i))
+		e.Known = append(e.Known, known.Count{Entry: known.Entry{Name: fmt.Sprint("bug ", i)}, Count: 1, Report: "a.html"})
+	}
+	if text := e.screen(false); strings.Count(text, "advice") != 3 || strings.Count(text, "known") != 1 {
+		t.Errorf("with room for more:\n%s", text)
+	}
+	filler := strings.Repeat(" and so on", 60)
+	for i := range 12 {
+		e.Notes = append(e.Notes, fmt.Sprint("remark ", i, filler))
+		e.Caveats = append(e.Caveats, fmt.Sprintf("the field f%d is not compared", i))
+	}
+	e.Caveats = append(e.Caveats, "the states could not be compared"+filler)
+	e.FirstWarnings = []rundir.Warning{{Text: "a node was slow" + filler}, {Text: "the states differ" + filler}}
+	var text, junit strings.Builder
+	if err := errors.Join(e.WriteText(&text, false), e.WriteJUnit(&junit)); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"1 not tried", "bug 0", "the states differ", "could not be compared", "11 more like this"} {
+		if !strings.Contains(text.String(), want) {
+			t.Errorf("%q is missing:\n%s", want, &text)
+		}
+	}
+	if lines := strings.Count(Wrap(text.String(), 80), "\n"); lines > 20 {
+		t.Errorf("%d lines:\n%s", lines, &text)
+	}
+	for _, want := range []string{"advice 11", "bug 11", "remark 11"} {
+		if !strings.Contains(junit.String(), want) {
+			t.Errorf("JUnit lacks %q", want)
+		}
+	}
+}
