@@ -200,6 +200,7 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	case system > systemFile && plan.System != plankey.SystemOfFile:
 		plan.SystemFile = ""
 	}
+	plan.Relocate(harness.Directory(filepath.Dir(file)))
 	named := plan.System
 	readyLimit := plan.ReadyLimit
 	plan.ResolveSystem(from.dir(plankey.System))

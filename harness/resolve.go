@@ -122,6 +122,7 @@ func loadSystemFile(path string, groups int) (*command.Spec, error) {
 		if err != nil {
 			return nil, &UsageError{"system-file", path, err.Error()}
 		}
+		relocateCopy(spec, filepath.Dir(path))
 		if groups > 0 && groups <= spec.MaxGroups { // validateGroups rejects any other number
 			if err := spec.SetGroups(groups); err != nil {
 				return nil, &UsageError{"system-file", path, fmt.Sprintf("with %d groups: %v", groups, err)}

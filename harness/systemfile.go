@@ -32,6 +32,10 @@ func (p *Plan) Warnings() []string {
 	}
 	spec := resolved.system.file
 	warnings := spec.Warnings()
+	if spec.CopyOf != nil && !files.Exists(spec.Directory) {
+		warnings = append(warnings, fmt.Sprintf("this is a copy of %s, which is neither there nor in this checkout: run "+
+			"the command in a checkout of your system, or add --system FILE", spec.CopyOf.File))
+	}
 	if len(spec.Traits.MayLead(p.nodeNames())) == 0 {
 		warnings = append(warnings, "never-lead: it names every node of this cluster, so no leader is expected, and no "+
 			"quorum is required to serve")
