@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -84,6 +85,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if err := show(cmd, judgement, report); err != nil {
 				return err
 			}
+			compareWithRelease(cmd, report)
 			return suggestNext(cmd, judgement, &plan)
 		},
 	}
@@ -335,4 +337,15 @@ func printJSON(out io.Writer, what string, value any) error {
 	}
 	_, err = out.Write(append(data, '\n'))
 	return err
+}
+
+// compareWithRelease says whether the release fails the test that a working copy has just failed. It follows the
+// verdict, so that nobody has to wait for the build. With --quiet, the user has asked only for the verdict.
+func compareWithRelease(cmd *cobra.Command, report *reports.Run) {
+	if isQuiet(cmd) {
+		return
+	}
+	if answer := search.OnRelease(cmd.Context(), harness.Directory(report.Dir), cmd.ErrOrStderr()); answer != "" {
+		printLine(textOutput(cmd), "  release  %s", answer)
+	}
 }

@@ -113,6 +113,7 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status
 				return err
 			}
 			*status = judgement.Status
+			defer compareWithRelease(cmd, report)
 			return show(cmd, judgement, report)
 		}
 		if err := os.RemoveAll(report.Dir); err != nil {

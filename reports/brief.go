@@ -31,6 +31,9 @@ func (e *Exploration) WriteBrief(w io.Writer, colour bool) error {
 	t.verdict(e.Verdict, e.Headline)
 	for _, f := range e.Failures {
 		t.item("failure", oneLine(f.Title))
+		if f.Release != "" {
+			t.item("release", f.Release)
+		}
 		t.rerun(f.Command)
 	}
 	t.seed(e.Seed)

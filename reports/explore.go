@@ -130,6 +130,8 @@ type Failure struct {
 	Shared   string        `json:"shared,omitempty"`        // a line for each event that its tests have in common
 	Rule     string        `json:"rule,omitempty" mask:"-"` // whose script has found it
 	Run      *Run          `json:"-" mask:"-"`
+	// Release says whether the release fails the same test, if the search has tested a working copy.
+	Release string `json:"release,omitempty"`
 }
 
 // Undecided counts the tests of an exploration that have no result for the same reason.
@@ -311,6 +313,9 @@ func (f *Failure) details() []Field {
 	}
 	if f.Repeated != "" {
 		fields = append(fields, Field{"again", f.Repeated})
+	}
+	if f.Release != "" {
+		fields = append(fields, Field{"release", f.Release})
 	}
 	if f.Real != "" {
 		fields = append(fields, Field{"real", f.Real})

@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -103,9 +104,12 @@ func (s *search) compareWithRelease(ctx context.Context) error {
 func (s *search) buildRelease(ctx context.Context) (release string, err error) {
 	described := shipped.Release(s.Plan.System)
 	base := cmp.Or(s.described.WorkingCopy.Base(ctx, described), described)
+	if base == "" {
+		return "", errors.New("the history of the working copy has no tag of a release")
+	}
 	plan := s.Plan
-	for _, plan.SystemVersion = range slices.Compact([]string{base, described}) { // a fork has tags of its own
-		s.say("comparing the known findings with the release %s", plan.SystemVersion)
+	for _, plan.SystemVersion = range slices.Compact([]string{base, cmp.Or(described, base)}) { // Forks have other tags.
+		s.say("comparing with the release %s", plan.SystemVersion)
 		_, err = harness.RunOptions{Out: s.Out}.Describe(ctx, plan)
 		if err == nil {
 			break

@@ -178,6 +178,9 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	s.shrinkAll(ctx)
 	s.explainAll()
 	s.replayAll(ctx)
+	for i, f := range s.result.Failures {
+		s.result.Failures[i].Release = OnRelease(ctx, harness.Directory(f.Run.Dir), s.Out)
+	}
 	return &s.result, s.tally.Absorb(&s.result, s.save())
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 // Base returns the last release in the history of a working copy, if it has the same major version as another one, and
-// otherwise "". The tags of a repository that merely contains the working copy name other releases.
+// otherwise "". The tags of a repository that merely contains the working copy name other releases. If like is
+// empty, any major version counts.
 func (s State) Base(ctx context.Context, like string) string {
 	root := ModuleIn(s.Checkout)
 	isOwn := root != "" && strings.HasPrefix(ModuleIn(s.Directory), strings.TrimSuffix(root, "/"+semver.Major(like)))
@@ -20,7 +21,7 @@ func (s State) Base(ctx context.Context, like string) string {
 	describe := exec.CommandContext(ctx, "git", "-C", s.Checkout, "describe", "--tags", "--abbrev=0", "--match", "v[0-9]*")
 	out, _ := describe.Output() // it prints nothing without a tag, as in a shallow clone
 	tag := strings.TrimSpace(string(out))
-	if semver.Major(tag) != semver.Major(like) {
+	if like != "" && semver.Major(tag) != semver.Major(like) {
 		return ""
 	}
 	return tag
