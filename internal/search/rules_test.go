@@ -187,7 +187,7 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 	for setting, want := range map[string]string{
 		"compact-after=8": "although the test had compact-after=8; log a line", "tick=1ms": "`vary` has no threshold",
 	} {
-		o := &outcome{test: test{plan: harness.Plan{Settings: []string{setting}}}, judgement: new(harness.Judgement)}
+		o := &outcome{test: test{plan: harness.Plan{Settings: []string{setting}}}, judgement: new(harness.Judgement), run: new(reports.Run)}
 		if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
 			t.Errorf("with %s: %s", setting, why)
 		}
