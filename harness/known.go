@@ -190,15 +190,12 @@ func (p *resolvedPlan) knownFindings() known.List {
 	return slices.Concat(entriesOf(p.system.file.Known), p.system.known)
 }
 
-// causeHint names an open bug whose cause has occurred in a run that knows no causes; "" if there is none.
+// causeHint names an open bug whose cause has occurred in a run that does not list it; "" if there is none.
 func (p *resolvedPlan) causeHint(events []histories.Event) string {
-	if len(p.knownFindings().Causes()) > 0 {
-		return ""
-	}
 	for _, entry := range p.shippedEntries() {
 		isCause := func(e histories.Event) bool { return e.F == known.CauseEvent && e.Key == entry.Cause }
 		at := slices.IndexFunc(events, isCause)
-		if at >= 0 {
+		if at >= 0 && !slices.Contains(p.knownFindings().Causes(), entry.Cause) {
 			return fmt.Sprintf("At %s, %s met the cause of an open bug (%s), which may explain this. To count the open bugs "+
 				"and look for others, add --known %s.", checkers.Clock(events[at].Time), events[at].Node, entry.Name,
 				shippedFindings)

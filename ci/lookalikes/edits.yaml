@@ -1,4 +1,8 @@
 # For each cause that Capsize ships, a new bug with a similar symptom. Each replaces the first occurrence of a text.
+bbolt-unsynced-meta: # a follower goes on after a failed append, so it later lacks the entries that it takes for stored
+  file: raft.go
+  old: "if err := r.logs.StoreLogs(newEntries); err != nil {"
+  new: "if err := r.logs.StoreLogs(newEntries); err == ErrLogNotFound {"
 hashicorp-raft-612: # replication ends with the first pipeline
   {file: replication.go, old: "\tgoto RPC\n", new: "\t<-s.stopCh\n\tgoto RPC\n"}
 hashicorp-raft-695: # a leader appends in the term of a candidate

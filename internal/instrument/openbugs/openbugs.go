@@ -50,7 +50,7 @@ type cause struct {
 }
 
 // Packages returns all packages for which hooks exist.
-func Packages() []Package { return []Package{hashicorp, etcdRaft, dragonboat, breaker} }
+func Packages() []Package { return []Package{hashicorp, etcdRaft, dragonboat, breaker, bbolt} }
 
 // Causes returns the names of all causes.
 func Causes() []string {

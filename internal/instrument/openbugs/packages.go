@@ -142,3 +142,13 @@ var breaker = Package{
 		edit.After("circuitbreaker.go", "since := cb.Clock.Now().Sub(time.Unix(0, last))", "; cb.capsizeWaits(since)"),
 	}}},
 }
+
+// bbolt is the database in which most users of hashicorp/raft keep their logs.
+var bbolt = Package{
+	Module: "go.etcd.io/bbolt", name: "bbolt", source: "bbolt.go",
+	shared: []edit.Edit{edit.After("db.go", "type DB struct {", "capsizeBug capsizeMeta;")},
+	causes: []cause{{"bbolt-unsynced-meta", []edit.Edit{
+		edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta(fdatasync(tx.db))").OnlyIn("writeMeta"),
+		edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages(fdatasync(tx.db))").OnlyIn("write"),
+	}}},
+}
