@@ -129,3 +129,42 @@ func TestUpdatesMayFailWhileTheNemesisOfAnotherToolIsActive(t *testing.T) {
 		}
 	}
 }
+
+func TestTheValueThatARefusedSwapHasFoundIsARead(t *testing.T) {
+	found := statuses{"8": StatusValid, "7": StatusInvalid}
+	after := func(result string) string { return ednOf("write 7", "write 8", "cas [1 2] => "+result, "read 8") }
+	checkStatuses(t, FileOptions{}, after("{:prev %, :swapped false}"), found)
+	checkStatuses(t, FileOptions{}, after("{:swapped false, :old %}"), statuses{"1": StatusValid, "7": StatusInvalid})
+	mapped := FileOptions{Mapping: fileWith(t, "output: {saw: old}")}
+	checkStatuses(t, mapped, after("{:swapped false, :saw %}"), found)
+	failed := strings.Replace(after("[1 2], :saw %"), ":ok, :process 2", ":fail, :process 2", 1)
+	checkStatuses(t, mapped, failed, found)
+	checkStatuses(t, mapped, failed, statuses{"nil": StatusValid, ":timeout": StatusValid})
+	checkStatuses(t, FileOptions{Mapping: fileWith(t, `{output: {Saw: old}, outcomes: {"cas Ok=false": refused}}`)},
+		porcupineOf(`{"Op":"write","Value":7} => {}`, `{"Op":"write","Value":8} => {}`,
+			`{"Op":"cas","Expected":1,"Value":2} => {"Ok":false,"Saw":%}`), found)
+}
+
+func TestAKeywordAmongIntegersNeedsAMapping(t *testing.T) {
+	results := statuses{":partitioned": StatusUnknown, "3": StatusValid, "4": StatusInvalid}
+	checkStatuses(t, FileOptions{}, ednOf("write 3", "read nil => %"), results)
+	checkStatuses(t, FileOptions{Mapping: fileWith(t, "output: {v: value}")}, ednOf("write 3", "read nil => {:v %}"), results)
+	checkStatuses(t, FileOptions{}, ednOf("write :red", "read nil => %"), statuses{":blue": StatusInvalid})
+	checkStatuses(t, FileOptions{Initial: ":blank"}, ednOf("write 3", "read nil => %"), statuses{":blank": StatusInvalid})
+	settled := FileOptions{Mapping: fileWith(t, `{output: {v: value}, outcomes: {"read v=gone": fail}}`)}
+	checkStatuses(t, settled, ednOf("add 3", "read nil => {:v :gone}", "read nil => {:v %}"),
+		statuses{"#{3}": StatusValid, "#{}": StatusInvalid})
+}
+
+func TestARefusalOrAViolationNamesItsRemedy(t *testing.T) {
+	for text, want := range map[string]string{
+		ednOf("write 3", `read nil => "3"`):                        "is valid if they are the same",
+		ednOf("write 3", "write 4", `read nil => "3"`):             "not valid even if they are the same",
+		"{:valid? true}\n":                                         "history.edn",
+		ednOf("write 3") + "{:type :info, :process 0, :f :mark}\n": "operations: {mark: ignore}",
+	} {
+		if _, said := judgedText(t, text, FileOptions{}); !strings.Contains(said, want) {
+			t.Errorf("want %q: %s", want, said)
+		}
+	}
+}

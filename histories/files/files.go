@@ -36,6 +36,8 @@ type Reader struct {
 	NextTest func(ended reading.Report) error
 	// MayBeCut accepts completions without an invocation, as in [jepsen.Reader].
 	MayBeCut bool
+	// Initial is as in [jepsen.Reader].
+	Initial string
 	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
 	Progress func() error
 }
@@ -68,7 +70,7 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 		return report, err
 	}
 	watched := &watcher{text: text, progress: r.Progress}
-	reader := jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut}
+	reader := jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut, Initial: r.Initial}
 	switch formatOf(head) {
 	case capsize:
 		report.Format = OwnFormat
@@ -82,7 +84,7 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	case jepsenJSON:
 		reader.Syntax = jepsen.JSON
 	case jepsenLog:
-		reader = jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest}
+		reader = jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest, Initial: r.Initial}
 	}
 	return reader.Scan(watched, yield)
 }

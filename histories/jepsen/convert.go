@@ -139,7 +139,8 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	}
 	begun := c.invocationOf(o)
 	if begun == nil {
-		return fmt.Errorf("process %d completes :%s, but has not invoked it", o.Process, o.F)
+		return fmt.Errorf("process %d completes :%s, but has not invoked it; if that is no operation of a client, pass a "+
+			"--mapping with operations: {%s: ignore}", o.Process, o.F, o.name)
 	}
 	defer c.end(o, begun)
 	e.Process = begun.process
@@ -168,6 +169,10 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	}
 	e.F, e.Key, e.Value, e.Revision = begun.f, begun.key, begun.value, 0
 	e.Refused = o.mismatch
+	if found := c.foundByRefusal(o, value, begun); found != nil {
+		e.Refused = true
+		e.Value = c.single(found)
+	}
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // field is a part of an :ok completion that has a name.
@@ -33,6 +34,8 @@ func (c *converter) readFields(items []edn.Value, prefix string, inValue bool) {
 			c.useMappedField(&f, meaning)
 		}
 	}
+	// An old value is no sign of a refusal if another field says whether there was one.
+	slices.SortStableFunc(others, func(a, b field) int { return lists.TrueFirst(a.role != oldRole, b.role != oldRole) })
 	for i := range others {
 		meaning := c.meaningOf(&others[i])
 		if _, isMapped := c.current.mapped[meaning]; isMapped {
@@ -51,7 +54,49 @@ func (c *converter) useMappedField(f *field, meaning string) {
 	if meaning == reading.Token && f.value.Text != "" && !isNumeral(f.value) {
 		c.leaveOpen(c.output, f.name)
 	}
+	if meaning == "value" {
+		c.readNonValue(f.name, f.value)
+	}
 	c.useField(f, meaning)
+}
+
+// foundByRefusal returns the value that a failed compare-and-swap has found, which is a read of its register. It
+// returns nil if the completion does not state one. Without a mapping, a field such as :old may also repeat the request.
+func (c *converter) foundByRefusal(o *op, value *edn.Value, begun *invocation) *edn.Value {
+	request, _ := begun.value.Ints()
+	if begun.f != "cas" || o.Type != histories.Fail || len(request) != 2 {
+		return nil
+	}
+	items := o.extras
+	if value.Kind == edn.Map {
+		items = slices.Concat(value.Items, items)
+	}
+	for _, f := range c.leavesOf(items, "") {
+		meaning := c.reader.Mapping.Output[f.name]
+		isOther := f.value.Kind != edn.Nil && forms.Integer(f.value) != request[0]
+		isZero := f.value.Kind == edn.Int && f.value.Int == 0 // a client may leave that after any other error
+		switch {
+		case c.isErrorWord(f.value):
+		case meaning == reading.Old && (o.mismatch || isOther && !isZero),
+			meaning == "" && f.role == oldRole && o.mismatch && isOther && !c.requested[[2]string{"cas", f.name}]:
+			record(c.output, f.name, reading.Old)
+			return f.value
+		}
+	}
+	return nil
+}
+
+// leavesOf returns the fields of a map, with the fields of the maps in it unless those are values of a register.
+func (c *converter) leavesOf(items []edn.Value, prefix string) (leaves []field) {
+	for i := 0; i+1 < len(items); i += 2 {
+		name, value := forms.Name(&items[i]), &items[i+1]
+		if value.Kind == edn.Map && !c.layout.records {
+			leaves = append(leaves, c.leavesOf(value.Items, prefix+name+".")...)
+		} else {
+			leaves = append(leaves, field{name: prefix + name, value: value, role: c.roleOf(name)})
+		}
+	}
+	return leaves
 }
 
 // nested is the meaning of a map whose fields have meanings of their own.
@@ -185,7 +230,8 @@ func (c *converter) fieldMayRefuse(f *field) bool {
 		return objects(v) || f.inValue && isText(v) && !acknowledges(v) || isCode && v.Int != 0 && v.Int/100 != 2
 	case oldRole, likeOldRole: // a compare-and-swap may return what it has found instead
 		values, _ := r.begun.value.Ints()
-		return r.F == "cas" && len(values) == 2 && forms.Integer(v) != values[0]
+		isExplained := f.role == oldRole && r.outcome == "refused" && v.Kind != edn.Nil
+		return r.F == "cas" && len(values) == 2 && forms.Integer(v) != values[0] && !isExplained
 	case likeNewRole:
 		values, _ := r.begun.value.Ints()
 		return r.F == "cas" && len(values) == 2 && v.Kind == edn.Int && v.Int != values[1]

@@ -10,6 +10,7 @@
 package jepsen
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -56,6 +57,8 @@ type Reader struct {
 	NextTest func(ended reading.Report) error
 	// MayBeCut accepts a process that begins with a completion, which only the report has then. A log is always read so.
 	MayBeCut bool
+	// Initial is the value with which registers begin, such as ":blank". A read of it is not taken for an error.
+	Initial string
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {
@@ -202,6 +205,9 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		}
 	}
 	if !named {
+		if _, isVerdict := form.Get("valid?"); isVerdict {
+			return errors.New("this is Jepsen's verdict, and not a history: check the file history.edn of that test")
+		}
 		return fmt.Errorf("%.100s has no :type: want :invoke, :ok, :fail or :info", form.String())
 	}
 	if o.Process == histories.Nemesis {

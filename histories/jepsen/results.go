@@ -30,6 +30,9 @@ type results struct {
 	guessed     string             // likewise
 	conflict    error              // two fields of a result have the same meaning
 	current     completion
+
+	// These say which kinds of values have been written so far.
+	writesIntegers, writesOthers bool
 }
 
 // completion is an :ok completion whose parts are being read.
@@ -102,6 +105,8 @@ func (c *converter) noteRequest(o *op, argument *edn.Value) {
 }
 
 func (c *converter) noteWritten(v *edn.Value) {
+	c.writesIntegers = c.writesIntegers || v.Kind == edn.Int
+	c.writesOthers = c.writesOthers || v.Kind != edn.Int && v.Kind != edn.Nil
 	if v.Kind != edn.Int && v.Kind != edn.Nil && (isNonValue(v) || objects(v)) {
 		c.written[forms.Integer(v)] = true
 	}
@@ -142,7 +147,7 @@ func (c *converter) readResult(o *op, e *histories.Event, value *edn.Value, begu
 	case value.Kind == edn.Map && (isRead && c.hasEnvelope(begun.f) || begun.f == "echo" && !begun.isRecord):
 		c.readFields(value.Items, "", true)
 	case isRead || begun.f == "generate":
-		c.readNonValue(value)
+		c.readNonValue("value", value)
 	case begun.f == checkTxn && c.annotation != nil:
 		step := field{name: "micro-operation", value: c.annotation, role: confirmationRole, inValue: true}
 		c.useField(&step, cmp.Or(c.reader.Mapping.Output[step.name], c.meaningOf(&step)))
@@ -292,13 +297,22 @@ func (c *converter) state(v *edn.Value) histories.Value {
 }
 
 // readNonValue handles a read that returns a word such as :not-found, although nobody has written it.
-func (c *converter) readNonValue(v *edn.Value) {
+func (c *converter) readNonValue(field string, v *edn.Value) {
 	switch {
-	case isNonValue(v) && !c.written[forms.Integer(v)], c.isErrorMessage(v):
-		c.applyOutcome("value", v, reading.Open)
+	case c.isErrorWord(v):
+		c.applyOutcome(field, v, reading.Open)
 	case len(c.reader.Mapping.Outcomes) > 0 && !forms.IsCollection(v) && v.Kind != edn.Int:
-		c.applyOutcome("value", v, "ok")
+		c.applyOutcome(field, v, "ok")
 	}
+}
+
+// isErrorWord reports whether a result may say why there is no value. Any keyword may, if only integers were written,
+// because a keyword comes from the code of a client and not from damaged data.
+func (c *converter) isErrorWord(v *edn.Value) bool {
+	if v.Kind == edn.Keyword && c.writesIntegers && !c.writesOthers && ":"+v.Text != c.reader.Initial {
+		return true
+	}
+	return isNonValue(v) && !c.written[forms.Integer(v)] || c.isErrorMessage(v)
 }
 
 // isErrorMessage reports whether a result such as "no quorum" or [:error 5] cannot consist of what was written.

@@ -119,7 +119,7 @@ var (
 		aborted busy held mismatch exists full timeout timed unknown unavailable expired invalid`))
 	// nonValues are whole results with which a read may say that it has found nothing, or has failed.
 	nonValues = lists.Set(strings.Fields(`false notfound keynotfound nokey missing absent empty exhausted error failed
-		timeout timedout unavailable notleader`))
+		timeout timedout unavailable notleader unreachable disconnected offline`))
 )
 
 // maxWorded is the length above which a text is data, and not the name of an outcome.

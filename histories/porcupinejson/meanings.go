@@ -401,6 +401,18 @@ func (m *meanings) completion(op *operation, e *histories.Event) {
 		e.Refused = conditional && outcome == "refused"
 	}
 	e.Error = cmp.Or(r.err, strings.Join(r.split(), ", "))
+	m.foundByRefusal(op, e)
+}
+
+// foundByRefusal sets the old value of a failed compare-and-swap, which is a read of its register. A zero value says
+// nothing, because a test leaves that in a field which it does not use.
+func (m *meanings) foundByRefusal(op *operation, e *histories.Event) {
+	for _, part := range m.stated[op] {
+		found, _ := part.Value.Int()
+		if e.F == "cas" && e.Refused && part.F == reading.Old && found != 0 {
+			e.Value = part.Value
+		}
+	}
 }
 
 // resultOfChange sets the parts of a result that the mapping has named.

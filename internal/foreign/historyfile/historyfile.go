@@ -46,6 +46,9 @@ type Options struct {
 	Checkers func(workload string) ([]checkers.Checker, error)
 	// Promise sets the promised consistency of an imported workload, which is nil if it has only one model.
 	Promise func(workload any, name string) error
+
+	// unquotesNumbers makes the text "7" equal to the number 7.
+	unquotesNumbers bool
 }
 
 func (o *Options) workloads() string { return strings.Join(slices.Concat(o.Workloads, imported), ", ") }
@@ -92,6 +95,9 @@ func newHistory(path string, o Options) (*History, func(*histories.Event) error)
 	}
 	return h, func(e *histories.Event) error {
 		if e.Process >= 0 {
+			if o.unquotesNumbers {
+				e.Value = mapIntegers(e.Value, unquoted)
+			}
 			h.completions.add(e)
 			if err := h.content.add(e); err != nil {
 				return err

@@ -99,7 +99,9 @@ func (f *File) withInitialAdvice(ctx context.Context, j *rundir.Judgement) *rund
 		initial = text
 		argument = "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 	}
-	if !found || !f.isValidWith(ctx, initial) {
+	options := f.options
+	options.Initial = initial
+	if !found || !f.isValidWith(ctx, options) {
 		return j
 	}
 	advice := "the history is valid with --initial " + argument + ", so pass that if the store began with this value"
@@ -113,10 +115,8 @@ func (f *File) withInitialAdvice(ctx context.Context, j *rundir.Judgement) *rund
 	return f.conclude(j.Results, &checkers.Run{History: f.events})
 }
 
-// isValidWith checks the file again with an initial value.
-func (f *File) isValidWith(ctx context.Context, initial string) bool {
-	o := f.options
-	o.Initial = initial
+// isValidWith checks the file again with other options.
+func (f *File) isValidWith(ctx context.Context, o Options) bool {
 	other, err := open(ctx, f.source, o, false)
 	if err != nil {
 		return false
