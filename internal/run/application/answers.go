@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -33,6 +32,7 @@ func (r read) String() string {
 type answer struct {
 	read
 	node     string
+	leader   string
 	document any
 }
 
@@ -57,9 +57,11 @@ func (c *Comparison) ask(ctx context.Context, r read, nodes ...string) (_ answer
 		switch {
 		case err == nil && got.Found:
 			document, _ := jsondiff.Parse(got.Data)
-			return answer{r, node, document}, nil
+			a := answer{r, node, c.cluster.Present()[0], document}
+			c.noteOwnValues(a)
+			return a, nil
 		case err == nil:
-			return answer{r, node, jsondiff.Missing{}}, nil
+			return answer{r, node, c.cluster.Present()[0], jsondiff.Missing{}}, nil
 		case failure == nil || isRedirect(failure):
 			failure = fmt.Errorf("%s: %w", node, err)
 		}
@@ -102,6 +104,7 @@ func (c *Comparison) Record(ctx context.Context) bool {
 			break
 		}
 	}
+	c.noteData(c.recorded)
 	if isFirst {
 		c.surveyNodes(ctx)
 	}
@@ -181,11 +184,10 @@ func (c *Comparison) readAgain(ctx context.Context, wait time.Duration) (changed
 
 // differences returns those that count.
 func (c *Comparison) differences(recorded *answer, now answer) (found []difference) {
-	isNode := func(value string) bool { return slices.Contains(c.nodes, strings.Trim(value, `"`)) }
 	for _, one := range jsondiff.Compare(recorded.document, now.document) {
-		d := difference{Difference: one, recorded: recorded, node: now.node}
-		if mayDescribeNode(d.Path) && isNode(d.A) && isNode(d.B) {
-			c.leaveOut(d, "it names a node")
+		d := difference{Difference: one, recorded: recorded, node: now.node, leader: now.leader}
+		if why := c.describesNode(d); why != "" {
+			c.leaveOut(d, why)
 		}
 		if c.counts(d) {
 			found = append(found, d)
@@ -213,6 +215,11 @@ func (c *Comparison) Compare(ctx context.Context, step Step) (isSame bool, err e
 		return false, err
 	}
 	after := step.Describe()
+	for i, d := range c.deferred {
+		if d.after == "" {
+			c.deferred[i] = c.explained(d, step)
+		}
+	}
 	if len(found) == 0 {
 		c.steps++
 		c.values = max(c.values, c.countValues())
@@ -220,17 +227,31 @@ func (c *Comparison) Compare(ctx context.Context, step Step) (isSame bool, err e
 		return true, nil
 	}
 	for _, d := range found {
-		d.after = after
-		d.finding = step.ApplicationFinding
-		for _, node := range []string{d.node, d.recorded.node} {
-			if step.LookAt == LookAtApply && c.cluster.HasLoadedSnapshot(node, d.recorded.key.changed) {
-				d.finding.LookAt = LookAtRestore + ", because " + node + " had loaded one; or else at " + LookAtApply
-			}
-		}
-		c.found = append(c.found, d)
+		c.found = append(c.found, c.explained(d, step))
 	}
 	c.Note(evidence.AnswersDiffer, "%s", c.found[0])
 	return false, nil
+}
+
+// explained returns a difference with the step that has shown it. A snapshot is named first if a node has loaded one
+// since the data was written. An older snapshot can still have lost what later entries depend on, such as a counter.
+func (c *Comparison) explained(d difference, step Step) difference {
+	d.after = step.Describe()
+	d.finding = step.ApplicationFinding
+	if step.LookAt != LookAtApply {
+		return d
+	}
+	for _, node := range []string{d.recorded.node, d.node} {
+		snapshots := LookAtRestore + ", because " + node + " had loaded one"
+		if c.cluster.HasLoadedSnapshot(node, d.recorded.key.changed) {
+			d.finding.LookAt = snapshots + "; or else at " + LookAtApply
+			break
+		}
+		if c.cluster.HasLoadedSnapshot(node, 0) {
+			d.finding.LookAt = LookAtApply + "; and at " + snapshots
+		}
+	}
+	return d
 }
 
 // compareOn returns the differences that remain on the first of some nodes that answers, and the error of a read that
@@ -260,12 +281,16 @@ func (c *Comparison) compareOn(ctx context.Context, nodes func() []string) (foun
 				end = c.cluster.Now() + c.patience
 				isLast = false
 			}
-			differences := c.differences(recorded, now)
-			for _, d := range differences {
+			before := len(found)
+			for _, d := range c.differences(recorded, now) {
 				d.at = firstSeen[recorded]
-				found = append(found, d)
+				if c.mayBeOwnValue(d) {
+					c.deferred = append(c.deferred, d)
+				} else {
+					found = append(found, d)
+				}
 			}
-			return len(differences) == 0
+			return len(found) == before
 		})
 		if len(left) == 0 || isLast || !c.cluster.Sleep(ctx, pause) {
 			return found, failure
@@ -276,7 +301,7 @@ func (c *Comparison) compareOn(ctx context.Context, nodes func() []string) (foun
 // countValues returns how many values of the recorded answers are compared.
 func (c *Comparison) countValues() (count int) {
 	for i := range c.recorded {
-		jsondiff.Scalars(c.recorded[i].document, func(path jsondiff.Path, _ string) {
+		jsondiff.Scalars(jsondiff.Path{}, c.recorded[i].document, func(path jsondiff.Path, _ string) {
 			if c.counts(difference{Difference: jsondiff.Difference{Path: path}, recorded: &c.recorded[i]}) {
 				count++
 			}

@@ -56,6 +56,16 @@ func (c *Comparison) Change(ctx context.Context) bool {
 	return s.hasSucceeded
 }
 
+// ChangeAgain sends further changes for the newest keys, whose answers the nodes have already served.
+func (c *Comparison) ChangeAgain(ctx context.Context) {
+	changes := lists.Filter(c.requests, func(r requests.Request) bool { return !r.IsRead })
+	s := sender{Comparison: c, lastSuccess: c.cluster.Now()}
+	for i, k := range c.keys[len(c.keys)-max(minNewKeys, len(changes)):] {
+		s.send(ctx, changes[i%len(changes)], k)
+		s.send(ctx, changes[(i+1)%len(changes)], k)
+	}
+}
+
 // sender sends changes to the node that has served the last one, until none has succeeded for too long.
 type sender struct {
 	*Comparison

@@ -23,7 +23,7 @@ func (c answersChecker) Check(_ context.Context, run *checkers.Run) checkers.Res
 		}
 	}
 	with := func(keys ...string) []*histories.Event { return evidence.Observations(run.History, c.Name(), keys...) }
-	table := tableOf("The comparison of the answers", with())
+	table := evidence.TableOf("The comparison of the answers", with())
 	if changed := with(evidence.AnswerChanged, evidence.AnswerChangedOnce); len(changed) > 0 {
 		return violation(changed[0], table)
 	}
@@ -54,27 +54,6 @@ func (c answersChecker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
 	return all
 }
 
-// MachinesChecker judges what the hooks of a Raft library have seen of the state machines.
-type MachinesChecker struct{}
-
-// Name is "state-machines".
-func (MachinesChecker) Name() string { return evidence.MachinesEvent }
-
-// Applies reports whether a run has compared its state machines.
-func (c MachinesChecker) Applies(events []histories.Event) bool {
-	return len(evidence.Observations(events, c.Name(), evidence.MachinesCompared)) > 0
-}
-
-// Check reports results that differ, if the states confirm that. Any other difference is only a warning of the run.
-func (c MachinesChecker) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	table := tableOf("The comparison of the state machines", evidence.Observations(run.History, c.Name()))
-	if diverged := evidence.Observations(run.History, c.Name(), evidence.MachinesDiverged); len(diverged) > 0 {
-		return violation(diverged[0], table)
-	}
-	compared := evidence.Observations(run.History, c.Name(), evidence.MachinesCompared)
-	return checkers.Result{Verdict: checkers.Valid, Summary: compared[0].Error, Evidence: table}
-}
-
 // violation returns the result for an event about a difference, which was seen at its time Since.
 func violation(e *histories.Event, table *checkers.Table) checkers.Result {
 	title := evidence.ApplicationFindingOf(e).Title
@@ -82,12 +61,4 @@ func violation(e *histories.Event, table *checkers.Table) checkers.Result {
 	return result.WithFindings(checkers.Finding{
 		Class: checkers.ClassSafety, From: e.Since, To: e.Since, Title: title, Text: e.Error,
 	})
-}
-
-func tableOf(title string, events []*histories.Event) *checkers.Table {
-	table := &checkers.Table{Title: title, Columns: []string{"time", "result", "observation"}}
-	for _, e := range events {
-		table.Rows = append(table.Rows, []string{checkers.Clock(e.Since), e.Key, e.Error})
-	}
-	return table
 }

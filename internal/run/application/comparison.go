@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -54,6 +55,11 @@ type Comparison struct {
 	found    []difference    // in the present round
 	steps    int             // that have changed no answer
 	values   int             // the largest number that one of them has compared
+
+	// owners has the fields that may describe a node.
+	owners map[nodeField]*owners
+	// deferred has the differences in such fields. The end of the round decides whether they count.
+	deferred []difference
 }
 
 type key struct {
@@ -81,6 +87,7 @@ type difference struct {
 	jsondiff.Difference
 	recorded *answer
 	node     string
+	leader   string
 	at       time.Duration
 	after    string
 	finding  evidence.ApplicationFinding
@@ -110,7 +117,7 @@ const firstValue = 1_000_000_000
 func (w *Workload) NewComparison(cluster Cluster, patience time.Duration, random *rand.Rand) *Comparison {
 	c := &Comparison{
 		cluster: cluster, nodes: cluster.Present(), requests: w.requests, patience: patience, random: random,
-		written: firstValue, leftOut: make(map[string]bool),
+		written: firstValue, leftOut: make(map[string]bool), owners: make(map[nodeField]*owners),
 	}
 	for number := range w.keys {
 		c.keys = append(c.keys, key{name: keyName(number)})
@@ -132,6 +139,7 @@ func (c *Comparison) Repeat(ctx context.Context, round func(context.Context) boo
 	for range maxRounds {
 		c.found = nil
 		isComplete = round(ctx)
+		c.decideDeferred(ctx, isComplete)
 		if len(c.found) == 0 {
 			break
 		}
@@ -147,6 +155,7 @@ func (c *Comparison) Repeat(ctx context.Context, round func(context.Context) boo
 func (c *Comparison) Once(ctx context.Context, round func(context.Context) bool) bool {
 	c.found = nil
 	isComplete := round(ctx)
+	c.decideDeferred(ctx, isComplete)
 	return !c.confirm(ctx, c.found, evidence.AnswerChanged) && (isComplete || len(c.found) > 0)
 }
 
@@ -181,11 +190,29 @@ func (c *Comparison) confirm(ctx context.Context, suspects []difference, result 
 		}
 		if c.counts(d) {
 			c.cluster.Record(histories.Event{
-				F: evidence.AnswersEvent, Key: result, Since: d.at, Error: d.String(), Value: d.finding.Value(),
+				F: evidence.AnswersEvent, Key: result, Since: d.at, Value: d.finding.Value(),
+				Error: d.String() + otherFields(d, lists.Filter(suspects, c.counts)),
 			})
 			return true
 		}
 	}
+}
+
+// otherFields names what else differs in the answer of a difference, so that a user can ignore all of it at once.
+func otherFields(first difference, all []difference) string {
+	const most = 5
+	var places []string
+	isNamed := map[string]bool{first.field(): true}
+	for _, d := range all {
+		if d.recorded == first.recorded && !isNamed[d.field()] && len(places) < most {
+			isNamed[d.field()] = true
+			places = append(places, d.Place(wholeAnswer))
+		}
+	}
+	if len(places) == 0 {
+		return ""
+	}
+	return "; other differences: " + strings.Join(places, ", ")
 }
 
 // watch sends new changes, and leaves out the fields that then change by themselves. It returns early if that of a

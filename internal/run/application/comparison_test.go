@@ -187,3 +187,60 @@ func TestARequestWaitsForTheValueThatItNeeds(t *testing.T) {
 		t.Errorf("closed: %v", closed)
 	}
 }
+
+// overview is a cluster whose only read has no key. Its steps let each node lead, and give n3 the snapshot of n1.
+type overview struct {
+	service
+	elections, changes int
+	hasSentSnapshot    bool
+	field              func(o *overview, node string) any
+}
+
+func (o *overview) Present() []string {
+	return []string{"n1", "n2", "n3", "n1", "n2"}[o.elections%3:][:3]
+}
+
+func (o *overview) Send(_ context.Context, node, name, _ string, _ int64) (requests.Answer, error) {
+	if name == "put" {
+		o.changes++
+	}
+	data, err := json.Marshal(map[string]any{"changes": o.changes, "field": o.field(o, node)})
+	return requests.Answer{Found: true, Data: data}, err
+}
+
+func TestAFieldOfTheNodeIsLeftOutButDataThatDiffersOnEachNodeIsNot(t *testing.T) {
+	for name, c := range map[string]struct {
+		field  func(o *overview, node string) any
+		isWell bool
+	}{
+		"an ID":  {func(_ *overview, node string) any { return 7 * int(node[1]) }, true},
+		"a term": {func(o *overview, _ string) any { return o.elections }, true},
+		"a role": {func(o *overview, node string) any {
+			return map[bool]string{true: "Leader", false: "Follower"}[node == o.Present()[0]]
+		}, true},
+		"the local time of the last change": {func(o *overview, node string) any { return 1000*o.changes + int(node[1]) }, false},
+		"a value that one node has lost":    {func(_ *overview, node string) any { return node == "n2" }, false},
+		"a random value in the snapshot": {func(o *overview, node string) any {
+			if node == "n3" && o.hasSentSnapshot {
+				node = "n1"
+			}
+			return 7 * int(node[1])
+		}, false},
+	} {
+		o := &overview{field: c.field}
+		w := New([]requests.Request{{Name: "put"}, {Name: "get", IsRead: true}}, 1)
+		comparison := w.NewComparison(o, time.Second, rand.New(rand.NewPCG(1, 1)))
+		isWell := comparison.Repeat(t.Context(), func(ctx context.Context) bool {
+			isSame := comparison.Change(ctx) && comparison.Record(ctx)
+			for step := 0; step < 4 && isSame; step++ {
+				isSame, _ = comparison.Compare(ctx, Step{Describe: func() string { return "after a step" }})
+				o.elections++
+				o.hasSentSnapshot = o.hasSentSnapshot || step == 2
+			}
+			return isSame
+		})
+		if isWell != c.isWell {
+			t.Errorf("%s: %t: %v", name, isWell, o.events)
+		}
+	}
+}

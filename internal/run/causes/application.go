@@ -27,6 +27,8 @@ func (r *Run) inApplication() Cause {
 		explains  checkers.Class
 		certainty string
 	}{
+		{evidence.MachinesEvent, evidence.CommandsDiffer, checkers.ClassSafety, "proven by the commands"},
+		{evidence.MachinesEvent, evidence.SnapshotsConstant, checkers.ClassSafety, unconfirmed},
 		{evidence.MachinesEvent, evidence.SnapshotTooNew, checkers.ClassSafety, unconfirmed},
 		{evidence.MachinesEvent, evidence.RestoreDiffers, checkers.ClassSafety, unconfirmed},
 		{evidence.MachinesEvent, evidence.MachinesDiverged, checkers.ClassSafety, "proven by the results and the states"},
@@ -40,7 +42,7 @@ func (r *Run) inApplication() Cause {
 			if c.explains == checkers.ClassLiveness { // the stacks do not say since when
 				cause.At = Untimed
 			}
-			if c.key == evidence.MachinesDiverged || c.key == evidence.AnswerChanged {
+			if c.key == evidence.CommandsDiffer || c.key == evidence.MachinesDiverged || c.key == evidence.AnswerChanged {
 				cause.Checker = c.f
 				cause.Finding = found[0].Error
 			}

@@ -3,6 +3,7 @@ package evidence
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -26,15 +27,21 @@ const (
 // MachinesEvent is like [AnswersEvent] for what the hooks of a Raft library have seen of the state machines.
 const MachinesEvent = "state-machines"
 
-// The results of a comparison of state machines. Only the first one is a violation.
+// These keys say what a comparison of state machines has observed.
 const (
-	MachinesDiverged = "diverged" // their results differ, and their states confirm that
-	MachineBlocked   = "blocked"
-	SnapshotTooNew   = "snapshot-too-new"
-	RestoreDiffers   = "restore-differs"
-	StatesDiffer     = "states-differ"
-	ResultsDiffer    = "results-differ"
-	MachinesCompared = "compared"
+	CommandsDiffer = "commands-differ"
+	// MachinesDiverged means that one value differs in both a result and the state.
+	MachinesDiverged  = "diverged"
+	MachineBlocked    = "blocked"
+	SnapshotTooNew    = "snapshot-too-new"
+	SnapshotsConstant = "snapshots-constant"
+	TablesEmpty       = "tables-empty"
+	SnapshotsVary     = "snapshots-vary"
+	RestoreDiffers    = "restore-differs"
+	StatesDiffer      = "states-differ"
+	ResultsDiffer     = "results-differ"
+	StatesUncompared  = "states-not-compared"
+	MachinesCompared  = "compared"
 )
 
 // ApplicationFinding is the value of one of these events that reports something wrong.
@@ -66,4 +73,13 @@ func Observations(events []histories.Event, f string, keys ...string) (found []*
 		}
 	}
 	return found
+}
+
+// TableOf lists some of those events as the evidence of a checker.
+func TableOf(title string, events []*histories.Event) *checkers.Table {
+	table := &checkers.Table{Title: title, Columns: []string{"time", "result", "observation"}}
+	for _, e := range events {
+		table.Rows = append(table.Rows, []string{checkers.Clock(e.Since), e.Key, e.Error})
+	}
+	return table
 }

@@ -64,16 +64,27 @@ func (d Difference) Shown() (a, b string) {
 // Path is a position in a document. The zero value is the whole document.
 type Path struct {
 	text    string // names and indexes, separated by dots
+	depth   int
 	InArray bool
 }
 
 func (p Path) String() string { return p.text }
+
+// Name returns the last name or index of the path.
+func (p Path) Name() string { return p.text[strings.LastIndexByte(p.text, '.')+1:] }
+
+// ToLower returns the path in lower case.
+func (p Path) ToLower() Path {
+	p.text = strings.ToLower(p.text)
+	return p
+}
 
 func (p Path) member(name string) Path {
 	if p.text != "" {
 		p.text += "."
 	}
 	p.text += name
+	p.depth++
 	return p
 }
 

@@ -6,10 +6,12 @@ package jsondiff
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,29 +56,55 @@ func linesOf(data []byte) any {
 type Missing struct{}
 
 // Compare returns all differences between two results of [Parse], in the order of their fields.
-func Compare(a, b any) []Difference { return compare(nil, Path{}, a, b) }
+func Compare(a, b any) (found []Difference) {
+	Walk(a, b, func(d Difference, _, _ any) { found = append(found, d) })
+	return found
+}
 
-func compare(found []Difference, path Path, a, b any) []Difference {
+// Walk is like [Compare], but calls visit with each difference and with the two values at its path.
+func Walk(a, b any, visit func(d Difference, a, b any)) { visitor(visit).compare(Path{}, a, b) }
+
+type visitor func(d Difference, a, b any)
+
+// maxDepth is the level below which a value is compared as a whole. Each array reads everything below it to recognize
+// its elements, so without this limit the time would grow with the square of the depth.
+const maxDepth = 64
+
+func (visit visitor) compare(path Path, a, b any) {
 	objectA, isObjectA := a.(map[string]any)
 	objectB, isObjectB := b.(map[string]any)
 	arrayA, isArrayA := a.([]any)
 	arrayB, isArrayB := b.([]any)
 	switch {
+	case path.depth >= maxDepth:
+		visit.compareWhole(path, a, b)
 	case (isObjectA || a == nil) && (isObjectB || b == nil):
 		names := slices.AppendSeq(slices.Collect(maps.Keys(objectA)), maps.Keys(objectB))
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
-			found = compare(found, path.member(name), memberOf(objectA, name), memberOf(objectB, name))
+			visit.compare(path.member(name), memberOf(objectA, name), memberOf(objectB, name))
 		}
-		return found
 	case (isArrayA || a == nil) && (isArrayB || b == nil):
-		return compareArrays(found, path, arrayA, arrayB)
+		visit.compareArrays(path, arrayA, arrayB)
 	case isSameScalar(a, b):
-		return found
 	case a == Missing{} || b == Missing{}:
-		return append(found, Difference{path, Presence, textOf(a), textOf(b)})
+		visit.report(path, Presence, a, b)
+	default:
+		visit.report(path, Value, a, b)
 	}
-	return append(found, Difference{path, Value, textOf(a), textOf(b)})
+}
+
+func (visit visitor) report(path Path, kind Kind, a, b any) {
+	visit(Difference{path, kind, textOf(a), textOf(b)}, a, b)
+}
+
+func (visit visitor) compareWhole(path Path, a, b any) {
+	switch {
+	case unorderedText(a) != unorderedText(b):
+		visit.report(path, Value, a, b)
+	case !reflect.DeepEqual(a, b):
+		visit.report(path, Order, a, b)
+	}
 }
 
 func memberOf(object map[string]any, name string) any {
@@ -98,27 +126,22 @@ func isSameScalar(a, b any) bool {
 	return errA == nil && errB == nil && floatA == floatB
 }
 
-func compareArrays(found []Difference, path Path, a, b []any) []Difference {
+// compareArrays settles the order first, so that it descends into each element only once.
+func (visit visitor) compareArrays(path Path, a, b []any) {
 	if len(a) != len(b) {
-		return append(found, Difference{path, Length, strconv.Itoa(len(a)), strconv.Itoa(len(b))})
+		visit(Difference{path, Length, strconv.Itoa(len(a)), strconv.Itoa(len(b))}, a, b)
+		return
 	}
-	inPlace := compareElements(nil, path, a, b)
-	if len(inPlace) == 0 {
-		return found
+	if len(a) == 0 || reflect.DeepEqual(a, b) {
+		return
 	}
-	reordered := inOrderOf(a, b)
-	if reordered == nil {
-		return append(found, inPlace...)
+	if reordered := inOrderOf(a, b); reordered != nil {
+		visit.report(path, Order, a, b)
+		b = reordered
 	}
-	found = append(found, Difference{path, Order, textOf(a), textOf(b)})
-	return compareElements(found, path, a, reordered)
-}
-
-func compareElements(found []Difference, path Path, a, b []any) []Difference {
 	for i := range a {
-		found = compare(found, path.element(i), a[i], b[i])
+		visit.compare(path.element(i), a[i], b[i])
 	}
-	return found
 }
 
 // inOrderOf returns the elements of b in the order of a. It recognizes an element by those of its members that have the
@@ -161,7 +184,8 @@ func column(elements []any, name string) []any {
 	})
 }
 
-// unorderedText is the same for values that differ only in the order of their arrays.
+// unorderedText is the same for values that differ only in the order of their arrays. It is a digest for an array or
+// an object, so that no level copies the text of the levels below it.
 func unorderedText(value any) string {
 	var parts []string
 	switch value := value.(type) {
@@ -176,7 +200,8 @@ func unorderedText(value any) string {
 		return textOf(value)
 	}
 	slices.Sort(parts)
-	return "[" + strings.Join(parts, ",") + "]"
+	digest := sha256.Sum256([]byte(strings.Join(parts, ",")))
+	return string(digest[:])
 }
 
 func textOf(value any) string {
@@ -190,19 +215,17 @@ func textOf(value any) string {
 	return string(text)
 }
 
-// Scalars calls visit with each string, number and boolean of a document.
-func Scalars(document any, visit func(path Path, text string)) { scalars(Path{}, document, visit) }
-
-func scalars(path Path, value any, visit func(Path, string)) {
+// Scalars calls visit with each string, number and boolean of a value that is at a path. The text is in Go's syntax.
+func Scalars(path Path, value any, visit func(path Path, text string)) {
 	switch value := value.(type) {
 	case nil, Missing:
 	case []any:
 		for i, element := range value {
-			scalars(path.element(i), element, visit)
+			Scalars(path.element(i), element, visit)
 		}
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(value)) {
-			scalars(path.member(name), value[name], visit)
+			Scalars(path.member(name), value[name], visit)
 		}
 	default:
 		visit(path, textOf(value))

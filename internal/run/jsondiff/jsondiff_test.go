@@ -63,3 +63,17 @@ func FuzzCompare(f *testing.F) {
 		}
 	})
 }
+
+// This test would never end if each level doubled the work.
+func TestDeeplyNestedListsAreCompared(t *testing.T) {
+	for _, depth := range []int{60, 500} {
+		for innermost, isOnlyOrder := range map[string]bool{"0": true, "9": false} {
+			a, _ := Parse([]byte(strings.Repeat("[1,2,", depth) + "0" + strings.Repeat("]", depth)))
+			b, _ := Parse([]byte(strings.Repeat("[2,1,", depth) + innermost + strings.Repeat("]", depth)))
+			found := Compare(a, b)
+			if got := found[len(found)-1].Kind == Order; got != isOnlyOrder {
+				t.Errorf("depth %d with %s: the last difference is of the kind %q", depth, innermost, found[len(found)-1].Kind)
+			}
+		}
+	}
+}

@@ -43,23 +43,18 @@ func (t *trial) ownRequests() rundir.Features {
 	return features
 }
 
-// noteUncompared lists the fields and the situations that the comparison of the answers has left out. A search repeats
-// only the fields, because its other tests may have reached the situations.
+// noteUncompared lists the states, fields and situations that the comparisons have left out. A search does not repeat
+// the situations, because its other tests may have reached them.
 func (t *trial) noteUncompared(j *rundir.Judgement) {
-	for _, e := range evidence.Observations(t.events, evidence.AnswersEvent) {
+	states := evidence.Observations(t.events, evidence.MachinesEvent, evidence.StatesUncompared, evidence.TablesEmpty)
+	for _, e := range append(states, evidence.Observations(t.events, evidence.AnswersEvent)...) {
 		switch {
 		case slices.Contains(j.Notes, e.Error):
-		case e.Key == evidence.AnswersLeftOut:
+		case e.Key == evidence.AnswersLeftOut || e.F == evidence.MachinesEvent:
 			j.Notes = append(j.Notes, e.Error)
 			j.Caveats = append(j.Caveats, e.Error)
 		case e.Key == evidence.AnswersUntested:
 			j.Notes = append(j.Notes, e.Error)
 		}
 	}
-}
-
-// unconfirmedDifferences returns what a state machine has done that is usually a bug, but not always.
-func unconfirmedDifferences(events []histories.Event) []*histories.Event {
-	return evidence.Observations(events, evidence.MachinesEvent,
-		evidence.SnapshotTooNew, evidence.RestoreDiffers, evidence.StatesDiffer, evidence.ResultsDiffer)
 }

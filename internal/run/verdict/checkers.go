@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
-	"github.com/capsize-raft/capsize/internal/run/application"
+	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -69,8 +69,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
 		})
 	add(run.History != nil && statuses.Applies(run.History.Events), statuses.Checker{})
-	var machines application.MachinesChecker
-	add(run.History != nil && machines.Applies(run.History.Events), machines)
+	add(run.History != nil && machines.Checker{}.Applies(run.History.Events), machines.Checker{})
 	add(true,
 		&checkers.Agreement{Promised: facts.States},
 		&checkers.Exits{NoSetup: facts.Virtual},

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
-	"github.com/capsize-raft/capsize/internal/run/application"
+	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -112,7 +112,7 @@ const mistakeReason = "this may follow from the mistake in the system file"
 // even invent a second leader.
 var recordCheckers = []checkers.Checker{
 	&checkers.Leaders{}, &checkers.Votes{}, &checkers.AppliedEntries{}, &checkers.Invariants{}, &checkers.Agreement{},
-	&checkers.Assertions{}, application.MachinesChecker{},
+	&checkers.Assertions{}, machines.Checker{},
 }
 
 // canMislead reports whether a mistake can make a checker find a wrong answer or a timeout in a correct system.

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -32,7 +33,7 @@ func warningsOf(j *rundir.Judgement, run *judged, rule string) (warnings []rundi
 			add("stall", "a connected quorum did not serve: "+stall.Text)
 		}
 	}
-	for _, e := range unconfirmedDifferences(run.History) {
+	for _, e := range machines.Warnings(run.History) {
 		add(e.Key, e.Error+". If that is not intended, look at "+evidence.ApplicationFindingOf(e).LookAt)
 	}
 	if e := differentMembers(run); e != nil {

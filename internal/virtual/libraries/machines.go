@@ -24,13 +24,14 @@ var (
 // machineHooks are those of one module.
 type machineHooks struct {
 	module string
+	oldest string // the first release that the edits fit
 	dir    string // that gets the source, below the module
 	source string
 	edits  []edit.Edit
 }
 
 var allMachineHooks = []machineHooks{
-	{hashicorpRaft, ".", hashicorpMachines, []edit.Edit{
+	{hashicorpRaft, "v1.1.2", ".", hashicorpMachines, []edit.Edit{
 		edit.Requires("fsm.go", "type BatchingFSM interface"),
 		edit.After("api.go", "trans Transport) (*Raft, error) {", "conf, fsm = capsizeWrap(conf, fsm, snaps);"),
 		edit.After("snapshot.go", "func (r *Raft) shouldSnapshot() bool {", "if capsizeIsStarting() { return false };"),
@@ -43,10 +44,11 @@ var allMachineHooks = []machineHooks{
 func dragonboatHooks(module, group string) machineHooks {
 	const settings = "config.SnapshotEntries, config.CompactionOverhead"
 	source := strings.Replace(dragonboatMachines, "LIBRARY", rewrite.Prefix+module, 1)
-	return machineHooks{module, "internal/rsm", source, []edit.Edit{
+	return machineHooks{module, "v3.3.0", "internal/rsm", source, []edit.Edit{
 		edit.Before("node.go", "notifyCommit := nhConfig.NotifyCommit", settings+" = rsm.CapsizeLower("+settings+")"),
 		edit.Before("internal/rsm/managed.go", "s := &NativeSM{",
 			"ism = capsizeWrap(ism, config."+group+", config.SnapshotEntries > 0, done)"),
+		edit.Before("internal/rsm/managed.go", "return true, ds.saveDummy(", "capsizeDiscard(meta.Ctx)"),
 	}}
 }
 
@@ -58,7 +60,8 @@ func hookMachines(files edit.Files, dir string, versionOf func(string) (string, 
 		}
 		edited, err := edit.Apply(files, filepath.Join(dir, h.module), h.edits)
 		if err != nil {
-			notes = append(notes, fmt.Sprintf("The state machines on %s are not compared, because %v", h.module, err))
+			notes = append(notes, fmt.Sprintf("The state machines on %s are not compared. That needs %s or later, but %v",
+				h.module, h.oldest, err))
 			continue
 		}
 		maps.Copy(files, edited)

@@ -3,7 +3,7 @@ package rsm
 import (
 	"io"
 
-	"github.com/capsize-raft/capsize/internal/virtual/machines"
+	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 
 	sm "LIBRARY/statemachine"
 )
@@ -39,7 +39,12 @@ func capsizeWrap(inner IStateMachine, group uint64, takesSnapshots bool, done <-
 		if err != nil {
 			return err
 		}
-		return inner.Save(prepared, to, NewFileCollection(), done)
+		files := NewFileCollection()
+		err = inner.Save(prepared, to, files, done)
+		if files.Size() > 0 {
+			machines.NoteExternalFiles()
+		}
+		return err
 	}
 	if !takesSnapshots {
 		save = nil
@@ -59,13 +64,15 @@ type capsizeMachine struct {
 func (m *capsizeMachine) Update(entries []sm.Entry) (all []sm.Entry, err error) {
 	for len(entries) > 0 {
 		size := machines.BatchSize(len(entries), func(i int) uint64 { return entries[i].Index })
-		m.machine.Applies()
+		for _, e := range entries[:size] {
+			m.machine.WillApply(e.Index, e.Cmd)
+		}
 		results, err := m.IStateMachine.Update(entries[:size:size])
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range results {
-			m.machine.Applied(e.Index, e.Cmd, e.Result)
+		for i := 0; i < size && i < len(results); i++ {
+			m.machine.Applied(results[i].Result)
 		}
 		all = append(all, results...)
 		entries = entries[size:]
@@ -85,6 +92,13 @@ func (m *capsizeMachine) Prepare() (interface{}, error) {
 		watched.Release()
 	}
 	return capsizePrepared{prepared, watched}, err
+}
+
+// capsizeDiscard releases a snapshot that is prepared but never saved, as v3.3.0 does for a store on disk.
+func capsizeDiscard(prepared interface{}) {
+	if p, isWatched := prepared.(capsizePrepared); isWatched {
+		p.watched.Release()
+	}
 }
 
 func (m *capsizeMachine) Save(

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/virtual/machines"
+	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 )
 
 // capsizeWrap returns the configuration and the state machine of a test that compares state machines.
@@ -70,10 +70,20 @@ type capsizeFSM struct {
 }
 
 func (f *capsizeFSM) Apply(entry *Log) interface{} {
-	f.machine.Applies()
+	f.announce(entry)
 	result := f.FSM.Apply(entry)
-	f.machine.Applied(entry.Index, entry.Data, result)
+	f.machine.Applied(result)
 	return result
+}
+
+// announce leaves out the data of a configuration, because each node may have bootstrapped with its own order of the
+// members.
+func (f *capsizeFSM) announce(entry *Log) {
+	var command []byte
+	if entry.Type == LogCommand {
+		command = entry.Data
+	}
+	f.machine.WillApply(entry.Index, command)
 }
 
 func (f *capsizeFSM) save(to io.Writer) error {
@@ -116,10 +126,12 @@ type capsizeBatches struct {
 func (b capsizeBatches) ApplyBatch(entries []*Log) (all []interface{}) {
 	for len(entries) > 0 {
 		size := machines.BatchSize(len(entries), func(i int) uint64 { return entries[i].Index })
-		b.machine.Applies()
+		for _, entry := range entries[:size] {
+			b.announce(entry)
+		}
 		results := b.batching.ApplyBatch(entries[:size:size])
 		for i := 0; i < size && len(results) == size; i++ {
-			b.machine.Applied(entries[i].Index, entries[i].Data, results[i])
+			b.machine.Applied(results[i])
 		}
 		all = append(all, results...)
 		entries = entries[size:]

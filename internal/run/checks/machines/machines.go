@@ -1,13 +1,18 @@
-// Package machines compares the state machines of a simulated program, without knowing what they do.
+// Package machines checks that the state machines of a simulated program agree, without knowing what they do.
+//
+// It catches an Apply that depends on a clock, a random number or the order of a map, a snapshot or a Restore that
+// loses state, and a log that gives the nodes different commands. It must not accuse a program whose results and
+// snapshots have local fields, such as a time or a cache, nor a store on disk that skips the entries which it has.
 //
 // The hooks that package libraries adds to a Raft library wrap each state machine in a [Machine]. It records the result
 // of every entry, and at some entries the state, which it gets from the application's own snapshot function.
-// [Recording.Compare] looks for differences when the test has ended.
+// [Recording.Compare] says what differed when the test has ended, and [Checker] judges that.
 //
 // The additional snapshots change the course of a test, so nothing is recorded unless its plan asks for it.
 package machines
 
 import (
+	"bytes"
 	"hash/crc32"
 	"io"
 	"os"
@@ -24,18 +29,31 @@ type Recording struct {
 	threshold uint64
 	hasBegun  func() bool
 
-	mu      sync.Mutex // is never held while time passes
+	// mu is never held while time passes.
+	mu      sync.Mutex
 	records []record
 	bytes   int
 	running map[instance]*Machine
-	first   map[position][]byte // the first state that was taken after an entry
-	ended   string              // why later calls were not recorded
+	// firstStates has the first state that any node has taken after an entry.
+	firstStates map[position][]byte
+	machines    []*Machine
+	snapshots   []writtenSnapshot
+	// limit says why some states could not be taken.
+	limit string
 
-	isLinked    bool
-	isAmbiguous bool // it is unknown which machines belong to one Raft group
-	isLowered   bool // a library has lowered its settings for snapshots
-	owesRepeat  bool // two states have differed, which the snapshot function itself may explain
+	isLinked  bool
+	isLowered bool
+	// isAmbiguous is set if it is unknown which machines belong to one Raft group.
+	isAmbiguous bool
+	// needsRepeat is set after two states have differed, because the snapshot function itself may explain that.
+	needsRepeat bool
 	repeats     int
+}
+
+// writtenSnapshot identifies a snapshot, and has the last entry that it may contain.
+type writtenSnapshot struct {
+	digest    uint32
+	lastIndex uint64
 }
 
 type instance struct {
@@ -56,23 +74,29 @@ const (
 )
 
 type record struct {
-	kind        kind
-	machine     *Machine
-	time        time.Time
-	index       uint64
-	entry       uint32 // a digest of its command
-	isRestored  bool   // the machine has loaded a snapshot before
+	kind    kind
+	machine *Machine
+	time    time.Time
+	index   uint64
+	// command is the beginning of the entry's command, and digest covers all of it.
+	command []byte
+	digest  uint32
+	// isRestored is set if the machine has loaded a snapshot before.
+	isRestored bool
+	// isReplay is set if the store of the machine may have had this entry already.
+	isReplay    bool
 	data, later []byte
 }
 
 const (
-	maxBytes      = 128 << 20 // of all records
-	recordBytes   = 128       // without its data
-	maxStateBytes = 4 << 20
+	maxBytes        = 128 << 20 // of all records
+	recordBytes     = 128       // without its data
+	maxStateBytes   = 4 << 20
+	maxCommandBytes = 256
 	// A state of up to smallState bytes is taken at every sampleEvery-th entry, and a larger one less often.
 	sampleEvery = 16
 	smallState  = 4 << 10
-	maxRepeats  = 8
+	maxRepeats  = 96
 	// repeatPause lets a clock with whole seconds advance between two snapshots of one state.
 	repeatPause = 1100 * time.Millisecond
 	// persistPause lets entries be applied before a snapshot is written, as with a slow disk.
@@ -88,13 +112,23 @@ func Begin(threshold uint64, hasBegun func() bool) *Recording {
 	current = &Recording{threshold: threshold, hasBegun: hasBegun}
 	if threshold > 0 { // a new map takes a random number, which would change the tests that were saved without it
 		current.running = make(map[instance]*Machine)
-		current.first = make(map[position][]byte)
+		current.firstStates = make(map[position][]byte)
 	}
 	return current
 }
 
 // IsLinked reports whether a library with hooks has made a state machine.
 func (r *Recording) IsLinked() bool { return r.isLinked }
+
+// IsLowered reports whether a library has taken snapshots more often than the program asks for.
+func (r *Recording) IsLowered() bool { return r.isLowered }
+
+// NoteExternalFiles notes that a snapshot has files besides its stream.
+func NoteExternalFiles() {
+	if current != nil {
+		current.limit = "their snapshots have external files, which are not read"
+	}
+}
 
 // locked calls do with the lock, outside of the caller's process, which therefore cannot be killed meanwhile.
 func (r *Recording) locked(do func()) {
@@ -129,11 +163,18 @@ type Machine struct {
 	functions Functions
 	save      func(io.Writer) error // nil: its states are not compared
 
-	index      uint64 // of the last entry
-	isRestored bool
-	loaded     []byte // the snapshot that was loaded after that entry
-	stateBytes int
-	isSaving   bool // the library is taking a snapshot, and promises not to take two at once
+	// index is the last entry that this process has applied.
+	index uint64
+	// mayHave is the last entry that the store may contain. It is beyond index while a process replays its log.
+	mayHave uint64
+	// pending has the entries of the batch that is being applied.
+	pending []record
+
+	isRestarted bool
+	isRestored  bool
+	loaded      []byte // the snapshot that was loaded after that entry
+	stateBytes  int
+	isSaving    bool // the library is taking a snapshot, and promises not to take two at once
 }
 
 // New returns the machine for the value with which an application implements the interface of its library; nil if the
@@ -156,7 +197,20 @@ func New(application any, group uint64, functions Functions, save func(io.Writer
 		*name = strings.TrimPrefix(owner+"."+*name, ".")
 	}
 	node, _ := os.Hostname() // the simulated kernel always answers
-	return &Machine{recording: r, node: node, group: group, functions: functions, save: save}
+	return r.start(&Machine{node: node, group: group, functions: functions, save: save})
+}
+
+// start adds a machine, whose store may have all that the earlier machines of its node had.
+func (r *Recording) start(m *Machine) *Machine {
+	m.recording = r
+	for _, earlier := range r.machines {
+		if earlier.node == m.node && earlier.group == m.group {
+			m.mayHave = max(m.mayHave, earlier.mayHave)
+			m.isRestarted = true
+		}
+	}
+	r.machines = append(r.machines, m)
+	return m
 }
 
 // BatchSize returns how many of some entries may be applied at once, because all nodes take their states at the same
@@ -170,9 +224,20 @@ func BatchSize(entries int, indexOf func(int) uint64) int {
 	return entries
 }
 
-// Applies must be called before each entry or batch. It takes the state after a snapshot was loaded, for which the
-// application may not have been ready before.
-func (m *Machine) Applies() {
+// WillApply must be called for each entry of a batch before the application gets that, because it may overwrite the
+// commands. A batch must have the size of [BatchSize].
+func (m *Machine) WillApply(index uint64, command []byte) {
+	m.checkRestore()
+	m.pending = append(m.pending, record{
+		kind: applied, index: index, isReplay: index <= m.mayHave, digest: crc32.ChecksumIEEE(command),
+		command: bytes.Clone(command[:min(len(command), maxCommandBytes)]),
+	})
+	m.mayHave = max(m.mayHave, index)
+}
+
+// checkRestore takes the state after a snapshot was loaded. It waits for the next entry, because the application may
+// not be ready before.
+func (m *Machine) checkRestore() {
 	loaded := m.loaded
 	m.loaded = nil
 	if loaded == nil {
@@ -183,16 +248,19 @@ func (m *Machine) Applies() {
 	}
 }
 
-// Applied records the result of an entry. If it ends a batch, that must have the size of [BatchSize].
-func (m *Machine) Applied(index uint64, command []byte, result any) {
+// Applied records the result of the next entry of the batch.
+func (m *Machine) Applied(result any) {
 	if m.index == 0 {
 		m.register()
 	}
-	m.index = index
-	m.add(record{kind: applied, index: index, entry: crc32.ChecksumIEEE(command), data: render(result)})
-	number := index / sampleEvery
+	entry := m.pending[0]
+	m.pending = m.pending[1:]
+	m.index = entry.index
+	entry.data = render(result)
+	m.add(entry)
+	number := m.index / sampleEvery
 	largestPowerOfTwo := number & -number
-	if index%sampleEvery == 0 && uint64(m.stateBytes) <= largestPowerOfTwo*smallState {
+	if !entry.isReplay && m.index%sampleEvery == 0 && uint64(m.stateBytes) <= largestPowerOfTwo*smallState {
 		m.sample()
 	}
 }
@@ -216,11 +284,11 @@ func (m *Machine) sample() {
 	r := m.recording
 	var repeats, pauses bool
 	r.locked(func() {
-		first, isKnown := r.first[position{m.group, m.index}]
+		first, isKnown := r.firstStates[position{m.group, m.index}]
 		if !isKnown {
-			r.first[position{m.group, m.index}] = state
+			r.firstStates[position{m.group, m.index}] = state
 		}
-		repeats = r.repeats < maxRepeats && (r.owesRepeat || isKnown && !hasSameBytes(first, state))
+		repeats = r.repeats < maxRepeats && (r.needsRepeat || isKnown && !bytes.Equal(first, state))
 		pauses = r.repeats == 0
 	})
 	m.add(record{kind: sampled, index: m.index, data: state})
@@ -234,23 +302,33 @@ func (m *Machine) sample() {
 		m.add(record{kind: repeated, index: m.index, data: state, later: again})
 		r.locked(func() {
 			r.repeats++
-			r.owesRepeat = false
+			r.needsRepeat = false
 		})
 	}
 }
 
 // state returns a snapshot of the application; nil if there can be none now.
 func (m *Machine) state() []byte {
-	if m.save == nil || m.isSaving || m.stateBytes > maxStateBytes || m.recording.ended != "" || IsStarting() {
+	r := m.recording
+	if m.save == nil {
+		r.limit = "the program has turned snapshots off, or has a SnapshotStore of its own"
 		return nil
 	}
-	var state buffer
-	err := m.save(&state)
-	m.stateBytes = state.size
+	if m.isSaving || m.stateBytes > maxStateBytes || r.bytes > maxBytes || IsStarting() {
+		return nil
+	}
+	var written buffer
+	err := m.save(&written)
+	m.stateBytes = written.size
 	if err != nil {
+		r.limit = m.functions.Snapshot + " has failed"
 		return nil
 	}
-	return state.content()
+	state := written.content()
+	if state == nil {
+		r.limit = "a snapshot exceeds 4 MiB"
+	}
+	return state
 }
 
 // Snapshot is a snapshot that the library is taking.
@@ -272,7 +350,10 @@ func (s *Snapshot) Persist(write func(copied io.Writer) error) error {
 	time.Sleep(persistPause)
 	var written buffer
 	err := write(&written)
-	if later := written.content(); err == nil && s.state != nil && later != nil && s.machine.index > s.index {
+	later := written.content()
+	r := s.machine.recording
+	r.snapshots = append(r.snapshots, writtenSnapshot{crc32.ChecksumIEEE(later), s.machine.mayHave})
+	if err == nil && s.state != nil && later != nil && s.machine.index > s.index {
 		s.machine.addIfDifferent(record{kind: persisted, index: s.index, data: s.state, later: later})
 	}
 	return err
@@ -284,13 +365,33 @@ func (s *Snapshot) Release() { s.machine.isSaving = false }
 // Restore calls load, which loads a snapshot from its argument.
 func (m *Machine) Restore(source io.Reader, load func(io.Reader) error) error {
 	copying := &copyingReader{source: source}
+	before := m.mayHave
+	for _, other := range m.recording.machines { // the process may be killed before its snapshot is identified
+		if other.group == m.group {
+			m.mayHave = max(m.mayHave, other.mayHave)
+		}
+	}
 	err := load(copying)
 	m.RestoresUnseen()
-	if err == nil {
-		_, _ = io.Copy(io.Discard, io.LimitReader(copying, maxStateBytes)) // a decoder may leave the end unread
-		m.loaded = copying.read.content()
+	if err != nil {
+		return err
 	}
-	return err
+	_, _ = io.Copy(io.Discard, io.LimitReader(copying, maxStateBytes)) // a decoder may leave the end unread
+	m.loaded = copying.read.content()
+	m.mayHave = max(before, m.recording.lastIndexIn(m.loaded))
+	return nil
+}
+
+// lastIndexIn returns the last entry that a snapshot may contain. That is beyond its index if a store on disk has
+// written it during a replay, which is harmless if the receiver skips those entries too.
+func (r *Recording) lastIndexIn(snapshot []byte) uint64 {
+	digest := crc32.ChecksumIEEE(snapshot)
+	for _, written := range r.snapshots {
+		if written.digest == digest {
+			return written.lastIndex
+		}
+	}
+	return 0
 }
 
 // RestoresUnseen replaces Restore for a snapshot that only the application may read.
@@ -300,9 +401,9 @@ func (m *Machine) RestoresUnseen() {
 }
 
 func (m *Machine) addIfDifferent(one record) {
-	if !hasSameBytes(one.data, one.later) {
+	if !bytes.Equal(one.data, one.later) {
 		m.add(one)
-		m.recording.locked(func() { m.recording.owesRepeat = true })
+		m.recording.locked(func() { m.recording.needsRepeat = true })
 	}
 }
 
@@ -311,7 +412,7 @@ func (m *Machine) add(one record) {
 	r.locked(func() {
 		r.bytes += recordBytes + len(one.data) + len(one.later)
 		if r.bytes > maxBytes {
-			r.ended = "the test is too long"
+			r.limit = "the test is too long"
 			return
 		}
 		one.machine = m

@@ -62,11 +62,16 @@ func (r *renderer) value(v reflect.Value, depth int) {
 	}
 }
 
-func (r *renderer) string(text string) {
-	text = text[:min(len(text), maxTextBytes)]
-	if !utf8.ValidString(text) {
-		text = fmt.Sprintf("%x", text)
+// printable returns binary data in hexadecimal, and a text as it is.
+func printable(data string) string {
+	if !utf8.ValidString(data) {
+		return fmt.Sprintf("%x", data)
 	}
+	return data
+}
+
+func (r *renderer) string(text string) {
+	text = printable(text[:min(len(text), maxTextBytes)])
 	needsEscape := func(c rune) bool { return c < ' ' || c == '"' || c == '\\' }
 	if strings.ContainsFunc(text, needsEscape) {
 		quoted, _ := json.Marshal(text) // a string never fails

@@ -1,0 +1,77 @@
+package machines
+
+import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"errors"
+	"io"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// buffer keeps a snapshot unless it is too large. It never fails, so the application does not notice that.
+type buffer struct {
+	data []byte
+	size int
+}
+
+func (b *buffer) Write(data []byte) (int, error) {
+	b.size += len(data)
+	if b.size <= maxStateBytes {
+		b.data = append(b.data, data...)
+	}
+	return len(data), nil
+}
+
+// content returns the snapshot without its compression. It returns nil if the snapshot is too large.
+func (b *buffer) content() []byte {
+	if b.size > maxStateBytes {
+		return nil
+	}
+	data := b.data
+	if compressed, err := decompressorOf(data); err == nil {
+		defer compressed.Close()
+		plain, err := io.ReadAll(io.LimitReader(compressed, maxStateBytes+1))
+		if err == nil || errors.Is(err, io.ErrUnexpectedEOF) && len(plain) > 0 { // a writer may flush without closing
+			data = plain
+		}
+	}
+	switch {
+	case len(data) > maxStateBytes:
+		return nil
+	case data == nil:
+		return []byte{}
+	}
+	return data
+}
+
+func decompressorOf(data []byte) (io.ReadCloser, error) {
+	switch source := bytes.NewReader(data); {
+	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
+		return gzip.NewReader(source)
+	case bytes.HasPrefix(data, []byte("\x28\xb5\x2f\xfd")):
+		decoder, err := zstd.NewReader(source, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return nil, err
+		}
+		return decoder.IOReadCloser(), nil
+	default:
+		return zlib.NewReader(source)
+	}
+}
+
+// copyingReader keeps what it reads. It reads nothing after an error, because dragonboat's reader returns further bytes
+// after its end.
+type copyingReader struct {
+	source io.Reader
+	read   buffer
+	err    error
+}
+
+func (c *copyingReader) Read(data []byte) (n int, _ error) {
+	if c.err == nil {
+		n, c.err = io.TeeReader(c.source, &c.read).Read(data)
+	}
+	return n, c.err
+}
