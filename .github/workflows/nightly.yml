@@ -139,6 +139,25 @@ jobs:
           !runs/**/cluster
         retention-days: 14
 
+  # No habit of a correct application may be accused, and each bug of one must be named.
+  machines:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 355
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with: {go-version: 1.26.8}
+    - name: Search an application with each habit and each bug
+      run: |
+        go build -o bin/ ./cmd/checker
+        go -C ci/machines test -v -timeout 0 . -checker "$PWD/bin/checker"
+    - uses: actions/upload-artifact@v6
+      if: failure()
+      with:
+        name: machines
+        path: runs/machines
+        retention-days: 14
+
   # With --known shipped, a new bug that looks like an open one must be invalid, and the unchanged library valid.
   lookalikes:
     runs-on: ubuntu-24.04

@@ -15,7 +15,7 @@ import (
 // publicDirs are for users, by docs/go.md: each with its exported names, and the packages below some.
 var publicDirs = regexp.MustCompile(
 	`^(capsizetest|harness|nemesis|reports|raftnode/raft|(checkers|docs|histories|simulation|systems|workloads)(/.*)?|` +
-		`internal/virtual/machines|` + // its callers are compiled into Raft libraries
+		`internal/run/checks/machines|` + // its callers are compiled into Raft libraries
 		`harness/shrink|programs/self)$`) // these two forward released names to internal packages
 
 // A function or type that no other package uses is not exported. Constants and errors complete those that are used.
