@@ -415,7 +415,7 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 	switch {
 	case reach.NoSnapshot && o.lowersSnapshots():
 		line.Why += ", although the test had " + lists.And(lists.Filter(o.plan.Settings, snapshotSetting.MatchString)) +
-			s.ofFile("; log a line when a node installs one, or report `snapshot` in `status`")
+			s.ofFile(`; log a line such as "installed a snapshot" when a node gets one`)
 	case reach.NoSnapshot:
 		line.Why += s.ofFile("; `vary` has no threshold for snapshots")
 	}
