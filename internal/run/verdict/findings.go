@@ -94,7 +94,7 @@ func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, famil
 	open := make(map[int]finding)
 	for i, f := range all {
 		if f.Excuse == nil {
-			open[i] = named(f, result, run)
+			open[i] = asKnownStaleRead(named(f, result, run), run)
 			all[i] = open[i].Finding
 		}
 	}

@@ -75,6 +75,9 @@ func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) know
 		open := lists.Filter(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
 		for _, f := range open[:min(len(open), maxProposedFindings)] {
 			for _, entry := range entryOf(result.About(f).WithFindings(f), named(f, result, run).Kind).WithOtherForms() {
+				if known.IsCrash(entry.Kind) { // An exit and its log line need only one entry.
+					entry.Kind = known.Crash
+				}
 				if entry.Validate() == nil && !slices.Contains(entries, entry) {
 					entries = append(entries, entry)
 				}

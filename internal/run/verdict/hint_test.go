@@ -135,3 +135,37 @@ func TestProposedEntriesAcceptTheWholeRunUnderOtherFaultsButNoOtherKind(t *testi
 		}
 	}
 }
+
+func TestAKnownStaleReadExplainsALostWriteOnlyIfTheWritesOverlap(t *testing.T) {
+	for name, c := range map[string]struct {
+		overlaps bool
+		kind     string
+		want     checkers.Verdict
+	}{
+		"either write can be last":  {true, "stale-read", checkers.Valid},
+		"the lost write was last":   {false, "stale-read", checkers.Invalid},
+		"stale reads are not known": {true, "g0", checkers.Invalid},
+	} {
+		s := new(script)
+		write := histories.Event{Process: 1, Type: histories.Invoke, F: "write", Key: "k", Node: "n1", Value: histories.Int(5)}
+		if c.overlaps {
+			s.add(write)
+		}
+		s.do("write", "n1", 4)
+		if !c.overlaps {
+			s.add(write)
+		}
+		write.Type = histories.OK
+		s.add(write)
+		s.do("read", "n2", 5)
+		for _, node := range []string{"n1", "n2", "n3", "n1", "n2", "n3"} {
+			s.do("read", node, 4)
+			s.History[len(s.History)-2].Final = true
+			s.History[len(s.History)-1].Final = true
+		}
+		got, kind, _ := s.judge(t, known.List{{Kind: c.kind}})
+		if got != c.want || got == checkers.Invalid && kind != "lost-write" {
+			t.Errorf("%s: %s, %s", name, got, kind)
+		}
+	}
+}

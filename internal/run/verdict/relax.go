@@ -102,3 +102,41 @@ func writes(op histories.Operation, value histories.Value) bool {
 	}
 	return op.F == "write" && op.Input.Equal(value)
 }
+
+// asKnownStaleRead names a finding a stale read if all stale reads are known, and one explains it just as well.
+//
+// Suppose that two writes overlap, a late follower returns the first, and the leader then returns the second. If every
+// read is trusted, the first write came last and was lost. If reads may be stale, nothing was lost. The history is
+// checked again without the follower's read, so a loss for which there is other evidence is still found.
+func asKnownStaleRead(f finding, run *judged) finding {
+	kind := string(checkers.StaleRead)
+	if f.violation == nil || f.Kind == kind || run.Known == nil || !run.Known(kind, "") {
+		return f
+	}
+	core := f.violation.Core
+	for i, read := range core {
+		if read.F == "read" && !read.Final && mayHaveBeenOverwritten(read, core) {
+			stale := *f.violation
+			stale.Subject = &i
+			f.violation = &stale
+			f.Kind = kind
+			f.Title = "Stale read on " + read.Node
+			break
+		}
+	}
+	return f
+}
+
+// mayHaveBeenOverwritten reports whether the write that a read has returned overlaps another write, which had also
+// begun before the read ended. Only reads can then tell which of the two came last.
+func mayHaveBeenOverwritten(read histories.Operation, core []histories.Operation) bool {
+	at := slices.IndexFunc(core, func(op histories.Operation) bool { return writes(op, read.Output) })
+	if at < 0 || core[at].Call > read.Return {
+		return false
+	}
+	write := core[at]
+	return slices.ContainsFunc(core, func(other histories.Operation) bool {
+		overlaps := other.Call <= write.Return && write.Call <= other.Return
+		return other.F == "write" && other.Invoked != write.Invoked && overlaps && other.Call <= read.Return
+	})
+}
