@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
@@ -18,6 +19,7 @@ func mayDescribeNode(path jsondiff.Path) bool {
 
 var (
 	roleValue  = lazy.Compile(`(?i)^"?(state|role)?_?(leader|follower|(pre)?.?candidate|learner)"?$`)
+	termName   = lazy.Compile(`(?i)^(raft|current|leader)?[_-]?term$`)
 	leaderFlag = lazy.Compile(`(?i)^(is|am|i_?am)?[_-]?(raft)?[_-]?(leader|leads|leading|follower)$`)
 )
 
@@ -32,8 +34,16 @@ func (c *Comparison) describesNode(d difference) string {
 	case roleValue.MatchString(d.A) && roleValue.MatchString(d.B),
 		leaderFlag.MatchString(d.Path.Name()) && (d.A == "true" || d.B == "true"):
 		return "it is the role of the node that answers"
+	case termName.MatchString(d.Path.Name()) && hasRisen(d) && !c.owners[nodeFieldOf(d.recorded, d.Path)].isData:
+		return "it is the term of the node that answers"
 	}
 	return ""
+}
+
+func hasRisen(d difference) bool {
+	before, errBefore := strconv.Atoi(strings.Trim(d.A, `"`))
+	after, errAfter := strconv.Atoi(strings.Trim(d.B, `"`))
+	return d.Kind == jsondiff.Value && errBefore == nil && errAfter == nil && after > before
 }
 
 // nodeField is a field in the answers of one read, to all keys.

@@ -48,18 +48,26 @@ const (
 type ApplicationFinding struct {
 	Title  string
 	LookAt string // the function of the application
+	// Fields has a line for each field that differs.
+	Fields string
 }
 
 // Value returns the finding as the value of an event.
 func (f ApplicationFinding) Value() histories.Value {
-	return histories.Ints(histories.Word(f.Title), histories.Word(f.LookAt))
+	texts := []int64{histories.Word(f.Title), histories.Word(f.LookAt)}
+	if f.Fields != "" {
+		texts = append(texts, histories.Word(f.Fields))
+	}
+	return histories.Ints(texts...)
 }
 
 // ApplicationFindingOf is the inverse of [ApplicationFinding.Value].
 func ApplicationFindingOf(e *histories.Event) (f ApplicationFinding) {
-	if texts, _ := e.Value.Ints(); len(texts) == 2 {
-		f.Title, _ = histories.TextOf(texts[0])
-		f.LookAt, _ = histories.TextOf(texts[1])
+	texts, _ := e.Value.Ints()
+	for i, field := range []*string{&f.Title, &f.LookAt, &f.Fields} {
+		if i < len(texts) {
+			*field, _ = histories.TextOf(texts[i])
+		}
 	}
 	return f
 }

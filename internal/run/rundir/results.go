@@ -88,6 +88,8 @@ type Judgement struct {
 type Warning struct {
 	Kind string `json:"kind" mask:"-"`
 	Text string `json:"text"`
+	// Fields has a line for each field of a state machine that the warning is about.
+	Fields string `json:"fields,omitempty"`
 }
 
 // The names of what a valid run needs. Package verdict has their meanings.

@@ -34,7 +34,9 @@ func warningsOf(j *rundir.Judgement, run *judged, rule string) (warnings []rundi
 		}
 	}
 	for _, e := range machines.Warnings(run.History) {
-		add(e.Key, e.Error+". If that is not intended, look at "+evidence.ApplicationFindingOf(e).LookAt)
+		found := evidence.ApplicationFindingOf(e)
+		add(e.Key, e.Error+". Unless that belongs in `local-fields`, look at "+found.LookAt)
+		warnings[len(warnings)-1].Fields = found.Fields
 	}
 	if e := differentMembers(run); e != nil {
 		add("members", fmt.Sprintf("connected nodes listed different members for %s: %s",

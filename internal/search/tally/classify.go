@@ -147,10 +147,17 @@ const warningsPerKind = 3
 func (t *Tally) Warn(warnings ...rundir.Warning) {
 	for _, w := range warnings {
 		similar := lists.Filter(t.warnings, func(other rundir.Warning) bool { return other.Kind == w.Kind })
-		if len(similar) < warningsPerKind && !slices.Contains(similar, w) {
+		if len(similar) < warningsPerKind && !slices.Contains(similar, w) && hasNewField(w, similar) {
 			t.warnings = append(t.warnings, w)
 		}
 	}
+}
+
+// hasNewField is false if earlier warnings have named all fields of a warning, so that it is only a further example.
+func hasNewField(w rundir.Warning, earlier []rundir.Warning) bool {
+	named := strings.Split(lists.Join(earlier, "\n", func(other rundir.Warning) string { return other.Fields }), "\n")
+	isNew := func(field string) bool { return !slices.Contains(named, field) }
+	return w.Fields == "" || slices.ContainsFunc(strings.Split(w.Fields, "\n"), isNew)
 }
 
 // Warnings returns the texts of the warnings.

@@ -3,6 +3,7 @@
 package simulator
 
 import (
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -43,6 +44,7 @@ func (t *test) recordMachine(o machines.Observation) {
 	}
 	t.observed(histories.Event{
 		F: evidence.MachinesEvent, Key: o.Key, Error: secrets.Hide(o.Text),
-		Value: evidence.ApplicationFinding{LookAt: o.LookAt}.Value(), Since: max(0, o.Time.Sub(t.origin)-origin),
+		Value: evidence.ApplicationFinding{LookAt: o.LookAt, Fields: strings.Join(o.Fields, "\n")}.Value(),
+		Since: max(0, o.Time.Sub(t.origin)-origin),
 	})
 }

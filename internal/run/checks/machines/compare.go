@@ -76,11 +76,8 @@ func (r *Recording) Compare(until time.Time, localFields []string) []Observation
 	c.compareSnapshots(byKind[persisted], byKind[restored])
 	c.noteConstantSnapshots(byKind[sampled])
 	c.noteLinkedFields()
-	switch {
-	case r.limit != "":
+	if r.limit != "" {
 		c.noteLimit(last, r.limit)
-	case !slices.ContainsFunc(r.machines, func(m *Machine) bool { return m.node != last.machine.node }):
-		c.noteLimit(last, "there is only one node")
 	}
 	c.note(evidence.MachinesCompared, last, "", "%d results of entries and %d states were compared between the nodes",
 		c.comparedResults, c.comparedStates)

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -21,6 +22,8 @@ type link struct {
 	samples [2]*record
 
 	hasDistinctiveValue bool
+	// hasSameItem is set if a match was in a field of the same name, of the item that the command names.
+	hasSameItem bool
 	// hasSeveralPlaces is set if one state had matches in different places, as the elements of a collection have.
 	hasSeveralPlaces bool
 	// indexes has the samples that had a match.
@@ -141,6 +144,7 @@ func (ls *links) add(results []resultPart, before, after *statePair) {
 			l := ls.linkOf(result, p, states)
 			matched[l] = true
 			l.hasDistinctiveValue = l.hasDistinctiveValue || isProof
+			l.hasSameItem = l.hasSameItem || result.isAbout(p)
 			l.indexes[states.samples[0].index] = true
 			l.pairs[result.values] = true
 			earlier := places[states][l]
@@ -157,6 +161,16 @@ func (ls *links) add(results []resultPart, before, after *statePair) {
 			l.matchedResults++
 		}
 	}
+}
+
+// isAbout reports whether a result is about one place of the state, as the Version that "put k3" returns is about
+// Items.k3.Version. The keys of all workloads have a digit, unlike the names of most tables.
+func (r resultPart) isAbout(state part) bool {
+	isKey := func(step string) bool {
+		return isWord(step) && strings.ContainsAny(step, "0123456789") && bytes.Contains(r.records[0].command, []byte(step))
+	}
+	return haveSameName(r.path, state.path) && r.word == 0 && state.word == 0 && !slices.Contains(r.values[:], "") &&
+		slices.ContainsFunc(strings.Split(state.path.String(), "."), isKey)
 }
 
 func (p part) isOnTheSameNodes(other statePlace) bool {
@@ -207,6 +221,9 @@ const (
 
 // isBeyondChance reports whether the two fields of a link have the same value, which does not only describe a process.
 func (ls *links) isBeyondChance(l *link) bool {
+	if l.hasSameItem {
+		return true
+	}
 	share := func(some, all int) float64 { return float64(some) / float64(max(all, 1)) }
 	results := ls.results[l.result.field()]
 	if share(ls.newResults[l.result.field()], results) < minShareOfNewResults && !l.hasSeveralPlaces {

@@ -19,6 +19,8 @@ type Observation struct {
 	Time   time.Time
 	Text   string
 	LookAt string
+	// Fields has the fields that differ in this way.
+	Fields []string
 }
 
 // observations keeps one example for each key, and the names of the further fields that differ in that way. A harmless
@@ -43,7 +45,7 @@ func (o *observations) isFirst(key string, d difference) bool {
 		o.fields = make(map[string][]string)
 	}
 	field := words.SafeLine(secrets.Hide(d.field()), mostCharacters)
-	if len(o.fields[key]) < mostFields && !slices.Contains(o.fields[key], field) && !d.isOfBytes() {
+	if len(o.fields[key]) < mostFields && !slices.Contains(o.fields[key], field) {
 		o.fields[key] = append(o.fields[key], field)
 	}
 	return o.find(key) == nil
@@ -62,8 +64,9 @@ func (o *observations) noteLimit(at *record, reason string) {
 
 func (o *observations) list() []Observation {
 	return lists.Map(o.all, func(one Observation) Observation {
-		if fields := o.fields[one.Key]; len(fields) > 1 {
-			one.Text += "; other differences: " + strings.Join(fields[1:], ", ")
+		one.Fields = o.fields[one.Key]
+		if len(one.Fields) > 1 {
+			one.Text += "; other differences: " + strings.Join(one.Fields[1:], ", ")
 		}
 		return one
 	})

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
@@ -86,8 +87,10 @@ func countBytes(data []byte) (counts [256]int) {
 // describe returns the difference with both values. whereA and whereB follow them, as in "on n1".
 func (d difference) describe(whereA, whereB string) string {
 	if !d.isOfBytes() {
+		const most = 70 // so that a warning has room for its advice
 		a, b := d.Shown()
-		return fmt.Sprintf("%s is %s %s and %s %s", d.Place("the value"), a, whereA, b, whereB)
+		return fmt.Sprintf("%s is %s %s and %s %s", d.Place("the value"), words.Short(a, most), whereA,
+			words.Short(b, most), whereB)
 	}
 	// Secrets are hidden first, because an excerpt could end within one.
 	a, b := secrets.Hide(string(d.a.([]byte))), secrets.Hide(string(d.b.([]byte)))
