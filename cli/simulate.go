@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -122,7 +123,7 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 	if err != nil {
 		return err
 	}
-	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: set.HasNamed}
+	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: set.HasNamed, Cover: true}
 	if f.seeds == 1 && !wantsJSON(cmd) && f.workers.count == 0 && f.workers.shard == "" {
 		return simulateOne(cmd, all, status)
 	}
@@ -228,7 +229,6 @@ func unlessInvalid(result *harness.SweepResult, err error) (*harness.SweepResult
 
 // sweepJSON simulates many seeds, prints a [harness.SweepResult], and writes their page.
 func sweepJSON(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
-	s.Cover = true
 	began := time.Now()
 	result, err := runSweep(cmd, s, workers, cmd.ErrOrStderr(), func(harness.SweepResult) {})
 	if err != nil || result == nil {
@@ -252,7 +252,6 @@ func sweepJSON(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, sta
 func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
 	out := cmd.OutOrStdout()
 	line := progress.Line{Out: out, Terminal: isTerminal(progressTo(cmd, out))}
-	s.Cover = true
 	began := time.Now()
 	var shown time.Time
 	result, err := runSweep(cmd, s, workers, out, func(r harness.SweepResult) {
@@ -298,7 +297,7 @@ func printLine(out io.Writer, format string, args ...any) {
 
 // showPage saves a sweep and prints the path of its page. An error is only a warning, because the verdict stands.
 func showPage(cmd *cobra.Command, out io.Writer, runs string, search *reports.Exploration) (saved bool) {
-	if err := saveSearch(runs, search); err != nil {
+	if err := publish.Exploration(runs, search); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
 		return false
 	}

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/publish"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -95,13 +93,4 @@ func collect(e *reports.Exploration, f savedFinding) {
 	if added != nil {
 		added.LookAt = added.Run.Cause().Advice()
 	}
-}
-
-// saveSearch writes the files of a sweep to a new directory.
-func saveSearch(runs string, e *reports.Exploration) (err error) {
-	e.Dir, err = harness.NewTimeDirectory(runs, rundir.SearchesName, e.Started)
-	if err != nil {
-		return err
-	}
-	return publish.Exploration(runs, e)
 }

@@ -10,8 +10,15 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Exploration writes the files of a search to its directory, and points runs/latest to its latest run.
-func Exploration(runs string, e *reports.Exploration) error {
+// Exploration writes the files of a search to its directory, and points runs/latest to its latest run. A search that
+// has no directory yet gets a new one.
+func Exploration(runs string, e *reports.Exploration) (err error) {
+	if e.Dir == "" {
+		e.Dir, err = rundir.NewTimeDirectory(runs, rundir.SearchesName, e.Started)
+		if err != nil {
+			return err
+		}
+	}
 	if e.Latest != "" {
 		rundir.LinkLatest(runs, e.Latest)
 	}

@@ -67,7 +67,8 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 	if err != nil {
 		return err
 	}
-	decided := s.record(calm)
+	s.record(calm)
+	decided := calm.decided() || s.hasFailed(calm)
 	cannotWork := calm.operations().OK == 0 || len(calm.judgement.Failures) > 0 || calm.judgement.Mistake != ""
 	if !decided && cannotWork && ctx.Err() == nil {
 		s.tally.Obstruct(max(calm.judgement.Status, harness.StatusUnknown), calm.judgement.Headline)

@@ -17,9 +17,6 @@ import (
 // memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
 const memoryPerTest = 1 << 30
 
-// availableMemory returns the bytes that further processes can use; 0 if that is unknown.
-func availableMemory() int64 { return memory.Available() }
-
 // checkMemory returns the limit for the checkers of some concurrent tests. It is the usual one or more, unless the
 // container has less: then half of its memory remains for the nodes.
 func checkMemory(usual harness.Bytes, tests int) harness.Bytes {
@@ -33,7 +30,7 @@ func checkMemory(usual harness.Bytes, tests int) harness.Bytes {
 
 // concurrentTests returns how many tests this machine has the memory for, up to a number for each processor.
 func concurrentTests(perProcessor int) int {
-	available := availableMemory()
+	available := memory.Available()
 	if available == 0 {
 		return runtime.GOMAXPROCS(0)
 	}

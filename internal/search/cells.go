@@ -130,13 +130,7 @@ func (s *search) startCell(ctx context.Context) bool {
 	c.begun++
 	isVaried := c.begun > 1 || !c.Cell.IsLikely // the public bugs of a likely cell need nothing more
 	t := s.cellTest(c.Rule, s.nextScriptSeed(), isVaried)
-	s.start(func() error {
-		o, err := s.runWithRetry(ctx, t)
-		if err == nil {
-			s.recordCell(c, o)
-		}
-		return err
-	})
+	s.start(func() error { return s.runAndRecord(ctx, t, func(o *outcome) { s.recordCell(c, o) }) })
 	return true
 }
 
@@ -293,8 +287,7 @@ func (s *search) varyRegisters(plan *harness.Plan, isLarge bool) {
 // because the table shows what is missing.
 func (s *search) recordCell(c *cell, o *outcome) {
 	reach := c.ReachIn(o.run.History)
-	violation := s.violationOf(o)
-	failed := violation != nil && !o.suspect(violation)
+	failed := s.hasFailed(o)
 	if failed {
 		reach = c.ReachAt(o.run.History, violationTime(o), true)
 	}

@@ -132,9 +132,8 @@ const (
 // hasAbsences reports whether an absent node is to miss many changes in the next test. Without snapshots or changes of
 // the members it would only get entries, which the other tests cover.
 func (s *search) hasAbsences() bool {
-	remove, _ := schedule.Named("remove")
 	hasSnapshots := slices.ContainsFunc(s.system.Settings, func(own explore.Setting) bool { return own.Low != "" })
-	isUseful := hasSnapshots || s.system.Works(remove, remove.About().WithDefaults(nil))
+	isUseful := hasSnapshots || s.system.Works(withDefaults("remove"))
 	return isUseful && slices.ContainsFunc(s.timing.absencesAt, s.isDue)
 }
 
@@ -147,8 +146,7 @@ const powerFailure = "power-failure"
 
 // hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
 func (s *search) hasOnlyPowerFailures() bool {
-	fault, _ := schedule.Named(powerFailure)
-	return s.timing.testsPowerAlone && s.isDue(powerFailuresAt) && s.system.Works(fault, fault.About().WithDefaults(nil))
+	return s.timing.testsPowerAlone && s.isDue(powerFailuresAt) && s.system.Works(withDefaults(powerFailure))
 }
 
 // drawPlan draws the plan and the faults of the next test, unless that is a basic one.

@@ -35,10 +35,16 @@ func (s *search) checkFaults() error {
 	return plan.CheckFaults(s.works, s.survey())
 }
 
+// withDefaults returns a built-in fault and its default parameters.
+func withDefaults(name string) (schedule.Fault, schedule.Params) {
+	fault, _ := schedule.Named(name)
+	return fault, fault.About().WithDefaults(nil)
+}
+
 // survey returns what the cluster supports in drawn tests.
 func (s *search) survey() schedule.Survey {
 	survey := s.described.Survey
-	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) && s.timing.wallClock {
+	if survey.Works(withDefaults("disk")) && s.timing.wallClock {
 		return survey.Without(agent.LimitIO, "a search slows the disk with the fault disk instead")
 	}
 	return survey

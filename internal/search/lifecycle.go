@@ -2,14 +2,8 @@ package search
 
 import (
 	"context"
-	"slices"
-	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // A test for a promise of the key survives follows this many others. The author of a system file has asked for them,
@@ -31,13 +25,7 @@ func (s *search) startLifecycleIfDue(ctx context.Context) {
 	if !isDue || !s.testers.await(ctx) {
 		return
 	}
-	s.start(func() error {
-		o, err := s.runWithRetry(ctx, t)
-		if err == nil {
-			s.record(o)
-		}
-		return err
-	})
+	s.start(func() error { return s.runAndRecord(ctx, t, s.record) })
 }
 
 func (s *search) nextLifecycle() (t test, isDue bool) {
@@ -77,20 +65,4 @@ func (s *search) lifecycleTest(turn int) (t test, fits bool) {
 	t = test{plan: plan, faults: faults, role: drawn}
 	hasTime := !s.timing.wallClock || s.left() > length
 	return t, hasTime && t.options().Validate(plan) == nil
-}
-
-// missingPromises names the promises that a system file could add; "" if there are none.
-func (s *search) missingPromises() string {
-	dns, _ := schedule.Named(faultspec.DNS)
-	hasNames := s.support(dns, nil).Lack != faultspec.SystemLacks
-	missing := lists.Filter(traits.Survivable, func(value string) bool {
-		needsData := value == traits.EarlyCrash || value == traits.EmptyNode
-		isPossible := (s.described.Durable || !needsData) && (hasNames || value != traits.UnresolvedNames)
-		return isPossible && !slices.Contains(s.system.Survives, value)
-	})
-	if len(missing) == 0 {
-		return ""
-	}
-	return "`survives: [" + strings.Join(missing, ", ") + "]` in the system file, as far as the system promises " +
-		"that: no test had these faults"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -48,6 +49,16 @@ type outcome struct {
 	stuck       bool // it had stalled until then; see [errStuck]
 	ignored     bool // its violations do not count; see [Options].Counts
 	culprit     culprit
+}
+
+// loadOutcome reads the history, the facts and the verdict of a run directory.
+func loadOutcome(dir harness.Directory) (*outcome, error) {
+	run, runErr := rundir.Load(dir)
+	judgement, judgementErr := rundir.LoadJudgement(dir)
+	if err := errors.Join(runErr, judgementErr); err != nil {
+		return nil, err
+	}
+	return &outcome{judgement: judgement, run: publish.Report(run, judgement), facts: run.Facts}, nil
 }
 
 // testOptions are those of every test. Describe has run the install command, which concurrent runs must not repeat, and
@@ -204,6 +215,12 @@ func (s *search) violationOf(o *outcome) *checkers.Result {
 		return nil
 	}
 	return o.violation(s.By)
+}
+
+// hasFailed reports whether a test has a violation that counts, and that the load of the machine does not explain.
+func (s *search) hasFailed(o *outcome) bool {
+	violation := s.violationOf(o)
+	return violation != nil && !o.suspect(violation)
 }
 
 // suspect reports whether the load of the machine may explain a violation of the test, which may be nil.

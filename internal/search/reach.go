@@ -96,7 +96,7 @@ func (s *search) useDeclaredSizes() error {
 // testSizes starts a cluster of each declared size, so that even a short search misses none.
 func (s *search) testSizes(ctx context.Context) error {
 	for _, size := range s.system.Sizes {
-		if s.result.Calibration == nil || ctx.Err() != nil || len(s.result.Failures) > 0 && !s.Collect {
+		if s.result.Calibration == nil || ctx.Err() != nil || s.hasFoundEnough() {
 			break
 		}
 		if s.reach.worksWith(size) {

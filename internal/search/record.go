@@ -14,9 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// record adds a test to the result, and removes its directory unless it is the first of its kind. It reports whether
-// the test was decided or found a violation.
-func (s *search) record(o *outcome) bool {
+// record adds a test to the result, and removes its directory unless it is the first of its kind.
+func (s *search) record(o *outcome) {
 	violation := s.violationOf(o)
 	// In real time, the interruption itself can break a connection.
 	lostForCertain := o.lost() && !s.timing.wallClock
@@ -24,11 +23,11 @@ func (s *search) record(o *outcome) bool {
 	hasResult := violation != nil || o.decided() || test.Obstacle.Status != harness.StatusValid
 	if o.stuck && violation == nil && !o.hasKnown() {
 		s.reportStuck(o)
-		return false
+		return
 	}
 	if o.interrupted && !hasResult && !lostForCertain { // it had no chance
 		discard(o.run.Dir)
-		return false
+		return
 	}
 	seen := observe(o, s.lowSettingsOf(o))
 	s.addToComparison(o, seen, nil)
@@ -67,7 +66,6 @@ func (s *search) record(o *outcome) bool {
 	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
 		s.keep(o)
 	}
-	return o.decided() || violation != nil && !o.suspect(violation)
 }
 
 // measure adds the times and the coverage of a test.

@@ -60,8 +60,8 @@ func (s *search) rememberExcused(o *outcome) {
 
 // compareWithRelease turns the known findings into failures that the release has far more rarely.
 func (s *search) compareWithRelease(ctx context.Context) error {
-	goesOn := func() bool { return ctx.Err() == nil && (s.Collect || len(s.result.Failures) == 0) }
-	if len(s.comparisons) == 0 || !goesOn() {
+	mayContinue := func() bool { return ctx.Err() == nil && !s.hasFoundEnough() }
+	if len(s.comparisons) == 0 || !mayContinue() {
 		return nil
 	}
 	release, err := s.buildRelease(ctx)
@@ -79,7 +79,7 @@ func (s *search) compareWithRelease(ctx context.Context) error {
 		}
 		return len(c.untried)+len(c.own) > 0 && !c.IsNew() && (c.Repeated == 0 || time.Since(began) < limit)
 	}
-	for turn := 0; goesOn() && slices.ContainsFunc(s.comparisons, needsMore); turn++ {
+	for turn := 0; mayContinue() && slices.ContainsFunc(s.comparisons, needsMore); turn++ {
 		c := s.comparisons[turn%len(s.comparisons)]
 		if !needsMore(c) {
 			continue
@@ -89,7 +89,7 @@ func (s *search) compareWithRelease(ctx context.Context) error {
 		}
 	}
 	for _, c := range s.comparisons {
-		if !goesOn() || c.IsNew() || !c.IsOnlyInCopy() {
+		if !mayContinue() || c.IsNew() || !c.IsOnlyInCopy() {
 			continue
 		}
 		if err := s.showNewFinding(ctx, c); err != nil {

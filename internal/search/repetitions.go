@@ -20,13 +20,7 @@ func (s *search) startRepetition(ctx context.Context) {
 	if !exists {
 		return
 	}
-	s.start(func() error {
-		o, err := s.runWithRetry(ctx, t)
-		if err == nil {
-			s.recordIfTested(o)
-		}
-		return err
-	})
+	s.start(func() error { return s.runAndRecord(ctx, t, s.recordIfTested) })
 }
 
 // nextRepetition draws a test of the next rule that has held in the checklist. Any other rule has shown its

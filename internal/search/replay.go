@@ -2,11 +2,11 @@ package search
 
 import (
 	"context"
-	"fmt"
+	"errors"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -48,17 +48,14 @@ func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, 
 	if err != nil {
 		return replay.Comparison{}, err
 	}
-	again := outcome{judgement: result.Judgement, run: result.Report}
-	defer discard(again.run.Dir)
-	first, err := recordIn(dir)
-	if err != nil {
+	defer discard(result.Report.Dir)
+	first, firstErr := loadOutcome(dir)
+	second, secondErr := loadOutcome(harness.Directory(result.Report.Dir))
+	if err := errors.Join(firstErr, secondErr); err != nil {
 		return replay.Comparison{}, err
 	}
-	second, err := recordIn(harness.Directory(again.run.Dir))
-	if err != nil {
-		return replay.Comparison{}, err
-	}
-	return replay.Compare(first, second, again.violation([]string{f.Checker}) != nil), nil
+	failsAgain := tally.ViolationOf(result.Judgement, []string{f.Checker}) != nil
+	return replay.Compare(replay.RecordOf(first.run.History), replay.RecordOf(second.run.History), failsAgain), nil
 }
 
 // savedTest returns the test of a run directory.
@@ -73,12 +70,4 @@ func savedTest(dir harness.Directory) (t test, err error) {
 	t.plan.Schedule = dir.Schedule()
 	t.faults, err = schedule.Load(t.plan.Schedule)
 	return t, err
-}
-
-func recordIn(dir harness.Directory) (replay.Record, error) {
-	history, err := histories.ReadFile(dir.History())
-	if err != nil {
-		return nil, fmt.Errorf("read the history of a run: %w", err)
-	}
-	return replay.RecordOf(history.Events), nil
 }

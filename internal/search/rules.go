@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -128,7 +129,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	err = s.calibrate(ctx, func(start time.Duration) {
 		hasServed = true
 		if s.followsLoad {
-			s.testers.load = newLoad(busyTime, availableMemory, start)
+			s.testers.load = newLoad(busyTime, memory.Available, start)
 		}
 		starting.Go(startEarlyRules)
 	})
@@ -299,11 +300,7 @@ func (o *outcome) standsWithAnyLimits() bool {
 }
 
 func (s *search) testRule(ctx context.Context, it item, t test) error {
-	o, err := s.runWithRetry(ctx, t)
-	if err == nil {
-		s.recordRule(it, o)
-	}
-	return err
+	return s.runAndRecord(ctx, t, func(o *outcome) { s.recordRule(it, o) })
 }
 
 // recordRule adds the run of a script to the result, and fills in its line of the checklist.

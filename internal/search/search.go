@@ -346,6 +346,15 @@ func (s *search) start(test func() error) {
 	})
 }
 
+// runAndRecord runs a test, and passes its outcome to record.
+func (s *search) runAndRecord(ctx context.Context, t test, record func(*outcome)) error {
+	o, err := s.runWithRetry(ctx, t)
+	if err == nil {
+		record(o)
+	}
+	return err
+}
+
 // testNext draws, runs and records a test, which ends early with the budget. The start test after a failed start
 // ends only with ctx, because without it a bug would pass as an undecided test.
 func (s *search) testNext(ctx, budget context.Context) error {
@@ -380,6 +389,10 @@ func (s *search) limit() string {
 	return inSeconds(s.Budget)
 }
 
+// hasFoundEnough reports whether the search has a failure, and was not asked to collect more.
+func (s *search) hasFoundEnough() bool { return !s.Collect && len(s.result.Failures) > 0 }
+
+// left returns the rest of the budget, which is negative while the last tests end.
 func (s *search) left() time.Duration { return s.Budget - time.Since(s.started) }
 
 // meanOutside returns how long it takes to start, stop and judge a test.

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/publish"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
@@ -56,14 +55,7 @@ func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
 	sum.Conclude(all)
 	all.Notes = append(all.Notes, fmt.Sprintf("the results are from %s; states and kinds of log lines are the most that "+
 		"one of them reached", reports.Plural(len(r.parts), "worker")))
-	return all, sum.Absorb(all, r.save(all))
-}
-
-func (r *Results) save(all *reports.Exploration) (err error) {
-	if all.Dir, err = harness.NewTimeDirectory(r.runs, rundir.SearchesName, all.Started); err != nil {
-		return fmt.Errorf("create the directory of the search: %w", err)
-	}
-	return publish.Exploration(r.runs, all)
+	return all, sum.Absorb(all, publish.Exploration(r.runs, all))
 }
 
 // addPart adds the result of one worker.

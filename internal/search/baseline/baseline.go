@@ -6,9 +6,8 @@
 package baseline
 
 import (
-	"math"
-
-	"gonum.org/v1/gonum/stat/combin"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/search/contrast"
 )
 
 // Evidence is what the tests of one known finding have shown.
@@ -44,15 +43,9 @@ func (e Evidence) IsSuspicious() bool {
 // [Evidence.IsNew], so ask only once, when the comparison ends.
 func (e Evidence) IsOnlyInCopy() bool { return e.InCopy >= minOwnFailures && e.InRelease+e.Shared == 0 }
 
-// chance returns the probability that the release would have at most its number of the failures if both programs were
-// the same. That is Fisher's exact test.
-func (e Evidence) chance() (sum float64) {
-	failures := e.InCopy + e.InRelease
-	for inRelease := max(0, failures-e.Variants); inRelease <= e.InRelease; inRelease++ {
-		ways := logChoose(e.Variants, inRelease) + logChoose(e.Variants, failures-inRelease)
-		sum += math.Exp(ways - logChoose(2*e.Variants, failures))
-	}
-	return sum
+// chance returns the probability that the working copy would have at least its number of the failures if both programs
+// were the same.
+func (e Evidence) chance() float64 {
+	inCopy := evidence.Share{With: e.InCopy, Of: e.Variants}
+	return contrast.Fisher(inCopy, evidence.Share{With: e.InRelease, Of: e.Variants})
 }
-
-func logChoose(n, k int) float64 { return combin.LogGeneralizedBinomial(float64(n), float64(k)) }

@@ -129,11 +129,14 @@ func (c candidate) score() float64 {
 	return c.weighted / math.Sqrt(c.weighted+c.passed.Fraction())
 }
 
-// chance returns the one-sided p-value of Fisher's exact test.
-func (c candidate) chance() (p float64) {
-	all, with := c.failed.Of+c.passed.Of, c.failed.With+c.passed.With
-	for k := c.failed.With; k <= min(with, c.failed.Of); k++ {
-		p += math.Exp(logChoose(c.failed.Of, k) + logChoose(c.passed.Of, with-k) - logChoose(all, with))
+func (c candidate) chance() float64 { return Fisher(c.failed, c.passed) }
+
+// Fisher returns the one-sided p-value of Fisher's exact test. That is the probability that the first group of tests
+// would have at least its share by accident, if the groups did not differ.
+func Fisher(first, second evidence.Share) (p float64) {
+	all, with := first.Of+second.Of, first.With+second.With
+	for k := first.With; k <= min(with, first.Of); k++ {
+		p += math.Exp(logChoose(first.Of, k) + logChoose(second.Of, with-k) - logChoose(all, with))
 	}
 	return p
 }

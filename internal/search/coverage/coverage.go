@@ -54,7 +54,7 @@ type Test struct {
 func (c *Counter) Add(t Test, at time.Duration) {
 	if t.Workload != "" {
 		c.Workloads[t.Workload]++
-		c.Nodes = union(c.Nodes, []int{t.Nodes})
+		c.Nodes = lists.Union(c.Nodes, []int{t.Nodes})
 	}
 	if statistics := checkers.Find[*checkers.Statistics](t.Results...); statistics != nil {
 		t.Operations = statistics.Operations[""].OK
@@ -123,7 +123,7 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 		sum.Triggered += part.Triggered
 		sum.Elections += part.Elections
 		sum.Snapshots += part.Snapshots
-		sum.Nodes = union(sum.Nodes, part.Nodes)
+		sum.Nodes = lists.Union(sum.Nodes, part.Nodes)
 		sum.Templates = max(sum.Templates, part.Templates)
 		sum.Code = mergeCode(sum.Code, part.Code)
 		if part.States > sum.States {
@@ -146,8 +146,4 @@ func addCounts(sum, counts map[string]int) {
 	for name, count := range counts {
 		sum[name] += count
 	}
-}
-
-func union(a, b []int) []int {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }

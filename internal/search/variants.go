@@ -25,13 +25,7 @@ func (s *search) searchNear(ctx, budget context.Context, expire func()) (err err
 		if begun == 0 && !s.timing.wallClock { // an interrupted simulation has no result, and a search needs one
 			limit = ctx
 		}
-		s.start(func() error {
-			o, err := s.runWithRetry(limit, next)
-			if err == nil {
-				s.record(o)
-			}
-			return err
-		})
+		s.start(func() error { return s.runAndRecord(limit, next, s.record) })
 	}
 	return s.testers.group.Wait()
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
-	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -99,11 +98,8 @@ const maxShrunkRuns = 24
 func (s *search) compareShrunk(f *reports.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
-		dir := rundir.Directory(dirs[i*len(dirs)/wanted])
-		run, runErr := rundir.Load(dir)
-		judgement, judgementErr := rundir.LoadJudgement(dir)
-		if runErr == nil && judgementErr == nil { // otherwise the end of the time has cut it short
-			o := &outcome{judgement: judgement, run: publish.Report(run, judgement), facts: run.Facts}
+		o, err := loadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
+		if err == nil { // A run that was cut short may lack its files.
 			s.addToComparison(o, observe(o, nil), f)
 		}
 	}

@@ -1,0 +1,115 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// shrinkConfidence is lower than that of checker shrink, since a search has little time for many cases.
+const shrinkConfidence = 0.75
+
+// At least one part in variantsShare of the time for a failure remains for its variants.
+const variantsShare = 4
+
+// shrinkAll repeats and shrinks the failures, each in an equal part of the time that is left. A failure that does not
+// happen again remains one, since its run has the evidence.
+func (s *search) shrinkAll(ctx context.Context) {
+	deadline := time.Now().Add(s.Shrink)
+	for i := range s.result.Failures {
+		f := &s.result.Failures[i]
+		budget := time.Until(deadline) / time.Duration(len(s.result.Failures)-i)
+		if budget <= 0 || ctx.Err() != nil {
+			return
+		}
+		if f.Checker == startChecker { // its run has neither faults nor clients
+			continue
+		}
+		s.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
+		options := shrink.Options{
+			Confidence: shrinkConfidence, Budget: budget - budget/variantsShare, Runs: s.Plan.Runs, Checker: f.Checker,
+			Parallel: s.Parallel, Each: testOptions,
+		}
+		if s.timed[f.Checker] && s.timing.wallClock {
+			options.Parallel = 1 // the load of other runs could make a smaller test fail
+		}
+		varying, cancel := context.WithTimeout(ctx, budget)
+		first := f.Run.Dir
+		f.Repeated = s.shrink(ctx, f, options)
+		made := s.runsBeside(first)
+		s.compareShrunk(f, made)
+		for _, dir := range made {
+			if dir != f.Run.Dir { // what remains only takes space
+				discard(dir)
+			}
+		}
+		s.compareVariants(varying, f)
+		cancel()
+	}
+}
+
+// runsBeside returns the directories of the runs that shrinking has made of a test.
+func (s *search) runsBeside(first string) (dirs []string) {
+	others, _ := os.ReadDir(filepath.Dir(first)) // none is needed
+	for _, other := range others {
+		dir := filepath.Join(filepath.Dir(first), other.Name())
+		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
+		isKept := dir == first || slices.ContainsFunc(s.result.Known, showsKnown)
+		if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.started.Truncate(time.Second)) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// seeTroubleshooting ends the text about a failure that does not repeat.
+const seeTroubleshooting = "; see " + reports.Troubleshooting
+
+// shrink replaces the run of a failure by the smallest one that fails, and says how the repetitions went.
+func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
+	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.line})
+	if smallest == nil && ctx.Err() != nil {
+		return ""
+	}
+	if errors.Is(err, shrink.ErrNotAgain) {
+		return reports.Lines(err.Error()) + seeTroubleshooting
+	}
+	if smallest == nil {
+		return reports.Lines(err.Error())
+	}
+	if smallest.Otherwise != "" {
+		return "it failed again only in another way, so it was not made smaller: " + reports.Lines(smallest.Otherwise)
+	}
+	if err := redescribe(f, harness.Directory(filepath.Dir(smallest.Report))); err != nil {
+		return reports.Lines(err.Error())
+	}
+	f.Before, f.Shrunk = smallest.Before.String(), smallest.After.String()
+	how := fmt.Sprintf("the smallest test failed in run %d, after %s in all", smallest.Runs,
+		reports.Plural(smallest.Trials, "run"))
+	if smallest.BudgetEnded {
+		how += "; the time ended before every smaller test was tried, and checker shrink continues"
+	}
+	return how
+}
+
+// redescribe writes the reports of a run again, and makes it the one that shows a failure.
+func redescribe(f *reports.Failure, dir harness.Directory) (err error) {
+	var o outcome
+	if o.judgement, o.run, err = harness.Redraw(dir); err != nil {
+		return err
+	}
+	if o.facts, err = harness.LoadFacts(dir); err != nil {
+		return err
+	}
+	describe(f, &o)
+	return nil
+}
