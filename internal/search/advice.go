@@ -55,7 +55,8 @@ func (s *search) advice() (advice []string) {
 			need != checkers.NeedIndexes
 		add(described && useful && s.coverage.needs[need] == r.Tests, "for further checks, "+need.Advice())
 	}
-	for _, group := range []string{"clock", "disk"} { // the others work on every cluster, or depend on the system
+	// The other faults work on every cluster, or depend on the system.
+	for _, group := range []string{"clock", "disk"} {
 		fault, _ := schedule.Named(group)
 		support := s.described.Survey.Support(fault.About(), fault.About().WithDefaults(nil))
 		add(support.Lack == faultspec.MachineLacks,
@@ -69,7 +70,7 @@ func needsOperations(workload string) bool {
 	return !marks.In(workload, systems.Queues{}).InRegisters()
 }
 
-// missingPromises names the promises that a system file could add; "" if there are none.
+// missingPromises names the promises that a system file could add. It returns "" if there are none.
 func (s *search) missingPromises() string {
 	dns, _ := schedule.Named(faultspec.DNS)
 	hasNames := s.support(dns, nil).Lack != faultspec.SystemLacks
@@ -85,10 +86,11 @@ func (s *search) missingPromises() string {
 		"that: no test had these faults"
 }
 
-// abilities are what a system file can describe, in the order of the number of public bugs that need nothing else.
+// abilities lists the optional parts of a system file. The part that gives access to the most public bugs comes first.
 var abilities = []struct {
-	faults   []string // of which one must work
-	workload string   // instead
+	// The system has the ability if one of these faults works, or if it performs the workload.
+	faults   []string
+	workload string
 	advice   string
 }{
 	{
@@ -104,7 +106,7 @@ var abilities = []struct {
 	{faults: []string{"transfer"}, advice: "`transfer` in the system file, if the leadership can be transferred"},
 }
 
-// missingAbility returns the advice for the first ability that a system lacks; "" if it has all.
+// missingAbility returns the advice for the first ability that a system lacks, or "" if it has all.
 func missingAbility(works func(schedule.Fault, schedule.Params) bool, performs func(workload string) bool) string {
 	hasFault := func(name string) bool { return works(withDefaults(name)) }
 	for _, a := range abilities {

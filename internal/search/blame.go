@@ -12,11 +12,13 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// scriptFailure is what a failure says about the rules.
+// A scriptFailure has the facts that decide whether a failure counts against the rule of its script.
 type scriptFailure struct {
 	rules.Failure
-	reach     rules.Reach // of its script at that time
-	isForeign bool        // it does not contradict the statement of the rule
+	// reach says how far the script had come when the test failed.
+	reach rules.Reach
+	// isUnrelated is true if the failure does not contradict the statement of the rule.
+	isUnrelated bool
 }
 
 // inspectFailure returns what the run of a failure says about the rules.
@@ -35,8 +37,8 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 		f.Circumstances = append(f.Circumstances, "another size")
 	}
 	f.reach = rule.ReachAt(history, at, o.lowersSnapshots())
-	f.isForeign = !rule.IsViolatedBy(f.Failure)
-	f.InSituation = f.reach.Why == "" && !f.isForeign
+	f.isUnrelated = !rule.IsViolatedBy(f.Failure)
+	f.InSituation = f.reach.Why == "" && !f.isUnrelated
 	if attempts := evidence.Attempts(history); len(attempts) > 0 {
 		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
 	}
@@ -60,16 +62,16 @@ func (s *search) blameRules() {
 	for i := range bugs {
 		bugs[i].Shown = i
 	}
-	if s.only != nil {
-		bugs = rules.Bugs(lists.Map(s.scripted, func(f scriptFailure) rules.Failure { return f.Failure }))
+	if s.onlyRules != nil {
+		bugs = rules.Bugs(lists.Map(s.scriptFailures, func(f scriptFailure) rules.Failure { return f.Failure }))
 	}
 	s.result.Failures = nil
 	for _, bug := range bugs {
 		shown := found[bug.Shown]
-		s.blame(shown, s.scripted[bug.Shown])
+		s.blame(shown, s.scriptFailures[bug.Shown])
 		for _, i := range bug.Repeats {
 			shown.Tests += found[i].Tests
-			s.block(found[i], s.scripted[i], shown)
+			s.block(found[i], s.scriptFailures[i], shown)
 		}
 		s.result.Failures = append(s.result.Failures, shown)
 	}
@@ -84,7 +86,8 @@ func (s *search) blame(f reports.Failure, script scriptFailure) *reports.Rule {
 	line := &s.result.Rules[i]
 	reach := script.reach
 	observeSituation(line, reach)
-	line.Story = nil // it may have held before a repetition failed
+	// The rule may have held before a repetition failed.
+	line.Story = nil
 	line.Report = f.Report
 	line.Result = reports.RuleViolated
 	line.Why = f.Title
@@ -92,7 +95,7 @@ func (s *search) blame(f reports.Failure, script scriptFailure) *reports.Rule {
 	case reach.Why != "":
 		line.Result = reports.RuleNotReached
 		line.Why = reports.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
-	case script.isForeign:
+	case script.isUnrelated:
 		line.Result = reports.RuleNotReached
 		line.Why = reports.Lines("its run failed, but not by what the rule forbids: " + f.Title)
 	}

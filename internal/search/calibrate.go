@@ -22,10 +22,13 @@ import (
 const (
 	calibrationNodes   = 3
 	calibrationClients = 9
-	minMeasured        = 20 // successful operations, from which latency and throughput follow
+	// minMeasured is the number of successful operations that suffice to measure latency and throughput.
+	minMeasured = 20
 
-	minElection     = 100 * time.Millisecond // the status of a node is polled no more often
-	assumedElection = time.Second            // if none can be measured
+	// A shorter election cannot be measured, because the status of a node is polled no more often.
+	minElection = 100 * time.Millisecond
+	// assumedElection applies if no election can be measured.
+	assumedElection = time.Second
 
 	// Tests share the throughput that was measured, but each gets modestRate if the system can do that, because the
 	// throughput of a slow system is limited by its timers and not by the processors. Above maxRate judging takes too
@@ -39,12 +42,12 @@ const minLimit = 10 * time.Second
 // minBudgetForProbes is the budget from which a search in real time probes for latent damage, which can take a minute.
 const minBudgetForProbes = 5 * time.Minute
 
-// Bounds of the time that the calibration waits for an election.
+// The calibration waits between minPause and maxPause for an election.
 const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 
-// describeSystem completes the description of the system with all that needs no measurement.
+// describeSystem completes the description of the system with everything that needs no measurement.
 func (s *search) describeSystem() {
-	s.system.Works = s.worksOnce
+	s.system.Works = s.worksCached
 	s.system.AwaitsRecovery = true
 	s.system.Probes = !s.timing.wallClock || s.Budget >= minBudgetForProbes
 	s.system.HidesRaces = !s.timing.wallClock
@@ -80,13 +83,15 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 	defer time.AfterFunc(s.left(), s.stop).Stop()
 	s.hasMachines.Store(calm.facts.Program != nil && calm.facts.Program.HasMachines)
 	plan := calm.plan
-	count(s.reach.sizes, plan.Nodes, true) // it serves, even if this run was too short for a verdict
+	// This size works, even if the run was too short for a verdict.
+	count(s.reach.sizes, plan.Nodes, true)
 	operations := calm.operations()
 	measured := reports.Calibration{
 		Latency: operations.P50, LatencyP99: operations.P99,
 		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(), Durable: s.described.Durable,
 	}
-	if s.timing.wallClock { // the real time of a simulation says nothing about its timers
+	if s.timing.wallClock {
+		// The real time of a simulation says nothing about its timers.
 		measured.Start = max(0, calm.took-lengthOf(calm.run.History))
 	}
 	serves(measured.Start)
@@ -140,7 +145,8 @@ func (s *search) calibrationPlan() harness.Plan {
 	}
 	small := plan
 	small.Nodes = calibrationNodes
-	for _, size := range s.system.Sizes { // the smallest one that can lose a node, or else the largest
+	// Take the smallest size that can lose a node, or else the largest.
+	for _, size := range s.system.Sizes {
 		small.Nodes = size
 		if size >= calibrationNodes {
 			break
@@ -160,7 +166,8 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		return 0, nil
 	}
 	targets := []string{schedule.Leader}
-	if !s.described.ReportsLeader && s.coverage.Elections == 0 { // nor do the logs name it
+	if !s.described.ReportsLeader && s.coverage.Elections == 0 {
+		// Neither the statuses nor the logs name the leader.
 		targets = explore.NodeNames(plan.Nodes)
 	}
 	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
@@ -192,8 +199,8 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 	return 0, nil
 }
 
-// slowElection says why a measured election is suspicious; "" if it is not. The timeouts of a system are known from its
-// settings, or else from its start, which includes an election and is measured only in real time.
+// slowElection says why a measured election is suspicious. It returns "" if it is not. The timeouts of a system are
+// known from its settings, or else from its start, which includes an election and is measured only in real time.
 func slowElection(measured reports.Calibration, settings []explore.Setting) string {
 	const factor, least = 5, 3 * time.Second
 	usual, what := measured.Start, "a whole start of the cluster, with its election, took"
@@ -221,7 +228,8 @@ func (s *search) warn(kind, text string) {
 // longestOutage returns the longest time from the beginning of a fault until another node led or a later write
 // succeeded, and whether one of the two happened during every fault.
 func longestOutage(history []histories.Event) (longest time.Duration, recovered bool) {
-	var fault *histories.Event // active, and the cluster has not recovered from it
+	// fault is the active fault, as long as the cluster has not recovered from it.
+	var fault *histories.Event
 	var pairs histories.Pairing
 	for i := range history {
 		e := &history[i]
@@ -235,7 +243,8 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 			return 0, false
 		case e.Status != nil:
 			served = e.Status.Role == "leader" && e.Node != fault.Fault.Leader && fault.Fault.Leader != ""
-		case invoke != nil: // some systems answer reads without a leader
+		case invoke != nil:
+			// Some systems answer reads without a leader.
 			served = e.Type == histories.OK && e.F != "read" && invoke.Time > fault.Time
 		}
 		if served {

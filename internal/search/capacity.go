@@ -53,7 +53,8 @@ func busyTime() (time.Duration, error) {
 // cgroupBusy reads the usage of the highest cgroup that is visible, in version 2 or 1. In a container that is the
 // container's own, and elsewhere it has all processes.
 func cgroupBusy(root fs.FS) (time.Duration, error) {
-	stat, _ := fs.ReadFile(root, "cpu.stat") // without it there is no field
+	// A missing file has no field, which is handled below.
+	stat, _ := fs.ReadFile(root, "cpu.stat")
 	if text := files.Field(stat, "usage_usec", " "); text != "" {
 		return time.ParseDuration(text + "us")
 	}

@@ -19,33 +19,40 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// cell is a way to interrupt a procedure, with what the search has done about it.
+// A cell is one entry in the table of stages and interruptions, such as a restart while a snapshot is being sent.
 type cell struct {
 	rules.Rule
-	line  *reports.Interruption
-	begun int // its tests, including those that still run
+	line *reports.Interruption
+	// begun counts the tests of the cell, including the ones that still run.
+	begun int
 }
 
-// The weights of the choices for the test of a cell. A chance is one in that number.
+// These weights decide the test of a cell. A chance of n applies to one test in n.
 const (
-	likelyCellWeight  = 2 // how many tests a cell of public bugs gets for each one of another cell
-	removalChance     = 2 // that another member leaves, which needs a larger cluster
-	soleProcedure     = 3 // that a varied test has no second procedure
-	hardshipChance    = 3 // of each of [stages.Hardships] in a varied test
-	repetitionChance  = 3 // of a workload in which every repeated entry shows
-	largeValuesChance = 3 // that a snapshot has several chunks, or that an entry exceeds the limit of a message
+	// A cell in which public bugs were found gets this many tests for each test of another cell.
+	likelyCellWeight = 2
+	// removalChance lets another member leave, which needs a larger cluster.
+	removalChance = 2
+	// soleProcedureChance leaves a varied test without a second procedure.
+	soleProcedureChance = 3
+	// hardshipChance adds one of [stages.Hardships] to a varied test, and is drawn for each of them.
+	hardshipChance = 3
+	// repetitionChance chooses a workload that reveals every entry which is applied twice.
+	repetitionChance = 3
+	// largeValuesChance lets a snapshot have several chunks, or an entry exceed the limit of a message.
+	largeValuesChance = 3
 	largeValueSize    = 1 << 10
 	// A stage that this many tests have not observed is probably invisible in the system, or does not occur.
 	unobservedTests = 3
 )
 
-// firstCellSeed separates the seeds of the cells from those of the rules, because they name the runs.
+// firstCellSeed separates the seeds of the cells from the seeds of the rules, because they name the runs.
 const firstCellSeed = 1000
 
 // prepareCells adds the table of the stages to a calibrated search that has scripts. A shard has only some of the
 // cells, and their order depends on the seed.
 func (s *search) prepareCells() {
-	if s.only != nil || !s.hasScripts() {
+	if s.onlyRules != nil || !s.hasScripts() {
 		return
 	}
 	s.mu.Lock()
@@ -72,16 +79,17 @@ func (s *search) whyUntestable(rule rules.Rule) string {
 	return ""
 }
 
-// nextCell returns the cell that has had the fewest tests for its weight, or nil. Among equal ones it takes that whose
-// procedure has had the fewest for each of its likely cells, then the longest script, and then that whose interruption
-// has had the fewest in its procedure. The caller holds s.mu.
+// nextCell returns the cell that has had the fewest tests for its weight, or nil. Among equal ones it takes the cell
+// whose procedure has had the fewest for each of its likely cells, then the longest script, and then the cell whose
+// interruption has had the fewest in its procedure. The caller holds s.mu.
 func (s *search) nextCell() *cell {
 	if len(s.cells) == 0 {
 		return nil
 	}
 	columnOf := func(c *cell) string { return c.Cell.Procedure + "." + c.Cell.Interruption }
-	begun := make(map[string]int)  // by procedure and by column
-	likely := make(map[string]int) // by procedure
+	// begun counts the tests by procedure and by column, and likely counts the likely cells by procedure.
+	begun := make(map[string]int)
+	likely := make(map[string]int)
 	for _, c := range s.cells {
 		begun[c.Cell.Procedure] += c.begun
 		begun[columnOf(c)] += c.begun
@@ -109,7 +117,7 @@ func (s *search) nextCell() *cell {
 	})
 }
 
-// hasUntriedLikelyCell reports whether the next cell is one of public bugs that has had no test.
+// hasUntriedLikelyCell reports whether the next cell has had public bugs, but no test yet.
 func (s *search) hasUntriedLikelyCell() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +136,8 @@ func (s *search) startCell(ctx context.Context) bool {
 		return false
 	}
 	c.begun++
-	isVaried := c.begun > 1 || !c.Cell.IsLikely // the public bugs of a likely cell need nothing more
+	// The public bugs of a likely cell need nothing more.
+	isVaried := c.begun > 1 || !c.Cell.IsLikely
 	t := s.cellTest(c.Rule, s.nextScriptSeed(), isVaried)
 	s.start(func() error { return s.runAndRecord(ctx, t, func(o *outcome) { s.recordCell(c, o) }) })
 	return true
@@ -153,7 +162,8 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 		catchingUp.KeepsLog = false
 		rule.Cell = &catchingUp
 	}
-	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(2) // for its settings
+	// These fields make [scriptSettings] choose low thresholds.
+	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(2)
 	isLarge := s.takeLargeEntries(rule)
 	rule.Batches = oneIn(2) || isLarge
 	rule.Timed = rule.Cell.CatchesUp
@@ -178,7 +188,8 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 	} else {
 		s.varyRegisters(&t.plan, isLarge || (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance))
 	}
-	if t.options().Validate(t.plan) != nil { // the system or the user rules out one of these choices
+	if t.options().Validate(t.plan) != nil {
+		// The system or the user rules out one of these choices.
 		t, _ = s.scriptTest(plain, seed)
 	}
 	return t
@@ -197,7 +208,7 @@ func (s *search) takeLargeEntries(rule rules.Rule) bool {
 // drawOptions draws at most one second procedure for the test of a cell, and some hardships.
 func (s *search) drawOptions(rule rules.Rule, random *rand.Rand) (drawn []stages.Option) {
 	overlaps := lists.Filter(rule.Cell.Overlaps, s.supportsOption(rule))
-	if len(overlaps) > 0 && random.IntN(soleProcedure) > 0 {
+	if len(overlaps) > 0 && random.IntN(soleProcedureChance) > 0 {
 		drawn = append(drawn, overlaps[random.IntN(len(overlaps))])
 	}
 	for _, hardship := range lists.Filter(stages.Hardships, s.supportsOption(rule)) {
@@ -229,8 +240,10 @@ func (s *search) sizeOfAtLeast(rule rules.Rule, least int) int {
 const leastThreshold, mostThreshold = 2, 100
 
 var (
-	chunkSetting = lazy.Compile(`(?i)chunk`)             // divides a snapshot into messages
-	keepSetting  = lazy.Compile(`(?i)keep|retain|trail`) // is the number of entries that a compaction leaves
+	// chunkSetting matches a setting that divides a snapshot into messages.
+	chunkSetting = lazy.Compile(`(?i)chunk`)
+	// keepSetting matches a setting for the number of entries that a compaction leaves.
+	keepSetting = lazy.Compile(`(?i)keep|retain|trail`)
 )
 
 // varyThresholds draws the settings of snapshots for the test of a cell.
@@ -243,9 +256,9 @@ func (s *search) varyThresholds(plan *harness.Plan, rule rules.Rule, random *ran
 	}
 }
 
-// thresholdsFor returns the values of a setting from which a cell draws; none if it keeps that of its script. The
-// lowest thresholds hide the log and take most time, so only a script that waits for a node's own snapshot always has
-// them. A compaction may leave no entry at all, because an empty log has bugs of its own.
+// thresholdsFor returns the values of a setting from which a cell draws. It returns none if the cell keeps the value of
+// its script. The lowest thresholds hide the log and take most time, so only a script that waits for a node's own
+// snapshot always has them. A compaction may leave no entry at all, because an empty log has bugs of its own.
 func thresholdsFor(rule rules.Rule, setting explore.Setting) []string {
 	within := func(least, most int) []string {
 		return lists.Filter(setting.Values, func(value string) bool {

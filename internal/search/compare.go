@@ -24,10 +24,12 @@ import (
 
 // compared has the tests of a search for [contrast.Shared]. It is safe for concurrent use.
 type compared struct {
-	mu      sync.Mutex
-	passed  contrast.Tests
-	similar int                        // of the passed tests, those that were made to resemble a failed one
-	failed  map[string]*contrast.Tests // by the kind and the cause of their failure
+	mu     sync.Mutex
+	passed contrast.Tests
+	// similar counts the passed tests that were made to resemble a failed one.
+	similar int
+	// failed groups the failed tests by the kind and the cause of their failure.
+	failed map[string]*contrast.Tests
 }
 
 // like returns the tests with a failure. The caller holds c.mu.
@@ -58,14 +60,15 @@ func (s *search) addToComparison(o *outcome, seen observation, original *reports
 	c := &s.compared
 	isSimilar := original != nil
 	switch violation := s.violationOf(o); {
-	case s.only != nil || o.suspect(violation):
+	case s.onlyRules != nil || o.suspect(violation):
 	case violation != nil:
 		failure := tally.FailureOf(o.judgement, violation)
 		failure.Run = o.run
 		family := o.run.Dir
 		if isSimilar {
 			family = "variants"
-			if failure.Checker == original.Checker { // one bug can show as a stale read, and as a lost write
+			if failure.Checker == original.Checker {
+				// One bug can show as a stale read, and as a lost write.
 				failure.Kind = original.Kind
 			}
 		}
@@ -99,7 +102,8 @@ func (s *search) compareShrunk(f *reports.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
 		o, err := loadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
-		if err == nil { // A run that was cut short may lack its files.
+		if err == nil {
+			// A run that was cut short may lack its files.
 			s.addToComparison(o, observe(o, nil), f)
 		}
 	}
@@ -109,9 +113,10 @@ func (s *search) compareShrunk(f *reports.Failure, dirs []string) {
 // the result, and an error only ends them.
 func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
 	original, err := savedTest(harness.Directory(f.Run.Dir))
-	before, _, passedBefore := s.compared.counts(f) // those of shrinking may all have one seed
+	// The failures so far do not count, because the runs of shrinking may all have one seed.
+	before, _, passedBefore := s.compared.counts(f)
 	everyTestFails := !original.faults.HasFaults() && passedBefore == 0
-	if err != nil || s.only != nil || everyTestFails {
+	if err != nil || s.onlyRules != nil || everyTestFails {
 		return
 	}
 	original.plan.Runs = s.Plan.Runs
@@ -148,7 +153,8 @@ func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
 			return nil
 		})
 	}
-	_ = s.testers.group.Wait() // an error is that of the search, which its result has
+	// Only an earlier test can have returned an error, and the result has that already.
+	_ = s.testers.group.Wait()
 }
 
 // For each failed test that a comparison wants, it wants passedPerFailure others, and runs at most variantsPerFailure.

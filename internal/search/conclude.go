@@ -47,7 +47,8 @@ func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outco
 			break
 		}
 		overloaded := s.stalls.Watch()
-		if !wait.Sleep(ctx, time.Second) || overloaded() { // even without a test
+		if !wait.Sleep(ctx, time.Second) || overloaded() {
+			// A repetition would prove nothing if the machine is overloaded even without a test.
 			continue
 		}
 		s.say("repeating alone: %s", suspect.title())
@@ -77,8 +78,8 @@ func (s *search) conclude(interrupted bool) {
 	}
 	r := &s.result
 	r.Coverage = s.coverage.Result(s.scope())
-	if total := s.testing + s.outside; total > 0 {
-		r.Outside = float64(s.outside) / float64(total)
+	if total := s.testingTime + s.overhead; total > 0 {
+		r.Outside = float64(s.overhead) / float64(total)
 	}
 	if interrupted {
 		s.tally.Interrupt()

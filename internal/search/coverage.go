@@ -18,19 +18,23 @@ import (
 // maxTemplates bounds the kinds of log lines that a search remembers. Further ones are not counted.
 const maxTemplates = 2000
 
-// reached is what the tests of a search have reached.
+// reached counts the states and events of all tests, so that later tests can aim their faults at the rare ones.
 type reached struct {
 	*coverage.Counter
 	triggers map[schedule.Trigger]*frequency
-	needs    map[checkers.Need]int // number of tests with a check that lacked this input
+	// needs counts, for each input, the tests in which a check has lacked it.
+	needs map[checkers.Need]int
 }
 
 // frequency says how often an event happens, and how well it serves as a trigger.
 type frequency struct {
-	count         int
-	calm          int        // how often it happened in the test without faults
-	fired, missed int        // steps that waited for it
-	causes        [][]string // see [explore.Event]; no list contains another
+	count int
+	// calm is how often the event happened in the test without faults.
+	calm int
+	// fired and missed count the steps that have waited for the event, with and without success.
+	fired, missed int
+	// causes has the combinations of faults and settings that led to the event. No list contains another.
+	causes [][]string
 }
 
 const (
@@ -59,15 +63,18 @@ func newReached() *reached {
 	}
 }
 
-// observation is what one test has reached.
+// An observation has the states and events of one test.
 type observation struct {
 	length time.Duration
-	causes []string // of its events; see [explore.Event]
+	// causes has the faults and settings that may have led to the events. See [explore.Event].
+	causes []string
 	states map[string]bool
 	events map[schedule.Trigger]int
-	began  map[int]bool // by the number of a step that was due: whether its event happened
+	// began says for each step that was due, by its number, whether its event happened.
+	began map[int]bool
 
-	templates map[string]map[string]int // the numbers of lines, by node
+	// templates counts the log lines of each node by their templates.
+	templates map[string]map[string]int
 }
 
 func lengthOf(history []histories.Event) time.Duration {
@@ -123,7 +130,8 @@ func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 			Nodes: o.plan.Nodes, Report: o.report(),
 		},
 	}
-	if o.decided() { // a search does not need each of its steps to take effect
+	if o.decided() {
+		// A search does not need each of its steps to take effect.
 		t.Verdict = string(checkers.Valid)
 	}
 	if o.began() {
@@ -134,7 +142,8 @@ func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 	}
 	before := c.Elections
 	c.Add(t, at)
-	if elections := c.Elections - before; elections > 0 { // they may be known from the logs alone
+	if elections := c.Elections - before; elections > 0 {
+		// Some elections are known only from the logs.
 		seen.events[elected] = elections
 	}
 	needs := make(map[checkers.Need]bool)
@@ -194,7 +203,8 @@ func (c *reached) events() []explore.Event {
 			count *= routineWeight
 		}
 		switch {
-		case trigger.State != "": // the few changes of roles must not be lost among hundreds of templates
+		case trigger.State != "":
+			// The few changes of roles must not be lost among hundreds of templates.
 			events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, 1+c.Templates/8)...)
 		case len(f.causes) > 0:
 			events = append(events, explore.Event{Trigger: trigger, Count: count, Causes: f.causes})

@@ -16,19 +16,21 @@ import (
 )
 
 const (
-	minLength = 5 * time.Second  // of a test, so that it has several faults
-	minCheck  = 10 * time.Second // for each checker of a test
+	// A test lasts at least minLength, so that it has several faults.
+	minLength = 5 * time.Second
+	// minCheckTimeout is the shortest timeout that a checker gets.
+	minCheckTimeout = 10 * time.Second
 	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
 	maxRejected = 100
 )
 
 // draw returns the next test of this shard.
 func (s *search) draw() (next test, err error) {
-	outside := s.meanOutside()
+	overhead := s.meanOverhead()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for range maxRejected {
-		next = s.drawSeed(s.nextSeed(), outside)
+		next = s.drawSeed(s.nextSeed(), overhead)
 		if err = next.options().Validate(next.plan); err == nil {
 			return next, nil
 		}
@@ -39,8 +41,8 @@ func (s *search) draw() (next test, err error) {
 	return test{}, err
 }
 
-// drawSeed returns the test of a seed. outside is how long it takes to start, stop and judge a test.
-func (s *search) drawSeed(seed uint64, outside time.Duration) test {
+// drawSeed returns the test of a seed. overhead is how long it takes to start, stop and judge a test.
+func (s *search) drawSeed(seed uint64, overhead time.Duration) test {
 	system := s.system
 	preload := s.nextPreload()
 	system.WantsAbsences = s.hasAbsences()
@@ -49,25 +51,28 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	}
 	system.Events = s.coverage.events()
 	system.Covered = s.coverage.Faults
-	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that
+	if s.drawnTests > 2*basicEvery && s.Budget >= minBudgetForProbes {
+		// A short search has no time for a test in which a node misses a long backlog.
 		system.BacklogRate = cmp.Or(s.timing.backlogRate, system.Throughput)
 	}
-	if system.WantsAbsences { // the test derives its rate from the time of an election
+	if system.WantsAbsences {
+		// The test derives its rate from the time of an election.
 		system.Throughput = cmp.Or(s.timing.backlogRate, system.Throughput)
-	} else if s.timing.wallClock && s.next%basicEvery != busyAt {
+	} else if s.timing.wallClock && s.drawnTests%basicEvery != busyAt {
 		system.Throughput = min(system.Throughput, max(minQuietRate, quietOperations/system.ElectionOf(seed).Seconds()))
 	}
-	if !s.timing.wallClock && (s.next <= 2*basicEvery || s.withManyGroups > time.Since(s.started)/manyGroupsShare) {
+	if !s.timing.wallClock && (s.drawnTests <= 2*basicEvery || s.withManyGroups > time.Since(s.started)/manyGroupsShare) {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
 	system.Workloads = withMoreWatches(system.Workloads)
-	if system.WantsAbsences && s.next == s.timing.absencesAt[0] && slices.Contains(system.Workloads, "watch") {
-		system.Workloads = []string{"watch"} // the scripts have snapshots too, but never below an open watch
+	if system.WantsAbsences && s.drawnTests == s.timing.absencesAt[0] && slices.Contains(system.Workloads, "watch") {
+		// The scripts have snapshots too, but never below an open watch.
+		system.Workloads = []string{"watch"}
 	}
 	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
-	left := max(s.left()-outside, minLength)
-	shortest := min(max(7*outside/2, minLength), left)
+	left := max(s.left()-overhead, minLength)
+	shortest := min(max(7*overhead/2, minLength), left)
 	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
 	plan, faults := s.drawPlan(seed, system)
 	basicLength := min(max(20*system.ElectionOf(seed), shortest), longest)
@@ -85,11 +90,13 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	}
 	s.scaleLimits(&plan, seed)
 	s.allowForPreload(&plan)
-	s.lowerSnapshots(&plan, librarySnapshots[s.next%uint64(len(librarySnapshots))])
-	if !s.set[plankey.CheckTimeout] { // one history must not take the rest of the budget, or exceed it by much
-		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
+	s.lowerSnapshots(&plan, librarySnapshots[s.drawnTests%uint64(len(librarySnapshots))])
+	if !s.set[plankey.CheckTimeout] {
+		// One history must not take the rest of the budget, or exceed it by much.
+		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheckTimeout, s.left()/8).Round(time.Second))
 	}
-	if len(faults.Steps) == 0 && plan.Schedule == "" && !s.described.Durable { // the run draws the faults itself
+	if len(faults.Steps) == 0 && plan.Schedule == "" && !s.described.Durable {
+		// The run draws the faults itself.
 		plan.Nemesis = s.survivable(plan.Nemesis)
 	}
 	return test{plan: plan, faults: faults, role: drawn}
@@ -122,7 +129,7 @@ const (
 // basicEvery says how many tests there are for each basic one, which comes first.
 const basicEvery = 8
 
-// The positions of the tests with fixed faults among each [basicEvery] tests.
+// These are the positions of the tests with fixed faults among each [basicEvery] tests.
 const (
 	basicAt         = 1
 	powerFailuresAt = 2
@@ -139,7 +146,7 @@ func (s *search) hasAbsences() bool {
 
 // isDue reports whether the next test has a position, and the user has left its faults to the search.
 func (s *search) isDue(position uint64) bool {
-	return s.next%basicEvery == position && !s.set.HasAny(plankey.ChoosesFaults)
+	return s.drawnTests%basicEvery == position && !s.set.HasAny(plankey.ChoosesFaults)
 }
 
 const powerFailure = "power-failure"
@@ -186,7 +193,8 @@ func (s *search) basic(seed uint64, rate float64, length time.Duration) (harness
 	if !s.set[plankey.ExtraClients] {
 		plan.ExtraClients = !s.set[plankey.Concurrency]
 	}
-	if !s.set[plankey.OpTimeout] { // clients must not wait for a deposed leader until it has noticed
+	if !s.set[plankey.OpTimeout] {
+		// Clients must not wait for a deposed leader until it has noticed.
 		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
 	}
 	fixed := s.set.With(plankey.All...)
@@ -220,6 +228,6 @@ func (s *search) lowerSnapshotSettings(plan *harness.Plan) {
 // nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
 // random number so that searches with similar seeds share no tests.
 func (s *search) nextSeed() uint64 {
-	s.next++
-	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.next*uint64(s.Shards) + uint64(s.Shard)
+	s.drawnTests++
+	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.drawnTests*uint64(s.Shards) + uint64(s.Shard)
 }

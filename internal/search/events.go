@@ -114,7 +114,8 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 // timedLines returns the lines of a node from the start of the clients until a time, without their kinds.
 func timedLines(run *reports.Run, node string, until time.Duration) (lines []contrast.Event) {
 	clock := logtime.Clock{Began: run.Started, Arrivals: logtime.LoadArrivals(run.Logs[node])}
-	at := time.Duration(-1) // a line without a time has that of the line before
+	// A line without a timestamp gets the time of the line before it.
+	at := time.Duration(-1)
 	eachLine(run.Logs[node], func(line string, offset int64) {
 		if now, isTimed := clock.Of([]byte(line), offset); isTimed {
 			at = now

@@ -29,7 +29,8 @@ func (s *search) checkFaults() error {
 	if s.set[plankey.Nemesis] {
 		plan.RequireFaults()
 	}
-	if plan.Schedule != "" { // its faults are asked for, whatever the system claims
+	if plan.Schedule != "" {
+		// The user has asked for the faults of a schedule, whatever the system claims.
 		return plan.CheckFaults(s.described.Works, s.described.Survey)
 	}
 	return plan.CheckFaults(s.works, s.survey())
@@ -82,13 +83,13 @@ func (s *search) scope() coverage.Scope {
 	return scope
 }
 
-// worksOnce is works with answers that it keeps, because each draw asks about hundreds of steps.
-func (s *search) worksOnce(fault schedule.Fault, params schedule.Params) bool {
+// worksCached caches the results of [search.works], because each draw asks about hundreds of steps.
+func (s *search) worksCached(fault schedule.Fault, params schedule.Params) bool {
 	question := fmt.Sprint(fault.About().Name, params)
-	answer, known := s.answers.Load(question)
+	answer, known := s.supportCache.Load(question)
 	if !known {
 		answer = s.works(fault, params)
-		s.answers.Store(question, answer)
+		s.supportCache.Store(question, answer)
 	}
 	return answer.(bool)
 }

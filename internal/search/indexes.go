@@ -12,7 +12,7 @@ func (s *search) learnIndexes(o *outcome) {
 	why, isRefuted := statuses.Misread(o.run.History)
 	switch {
 	case why == "" || o.violation(nil) != nil:
-	case !isRefuted || o.stalled || s.set[plankey.IgnoreIndexes]:
+	case !isRefuted || o.wasOverloaded || s.set[plankey.IgnoreIndexes]:
 		s.indexWarning.Do(func() {
 			s.warn("indexes", "`last` and `commit` in `status` count only in the tests that show what they mean, and one "+
 				"did not: "+why)

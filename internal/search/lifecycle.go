@@ -10,13 +10,14 @@ import (
 // so there the distance begins with one test, and grows with each round through their kinds.
 const testsPerLifecycle = 24
 
-// firstLifecycleSeed separates the seeds of these tests from those of the scripts, because they name the runs.
+// firstLifecycleSeed separates the seeds of these tests from the seeds of the scripts, because they name the runs.
 const firstLifecycleSeed = 1 << 24
 
 // lifecycleTurns counts the tests that have begun.
 type lifecycleTurns struct {
-	drawn  int // for the promises
-	others int // since the last of those
+	// drawn counts the tests of the promises, and others counts the other tests since the last of them.
+	drawn  int
+	others int
 }
 
 // startLifecycleIfDue is called after the start of another test.
@@ -59,7 +60,8 @@ func (s *search) lifecycleTest(turn int) (t test, fits bool) {
 	first := faults.Steps[0]
 	if first.DuringStart {
 		length += first.At + first.Duration
-	} else if !s.set[plankey.RecoveryLimit] { // a node that doubles its pauses may wait as long again
+	} else if !s.set[plankey.RecoveryLimit] {
+		// A node that doubles its pauses may wait as long again.
 		plan.RecoveryLimit += first.Duration
 	}
 	t = test{plan: plan, faults: faults, role: drawn}

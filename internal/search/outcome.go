@@ -18,14 +18,18 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// role is why a test runs.
+// A role says why a test runs.
 type role int
 
 const (
-	drawn       role = iota // to find a bug
-	calibration             // to measure the system
-	startTest               // to see whether the system starts with values that it promises to support
-	control                 // to see with which values of another test it does not start
+	// A drawn test looks for a bug.
+	drawn role = iota
+	// A calibration measures the system.
+	calibration
+	// A start test checks that the system starts with values that it promises to support.
+	startTest
+	// A control finds out which value has kept the cluster of another test from starting.
+	control
 )
 
 // test is a plan, with faults that replace its own if there are any.
@@ -33,22 +37,27 @@ type test struct {
 	plan   harness.Plan
 	faults schedule.Schedule
 	role   role
-	number uint64 // replaces the seed in its name, if other tests have the same seed
+	// number replaces the seed in the name of the test, if other tests have the same seed.
+	number uint64
 }
 
 // outcome is a test that has run.
 type outcome struct {
 	test
-	judgement   *harness.Judgement
-	run         *reports.Run
-	facts       harness.Facts
-	code        statements.Profile
-	took        time.Duration
-	stalled     bool // the machine was overloaded meanwhile
-	interrupted bool // the search ended it early
-	stuck       bool // it had stalled until then; see [errStuck]
-	ignored     bool // its violations do not count; see [Options].Counts
-	culprit     culprit
+	judgement *harness.Judgement
+	run       *reports.Run
+	facts     harness.Facts
+	code      statements.Profile
+	took      time.Duration
+	// wasOverloaded is true if the machine was overloaded during the test.
+	wasOverloaded bool
+	// interrupted is true if the search has ended the test early.
+	interrupted bool
+	// stuck is true if the test had stalled until then. See [errStuck].
+	stuck bool
+	// ignored is true if [Options].Counts has rejected the violation of the test.
+	ignored bool
+	culprit culprit
 }
 
 // loadOutcome reads the history, the facts and the verdict of a run directory.
@@ -61,8 +70,8 @@ func loadOutcome(dir harness.Directory) (*outcome, error) {
 	return &outcome{judgement: judgement, run: publish.Report(run, judgement), facts: run.Facts}, nil
 }
 
-// testOptions are those of every test. Describe has run the install command, which concurrent runs must not repeat, and
-// the search draws the reports of the runs that it keeps.
+// testOptions apply to every test. Describe has run the install command, which concurrent runs must not repeat, and the
+// search draws the reports of the runs that it keeps.
 var testOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
 func (t *test) options() harness.RunOptions {
@@ -97,7 +106,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	o.facts = result.Facts
 	o.code = result.Code
 	o.took = time.Since(began)
-	o.stalled = s.timing.wallClock && overloaded()
+	o.wasOverloaded = s.timing.wallClock && overloaded()
 	o.interrupted = ctx.Err() != nil
 	o.stuck = errors.Is(context.Cause(ctx), errStuck)
 	if t.role == startTest && o.nodeDidNotStart() && !o.interrupted {
@@ -134,7 +143,8 @@ func (s *search) runWithRetry(ctx context.Context, t test) (*outcome, error) {
 
 // mayBeAccident reports whether the test has failed for a reason that another run need not have.
 func (o *outcome) mayBeAccident() bool {
-	if o.role == startTest && o.nodeDidNotStart() { // another program may have had its port
+	if o.role == startTest && o.nodeDidNotStart() {
+		// Another program may have had the port of the node.
 		return true
 	}
 	return o.harnessFailed() && !o.has(rundir.CheckerBug) && o.violation(nil) == nil
@@ -225,7 +235,7 @@ func (s *search) hasFailed(o *outcome) bool {
 
 // suspect reports whether the load of the machine may explain a violation of the test, which may be nil.
 func (o *outcome) suspect(violation *checkers.Result) bool {
-	return violation != nil && violation.Timed && o.stalled
+	return violation != nil && violation.Timed && o.wasOverloaded
 }
 
 func (o *outcome) title() string {

@@ -14,32 +14,39 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// preloads is what a search knows of its tests with a large state. It cannot know which amount a system takes, so it
+// preloads tracks the tests that begin with a large state. A search cannot know which amount a system takes, so it
 // begins with a moderate one, and doubles that while such tests pass quickly.
 type preloads struct {
-	drawn      int
-	amount     harness.Bytes // of the next test; 0 before the first
-	wasRefused bool          // the system did not take some amount
-	took       time.Duration // by all of them
+	drawn int
+	// amount is the preload of the next test. It is 0 before the first one.
+	amount harness.Bytes
+	// wasRefused is true once the system has failed to accept an amount.
+	wasRefused bool
+	// took is the total duration of these tests.
+	took time.Duration
 }
 
 const (
-	preloadAt    = 4 // the position among each [basicEvery] tests
-	preloadShare = 4 // they get at most one part in this many of the time
+	// preloadAt is the position of such a test among each [basicEvery] tests.
+	preloadAt = 4
+	// These tests get at most one part in preloadShare of the time.
+	preloadShare = 4
 
-	firstPreload        = 64 << 20
-	largestPreload      = 256 << 20 // several clusters must fit into the memory of the machine
-	firstPreloadSeconds = 5         // of small writes, which bound the number of keys
+	firstPreload = 64 << 20
+	// Several clusters must fit into the memory of the machine.
+	largestPreload = 256 << 20
+	// The first preload has as many keys as a test can write in this many seconds.
+	firstPreloadSeconds = 5
 	fewestPreloadKeys   = 256
 	mostPreloadKeys     = 1 << 20
 
 	// Most systems compact nothing before about 10,000 entries, so a preload may take longer to reach that number.
 	compactionKeys    = 12_000
-	compactionSeconds = 15 // at the full rate of the system
+	compactionSeconds = 15
 )
 
-// nextPreload returns the amount with which the next test begins; 0 for most. In virtual time a large state takes no
-// longer to recover than a small one.
+// nextPreload returns the amount with which the next test begins, which is 0 for most tests. In virtual time a large
+// state takes no longer to recover than a small one.
 func (s *search) nextPreload() harness.Bytes {
 	p := &s.preloads
 	isPossible := s.timing.wallClock && !s.set[plankey.Preload] && s.system.PreloadEntrySize > 0
@@ -66,7 +73,8 @@ func (s *search) drawWithPreload(
 	plan := s.Plan
 	plan.Preload = amount
 	plan.Nemesis = s.survivable([]string{"kill", "partition", powerFailure, "remove"})
-	system.MaxGroups = 0 // each would have only a part of the amount
+	// With several groups, each would get only a part of the amount.
+	system.MaxGroups = 0
 	plan, faults := plan.Draw(seed, system, s.set.With(plankey.Nemesis).HasNamed)
 	if slices.Contains(plan.Nemesis, "kill") && !s.set[plankey.ProbeFaults] {
 		plan.ProbeFaults = []string{faultspec.ProbeKill}

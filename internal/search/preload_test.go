@@ -29,7 +29,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 	} {
 		s := calibrated(t, harness.DefaultPlan())
 		s.system.PreloadEntrySize = 32 << 10
-		s.next = preloadAt - 1
+		s.drawnTests = preloadAt - 1
 		c.change(s)
 		plan := s.drawSeed(s.nextSeed(), 0).plan
 		if c.want > 0 && !slices.Contains(plan.ProbeFaults, faultspec.ProbeKill) {

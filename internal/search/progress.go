@@ -53,7 +53,8 @@ func (s *search) state() string {
 	c := s.coverage
 	elapsed := inSeconds(time.Since(s.started))
 	line := fmt.Sprintf("%s of %s  ", elapsed, inSeconds(s.Budget))
-	if s.only != nil || s.Tests > 0 { // a number ends the search, and not its budget
+	if s.onlyRules != nil || s.Tests > 0 {
+		// Such a search ends after a number of tests, so its budget means nothing.
 		line = fmt.Sprintf("%s  ", elapsed)
 	}
 	if s.left() < 0 {

@@ -19,11 +19,14 @@ import (
 
 // reach says with which values the system has worked.
 type reach struct {
-	sizes     map[int]*attempts
-	settings  map[string]*attempts // by NAME=VALUE
-	valueSize harness.Bytes        // the largest of a decided test
-	groups    int                  // likewise
-	starts    map[startValues]bool // without faults
+	sizes map[int]*attempts
+	// settings has keys of the form NAME=VALUE.
+	settings map[string]*attempts
+	// valueSize and groups are the largest values with which a test was decided.
+	valueSize harness.Bytes
+	groups    int
+	// starts says whether a cluster with some values has started without faults.
+	starts map[startValues]bool
 }
 
 // attempts counts the tests with a value.
@@ -115,10 +118,11 @@ func (s *search) narrow(o *outcome) bool {
 	if o.lacksPreload() {
 		return s.narrowPreload(o.plan.Preload)
 	}
-	if o.stalled || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
+	if o.wasOverloaded || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
 		return false
 	}
-	if o.violation(nil) != nil { // it does not count, but it explains the result
+	if o.violation(nil) != nil {
+		// The violation does not count in this search, but it explains why the test is undecided.
 		return false
 	}
 	plan := &o.plan
@@ -141,7 +145,8 @@ func (s *search) narrow(o *outcome) bool {
 		return false
 	}
 	if open {
-		s.reach.sizes[plan.Nodes] = new(attempts) // the verdict names the cause already
+		// The verdict names the cause already.
+		s.reach.sizes[plan.Nodes] = new(attempts)
 	}
 	return true
 }
@@ -180,7 +185,8 @@ func (s *search) nameUndecidedValues() {
 		name(clustersOf(size), s.reach.sizes[size], slices.Contains(s.system.Sizes, size))
 	}
 	for _, setting := range slices.Sorted(maps.Keys(s.reach.settings)) {
-		if !slices.Contains(s.Plan.Settings, setting) { // otherwise all tests have it
+		if !slices.Contains(s.Plan.Settings, setting) {
+			// A setting of the plan explains nothing, because all tests have it.
 			name(setting, s.reach.settings[setting], true)
 		}
 	}

@@ -32,7 +32,7 @@ func concluded(t *testing.T, s *search, tests ...*outcome) (harness.Status, stri
 func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.T) {
 	for _, stalled := range []bool{false, true} {
 		s, o := calibrated(t, harness.DefaultPlan()), unstarted(t, 1)
-		o.stalled = stalled
+		o.wasOverloaded = stalled
 		status, headline := concluded(t, s, o)
 		if (s.system.MinNodes == 2) == stalled || status != harness.StatusValid || strings.Count(headline, "of 1 node,") != 1 {
 			t.Errorf("stalled %t: at least %d nodes: %s", stalled, s.system.MinNodes, headline)

@@ -25,7 +25,8 @@ func (s *search) record(o *outcome) {
 		s.reportStuck(o)
 		return
 	}
-	if o.interrupted && !hasResult && !lostForCertain { // it had no chance
+	if o.interrupted && !hasResult && !lostForCertain {
+		// The test had no chance to reach a verdict, so it does not count as undecided.
 		discard(o.run.Dir)
 		return
 	}
@@ -34,12 +35,14 @@ func (s *search) record(o *outcome) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
-	if o.stalled { // an overloaded machine explains them
+	if o.wasOverloaded {
+		// An overloaded machine explains the warnings.
 		test.Warnings = nil
 	}
 	s.tally.Heed(test)
 	showsKnown := s.tally.AddKnown(o.judgement.Known, o.report())
-	if s.tally.Tests() == 0 { // the first test has no faults, which could explain a missing leader
+	if s.tally.Tests() == 0 {
+		// The first test has no faults, which could explain a missing leader.
 		for _, advice := range o.judgement.Advice {
 			s.note("%s", advice)
 		}
@@ -49,28 +52,29 @@ func (s *search) record(o *outcome) {
 		s.storage.add(o)
 		s.rememberExcused(o)
 	}
-	var wanted bool // its run directory
+	var keepsRun bool
 	switch {
 	case o.suspect(violation):
-		wanted = s.addSuspect(o)
+		keepsRun = s.addSuspect(o)
 	case violation != nil:
-		wanted = s.addFailure(o, violation)
+		keepsRun = s.addFailure(o, violation)
 	case o.decided():
-		wanted = s.addPassed(o)
+		keepsRun = s.addPassed(o)
 	default:
-		wanted = s.addUndecided(o)
+		keepsRun = s.addUndecided(o)
 	}
 	s.reportProgress()
-	if !wanted && !showsKnown {
+	if !keepsRun && !showsKnown {
 		discard(o.run.Dir)
-	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
+	} else if s.lastRun != o.run.Dir {
+		// The run of a failure has been kept already.
 		s.keep(o)
 	}
 }
 
 // measure adds the times and the coverage of a test.
 func (s *search) measure(o *outcome, seen observation) {
-	if o.stalled {
+	if o.wasOverloaded {
 		s.result.Overloaded++
 	}
 	if simulated := o.facts.Program; simulated != nil {
@@ -82,10 +86,10 @@ func (s *search) measure(o *outcome, seen observation) {
 		s.withManyGroups += o.took
 	}
 	if s.left() > 0 {
-		s.longest = max(s.longest, o.took)
+		s.longestTest = max(s.longestTest, o.took)
 	}
-	s.testing += seen.length
-	s.outside += max(0, o.took-seen.length)
+	s.testingTime += seen.length
+	s.overhead += max(0, o.took-seen.length)
 }
 
 // keep writes the reports of a run that a person may want to read.
@@ -98,7 +102,8 @@ func (s *search) keep(o *outcome) {
 	}
 }
 
-// discard removes a run directory, and that of its test if it was the only run. What remains only takes space.
+// discard removes a run directory, and the directory of its test if it was the only run. Errors are ignored, because
+// what remains only takes space.
 func discard(dir string) {
 	_ = os.RemoveAll(dir)
 	_ = os.Remove(filepath.Dir(dir))
@@ -127,7 +132,7 @@ func (s *search) addPassed(o *outcome) bool {
 // addFailure counts a violation, and reports whether it is the first with its kind and cause.
 func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	s.tally.Add(tally.Violation, 1)
-	s.timed[violation.Checker] = violation.Timed
+	s.timedCheckers[violation.Checker] = violation.Timed
 	failure := tally.FailureOf(o.judgement, violation)
 	failure.After = time.Since(s.started)
 	failure.First = o.report()
@@ -138,12 +143,14 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	}
 	s.keep(o)
 	describe(added, o)
-	s.scripted = append(s.scripted, inspectFailure(o, *added))
-	s.reportProgress() // other workers can stop now
-	if s.only == nil { // only the end of a checklist shows which failure to read first
+	s.scriptFailures = append(s.scriptFailures, inspectFailure(o, *added))
+	// Other workers can stop now.
+	s.reportProgress()
+	if s.onlyRules == nil {
+		// Only the end of a checklist shows which failure to read first.
 		s.say("found after %s: %s", reports.Duration(added.After), added.Title)
 	}
-	if !s.Collect || len(s.result.Failures) >= maxKept+len(s.only) {
+	if !s.Collect || len(s.result.Failures) >= maxKept+len(s.onlyRules) {
 		s.stop()
 	}
 	return true

@@ -24,20 +24,24 @@ import (
 const (
 	// All comparisons together take one part in so many of the search's time.
 	comparisonShare = 10
-	// Those that are suspicious may take as long as the search, or minSuspiciousTime.
+	// A suspicious comparison may take as long as the search, or minSuspiciousTime.
 	minSuspiciousTime = time.Minute
 	// maxCompared bounds the tests that are remembered for one entry.
 	maxCompared = 50
 )
 
-// comparison is that of one shipped entry.
+// A comparison collects the evidence on whether the findings of one shipped entry are new.
 type comparison struct {
 	baseline.Evidence
-	entry   known.Entry
-	listed  known.List // all entries of the first test
-	untried []test     // tests of the search that the entry has excused
-	own     []test     // those of them that the release has passed
-	failed  []test     // variants that have failed with the working copy
+	entry known.Entry
+	// listed has all known entries of the first excused test.
+	listed known.List
+	// untried has the tests that the entry has excused, until they are repeated with the release.
+	untried []test
+	// passedByRelease has the excused tests that the release has passed.
+	passedByRelease []test
+	// failed has the variants that have failed with the working copy.
+	failed []test
 }
 
 // rememberExcused notes the shipped entries that have excused a test of a working copy. The caller holds the lock.
@@ -77,7 +81,7 @@ func (s *search) compareWithRelease(ctx context.Context) error {
 		if c.IsSuspicious() {
 			limit = max(s.result.Spent, minSuspiciousTime)
 		}
-		return len(c.untried)+len(c.own) > 0 && !c.IsNew() && (c.Repeated == 0 || time.Since(began) < limit)
+		return len(c.untried)+len(c.passedByRelease) > 0 && !c.IsNew() && (c.Repeated == 0 || time.Since(began) < limit)
 	}
 	for turn := 0; mayContinue() && slices.ContainsFunc(s.comparisons, needsMore); turn++ {
 		c := s.comparisons[turn%len(s.comparisons)]
@@ -108,7 +112,8 @@ func (s *search) buildRelease(ctx context.Context) (release string, err error) {
 		return "", errors.New("the history of the working copy has no tag of a release")
 	}
 	plan := s.Plan
-	for _, plan.SystemVersion = range slices.Compact([]string{base, cmp.Or(described, base)}) { // Forks have other tags.
+	// The tag of a fork may name no release, so the described one is tried next.
+	for _, plan.SystemVersion = range slices.Compact([]string{base, cmp.Or(described, base)}) {
 		s.say("comparing with the release %s", plan.SystemVersion)
 		_, err = harness.RunOptions{Out: s.Out}.Describe(ctx, plan)
 		if err == nil {
@@ -133,9 +138,10 @@ func (s *search) compareOnce(ctx context.Context, c *comparison, release string)
 			c.Shared++
 			return nil
 		}
-		c.own = append(c.own, next)
+		c.passedByRelease = append(c.passedByRelease, next)
 	}
-	variant := s.variantOf(c.own[c.Variants%len(c.own)], false) // the same seed would favour the program that failed
+	// The same seed would favour the program that failed.
+	variant := s.variantOf(c.passedByRelease[c.Variants%len(c.passedByRelease)], false)
 	failed, err := s.failsWith(ctx, variant, c.entry, release, s.Plan.SystemVersion)
 	if err != nil || ctx.Err() != nil {
 		return err
@@ -193,7 +199,7 @@ func (s *search) recordIfViolated(o *outcome) bool {
 // that they meet then are consequences, and are left out too.
 func (s *search) showNewFinding(ctx context.Context, c *comparison) error {
 	listed := lists.Filter(c.listed, func(e known.Entry) bool { return e != c.entry })
-	for _, t := range slices.Concat(c.own, c.failed, c.untried) {
+	for _, t := range slices.Concat(c.passedByRelease, c.failed, c.untried) {
 		t.plan.Known = lists.Map(listed, known.Entry.JSON)
 		o, err := s.run(ctx, t)
 		if err != nil || s.recordIfViolated(o) || o.interrupted {
@@ -204,8 +210,8 @@ func (s *search) showNewFinding(ctx context.Context, c *comparison) error {
 	return nil
 }
 
-// describeComparisons says what they have shown. A difference keeps the search from being valid even if no test has
-// shown its harm.
+// describeComparisons says what the comparisons have shown. A difference keeps the search from being valid even if no
+// test has shown its harm.
 func (s *search) describeComparisons(release string, took time.Duration) {
 	var all baseline.Evidence
 	for _, c := range s.comparisons {

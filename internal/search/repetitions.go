@@ -36,7 +36,8 @@ func (s *search) nextRepetition() (t test, exists bool) {
 
 	seed := s.nextScriptSeed()
 	random := rand.New(rand.NewPCG(seed, firstRuleSeed))
-	rule.Snapshots = rule.Snapshots || random.IntN(2) == 0 // for its settings
+	// These fields make [scriptSettings] choose low thresholds.
+	rule.Snapshots = rule.Snapshots || random.IntN(2) == 0
 	rule.Batches = rule.Batches || random.IntN(2) == 0
 	t, support := s.scriptTest(rule, seed)
 	t.plan.Settings = append(t.plan.Settings, s.system.DrawHabits(seed)...)

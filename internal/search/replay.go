@@ -19,7 +19,8 @@ func (s *search) replayAll(ctx context.Context) {
 	}
 	for i := range s.result.Failures {
 		f := &s.result.Failures[i]
-		if f.Checker == startChecker { // its run has no history
+		if f.Checker == startChecker {
+			// A cluster that did not start has no history.
 			continue
 		}
 		comparison, err := replayFailure(ctx, f)

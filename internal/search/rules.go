@@ -26,7 +26,7 @@ import (
 )
 
 // Rules is like [Run], but runs only the scripts of some rules of Raft, each once and however long that takes. A name
-// is that of a rule or of a topic, and without names all rules run. The scripts choose the faults, the workload and the
+// selects a rule or a topic, and without names all rules run. The scripts choose the faults, the workload and the
 // number of nodes, whatever the plan has.
 func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration, error) {
 	selected, err := selectRules(names)
@@ -44,7 +44,7 @@ func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration
 	o.Plan.UpgradeTo = ""
 	o.Budget = 24 * time.Hour
 	o.Collect = true
-	o.only = selected
+	o.onlyRules = selected
 	return Run(ctx, o)
 }
 
@@ -81,8 +81,8 @@ func (s *search) hasScripts() bool {
 
 // ownRules returns the rules that this search, or this shard of it, tests if the system replaces its leader.
 func (s *search) ownRules() (own []rules.Rule) {
-	if s.only != nil || !s.allowsScripts() {
-		return s.only
+	if s.onlyRules != nil || !s.allowsScripts() {
+		return s.onlyRules
 	}
 	for i := s.Shard - 1; i < len(rules.All); i += s.Shards {
 		own = append(own, rules.All[i])
@@ -111,7 +111,7 @@ func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
 // calibrateBesideRules calibrates, and starts the scripts that need no measured time as soon as the system has served.
 // It returns the rules that have not begun. A search has none if the system does not replace its leader.
 func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err error) {
-	lines, waiting := newChecklist(s.ownRules(), s.only != nil)
+	lines, waiting := newChecklist(s.ownRules(), s.onlyRules != nil)
 	scripts, cancelScripts := context.WithCancel(ctx)
 	calibrating, endCalibration := context.WithCancel(context.Background())
 	calibrated := make(chan struct{})
@@ -135,7 +135,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	})
 	endCalibration()
 	starting.Wait()
-	hasRules := s.only != nil || s.hasScripts()
+	hasRules := s.onlyRules != nil || s.hasScripts()
 	if err != nil || !hasRules {
 		cancelScripts()
 		return nil, err
@@ -155,10 +155,13 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 
 // The rules could take all of a short budget, so their share grows with it.
 const (
-	firstRulesPerDrawnTest = 3 // the first drawn tests have what no script has, such as watches and a large state
+	// The first drawn tests have what no script has, such as watches and a large state.
+	firstRulesPerDrawnTest = 3
 	maxRulesPerDrawnTest   = 12
-	budgetPerRule          = 5 * time.Second // that begins between two drawn tests
-	budgetPerEarlyRule     = 5 * time.Second // that begins during the calibration, before its length is known
+	// For each budgetPerRule of the budget, one rule begins between two drawn tests.
+	budgetPerRule = 5 * time.Second
+	// For each budgetPerEarlyRule, one rule begins during the calibration, when its duration is still unknown.
+	budgetPerEarlyRule = 5 * time.Second
 )
 
 // rulesPerDrawnTest returns how many scripts of rules begin for each drawn test.
@@ -178,7 +181,7 @@ func (s *search) startRules(ctx, budget context.Context, items []item) {
 		}
 		s.start(func() error { return s.testRule(budget, it, t) })
 		begun++
-		if s.only != nil {
+		if s.onlyRules != nil {
 			continue
 		}
 		if begun >= nextDrawn && hasRoom() {
@@ -193,15 +196,15 @@ func (s *search) startRules(ctx, budget context.Context, items []item) {
 	}
 }
 
-// About how long a script lasts, in elections.
+// The scripts of rules and of cells last about this many election times.
 const ruleElections, cellElections = 6, 12
 
 // hasTimeFor reports whether a script that lasts some elections can end within the budget.
 func (s *search) hasTimeFor(elections time.Duration) bool {
-	outside := s.meanOutside()
+	overhead := s.meanOverhead()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.timing.wallClock || s.left() >= outside+elections*s.system.Election
+	return !s.timing.wallClock || s.left() >= overhead+elections*s.system.Election
 }
 
 // firstRules begin a search, because a slow system has time for only a few, and those must include crashes.
@@ -221,7 +224,8 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 	type priority struct{ group, rounds, turn int }
 	var priorities []priority
 	seen := make(map[string]int)
-	for _, name := range firstLateRules { // each costs its topic a turn
+	// Each of these rules costs its topic a turn.
+	for _, name := range firstLateRules {
 		rule, _ := rules.Named(name)
 		seen[rule.Topic]++
 	}
@@ -278,7 +282,8 @@ func (s *search) testRuleEarly(ctx context.Context, it item, calibrated <-chan s
 	if err != nil {
 		return err
 	}
-	isWanted := s.result.Rules != nil || o.violation(nil) != nil // a violation counts even if no other script will run
+	// A violation counts even if no other script will run.
+	isWanted := s.result.Rules != nil || o.violation(nil) != nil
 	if isWanted && o.standsWithAnyLimits() {
 		s.recordRule(it, o)
 		return nil
@@ -324,12 +329,13 @@ func (s *search) recordRule(it item, o *outcome) {
 	switch {
 	case reach.Why == "" || o.hasFindings():
 		s.record(o)
-	case s.only != nil && line.Result == reports.RuleNotReached:
+	case s.onlyRules != nil && line.Result == reports.RuleNotReached:
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.keep(o)
 		line.Report = o.report()
-	default: // the checklist says that it has tested nothing
+	default:
+		// The checklist already says that this run has tested nothing.
 		discard(o.run.Dir)
 	}
 }
@@ -372,7 +378,7 @@ func observeSituation(line *reports.Rule, reach rules.Reach) {
 	}
 }
 
-// firstRuleSeed separates the seeds of the rules from those of the calibration, because they name the runs.
+// firstRuleSeed separates the seeds of the rules from the seeds of the calibration, because they name the runs.
 const firstRuleSeed = 100
 
 // hasFindings reports whether a run matters to its search even if its script has not reached its situation.
@@ -390,7 +396,8 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 	switch {
 	case o.suspect(violation):
 		return reports.RuleNotReached, "the machine was overloaded: " + o.title()
-	case violation != nil: // [search.blameRules] corrects this if it is the first with its bug
+	case violation != nil:
+		// [search.blameRules] corrects this if the test is the first with its bug.
 		return reports.RuleNotReached, "its run failed like an earlier test: " + o.title()
 	case o.hasKnown():
 		return reports.RuleNotReached, "a known finding occurred"
@@ -419,7 +426,7 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 	return reports.RuleResult(line.Result), reports.Lines(line.Why)
 }
 
-// ofFile returns advice about a key of the system file; "" if the user has no such file.
+// ofFile returns advice about a key of the system file, or "" if the user has no such file.
 func (s *search) ofFile(advice string) string {
 	if s.Plan.SystemFile == "" {
 		return ""
@@ -432,7 +439,7 @@ func (t *test) lowersSnapshots() bool {
 	return slices.ContainsFunc(t.plan.Settings, snapshotSetting.MatchString)
 }
 
-// rule returns the rule of the test's script; "" if it has none.
+// rule returns the rule of the test's script, or "" if it has none.
 func (t *test) rule() string {
 	if t.faults.Script == nil {
 		return ""
@@ -454,7 +461,7 @@ func (s *search) concludeRules() {
 			count.Add(checklist.Line{Result: checklist.Result(line.Result)})
 		}
 	}
-	if s.only != nil && !count.IsEnough() && len(r.Failures) == 0 {
+	if s.onlyRules != nil && !count.IsEnough() && len(r.Failures) == 0 {
 		s.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
 	}
 }
@@ -462,7 +469,7 @@ func (s *search) concludeRules() {
 // summarizeRules lets the headline count the results of the rules. The advice of a search is about its drawn tests.
 func (s *search) summarizeRules() {
 	r := &s.result
-	if s.only == nil {
+	if s.onlyRules == nil {
 		r.Headline += r.Rules.Omissions(faultspec.MachineLacks)
 		return
 	}

@@ -112,13 +112,13 @@ func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) 
 
 func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 	s := calibratedWith(t, harness.DefaultPlan(), true)
-	s.only = rules.All
+	s.onlyRules = rules.All
 	for _, f := range []scriptFailure{
 		{Failure: rules.Failure{Rule: "blocked", InSituation: true, Symptom: "lost", Circumstances: []string{"kill"}}},
 		{Failure: rules.Failure{Rule: "outside", Symptom: "exit"}, reach: rules.Reach{Why: "no snapshot"}},
 		{Failure: rules.Failure{Rule: "simple", InSituation: true, Symptom: "lost"}},
 	} {
-		s.scripted = append(s.scripted, f)
+		s.scriptFailures = append(s.scriptFailures, f)
 		s.result.Failures = append(s.result.Failures, reports.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"})
 		s.result.Rules = append(s.result.Rules, reports.Rule{Name: f.Rule})
 	}
@@ -157,7 +157,7 @@ func TestAnEarlyScriptRunsAgainIfItsLimitsMayExplainItsResult(t *testing.T) {
 func TestFewReachedRulesAreUnknown(t *testing.T) {
 	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
 		s := calibratedWith(t, harness.DefaultPlan(), true)
-		s.only = rules.All
+		s.onlyRules = rules.All
 		s.result.OnlyRules = true
 		s.tally.Add(tally.Passed, held)
 		s.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),

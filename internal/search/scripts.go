@@ -29,7 +29,8 @@ const (
 var (
 	snapshotSetting = lazy.Compile(`(?i)snap|compact|keep|retain|trail`)
 	batchSetting    = lazy.Compile(`(?i)batch|message|append`)
-	segmentSetting  = lazy.Compile(`(?i)segment`) // small files let a truncation or a crash meet the end of one
+	// Small files let a truncation or a crash meet the end of one.
+	segmentSetting = lazy.Compile(`(?i)segment`)
 )
 
 // scriptTest returns the test of a rule, or else who lacks what for it. The caller holds s.mu.
@@ -48,7 +49,8 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	if rule.Snapshots {
 		s.lowerSnapshots(&plan, minThreshold)
 	}
-	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault }) // for its readers
+	// The script injects its own faults, so this list only informs a reader of the plan.
+	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault })
 	reset := moves.Reset.Step()
 	partition, _ := schedule.Named(reset.Fault)
 	resets := s.works(partition, partition.About().WithDefaults(reset.Params))
@@ -99,7 +101,7 @@ func scriptSettings(rule rules.Rule, system explore.System) (settings []string, 
 	return settings, election.Round(time.Millisecond)
 }
 
-// fastestPace returns the value with the shortest election that a script can follow; "" for the default.
+// fastestPace returns the value with the shortest election that a script can follow, or "" for the default.
 func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value string, election time.Duration) {
 	election = usual
 	for i, pace := range setting.Pace {
@@ -112,12 +114,13 @@ func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value 
 }
 
 // lowThreshold returns the positive number among the values that is nearest to [minThreshold], or else the shortest
-// duration; "" if there is neither.
+// duration, or "" if there is neither.
 func lowThreshold(values []string) (best string) {
 	var least int64
 	for _, value := range values {
-		number, _ := strconv.ParseInt(value, 10, 64) // 0 for another kind of value
-		duration, _ := time.ParseDuration(value)     // likewise
+		// Both functions return 0 for another kind of value.
+		number, _ := strconv.ParseInt(value, 10, 64)
+		duration, _ := time.ParseDuration(value)
 		size := cmp.Or(number, int64(duration))
 		distance := max(size-minThreshold, 2*(minThreshold-size))
 		if size > 0 && (best == "" || distance < least) {
@@ -134,13 +137,15 @@ const randomMovesAt = 4
 // randomMoves returns a test whose script draws its moves, if one is due. The caller holds s.mu.
 func (s *search) randomMoves(seed uint64) (t test, due bool) {
 	every := s.timing.movesEvery
-	if s.next%every != randomMovesAt%every || !s.hasScripts() {
+	if s.drawnTests%every != randomMovesAt%every || !s.hasScripts() {
 		return t, false
 	}
-	turn := s.next / every
+	turn := s.drawnTests / every
 	kinds := uint64(len(rules.Random))
-	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) { // crashes can hide what partitions cause
-		rule.Snapshots = turn%2 == 1 // for its settings
+	// Crashes can hide what partitions cause.
+	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) {
+		// This field makes [scriptSettings] choose a low threshold.
+		rule.Snapshots = turn%2 == 1
 		if t, support := s.scriptTest(rule, seed); support.Works {
 			t.plan.Settings = append(t.plan.Settings, s.system.DrawHabits(seed)...)
 			return t, true

@@ -1,9 +1,12 @@
-// Package search looks for bugs in real runs without being told where they are. [Run] measures the system, runs the
-// tests that package explore draws for it, several at a time, and repeats and shrinks those that fail.
+// Package search looks for bugs, in real or in virtual time, without being told where they are. [Run] measures the
+// system, runs the tests that package explore draws for it, several at a time, and repeats and shrinks those that fail.
 //
 // The result is invalid only with a run that is invalid for a reason that the load of the machine does not explain, or
 // with a system that does not start as its file promises. Package tally has the rule for the other verdicts. Only runs
 // that a person may want to read are kept.
+//
+// The subpackages decide, but run nothing and do not import harness. So [harness.Sweep], which simulates reference
+// nodes in memory, and package simulation, which runs inside go test, can use them too.
 package search
 
 import (
@@ -36,86 +39,121 @@ import (
 
 // Options configure a search.
 type Options struct {
-	// Plan names the system and the cluster. Its seed is that of the search.
+	// Plan names the system and the cluster. The seeds of all tests follow from its seed.
 	Plan harness.Plan
-	// IsSet reports whether a key of the plan has the same value in every test. Nil: those that are not the default.
+	// IsSet reports whether a key of the plan has the same value in every test. If it is nil, each key that differs from
+	// its default has.
 	IsSet func(key string) bool
 
-	Budget   time.Duration // for the calibration and the tests; building the system does not count
-	Shrink   time.Duration // for repeating, shrinking and varying failures, after the budget; 0: they are only reported
-	Parallel int           // concurrent tests; 0: one for each processor, and more while the machine has room
-	Tests    int           // after the calibration; 0: as many as the budget allows
-	Collect  bool          // continue after a violation
-	By       []string      // checkers whose violations count; empty: all
-	// Counts reports whether the violation of the run in a directory counts. Nil: each one does. Concurrent tests call
-	// it at the same time.
+	// Budget is the time for the calibration and the tests. Building the system does not count.
+	Budget time.Duration
+	// Shrink is the further time for repeating, shrinking and varying failures. With 0 they are only reported.
+	Shrink time.Duration
+	// Parallel is the number of concurrent tests. With 0 there is one for each processor, and more while the machine has
+	// room.
+	Parallel int
+	// Tests is the number of tests after the calibration. With 0 there are as many as the budget allows.
+	Tests int
+	// Collect lets the search continue after a violation.
+	Collect bool
+	// By names the checkers whose violations count. If it is empty, all do.
+	By []string
+	// Counts reports whether the violation of the run in a directory counts. If it is nil, each one does. Concurrent tests
+	// call it at the same time.
 	Counts func(dir string) bool
 
 	// Near replaces the calibration and the drawn tests by variants of the plan, which differ from it only in their seeds
 	// and in the times of their faults.
 	Near bool
 
-	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero is the only one.
+	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero means that the search is not
+	// divided.
 	Shard, Shards int
 
-	Out      io.Writer // for progress; nil: none
-	Terminal bool      // Out can replace a line
+	// Out receives the progress. It may be nil.
+	Out io.Writer
+	// Terminal is true if Out can replace a line.
+	Terminal bool
 	// Progress gets the numbers of tests and of kinds of failure when they change, not concurrently. It may be nil.
 	Progress func(tests, failures int)
 
-	only []rules.Rule // of [Rules]; nil in a search with drawn tests
+	// onlyRules has the rules that [Rules] has selected. It is nil in a search with drawn tests.
+	onlyRules []rules.Rule
 }
 
 // search is a search in progress.
 type search struct {
 	Options
-	set         plankey.Set // the keys that have the same value in every test
-	followsLoad bool        // more than [Options].Parallel tests run while the machine has room
+	// set has the keys whose values the user has fixed for every test.
+	set plankey.Set
+	// followsLoad lets more than [Options].Parallel tests run while the machine has room.
+	followsLoad bool
 	testers     *testers
 	timing      timing
 	described   harness.Description
 	started     time.Time
 	stalls      *clock.StallMeter
 	line        *progress.Line
-	stop        context.CancelFunc // ends the tests
-	stopped     <-chan struct{}    // is closed by stop, but not by the end of the budget
-	answers     sync.Map           // see [search.worksOnce]
-	startTests  sync.Map           // the values with which one has begun
+	// stop ends the tests and closes stopped, which the end of the budget does not do.
+	stop    context.CancelFunc
+	stopped <-chan struct{}
+	// supportCache has the results of [search.worksCached].
+	supportCache sync.Map
+	// startTests has the values for which a start test has begun.
+	startTests sync.Map
 
 	compared compared
 
-	ignoresIndexes atomic.Bool // see [search.learnIndexes]
+	// ignoresIndexes is set once a test has refuted the indexes in the statuses.
+	ignoresIndexes atomic.Bool
 	indexWarning   sync.Once
 
-	hasMachines atomic.Bool // the hooks of a library can compare the state machines
+	// hasMachines is true if the hooks of a library can compare the state machines.
+	hasMachines atomic.Bool
 
-	mu       sync.Mutex // guards the fields below
-	result   reports.Exploration
-	tally    tally.Tally
-	system   explore.System
-	next     uint64 // number of tests that were drawn
-	coverage *reached
-	reach    reach
-	storage  storage
-	suspects []*outcome      // violations that the load of the machine may explain, one of each kind
-	scripted []scriptFailure // for each of the failures of the result
-	timed    map[string]bool // the checkers of failures that depend on time
-	testing  time.Duration   // of all tests: from the first operation to the last final read
-	outside  time.Duration   // the rest of their time: starting, stopping and judging
-	longest  time.Duration   // of the tests that have ended within the budget
-	lastRun  string          // directory of the last run that was kept
+	// mu guards the fields below.
+	mu     sync.Mutex
+	result reports.Exploration
+	tally  tally.Tally
+	system explore.System
+	// drawnTests counts the tests that were drawn so far.
+	drawnTests uint64
+	coverage   *reached
+	reach      reach
+	storage    storage
+	// suspects has one violation of each kind that the load of the machine may explain.
+	suspects []*outcome
+	// scriptFailures has an element for each failure of the result.
+	scriptFailures []scriptFailure
+	// timedCheckers says for each checker with a failure whether that failure depends on time.
+	timedCheckers map[string]bool
+	// testingTime adds up the time from the first operation to the last final read of each test.
+	testingTime time.Duration
+	// overhead adds up the time for starting, stopping and judging the tests.
+	overhead time.Duration
+	// longestTest is the duration of the longest test that has ended within the budget.
+	longestTest time.Duration
+	// lastRun is the directory of the last run that was kept.
+	lastRun string
 
-	comparisons []*comparison // of the shipped entries that have excused a test of a working copy
+	// comparisons has an element for each shipped entry that has excused a test of a working copy.
+	comparisons []*comparison
 
-	cells       []*cell      // that the search can test
-	heldRules   []rules.Rule // in the order in which they are to be repeated
-	scriptSeeds uint64       // the number of seeds that the tests of both have used
+	// cells has the interruptions of procedures that the search can test.
+	cells []*cell
+	// heldRules has the rules that have held, in the order in which they are to be repeated.
+	heldRules []rules.Rule
+	// scriptSeeds counts the seeds that cells and repeated rules have used.
+	scriptSeeds uint64
 
-	preloads        preloads
-	lifecycle       lifecycleTurns
-	withManyGroups  time.Duration // the real time of the tests with more than fewGroups
-	hadLargeEntries bool          // a cell has had large values together with small messages
-	hasExample      bool          // a valid test with drawn faults was kept
+	preloads  preloads
+	lifecycle lifecycleTurns
+	// withManyGroups adds up the real time of the tests with more than fewGroups.
+	withManyGroups time.Duration
+	// hadLargeEntries is true once a cell has had large values together with small messages.
+	hadLargeEntries bool
+	// hasExample is true once a valid test with drawn faults was kept.
+	hasExample bool
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
@@ -143,7 +181,8 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	if err != nil {
 		return nil, err
 	}
-	before := debug.SetGCPercent(400) // many short tests allocate much and keep little
+	// Many short tests allocate much and keep little.
+	before := debug.SetGCPercent(400)
 	defer debug.SetGCPercent(before)
 	stopMeasuring := s.stalls.Start()
 	defer stopMeasuring()
@@ -166,13 +205,15 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 // finish concludes and saves a search, whose tests have ended with an error or with nil.
 func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration, error) {
 	if err := s.tally.Absorb(&s.result, ended); err != nil {
-		_ = os.RemoveAll(s.result.Dir) // it has no result
+		// The directory has no result.
+		_ = os.RemoveAll(s.result.Dir)
 		return nil, err
 	}
 	s.concludeRules()
 	s.conclude(ctx.Err() != nil)
 	s.summarizeRules()
-	if err := s.tally.Absorb(&s.result, s.save()); err != nil { // before shrinking, which a CI job may not wait for
+	if err := s.tally.Absorb(&s.result, s.save()); err != nil {
+		// The result is saved before shrinking too, because a CI job may not wait for that.
 		return nil, err
 	}
 	s.shrinkAll(ctx)
@@ -190,17 +231,18 @@ const judgedPerProcessor = 4
 // newSearch returns a search whose options have their defaults.
 func newSearch(o Options) *search {
 	set := o.userSet()
-	if o.Plan.SystemReadyLimit() > 0 { // the calibration must not replace it
+	if o.Plan.SystemReadyLimit() > 0 {
+		// The calibration must not replace a limit of the system file.
 		set = set.With(plankey.ReadyLimit)
 	}
 	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{
 		Options: o, set: set, timing: timingOf(o.Plan.Cluster), coverage: newReached(), reach: newReach(),
-		stalls:  &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
-		storage: make(storage),
-		timed:   make(map[string]bool),
-		line:    &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
+		stalls:        &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
+		storage:       make(storage),
+		timedCheckers: make(map[string]bool),
+		line:          &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
 	}
 	s.compared.failed = make(map[string]*contrast.Tests)
 	s.Parallel, s.followsLoad = s.concurrency()
@@ -208,7 +250,8 @@ func newSearch(o Options) *search {
 	if s.followsLoad {
 		judged = concurrentTests(judgedPerProcessor)
 	}
-	if !s.set[plankey.CheckMemory] { // the limit is that of the whole process
+	if !s.set[plankey.CheckMemory] {
+		// The limit applies to the whole process, so it must suffice for all concurrent tests.
 		s.Plan.CheckMemory = checkMemory(s.Plan.CheckMemory, judged)
 	}
 	return s
@@ -217,12 +260,14 @@ func newSearch(o Options) *search {
 // concurrency returns how many tests run at a time in any case, and whether more do while the machine has room.
 func (s *search) concurrency() (least int, followsLoad bool) {
 	switch {
-	case s.Plan.Cluster == "ssh" || s.Plan.BasePort != 0: // the tests share the hosts or the ports
+	case s.Plan.Cluster == "ssh" || s.Plan.BasePort != 0:
+		// The tests share the hosts or the ports.
 		return 1, false
 	case s.Parallel > 0:
 		return s.Parallel, false
 	}
-	waitsHere := s.Plan.Cluster != "kubernetes" && s.timing.wallClock // other nodes are elsewhere, or never wait
+	// The local load says nothing about nodes in pods, and a simulation never leaves its processor idle.
+	waitsHere := s.Plan.Cluster != "kubernetes" && s.timing.wallClock
 	return concurrentTests(1), waitsHere
 }
 
@@ -247,7 +292,7 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	s.started = time.Now()
 	s.result = reports.Exploration{
 		Name: s.Plan.Name, System: s.described.Name, Started: s.started, Seed: s.Plan.Seed, Budget: s.Budget,
-		Parallel: s.Parallel, OnlyRules: s.only != nil, WorkingCopy: s.described.WorkingCopy,
+		Parallel: s.Parallel, OnlyRules: s.onlyRules != nil, WorkingCopy: s.described.WorkingCopy,
 	}
 	if source := s.described.WorkingCopy; source != nil {
 		s.result.Notes = []string{"the system was built from " + source.String()}
@@ -296,14 +341,14 @@ func (s *search) search(ctx context.Context) error {
 	budget, expire := context.WithCancel(searching)
 	defer expire()
 	if s.Near {
-		return s.searchNear(searching, budget, expire)
+		return s.searchVariants(searching, budget, expire)
 	}
 
 	waiting, err := s.calibrateBesideRules(budget)
-	if s.only == nil {
+	if s.onlyRules == nil {
 		defer time.AfterFunc(s.left(), expire).Stop()
 	}
-	if err == nil && s.only == nil {
+	if err == nil && s.onlyRules == nil {
 		err = s.testSizes(ctx)
 	}
 	if err != nil {
@@ -311,7 +356,7 @@ func (s *search) search(ctx context.Context) error {
 	}
 	s.prepareCells()
 	s.startRules(ctx, budget, waiting)
-	if s.only == nil {
+	if s.onlyRules == nil {
 		s.startDrawnTests(ctx, budget)
 	}
 	testErr := s.testers.group.Wait()
@@ -319,10 +364,10 @@ func (s *search) search(ctx context.Context) error {
 }
 
 // startDrawnTests starts one test after the other, until none is left or the next one could not end within the budget.
-// Every second one is that of a cell, if the search has any. Rules are repeated between them.
+// Every second test plays a cell, if the search has any. Rules are repeated between them.
 func (s *search) startDrawnTests(ctx, budget context.Context) {
 	for begun := 0; s.Tests == 0 || begun < s.Tests; begun++ {
-		if !s.testers.await(budget) || s.left() <= s.meanOutside()+s.timing.shortestTest {
+		if !s.testers.await(budget) || s.left() <= s.meanOverhead()+s.timing.shortestTest {
 			return
 		}
 		if begun%2 == 0 || !s.startCell(budget) {
@@ -368,7 +413,8 @@ func (s *search) testNext(ctx, budget context.Context) error {
 	}
 	if !o.began() && !o.interrupted && !o.lost() {
 		if len(s.system.Settings)+len(s.system.Sizes) == 0 {
-			ctx = budget // nothing is promised
+			// The system promises no value, so the failed start cannot be a violation.
+			ctx = budget
 		}
 		if err := s.findCulprit(ctx, o); err != nil {
 			return err
@@ -380,8 +426,8 @@ func (s *search) testNext(ctx, budget context.Context) error {
 
 // limit describes when the search ends at the latest.
 func (s *search) limit() string {
-	if s.only != nil {
-		return reports.Plural(len(s.only), "rule")
+	if s.onlyRules != nil {
+		return reports.Plural(len(s.onlyRules), "rule")
 	}
 	if s.Tests > 0 {
 		return reports.Plural(s.Tests, "test")
@@ -395,11 +441,11 @@ func (s *search) hasFoundEnough() bool { return !s.Collect && len(s.result.Failu
 // left returns the rest of the budget, which is negative while the last tests end.
 func (s *search) left() time.Duration { return s.Budget - time.Since(s.started) }
 
-// meanOutside returns how long it takes to start, stop and judge a test.
-func (s *search) meanOutside() time.Duration {
+// meanOverhead returns how long it takes to start, stop and judge a test.
+func (s *search) meanOverhead() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.outside / time.Duration(max(1, s.tally.Tests()))
+	return s.overhead / time.Duration(max(1, s.tally.Tests()))
 }
 
 func (s *search) reportProgress() {

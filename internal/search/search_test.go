@@ -71,7 +71,7 @@ func invalid(checker string) checkers.Result {
 }
 
 func TestTheVerdictOfASearch(t *testing.T) {
-	stalled := func(o *outcome) *outcome { o.stalled = true; return o }
+	stalled := func(o *outcome) *outcome { o.wasOverloaded = true; return o }
 	faultless := ran(t, "")
 	faultless.judgement.Results = faultless.judgement.Results[1:]
 	undecided := func() *outcome { return ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown}) }
@@ -135,7 +135,7 @@ func TestTheVerdictOfASearch(t *testing.T) {
 
 func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 	s, suspect := calibrated(t, harness.DefaultPlan()), ran(t, "no-recovery", invalid("liveness"))
-	suspect.stalled = true
+	suspect.wasOverloaded = true
 	for _, o := range []*outcome{ran(t, ""), ran(t, ""), suspect} {
 		s.record(o)
 	}
@@ -312,7 +312,7 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 		s.system.Works = func(fault schedule.Fault, _ schedule.Params) bool {
 			return hasData || fault.About().GroupName() != "disk"
 		}
-		s.next = 1
+		s.drawnTests = 1
 		second, err := s.draw()
 		if err != nil || !second.faults.HasFaults() {
 			t.Fatalf("%+v, %v", second, err)
@@ -357,7 +357,7 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 		s.system.MaxGroups = maxGroups
 		s.system.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"1000", "200", "8", "1"}}}
 		s.describeSystem()
-		s.next = groupsAt - 1
+		s.drawnTests = groupsAt - 1
 		return s.drawSeed(s.nextSeed(), 0).plan
 	}
 	plan := third(harness.DefaultPlan(), 6)
@@ -494,7 +494,7 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 		s.system.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
 		s.system.Works = func(f schedule.Fault, _ schedule.Params) bool { return c.members || !f.About().ChangesMembers() }
 		tests := 0
-		for s.next = range uint64(basicEvery) {
+		for s.drawnTests = range uint64(basicEvery) {
 			if s.hasAbsences() {
 				tests++
 			}
@@ -523,7 +523,7 @@ func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemHas(t *testing.T) {
 		s := calibrated(t, harness.DefaultPlan())
 		s.system.Workloads = workloads
 		s.system.Works = s.described.Works
-		s.next = s.timing.absencesAt[0]
+		s.drawnTests = s.timing.absencesAt[0]
 		for seed := range uint64(4) {
 			if got := s.drawSeed(seed, 0).plan.Workload; got != workloads[0] {
 				t.Errorf("%v, seed %d: %s", workloads, seed, got)

@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// shrinkConfidence is lower than that of checker shrink, since a search has little time for many cases.
+// shrinkConfidence is lower than in checker shrink, since a search has little time for many cases.
 const shrinkConfidence = 0.75
 
 // At least one part in variantsShare of the time for a failure remains for its variants.
@@ -31,7 +31,8 @@ func (s *search) shrinkAll(ctx context.Context) {
 		if budget <= 0 || ctx.Err() != nil {
 			return
 		}
-		if f.Checker == startChecker { // its run has neither faults nor clients
+		if f.Checker == startChecker {
+			// A start test has neither faults nor clients to remove.
 			continue
 		}
 		s.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
@@ -39,8 +40,9 @@ func (s *search) shrinkAll(ctx context.Context) {
 			Confidence: shrinkConfidence, Budget: budget - budget/variantsShare, Runs: s.Plan.Runs, Checker: f.Checker,
 			Parallel: s.Parallel, Each: testOptions,
 		}
-		if s.timed[f.Checker] && s.timing.wallClock {
-			options.Parallel = 1 // the load of other runs could make a smaller test fail
+		if s.timedCheckers[f.Checker] && s.timing.wallClock {
+			// The load of other runs could make a smaller test fail.
+			options.Parallel = 1
 		}
 		varying, cancel := context.WithTimeout(ctx, budget)
 		first := f.Run.Dir
@@ -48,7 +50,8 @@ func (s *search) shrinkAll(ctx context.Context) {
 		made := s.runsBeside(first)
 		s.compareShrunk(f, made)
 		for _, dir := range made {
-			if dir != f.Run.Dir { // what remains only takes space
+			if dir != f.Run.Dir {
+				// Only the smallest run is worth its space.
 				discard(dir)
 			}
 		}
@@ -59,7 +62,8 @@ func (s *search) shrinkAll(ctx context.Context) {
 
 // runsBeside returns the directories of the runs that shrinking has made of a test.
 func (s *search) runsBeside(first string) (dirs []string) {
-	others, _ := os.ReadDir(filepath.Dir(first)) // none is needed
+	// After an error the runs are merely neither compared nor removed.
+	others, _ := os.ReadDir(filepath.Dir(first))
 	for _, other := range others {
 		dir := filepath.Join(filepath.Dir(first), other.Name())
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }

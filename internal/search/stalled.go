@@ -88,7 +88,7 @@ func (s *search) meterStall(ctx context.Context) (metered context.Context, hasSt
 		return ctx, func() bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			return s.longest > 0 && time.Since(began) > max(minVirtualStall, 2*s.longest)
+			return s.longestTest > 0 && time.Since(began) > max(minVirtualStall, 2*s.longestTest)
 		}
 	}
 	s.mu.Lock()

@@ -58,7 +58,7 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 		synctest.Test(t, func(t *testing.T) {
 			s := &search{
 				Options: Options{Budget: time.Minute}, timing: virtualTime, started: time.Now(), testers: newTesters(1),
-				longest: longest,
+				longestTest: longest,
 			}
 			ctx, expire := context.WithTimeout(t.Context(), s.Budget)
 			defer expire()
@@ -77,7 +77,7 @@ func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &search{
 				Options: Options{Budget: 1000 * time.Hour}, timing: virtualTime, started: time.Now(), testers: newTesters(1),
-				longest: longest,
+				longestTest: longest,
 			}
 			running, done := s.watchStall(t.Context())
 			<-running.Done()

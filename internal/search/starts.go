@@ -105,7 +105,8 @@ func (s *search) testStart(ctx context.Context, plan harness.Plan) error {
 	if s.violationOf(o) != nil || o.harnessFailed() {
 		s.record(o)
 	} else {
-		discard(o.run.Dir) // it would count as a decided test
+		// A recorded start would count as a decided test, although it has tested nothing.
+		discard(o.run.Dir)
 	}
 	return nil
 }

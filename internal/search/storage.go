@@ -26,7 +26,7 @@ func (s storage) add(o *outcome) {
 	}
 }
 
-// problem says why disk faults miss the data; "" if they do not.
+// problem says why disk faults miss the data. It returns "" if they do not.
 func (s storage) problem() string {
 	nodes := lists.Map(slices.Sorted(maps.Keys(s)), func(node string) histories.Storage { return s[node] })
 	problems := histories.StorageProblems(nodes)

@@ -12,9 +12,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
-const maxLogBytes = 4 << 20 // that are read of one node in one test
+// maxLogBytes is how much of the log of one node is read in one test.
+const maxLogBytes = 4 << 20
 
-// templateOf returns a regular expression for the lines with the same words as this one; "" if it has fewer than two.
+// templateOf returns a regular expression for the lines with the same words as this one, or "" if it has fewer than
+// two.
 func templateOf(line string) string {
 	if words := loglines.Words(line); len(words) > 1 {
 		return lists.Join(words, ".+", regexp.QuoteMeta)
@@ -41,7 +43,8 @@ func eachLine(path string, do func(line string, offset int64)) {
 	if err != nil {
 		return
 	}
-	defer func() { _ = file.Close() }() // only read
+	// The file was only read.
+	defer func() { _ = file.Close() }()
 	lines := bufio.NewReader(io.LimitReader(file, maxLogBytes))
 	var offset int64
 	for err == nil {

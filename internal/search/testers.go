@@ -27,12 +27,15 @@ const (
 // soon a bug is found. Only one goroutine at a time may admit tests.
 type testers struct {
 	least int
-	load  *load // nil: no more than least
+	// load admits further tests. If it is nil, no more than least run at a time.
+	load *load
 
 	group   errgroup.Group
 	running atomic.Int64
-	stalled atomic.Int64  // of those that run
-	ended   chan struct{} // has a token after the end of a test
+	// stalled counts the running tests that have stalled.
+	stalled atomic.Int64
+	// ended receives a token when a test ends.
+	ended chan struct{}
 }
 
 func newTesters(least int) *testers {
@@ -103,19 +106,26 @@ func (t *testers) start(test func() error) {
 
 // load measures how much of the machine is in use.
 type load struct {
-	busy      func() (time.Duration, error) // the time for which all processors have worked so far
-	available func() int64                  // the bytes of free memory
-	reserve   int64                         // of these, for the checkers of the tests that have begun
-	interval  time.Duration                 // between two measurements
+	// busy returns the time for which all processors have worked so far.
+	busy func() (time.Duration, error)
+	// available returns the bytes of free memory.
+	available func() int64
+	// reserve is the memory that must stay free for the checkers of the running tests.
+	reserve int64
+	// interval is the time between two measurements.
+	interval time.Duration
 
 	measured time.Time
-	worked   time.Duration // until then
-	average  float64       // of the busy share of the processors
+	// worked is the result of busy at the last measurement.
+	worked time.Duration
+	// average is the moving average of the share of the time in which the processors were busy.
+	average float64
 }
 
 // newLoad returns the load for tests whose clusters take some time to start.
 func newLoad(busy func() (time.Duration, error), available func() int64, start time.Duration) *load {
-	worked, _ := busy() // hasRoom gets the error too
+	// [load.hasRoom] gets the same error, and handles it.
+	worked, _ := busy()
 	return &load{
 		busy: busy, available: available, reserve: max(memoryPerTest, 2*available()/3),
 		interval: max(minLoadInterval, start/intervalsPerStart), measured: time.Now(), worked: worked,

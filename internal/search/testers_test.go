@@ -73,7 +73,7 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 
 func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, func() int64 { return memoryPerTest }, 0)
+		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, func() int64 { return 64 * memoryPerTest }, 0)
 		for _, load := range []*load{nil, unknown} {
 			all := newTesters(3)
 			all.load = load

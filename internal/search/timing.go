@@ -6,21 +6,31 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
-// timing has all in which a search in virtual time differs from one in real time.
+// timing holds the parameters that differ between a search in virtual time and one in real time.
 type timing struct {
 	// wallClock says that a test lasts as long as its time limit, and that the machine can disturb it.
-	wallClock       bool
-	calibrationRate float64       // operations per second; 0: as many as the system can
-	backlogRate     float64       // see [explore.System]; 0: the throughput of other tests
-	minOperations   int           // of a test; 0: the default
-	patience        time.Duration // multiplies the limits for a start and a recovery
-	shortestTest    time.Duration // no drawn test begins if less than this remains of the budget
-	testsPowerAlone bool          // some tests have only power failures
-	movesEvery      uint64        // the number of drawn tests for each one with random moves
-	absencesAt      []uint64      // the positions of the tests with absences among each [basicEvery] tests
+	wallClock bool
+	// calibrationRate is in operations per second. With 0 the system gets as many as it can serve.
+	calibrationRate float64
+	// backlogRate is the rate at which a node misses operations. With 0 it is the throughput of other tests.
+	backlogRate float64
+	// minOperations is the least number of operations in a test, or 0 for the default.
+	minOperations int
+	// patience multiplies the timeouts for a start and a recovery.
+	patience time.Duration
+	// No drawn test begins if less than shortestTest remains of the budget.
+	shortestTest time.Duration
+	// testsPowerAlone is true if some tests have only power failures.
+	testsPowerAlone bool
+	// One in movesEvery drawn tests has random moves.
+	movesEvery uint64
+	// absencesAt has the positions of the tests with an absent node among each [basicEvery] tests.
+	absencesAt []uint64
 
-	testsPerRepetition int // the number of other tests for each rule that is repeated
-	comparedFailures   int // the number of failed variants that are enough for a comparison
+	// testsPerRepetition is the number of other tests for each rule that is repeated.
+	testsPerRepetition int
+	// comparedFailures is the number of failed variants that suffice for a comparison.
+	comparedFailures int
 }
 
 var realTime = timing{

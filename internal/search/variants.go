@@ -8,9 +8,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// searchNear runs variants of the plan until the budget is used up. It needs no calibration, because the plan has all
-// its values.
-func (s *search) searchNear(ctx, budget context.Context, expire func()) (err error) {
+// searchVariants runs variants of the plan until the budget is used up. It needs no calibration, because the plan has
+// all its values.
+func (s *search) searchVariants(ctx, budget context.Context, expire func()) (err error) {
 	original := test{plan: s.Plan}
 	if s.Plan.Schedule != "" {
 		original.faults, err = schedule.Load(s.Plan.Schedule)
@@ -22,7 +22,8 @@ func (s *search) searchNear(ctx, budget context.Context, expire func()) (err err
 	for begun := 0; (s.Tests == 0 || begun < s.Tests) && s.testers.await(budget); begun++ {
 		next := s.variantOf(original, (begun+1)%similarShare == 0)
 		limit := budget
-		if begun == 0 && !s.timing.wallClock { // an interrupted simulation has no result, and a search needs one
+		if begun == 0 && !s.timing.wallClock {
+			// An interrupted simulation has no result, and a search needs one.
 			limit = ctx
 		}
 		s.start(func() error { return s.runAndRecord(limit, next, s.record) })
