@@ -2,7 +2,9 @@ package clock
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"time"
 )
 
 // Group runs functions concurrently. Unlike with an errgroup, the caller can stop waiting for them, because the client
@@ -75,6 +77,13 @@ func (g *Group) Await(ctx context.Context) (returned bool, err error) {
 	return g.running == 0, g.err
 }
 
+// AwaitWithin is like [Group.Await] with a timeout, for functions whose errors do not matter.
+func (g *Group) AwaitWithin(ctx context.Context, timeout time.Duration) {
+	ctx, cancel := g.clock.WithTimeout(ctx, timeout)
+	defer cancel()
+	_, _ = g.Await(ctx)
+}
+
 // Each calls f for all items concurrently, waits for the calls, and returns the first error.
 func Each[T any](ctx context.Context, c Clock, items []T, f func(context.Context, T) error) error {
 	g := NewGroup(ctx, c)
@@ -84,4 +93,14 @@ func Each[T any](ctx context.Context, c Clock, items []T, f func(context.Context
 	}
 	_, err := g.Await(context.Background())
 	return err
+}
+
+// Map calls f for all items concurrently, and returns the results in the order of the items, which must be distinct.
+func Map[T comparable, R any](ctx context.Context, c Clock, items []T, f func(context.Context, T) R) []R {
+	results := make([]R, len(items))
+	_ = Each(ctx, c, items, func(ctx context.Context, item T) error {
+		results[slices.Index(items, item)] = f(ctx, item)
+		return nil
+	})
+	return results
 }

@@ -32,9 +32,7 @@ func (m *StallMeter) Start() (stop func()) {
 	})
 	return func() {
 		measuring.Stop()
-		ending, cancel := m.Clock.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_, _ = measuring.Await(ending) // it returns no error
+		measuring.AwaitWithin(context.Background(), time.Second)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
 // Cluster describes the nodes that a [Watcher] judges.
@@ -159,3 +160,23 @@ func (w *Watcher) HasSuspicion() bool { return w.open != nil }
 
 // HasEnded reports whether further statuses are ignored.
 func (w *Watcher) HasEnded() bool { return w.hasEnded }
+
+// Shared lets concurrent callers use one [Watcher]. The zero value has none.
+type Shared struct {
+	mu      hooks.Mutex
+	watcher *Watcher
+}
+
+// Set sets the watcher.
+func (s *Shared) Set(w *Watcher) {
+	defer s.mu.Lock().Unlock()
+	s.watcher = w
+}
+
+// With calls f with the watcher while it holds the lock. It does nothing if there is no watcher.
+func (s *Shared) With(f func(*Watcher)) {
+	defer s.mu.Lock().Unlock()
+	if s.watcher != nil {
+		f(s.watcher)
+	}
+}
