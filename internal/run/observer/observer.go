@@ -1,0 +1,230 @@
+// Package observer records what the nodes of a run say about themselves, and knows which of them leads.
+//
+// It sends no requests and decides nothing. The nemesis uses it to aim its faults, and the checks use it to choose the
+// nodes that they ask.
+package observer
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// History records the events of a run. A real run has a [histories.Recorder], whose file survives a crash of the
+// checker, whereas a simulation keeps the events in memory.
+type History interface {
+	// Record adds an event without the secrets in it, and returns it with its index and time.
+	Record(histories.Event) histories.Event
+	// Elapsed returns the time of the history, which is 0 until it begins.
+	Elapsed() time.Duration
+	// Err returns why the recording has ended, or nil.
+	Err() error
+}
+
+// Record adds an event to a history in the name of the observer.
+func Record(h History, e histories.Event) histories.Event {
+	e.Process = histories.Observer
+	e.Type = histories.Info
+	return h.Record(e)
+}
+
+// Observer records the changes in the statuses of the nodes. A run polls the nodes if their adapter has a status, and
+// simulated nodes may call [Observer.Report] themselves. It is safe for concurrent use.
+type Observer struct {
+	// Leaders holds the leader of each Raft group, according to the statuses.
+	Leaders schedule.Leadership
+	// Inferred holds the leader according to logs and answers. It counts only if the nodes have no status.
+	Inferred leaders.Inferred
+	// Crashes grows whenever a fault ends a process, and again when that fault is healed.
+	Crashes atomic.Int64
+	// OnFault, if it is set, is called with each event of the nemesis.
+	OnFault   atomic.Pointer[func(*histories.Fault)]
+	Snapshots *Snapshots
+
+	history       History
+	lastFaultTime atomic.Pointer[time.Duration]
+	emptyNodes    sync.Map
+
+	mu      sync.Mutex
+	notify  func(schedule.Event)
+	polled  bool
+	changes map[string]*histories.StatusChanges
+	// last holds the latest status that each node gave while it was up. Its field Up is cleared when the node goes down.
+	last map[string]histories.Status
+}
+
+// New returns an observer. Faults aim at the leader of the Raft group main. If main is empty, they use the first group
+// that a node reports.
+func New(history History, main string) *Observer {
+	o := &Observer{
+		Leaders: schedule.Leadership{Main: main}, history: history, Snapshots: newSnapshots(history),
+		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
+	}
+	o.Inferred.Groups = &o.Leaders
+	o.Inferred.Event = func(e schedule.Event) {
+		if !o.isPolled() {
+			o.pass(e)
+		}
+	}
+	return o
+}
+
+// Connect begins to pass events to the nemesis. If the nodes are polled, their statuses alone say who leads.
+func (o *Observer) Connect(notify func(schedule.Event), polled bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.notify = notify
+	o.polled = polled
+}
+
+// Report records the status of a node if its role, leader or term has changed, and tells the nemesis.
+func (o *Observer) Report(node string, polled histories.Status) {
+	// A simulated process must not be killed while it holds a lock of the observer.
+	defer hooks.Leave().Enter()
+	o.Snapshots.polled(node, polled)
+	status, changed := o.changeOf(node, polled)
+	if !changed {
+		return
+	}
+	events := o.Leaders.Observe(node, status)
+	Record(o.history, histories.Event{F: "status", Node: node, Status: new(status)})
+	for _, e := range events {
+		o.pass(e)
+	}
+}
+
+func (o *Observer) changeOf(node string, polled histories.Status) (status histories.Status, changed bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.changes[node] == nil {
+		o.changes[node] = new(histories.StatusChanges)
+	}
+	status, changed = o.changes[node].Of(polled)
+	last, wasUp := o.last[node]
+	switch {
+	case changed && polled.Up:
+		o.last[node] = polled
+	case changed && wasUp:
+		last.Up = false
+		o.last[node] = last
+	}
+	return status, changed
+}
+
+// pass passes an event to the nemesis, once the test has begun.
+func (o *Observer) pass(e schedule.Event) {
+	o.mu.Lock()
+	notify := o.notify
+	o.mu.Unlock()
+	if notify != nil {
+		notify(e)
+	}
+}
+
+// Record adds an event of the nemesis to the history, after it has passed the event to [Observer.NoteFault].
+func (o *Observer) Record(e histories.Event) histories.Event {
+	o.NoteFault(e.Fault)
+	e = o.history.Record(e)
+	if e.Fault != nil && (e.Fault.Phase == histories.TookEffect || e.Fault.Phase == histories.Heal) {
+		o.lastFaultTime.Store(new(e.Time))
+	}
+	return e
+}
+
+// LastFault returns when a recorded fault last began or ended, or [histories.Forever] if there has been no fault.
+func (o *Observer) LastFault() time.Duration {
+	if at := o.lastFaultTime.Load(); at != nil {
+		return *at
+	}
+	return histories.Forever
+}
+
+// NoteFault takes note of an event of the nemesis without recording it. It counts the crashes, and remembers which
+// nodes have lost their data.
+func (o *Observer) NoteFault(f *histories.Fault) {
+	if notify := o.OnFault.Load(); notify != nil && f != nil {
+		(*notify)(f)
+	}
+	if f == nil || f.Phase != histories.TookEffect && f.Phase != histories.Heal {
+		return
+	}
+	if f.Phase == histories.TookEffect && faultspec.MustRejoin(f.Params) {
+		for _, node := range f.Nodes {
+			o.emptyNodes.Store(node, true)
+		}
+	}
+	if (schedule.Planned{Fault: f.Name}).About().Effect.Process == histories.ProcessEnded {
+		o.Crashes.Add(1)
+	}
+}
+
+// EmptyNodes returns the nodes that have lost their data, and that the system has promised to take back.
+func (o *Observer) EmptyNodes() (nodes []string) {
+	for node := range o.emptyNodes.Range {
+		nodes = append(nodes, node.(string))
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+// Elected tells the nemesis of a new leader that the adapter may not report.
+func (o *Observer) Elected(node string, term uint64) { o.Inferred.Elected(node, term) }
+
+// WasUp reports whether a node has reported a status while it was up.
+func (o *Observer) WasUp(node string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, was := o.last[node]
+	return was
+}
+
+// Latest returns the last status of a node. It returns the zero status if the last poll has failed.
+func (o *Observer) Latest(node string) histories.Status {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.last[node].Up {
+		return histories.Status{}
+	}
+	return o.last[node]
+}
+
+func (o *Observer) isPolled() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.polled
+}
+
+// Leader returns the node that has most recently claimed to lead the main group in the highest term, or "" if there is
+// none.
+func (o *Observer) Leader() (node string, term uint64) {
+	if node, term, known := o.Inferred.Get(); known && !o.isPolled() {
+		return node, term
+	}
+	return o.Leaders.Leader("")
+}
+
+// IsBlind reports whether the adapter has no status, and neither a log nor an answer has revealed a leader so far.
+func (o *Observer) IsBlind() bool {
+	_, _, known := o.Inferred.Get()
+	return !known && !o.isPolled()
+}
+
+// GroupNames returns the names of the Raft groups that the nodes have now.
+func (o *Observer) GroupNames() (names []string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, status := range o.last {
+		for _, g := range status.EachGroup() {
+			names = append(names, histories.GroupName(g.Group))
+		}
+	}
+	slices.SortFunc(names, histories.CompareGroups)
+	return slices.Compact(names)
+}

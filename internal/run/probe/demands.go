@@ -1,0 +1,112 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// ErrUndecided means that a demand could not be made, for a reason that is no evidence against the system.
+var ErrUndecided = errors.New("the probe is incomplete")
+
+// ErrNoClient is the kind of [ErrUndecided] for which a client is to blame.
+var ErrNoClient = fmt.Errorf("%w: a client did not start or did not return", ErrUndecided)
+
+// Demands records in the history whether the cluster has met the demands of the checks. Its methods report whether a
+// demand was met, so they report false for an undecided one too. It is safe for concurrent use.
+type Demands struct {
+	// ReviewMembers, if it is set, is called when a demand that depends on a quorum was not met.
+	ReviewMembers func(context.Context)
+	env           *Env
+	anyUnmet      atomic.Bool
+}
+
+// AnyUnmet reports whether the cluster has failed a demand so far.
+func (d *Demands) AnyUnmet() bool { return d.anyUnmet.Load() }
+
+// Record records a demand as met if err is nil, and as unmet otherwise. It records nothing for [ErrUndecided]. The
+// event's Key says what was demanded, and its Since says from when.
+func (d *Demands) Record(demand histories.Event, err error) bool {
+	demand.F = histories.Probed
+	if err != nil {
+		demand.Error = ShortText(err)
+	}
+	if errors.Is(err, ErrUndecided) {
+		return false
+	}
+	d.env.Record(demand)
+	if err == nil {
+		d.env.Activity.Note()
+		return true
+	}
+	// An idle group need not have a leader, so that is no reason to skip later checks.
+	if demand.Key != histories.GroupLed {
+		d.anyUnmet.Store(true)
+	}
+	if d.env.AfterUnmetDemand != nil {
+		d.env.AfterUnmetDemand()
+	}
+	return false
+}
+
+// RecordForQuorum is like [Demands.Record] for a demand that depends on which nodes vote. If the system has changed its
+// voters by itself, the demand may have been unfair, so the members are reviewed after a failure.
+func (d *Demands) RecordForQuorum(ctx context.Context, demand histories.Event, err error) bool {
+	met := d.Record(demand, err)
+	if !met && !errors.Is(err, ErrUndecided) && d.ReviewMembers != nil {
+		d.ReviewMembers(ctx)
+	}
+	return met
+}
+
+// Eventually repeats a check until it succeeds or the limit is over, and records its last result.
+func (d *Demands) Eventually(ctx context.Context, key, node string, limit time.Duration, check func() error) bool {
+	demand := histories.Event{Key: key, Node: node, Since: d.env.History.Elapsed()}
+	end := d.env.Clock.Now() + limit
+	for {
+		last := d.env.Clock.Now() > end
+		if err := check(); err == nil || last {
+			return d.RecordForQuorum(ctx, demand, err)
+		}
+		if !d.env.Sleep(ctx, RetryPause) {
+			return false
+		}
+	}
+}
+
+// Write demands that one of the nodes accepts a write. The event names subject as the node that it is about.
+func (d *Demands) Write(ctx context.Context, key, subject string, nodes []string) bool {
+	if d.env.Followers.Get().Refuse {
+		nodes = d.env.LeaderFirst(nodes)
+	}
+	demand := histories.Event{Key: key, Node: subject, Since: d.env.History.Elapsed()}
+	err := d.env.Requests.DemandWrite(ctx, nodes, d.env.DemandLimit())
+	if errors.Is(err, ErrUndecided) && ctx.Err() == nil {
+		d.env.Note("it is unknown whether the healed cluster accepts writes: %s", ShortText(err))
+	}
+	return d.RecordForQuorum(ctx, demand, err)
+}
+
+// WriteWithout demands a write while some nodes are paused. It does not kill them, because a system without a disk
+// would lose its data.
+func (d *Demands) WriteWithout(ctx context.Context, key, subject string, absent ...string) (met bool) {
+	var err error
+	for _, node := range absent {
+		d.env.Record(evidence.Request(evidence.SilenceRequested, node))
+		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, true))
+	}
+	if err == nil {
+		met = d.Write(ctx, key, subject, schedule.Without(d.env.Nodes, absent))
+	}
+	for _, node := range absent {
+		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, false))
+	}
+	d.env.NoteError(ctx, "the probes of the nodes ended at "+subject, err)
+	return met && err == nil
+}

@@ -1,0 +1,157 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clients"
+)
+
+const (
+	// PollInterval is the usual time between two polls of a node, and PollTimeout is the usual time for its answer.
+	PollInterval = 100 * time.Millisecond
+	PollTimeout  = 400 * time.Millisecond
+	// A command is polled less often, because each poll starts a process, which can take a second.
+	commandInterval = 500 * time.Millisecond
+	commandTimeout  = 3 * time.Second
+	// A client program gets more time, because a timeout restarts it.
+	programTimeout = 2 * time.Second
+	// After a timeout the status of every Raft group is recorded again, so a node with many groups gets more time.
+	timeoutPerGroup = 2 * time.Millisecond
+)
+
+// Statuses asks the nodes for their roles, terms and indexes, in the way that their adapter allows. It is safe for
+// concurrent use.
+type Statuses struct {
+	// Ask sends the bare request, without a timeout. It is nil if the adapter has no status.
+	Ask               func(ctx context.Context, node string) (histories.Status, error)
+	Interval, Timeout time.Duration
+	// OnPoll, if it is set, is called with each polled status, and with the time of the history at which the poll began.
+	OnPoll func(ctx context.Context, node string, status histories.Status, asked time.Duration)
+
+	env *Env
+	// idle holds the client of each node while no poll uses it. It is nil unless clients ask for the status.
+	idle map[string]chan *clients.Clients
+}
+
+func (s *Statuses) init(e *Env) {
+	switch {
+	case e.Can.Status != nil:
+		*s = Statuses{Ask: s.byRequest, Interval: PollInterval, Timeout: PollTimeout}
+	case e.Can.StatusCommand != nil && e.Output != nil:
+		*s = Statuses{Ask: s.byCommand, Interval: commandInterval, Timeout: cmp.Or(e.Can.AdminTimeout, commandTimeout)}
+	case e.Can.ClientStatus:
+		*s = Statuses{Ask: s.byClient, Interval: PollInterval, Timeout: programTimeout}
+		s.idle = make(map[string]chan *clients.Clients)
+		for _, node := range e.Nodes {
+			s.idle[node] = make(chan *clients.Clients, 1)
+			s.idle[node] <- &clients.Clients{System: e.Adapter, Cluster: e.Hosts, Pinned: true}
+		}
+	}
+	s.env = e
+	s.Timeout += time.Duration(e.Groups.Count) * timeoutPerGroup
+}
+
+// Poll asks a node for its status. It does not record the answer.
+func (s *Statuses) Poll(ctx context.Context, node string) (histories.Status, error) {
+	asked := s.env.History.Elapsed()
+	status, err := s.askInTime(ctx, node)
+	if ctx.Err() == nil && s.OnPoll != nil {
+		s.OnPoll(ctx, node, status, asked)
+	}
+	return status, err
+}
+
+// Current is like [Statuses.Poll], but reports an error only as a status that is not up.
+func (s *Statuses) Current(ctx context.Context, node string) histories.Status {
+	status, _ := s.Poll(ctx, node)
+	return status
+}
+
+// AskWith is like Ask, but uses the caller's client if a client is needed, so that it does not wait for a poll.
+func (s *Statuses) AskWith(ctx context.Context, c *Client, node string) (histories.Status, error) {
+	if s.idle != nil {
+		return statusOf(ctx, &c.Clients, node)
+	}
+	return s.Ask(ctx, node)
+}
+
+// Close closes the clients that the polls have opened. A later poll opens new ones.
+func (s *Statuses) Close() {
+	for _, idle := range s.idle {
+		open := <-idle
+		open.Close()
+		idle <- open
+	}
+}
+
+func (s *Statuses) askInTime(ctx context.Context, node string) (histories.Status, error) {
+	ctx, cancel := s.env.Clock.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	generation := s.env.Generation.Load()
+	status, err := s.Ask(ctx, node)
+	// It is unknown whether the old or the new generation has answered.
+	if s.env.Generation.Load() != generation {
+		return histories.Status{}, errors.New("the cluster was restored or rebuilt meanwhile")
+	}
+	if s.env.IgnoreIndexes {
+		status.Last = 0
+		status.Commit = 0
+	}
+	isAmbiguous := func(g histories.GroupStatus) bool { return s.env.isAmbiguous(g.Group) }
+	if slices.ContainsFunc(status.EachGroup(), isAmbiguous) {
+		status.Groups = new(slices.DeleteFunc(*status.Groups, isAmbiguous))
+	}
+	status.Up = err == nil
+	if status.Up {
+		status.Generation = generation
+	}
+	status.AppliedTerm = status.Up && s.env.AppliedTerms
+	return status, err
+}
+
+func (s *Statuses) byRequest(ctx context.Context, node string) (histories.Status, error) {
+	return s.env.Can.Status(ctx, s.env.Hosts, node)
+}
+
+func (s *Statuses) byCommand(ctx context.Context, node string) (histories.Status, error) {
+	if ask := s.env.Can.StatusCommand.Ask; ask != nil {
+		return ask(ctx, s.env.Hosts, node)
+	}
+	if s.env.Can.Ready != nil {
+		if err := s.env.Can.Ready(ctx, s.env.Hosts, node); err != nil {
+			return histories.Status{}, err
+		}
+	}
+	output, err := s.env.Output(ctx, node, s.env.Can.StatusCommand.Line(s.env.Hosts, node))
+	if err != nil {
+		return histories.Status{}, err
+	}
+	return s.env.Can.StatusCommand.Parse(node, output)
+}
+
+// byClient lets concurrent calls for one node take turns, because they share its client.
+func (s *Statuses) byClient(ctx context.Context, node string) (histories.Status, error) {
+	select {
+	case open := <-s.idle[node]:
+		defer func() { s.idle[node] <- open }()
+		return statusOf(ctx, open, node)
+	case <-ctx.Done():
+		return histories.Status{}, ctx.Err()
+	}
+}
+
+func statusOf(ctx context.Context, open *clients.Clients, node string) (histories.Status, error) {
+	client, err := open.Of(node)
+	if err != nil {
+		return histories.Status{}, err
+	}
+	if client.Can.Status == nil {
+		return histories.Status{}, errors.ErrUnsupported
+	}
+	return client.Can.Status(ctx)
+}
