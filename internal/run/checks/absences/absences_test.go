@@ -1,0 +1,96 @@
+package absences
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/disturb"
+	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
+)
+
+// neverGivesUp blocks all writes after a transfer to an absent node.
+func neverGivesUp(c *probetest.Cluster) {
+	isTransferring := false
+	c.Fail(errors.New("a transfer is in progress"), func(r *probetest.Request) bool {
+		isTransferring = isTransferring || r.Kind == "transfer" && c.Nodes[r.Node].IsAbsent()
+		return isTransferring
+	})
+}
+
+// missesItsPromotion lets a node withhold its vote if it returns from its promotion to a cluster without a leader.
+func missesItsPromotion(c *probetest.Cluster) {
+	promoted := ""
+	c.Fail(errors.New("no quorum"), func(r *probetest.Request) bool {
+		if r.Kind == "promote" {
+			promoted = r.Node
+		}
+		absent := c.Where((*probetest.Node).IsAbsent)
+		if len(absent) == 0 {
+			promoted = ""
+		}
+		return promoted != "" && absent[0] != promoted
+	})
+}
+
+func TestANodeThatReturnsMustCatchUpAndVote(t *testing.T) {
+	probetest.TestSeeds(t, 12, func(ctx context.Context, c *probetest.Cluster) {
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+		if absent := c.Where((*probetest.Node).IsAbsent); len(absent) > 0 {
+			t.Errorf("%v are still absent", absent)
+		}
+	}, map[string]probetest.Case{
+		"a correct cluster": {Want: "valid"},
+		"n3 recovers slowly": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.OnState = func(node string, state *histories.State) {
+				if node == "n3" {
+					state.At = min(state.At, uint64(c.History.Elapsed()/time.Second))
+				}
+			}
+		}},
+		"transfers hang": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "transfer" })
+		}},
+		"it promises no service": {Want: "nothing", Setup: func(c *probetest.Cluster) {
+			c.Env.ServeWithin = 0
+			neverGivesUp(c)
+		}},
+		"only writes replicate": {
+			Want: "invalid the node n. does not catch up in an idle cluster",
+			Setup: func(c *probetest.Cluster) {
+				c.OnlyWritesReplicate = true
+			},
+		},
+		"a transfer is never given up": {
+			Want:  "invalid no write was accepted while n. was absent",
+			Setup: neverGivesUp,
+		},
+		"a promoted node does not vote": {
+			Want:  "invalid no write was accepted by a quorum that needs",
+			Setup: missesItsPromotion,
+		},
+	})
+}
+
+func TestAFollowerThatReturnsMustNotDeposeAStableLeader(t *testing.T) {
+	deposes := func(times int, isPromised bool) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			c.Env.StableLeader = isPromised
+			c.OnEvent = func() {
+				if len(c.Where((*probetest.Node).IsAbsent)) == 0 && int(c.Term) <= times {
+					c.Elect("")
+				}
+			}
+		}
+	}
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, CheckStableLeader)
+	}, map[string]probetest.Case{
+		"two elections by chance": {Want: "valid", Setup: deposes(2, true)},
+		"no promise":              {Want: "nothing", Setup: deposes(3, false)},
+		"no pre-vote":             {Want: "invalid a follower that returns deposes the leader", Setup: deposes(3, true)},
+	})
+}

@@ -1,0 +1,174 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/nemesis/membership"
+)
+
+// ChangeGrace is how long the nodes get to list an acknowledged change, before a write is sent to prove that one of
+// them must know it.
+const ChangeGrace = 2 * time.Second
+
+// checkList compares what one node lists about some nodes with the requests. Without an answer the result is undecided.
+func (c *Check) checkList(ctx context.Context, node string, about []string) error {
+	list, err := c.List(ctx, node)
+	if err != nil {
+		return probe.ErrUndecided
+	}
+	if err := c.Requested.compare(about, list); err != nil {
+		described := cmp.Or(membership.Describe(list), "no members at all")
+		return fmt.Errorf("on %s %w (it lists %s)", node, err, described)
+	}
+	return nil
+}
+
+// checkAnyList returns nil if any node lists the requested members. A node that the changes have added, or that is
+// removed, cannot lead, so it need not answer.
+func (c *Check) checkAnyList(ctx context.Context, changes []clusters.MemberChange) error {
+	ctx, cancel := c.Clock.WithCancel(ctx)
+	defer cancel()
+	results := clock.Map(ctx, c.Clock, c.Nodes, func(ctx context.Context, node string) error {
+		err := c.checkList(ctx, node, c.Nodes)
+		if err == nil {
+			cancel()
+		}
+		return err
+	})
+	if slices.Contains(results, nil) {
+		return nil
+	}
+	mismatch := probe.ErrUndecided
+	for i, node := range slices.Backward(c.Nodes) {
+		added := slices.ContainsFunc(changes, func(c clusters.MemberChange) bool {
+			return c.Node == node && (c.Op == clusters.AddVoter || c.Op == clusters.AddLearner)
+		})
+		switch {
+		case added || c.Requested.Is(node, faultspec.Removed):
+		case errors.Is(results[i], probe.ErrUndecided):
+			return probe.ErrUndecided
+		default:
+			mismatch = results[i]
+		}
+	}
+	return mismatch
+}
+
+// demandChange checks an acknowledged change before the nemesis can correct its result. Any node may lag, except a
+// leader that has committed a later write. The write is tried twice, because a leader that restarts lags again.
+func (c *Check) demandChange(ctx context.Context, changes []clusters.MemberChange) {
+	since := c.History.Elapsed()
+	err := c.checkAnyList(ctx, changes)
+	end := c.Clock.Now() + ChangeGrace
+	for err != nil && c.Clock.Now() < end && c.Sleep(ctx, probe.RetryPause) {
+		err = c.checkAnyList(ctx, changes)
+	}
+	for try := 0; try < 2 && err != nil && !errors.Is(err, probe.ErrUndecided); try++ {
+		err = probe.ErrUndecided
+		if c.Requests.DemandWrite(ctx, c.Nodes, 0) == nil {
+			err = c.checkAnyList(ctx, changes)
+		}
+	}
+	nodes := slices.Compact(lists.Map(changes, func(c clusters.MemberChange) string { return c.Node }))
+	demand := histories.Event{Key: histories.MembersChanged, Node: strings.Join(nodes, " and "), Since: since}
+	c.Demands.RecordForQuorum(ctx, demand, err)
+}
+
+// AfterHealing demands that the remaining learners catch up, and that every node lists the requested members. The
+// learners of a schedule are usually too short-lived to catch up, so it then demotes a node for a while. It reports
+// whether all demands were met and no fault is left.
+func (c *Check) AfterHealing(ctx context.Context) bool {
+	for _, learner := range c.Requested.Learners() {
+		if !c.DemandCatchUp(ctx, learner) {
+			return false
+		}
+	}
+	if !c.Recovery.Healed || c.Traits.IsSelfManaged() {
+		return c.Recovery.Healed
+	}
+	nodes := c.Nodes
+	changed := c.Requested.Changed()
+	for _, node := range nodes {
+		check := func() error { return c.checkList(ctx, node, c.Nodes) }
+		if len(changed) > 0 && !c.Demands.Eventually(ctx, histories.MembersHealed, node, c.DemandLimit(), check) {
+			return false
+		}
+	}
+	leader := c.Leader()
+	at := slices.IndexFunc(nodes, func(node string) bool { return node != leader && c.Requested.States(node) != nil })
+	wantsLearner := c.Requested.hadLearner.Load() || c.ProbeEachNode
+	if !wantsLearner || !c.CanDemote() || len(nodes) < 3 || at < 0 {
+		return true
+	}
+	change := func(op clusters.MemberOp) bool {
+		ctx, cancel := c.Clock.WithTimeout(ctx, c.DemandLimit())
+		defer cancel()
+		return c.Change(ctx, clusters.MemberChange{Op: op, Node: nodes[at]}) == nil
+	}
+	c.Record(evidence.Request(evidence.DemotionRequested, nodes[at]))
+	return change(clusters.DemoteMember) && c.Demands.Write(ctx, histories.WriteHealed, "", nodes) &&
+		c.DemandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
+}
+
+// DescribeList returns the members that a node lists, in the order of their names. It returns "" if the node does not
+// answer.
+func (c *Check) DescribeList(ctx context.Context, node string) string {
+	list, err := c.List(ctx, node)
+	if err != nil {
+		return ""
+	}
+	return Describe(list)
+}
+
+// DemandUnder demands that a leader lists the requested members, and that the given followers list the same. They must
+// agree even about a change that got no answer, because they have the same log. A node that does not answer is not
+// accused.
+func (c *Check) DemandUnder(ctx context.Context, leader string, followers []string) bool {
+	if c.Traits.IsSelfManaged() {
+		return true
+	}
+	isTracked := func(node string) bool { return c.HasUntrackedChange == nil || !c.HasUntrackedChange(node) }
+	known := lists.Filter(c.Nodes, isTracked)
+	return c.Demands.Eventually(ctx, histories.MembersLed, leader, c.RecoveryLimit, func() error {
+		if err := c.checkList(ctx, leader, known); err != nil && !errors.Is(err, probe.ErrUndecided) {
+			return err
+		}
+		own := c.DescribeList(ctx, leader)
+		for _, follower := range followers {
+			if other := c.DescribeList(ctx, follower); own != "" && other != "" && other != own {
+				return fmt.Errorf("%s lists %s, but its follower %s lists %s", leader, own, follower, other)
+			}
+		}
+		return nil
+	})
+}
+
+// DemandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow
+// but makes progress is not accused.
+func (c *Check) DemandCatchUp(ctx context.Context, learner string) bool {
+	for _, applied := range []probe.IndexSource{c.Progress.AppliedByStatus, c.Progress.AppliedByState} {
+		var goal uint64
+		for _, node := range c.Nodes {
+			index, _ := applied(ctx, node)
+			goal = max(goal, index)
+		}
+		if goal > 0 {
+			hasReached := c.Progress.Toward(ctx, learner, goal, applied)
+			return c.Demands.Eventually(ctx, histories.LearnerCatchUp, learner, c.DemandLimit(), hasReached)
+		}
+	}
+	return true
+}

@@ -1,0 +1,61 @@
+package suspicions
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
+	"github.com/capsize-raft/capsize/internal/run/statuses"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// followersLag makes the followers report the index 10 until a time. The leader has the entry 11 from the start.
+func followersLag(until time.Duration) func(*probetest.Cluster) {
+	return func(c *probetest.Cluster) {
+		c.OnStatus = func(node string, status *histories.Status) {
+			if node == "n1" {
+				status.Last = max(status.Last, 11)
+			} else if c.History.Elapsed() < until {
+				status.Last, status.Commit = 10, 10
+			}
+		}
+	}
+}
+
+func TestACommitWithoutAMajorityIsAccusedOnlyIfItIsConfirmed(t *testing.T) {
+	const faultsEnd = 3 * statuses.ConfirmationTime
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.Env.Hosts = struct{ clusters.Cluster }{}
+		c.Checkers = []checkers.Checker{statuses.Checker{}}
+		check := &Check{Env: c.Env, Members: members.New(c.Env)}
+		check.Perform = func(schedule.Step, func(histories.Event)) func() {
+			c.Env.Say("cut")
+			return func() { c.Env.Say("restored") }
+		}
+		c.Env.Statuses.OnPoll = check.JudgeStatus
+		check.Begin()
+		c.Env.Observer.NoteFault(&histories.Fault{ID: 1, Name: "partition", Phase: histories.TookEffect})
+		for ; c.History.Elapsed() < faultsEnd; time.Sleep(probe.PollInterval) {
+			// The leader commits the entry 11 after a second.
+			c.Update(func() { c.Committed = 10 + min(1, uint64(c.History.Elapsed()/time.Second)) })
+			for _, node := range c.Env.Nodes {
+				c.Env.Statuses.Current(ctx, node)
+			}
+		}
+		check.TestIndexes(ctx)
+	}, map[string]probetest.Case{
+		"a correct cluster": {Want: "valid"},
+		"the statuses lag briefly": {
+			Want:  "valid .*cut.*did not confirm.*restored",
+			Setup: followersLag(1500 * time.Millisecond),
+		},
+		"the indexes of followers never move": {Want: "(valid|unknown) .*cut", Setup: followersLag(time.Hour)},
+		"only the leader has the entry":       {Want: "invalid .*cut.*restored", Setup: followersLag(faultsEnd)},
+	})
+}

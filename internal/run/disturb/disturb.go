@@ -1,0 +1,185 @@
+// Package disturb lets a check take nodes of the healed cluster away, move its leader and change its voters.
+//
+// A schedule does such things too, but under load, and its next fault or write often repairs what the previous fault
+// has damaged. A [Session] takes one step at a time and runs no workload, so a check knows exactly what the cluster
+// must do after each step.
+package disturb
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Session is a series of steps that share one source of randomness. It is for one goroutine.
+//
+// A method that takes a step or makes a demand reports whether the session can continue. It cannot continue after an
+// unmet demand, or after a step whose result is unknown, because it is then unclear what may be demanded.
+type Session struct {
+	*probe.Env
+	Members *members.Check
+	// Faults are the kinds of step that the user allows. See [faultspec.ProbeFaults].
+	Faults []string
+	Random *rand.Rand
+	// AllServeReads is true if [Session.FindReaders] has seen every node serve a read.
+	AllServeReads bool
+
+	stalls clock.StallMeter
+	absent map[string]Absence
+	// hasLed holds the nodes that have accepted a transfer of the leadership.
+	hasLed map[string]bool
+}
+
+// Check is a check that needs a session. It reports whether the session can continue.
+type Check func(context.Context, *Session) bool
+
+// Run runs checks in one session until one reports false, and reports whether none did. It then brings all absent nodes
+// back.
+func Run(ctx context.Context, m *members.Check, faults []string, checks ...Check) bool {
+	s := &Session{
+		Env: m.Env, Members: m, Faults: faults, Random: rand.New(rand.NewPCG(m.ProbeSeed, 0x70726f6265)),
+		stalls: clock.StallMeter{Clock: m.Clock}, absent: make(map[string]Absence), hasLed: make(map[string]bool),
+	}
+	stopMeasuring := s.stalls.Start()
+	defer stopMeasuring()
+	defer s.BringAllBack(ctx)
+	return !slices.ContainsFunc(checks, func(check Check) bool { return !check(ctx, s) })
+}
+
+// Absence is a way to take a node out of the cluster. An absent node sends nothing, so the others must work as if it
+// were down.
+type Absence struct {
+	fault string
+	// receives is true if the partition cuts only what the node sends.
+	receives bool
+	// State describes the node in a message.
+	State string
+}
+
+// These are all kinds of absence.
+var (
+	paused   = Absence{fault: faultspec.ProbePause, State: "paused"}
+	Killed   = Absence{fault: faultspec.ProbeKill, State: "killed"}
+	Isolated = Absence{fault: faultspec.ProbePartition, State: "isolated"}
+	muted    = Absence{fault: faultspec.ProbePartition, receives: true, State: "unable to send"}
+)
+
+// May reports whether the session may use a fault.
+func (s *Session) May(fault string) bool { return slices.Contains(s.Faults, fault) }
+
+// Absences returns the ways in which the session may take a node away.
+func (s *Session) Absences() []Absence {
+	return lists.Filter([]Absence{paused, Killed, Isolated, muted}, func(a Absence) bool { return s.May(a.fault) })
+}
+
+// AnyAbsence draws one of [Session.Absences].
+func (s *Session) AnyAbsence() Absence { return Pick(s.Random, s.Absences()) }
+
+// Pick draws one of the choices.
+func Pick[T any](random *rand.Rand, choices []T) T { return choices[random.IntN(len(choices))] }
+
+// Spare returns how many nodes may be absent while the others must serve.
+func (s *Session) Spare() int {
+	copies := len(s.Nodes)
+	if s.Copies > 0 {
+		copies = min(copies, s.Copies)
+	}
+	// A group may have replicas on only three of the nodes.
+	if s.Groups.Count > 1 {
+		copies = min(copies, 3)
+	}
+	if s.ServeWithin == 0 || len(s.Absences()) == 0 {
+		return 0
+	}
+	return max(0, (copies-1)/2-s.NeverLeading())
+}
+
+// Present returns the nodes that are not absent.
+func (s *Session) Present() []string {
+	return schedule.Without(s.Nodes, slices.Collect(maps.Keys(s.absent)))
+}
+
+// DescribeAbsent says for a message which nodes are absent, and how.
+func (s *Session) DescribeAbsent() string {
+	return lists.Join(slices.Sorted(maps.Keys(s.absent)), " and ", func(node string) string {
+		return node + " was " + s.absent[node].State
+	})
+}
+
+// TakeAway makes nodes absent.
+func (s *Session) TakeAway(ctx context.Context, how Absence, nodes ...string) bool {
+	for _, node := range nodes {
+		// The node counts as absent even after an error, so that the fault is undone in any case.
+		s.absent[node] = how
+		if !s.Continues(ctx, s.setAbsent(ctx, node, how, true)) {
+			return false
+		}
+	}
+	return true
+}
+
+// BringBack ends the absence of nodes. It does not wait until they serve, because that would take a write.
+func (s *Session) BringBack(ctx context.Context, nodes ...string) bool {
+	var errs []error
+	for _, node := range nodes {
+		how := s.absent[node]
+		delete(s.absent, node)
+		errs = append(errs, s.setAbsent(ctx, node, how, false))
+	}
+	return s.Continues(ctx, errors.Join(errs...))
+}
+
+// BringAllBack ends every absence.
+func (s *Session) BringAllBack(ctx context.Context) {
+	s.BringBack(ctx, slices.Sorted(maps.Keys(s.absent))...)
+}
+
+func (s *Session) setAbsent(ctx context.Context, node string, how Absence, absent bool) error {
+	if absent && how != Killed {
+		s.Record(evidence.Request(evidence.SilenceRequested, node))
+	}
+	switch how {
+	case paused:
+		return s.Cluster.SetPaused(ctx, node, absent)
+	case Killed:
+		if !absent {
+			s.Record(evidence.Request(evidence.RestartRequested, node))
+		}
+		return s.Cluster.SetKilled(ctx, node, absent)
+	}
+	var cuts []faultspec.Pair
+	for _, from := range s.Nodes {
+		for _, to := range probe.Except(s.Nodes, from) {
+			if s.absent[from].fault == faultspec.ProbePartition || s.absent[to] == Isolated {
+				cuts = append(cuts, faultspec.Pair{From: from, To: to})
+			}
+		}
+	}
+	return s.Cluster.SetCuts(ctx, cuts)
+}
+
+// RestartAll kills and starts all nodes, and demands that they recover.
+func (s *Session) RestartAll(ctx context.Context) bool {
+	if !s.TakeAway(ctx, Killed, s.Nodes...) || !s.BringBack(ctx, s.Nodes...) {
+		return false
+	}
+	const story = "all nodes were killed and started again"
+	return s.DemandWrite(ctx, histories.WriteRestarted, "", story) && s.DemandIdleCatchUp(ctx, story, s.Nodes...)
+}
+
+// Continues reports whether the session can continue after a step of the harness has returned err.
+func (s *Session) Continues(ctx context.Context, err error) bool {
+	s.NoteError(ctx, "--probe-faults ended early", err)
+	return err == nil && s.MayProbe(ctx)
+}

@@ -1,0 +1,168 @@
+package launch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+)
+
+// electionWatch is how long the nodes of a cluster that has not served are polled. One poll could fall between two
+// leaders. The polls begin only after the start has failed, so they change no test that begins.
+const electionWatch = 3 * time.Second
+
+// watchedNode holds what the polls of a node have shown. If the node has several Raft groups, the statuses belong to
+// its first group.
+type watchedNode struct {
+	first, last histories.Status
+	// knowsLeader is true if any poll has shown a leader of any group.
+	knowsLeader bool
+}
+
+// explainNoLeader returns an error if a majority of the started nodes answers, but none of them leads or knows a
+// leader. Without that evidence it returns nil.
+func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes []string) error {
+	if s.Answers.AnyServed() {
+		return nil
+	}
+	describe := s.describeStatuses
+	if s.Statuses.Ask == nil {
+		describe = s.describeRefusals
+	}
+	evidence, witness := describe(ctx, nodes)
+	if evidence == "" {
+		return nil
+	}
+	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
+		s.Limit, stall.ReadyLimitKey, evidence, witness, s.lastStartError(witness)+logTail(ctx, launcher, witness))
+	return &NodeError{Leaderless: true, Err: err}
+}
+
+// describeStatuses describes the roles and terms of the nodes, and names a node that answers. Both results are empty
+// unless the statuses show a cluster without a leader.
+func (s *Starter) describeStatuses(ctx context.Context, nodes []string) (evidence, witness string) {
+	watched := s.watchUnderRequests(ctx, nodes)
+	var descriptions, answering []string
+	for i, w := range watched {
+		if w.knowsLeader {
+			return "", ""
+		}
+		if w.last.Role != "" {
+			answering = append(answering, nodes[i])
+		}
+		descriptions = append(descriptions, nodes[i]+" "+w.String())
+	}
+	if 2*len(answering) <= len(nodes) {
+		return "", ""
+	}
+	evidence = strings.Join(descriptions, ", ")
+	if slices.ContainsFunc(s.watchElection(ctx, nodes), func(w watchedNode) bool { return w.knowsLeader }) {
+		evidence += ". They elected a leader once the requests had stopped, so a request may restart an election timer"
+	}
+	return evidence, answering[0]
+}
+
+// watchUnderRequests is like watchElection, but goes on with the requests of the start, because they may be what
+// prevents an election.
+func (s *Starter) watchUnderRequests(ctx context.Context, nodes []string) []watchedNode {
+	asking := clock.Start(ctx, s.Clock, func(ctx context.Context) error {
+		return clock.Each(ctx, s.Clock, nodes, s.Serves)
+	})
+	watched := s.watchElection(ctx, nodes)
+	asking.Stop()
+	asking.AwaitWithin(ctx, probe.ReturnLimit)
+	if s.Answers.AnyServed() {
+		return nil
+	}
+	return watched
+}
+
+// watchElection polls the nodes for a while. It returns nothing if a poll does not return.
+func (s *Starter) watchElection(ctx context.Context, nodes []string) []watchedNode {
+	watched := make([]watchedNode, len(nodes))
+	end := s.Clock.Now() + electionWatch
+	watch := func(ctx context.Context, node string) error {
+		for more := true; more; more = s.Clock.Now() < end && s.Sleep(ctx, s.Statuses.Interval) {
+			if status, err := s.Statuses.Poll(ctx, node); err == nil {
+				watched[slices.Index(nodes, node)].add(status)
+			}
+		}
+		return ctx.Err()
+	}
+	ctx, cancel := s.Clock.WithTimeout(ctx, electionWatch+s.Statuses.Timeout+probe.ReturnLimit)
+	defer cancel()
+	polls := clock.Start(ctx, s.Clock, func(ctx context.Context) error { return clock.Each(ctx, s.Clock, nodes, watch) })
+	returned, err := polls.Await(ctx)
+	if !returned {
+		return nil
+	}
+	s.Statuses.Close()
+	if err != nil {
+		return nil
+	}
+	return watched
+}
+
+func (w *watchedNode) add(polled histories.Status) {
+	groups := polled.EachGroup()
+	if len(groups) == 0 {
+		groups = []histories.GroupStatus{{Status: polled}}
+	}
+	for _, g := range groups {
+		w.knowsLeader = w.knowsLeader || g.Role == "leader" || g.Leader != ""
+	}
+	if w.first.Role == "" {
+		w.first = groups[0].Status
+	}
+	w.last = groups[0].Status
+}
+
+// String describes the node in words that can follow its name.
+func (w watchedNode) String() string {
+	switch {
+	case w.last.Role == "":
+		return "reports no role"
+	case w.first.Term < w.last.Term:
+		return fmt.Sprintf("is a %s in term %d (up from %d within %s)", w.last.Role, w.last.Term, w.first.Term, electionWatch)
+	}
+	return "is a " + w.last.Role + histories.InTerm(" in term %d", w.last.Term)
+}
+
+// describeRefusals is like describeStatuses for a system without a status. Every node must have refused its last
+// request without naming a leader.
+func (s *Starter) describeRefusals(_ context.Context, nodes []string) (evidence, witness string) {
+	last := s.startErrors.all()
+	for _, node := range nodes {
+		if !knowsNoLeader(last[node]) {
+			return "", ""
+		}
+	}
+	return "every node says that it does not lead, and the system has no status with their roles and terms", nodes[0]
+}
+
+// noLeader matches the words with which a node says that it knows no leader.
+var noLeader = lazy.Compile(
+	`(?i)\bno[ _-]?(known |cluster |raft )?leader|leader (is )?(not (found|known|elected)|unknown)`)
+
+func knowsNoLeader(answer error) bool {
+	if refusal, refuses := errors.AsType[*histories.NotLeader](answer); refuses {
+		return refusal.Leader == ""
+	}
+	return answer != nil && noLeader.MatchString(answer.Error())
+}
+
+// lastStartError returns the last error of a node as the end of a sentence, if it has had one.
+func (s *Starter) lastStartError(node string) string {
+	if err := s.startErrors.all()[node]; err != nil {
+		return ": " + probe.ShortText(err)
+	}
+	return ""
+}

@@ -1,0 +1,86 @@
+package launch
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// CheckProcesses returns the mistake in the description of a system that keeps one of its nodes from being started.
+func CheckProcesses(system systems.System, hosts clusters.Cluster) error {
+	mistake := systems.CapabilitiesOf(system).Mistake
+	for _, node := range hosts.Nodes() {
+		if mistake != nil && len(system.Process(hosts, node).Argv) == 0 {
+			return mistake()
+		}
+	}
+	return nil
+}
+
+// Prepare adds to the process of a node the plan's environment, the values of its secrets, and the rules for its log.
+func Prepare(
+	p *probe.Plan, process clusters.Process, can *systems.Capabilities, steps []schedule.Step,
+) clusters.Process {
+	// If a variable appears twice, its last value counts, so the plan overrides the system.
+	process.Env = slices.Concat(process.Env, p.NodeEnv)
+	if causes := p.Known.Causes(); len(causes) > 0 {
+		process.Env = append(process.Env, openbugs.Variable+"="+strings.Join(causes, ","))
+	}
+	process.KeepLines = slices.Concat(process.KeepLines, linesToKeep(p, can, steps))
+	process.MarkRestarts = cmp.Or(can.RoleLine, can.VoteLine, can.ApplyLine) != nil
+	process = secrets.Rewrite(process, secrets.Expand)
+	process.Secrets = append(secrets.All(), process.Secrets...)
+	return process
+}
+
+// linesToKeep selects the lines that the checkers and the triggers of the schedule need from a log that is cut.
+func linesToKeep(p *probe.Plan, can *systems.Capabilities, steps []schedule.Step) (rules []clusters.LogRule) {
+	compile := func(text string) *regexp.Regexp {
+		// The plan has been validated, so a pattern is either empty or correct.
+		if pattern, err := regexp.Compile(text); err == nil && text != "" {
+			return pattern
+		}
+		return nil
+	}
+	logs := checkers.Logs{Pattern: compile(p.LogPattern), Ignore: compile(p.LogIgnore)}
+	for _, pattern := range logs.Patterns() {
+		rules = append(rules, clusters.LogRule(pattern))
+	}
+	for _, line := range []*regexp.Regexp{can.LeaderLine, can.RoleLine, can.VoteLine, can.ApplyLine} {
+		if line != nil {
+			rules = append(rules, clusters.LogRule{Pattern: line.String()})
+		}
+	}
+	seen := make(map[string]bool)
+	for _, step := range steps {
+		for _, trigger := range []*schedule.Trigger{step.When, step.Until} {
+			if trigger != nil && trigger.Log != "" && !seen[trigger.Log] {
+				seen[trigger.Log] = true
+				rules = append(rules, clusters.LogRule{Pattern: trigger.Log})
+			}
+		}
+	}
+	return rules
+}
+
+// DescribeCut returns the note for a log that was cut.
+func DescribeCut(node string, cut logfile.Cut) string {
+	kept := "every line that a checker or a trigger looks for"
+	if cut.Matches {
+		kept = "only some of the lines that a checker or a trigger looks for, because there were too many"
+	}
+	return fmt.Sprintf(
+		"%.1f MiB were cut from the log of %s; it keeps its first %d MiB, the last lines before each exit, and %s",
+		float64(cut.Bytes)/(1<<20), node, logfile.HeadSize>>20, kept)
+}
