@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Problems are judged by their kind, whatever their text says. Those of earlier releases have only a text.
 func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
-	exit := phases.ExitedAtStart("n1", "exit status 2", "panic", nil)
+	exit := launch.ExitedAtStart("n1", "exit status 2", "panic", nil)
 	stuck := func(r *recording) {
 		r.at(2, histories.Event{
 			Process: histories.Nemesis, Type: histories.Info, F: "add", Error: "add n3: no leader",
@@ -29,11 +29,11 @@ func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
 		typedOnly bool
 	}{
 		{err: exit, kind: rundir.NodeFailed, node: "n1"},
-		{err: fmt.Errorf("start: %w", &phases.NodeError{Node: "n2", Err: errors.New("n2 does not serve requests: timeout")}), kind: rundir.NodeFailed, node: "n2"},
+		{err: fmt.Errorf("start: %w", &launch.NodeError{Node: "n2", Err: errors.New("n2 does not serve requests: timeout")}), kind: rundir.NodeFailed, node: "n2"},
 		{err: rundir.WithKind(rundir.NemesisFailed, errors.New("heal: add n3: no leader")), kind: rundir.NemesisFailed},
 		{err: errors.New("write history.jsonl: no space left on device"), kind: rundir.HarnessFailed},
 		{err: errors.New("the container exited unexpectedly"), kind: rundir.HarnessFailed, typedOnly: true},
-		{err: &phases.NodeError{Node: "n3", Err: errors.New("reworded")}, kind: rundir.NodeFailed, node: "n3", typedOnly: true},
+		{err: &launch.NodeError{Node: "n3", Err: errors.New("reworded")}, kind: rundir.NodeFailed, node: "n3", typedOnly: true},
 	} {
 		r := rundir.NewActive("", Facts{Ended: time.Now()}, nil)
 		r.AddProblem(blame(c.err))
@@ -61,7 +61,7 @@ func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
 func TestAClusterWithoutALeaderIsNotBlamedOnANode(t *testing.T) {
 	for leaderless, title := range map[bool]string{true: "The nodes answer but elect no leader", false: "A node did not work"} {
 		r := rundir.NewActive("", Facts{Ended: time.Now()}, nil)
-		r.AddProblem(blame(&phases.NodeError{Leaderless: leaderless, Err: errors.New("n1 is a candidate in term 9")}))
+		r.AddProblem(blame(&launch.NodeError{Leaderless: leaderless, Err: errors.New("n1 is a candidate in term 9")}))
 		j := answered(func(*recording) {}, 7).judgement(t, r.Facts())
 		if j.Status != StatusFailed || !strings.HasPrefix(j.Headline, title) || !strings.HasSuffix(j.Headline, "term 9") {
 			t.Errorf("%s: %s", j.Verdict, j.Headline)

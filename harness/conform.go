@@ -76,8 +76,8 @@ func withLogs(ctx context.Context, err error, d *deploy.Deployment, runs string)
 func (r *run) conform(
 	ctx context.Context, d *deploy.Deployment, report func(conform.Finding),
 ) ([]conform.Finding, error) {
-	status, release := d.Phases.Status()
-	defer release()
+	status := d.Phases.Env.Statuses.Ask
+	defer d.Phases.Env.Statuses.Close()
 	described, err := r.plan.describedWorkloads()
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (r *run) conform(
 	}
 	findings, err := conform.Check(ctx, conform.Target{
 		Model:  model,
-		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
+		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Starter.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described, Deletes: r.plan.canDelete(), Groups: r.plan.system.groups, Storage: storage, Try: d.Try,
 		Described: r.plan.hasSystemFile(),

@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/run/customfault"
 	"github.com/capsize-raft/capsize/internal/run/ownchecks"
-	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis"
 )
 
@@ -34,7 +34,7 @@ func (p *resolvedPlan) withCustomNames(planned nemesis.Schedule) (nemesis.Schedu
 	planned.Steps = slices.Clone(planned.Steps)
 	for i, step := range planned.Steps {
 		switch name := step.Params["name"]; {
-		case step.Fault != phases.CustomFault:
+		case step.Fault != customfault.Name:
 		case name == "":
 			params := map[string]string{}
 			maps.Copy(params, step.Params)

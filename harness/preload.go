@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/marks"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 )
 
 const (
@@ -25,12 +25,12 @@ const (
 )
 
 // preload returns the keys that make up the amount of the plan.
-func (p *resolvedPlan) preload() phases.Preload {
+func (p *resolvedPlan) preload() probe.Preload {
 	size := p.preloadEntrySize()
 	if p.Preload == 0 || size == 0 {
-		return phases.Preload{}
+		return probe.Preload{}
 	}
-	preload := phases.Preload{Keys: (int64(p.Preload) + size - 1) / size, Limit: loadFactor * p.ReadyLimit}
+	preload := probe.Preload{Keys: (int64(p.Preload) + size - 1) / size, Limit: loadFactor * p.ReadyLimit}
 	if size > smallEntrySize {
 		preload.ValueSize = int(size)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -79,9 +79,9 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 	phasesPlan.Failovers = r.failovers()
 	plan := deploy.Plan{
 		Plan: phasesPlan,
-		System: phases.System{
+		System: probe.System{
 			Workload: workload, Generator: p.paced(workload.NewGenerator(p.Seed, p.Concurrency)),
-			Groups: phases.GroupsOf(p.system.groups, p.placement()),
+			Groups: probe.GroupsOf(p.system.groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
 		Upgrades:   p.UpgradeTo != "", FinalUpgrade: p.finalUpgrade(),

@@ -20,7 +20,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -137,7 +138,7 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 	if err := r.close(); err != nil {
 		return RunResult{}, err
 	}
-	judging, cancel := r.interruption.Phase(ctx, phases.JudgeDeadline, judgeLimit) // an interrupted run has a verdict too
+	judging, cancel := r.interruption.Phase(ctx, probe.JudgeDeadline, judgeLimit) // an interrupted run has a verdict too
 	defer cancel()
 	if err := r.runChecks(judging); err != nil {
 		return RunResult{}, err
@@ -195,7 +196,7 @@ type run struct {
 	plan         *resolvedPlan
 	options      RunOptions
 	progress     *runProgress
-	interruption *phases.Interruption
+	interruption *probe.Interruption
 	release      func()             // unlocks the directory
 	code         statements.Profile // see [RunResult]
 	limits       trials.Limits      // that were known when the run began
@@ -210,7 +211,7 @@ func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
 		return nil, err
 	}
 	r := &run{
-		plan: plan, options: o, interruption: &phases.Interruption{Clock: clock.Goroutines{Origin: now}},
+		plan: plan, options: o, interruption: &probe.Interruption{Clock: clock.Goroutines{Origin: now}},
 		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
 		limits:   plan.startRecord().Limits(),
 	}
@@ -286,7 +287,7 @@ func (r *run) recordEnd(ctx context.Context, err error) {
 
 // blame marks the error of a node that did not start or serve, because that is no failure of the harness.
 func blame(err error) error {
-	if failed, ofNode := errors.AsType[*phases.NodeError](err); ofNode {
+	if failed, ofNode := errors.AsType[*launch.NodeError](err); ofNode {
 		return &rundir.ProblemError{Kind: rundir.NodeFailed, Node: failed.Node, Leaderless: failed.Leaderless, Err: err}
 	}
 	return err
@@ -310,9 +311,9 @@ func (r *run) reportProblem(err error) {
 }
 
 // phasesPlan returns the values of the plan that the phases of a run need.
-func (p *resolvedPlan) phasesPlan() phases.Plan {
+func (p *resolvedPlan) phasesPlan() probe.Plan {
 	promises := p.system.promises
-	plan := phases.Plan{
+	plan := probe.Plan{
 		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.declaredTraits(),

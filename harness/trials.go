@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -80,7 +80,7 @@ type failedStart struct {
 
 // isFailedStart reports whether an error of a start is due to the nodes.
 func isFailedStart(ctx context.Context, err error) bool {
-	return ctx.Err() == nil && errors.As(err, new(*phases.NodeError))
+	return ctx.Err() == nil && errors.As(err, new(*launch.NodeError))
 }
 
 // explainFailedStart returns [errNewLimits] if the cluster of the run has not started because of its preparation. The

@@ -14,8 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -203,7 +203,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	}
 	switch {
 	case result.Node != "":
-		return &phases.NodeError{Node: result.Node, Leaderless: result.Leaderless, Err: errors.New(result.Problem)}
+		return &launch.NodeError{Node: result.Node, Leaderless: result.Leaderless, Err: errors.New(result.Problem)}
 	case result.Problem != "":
 		return errors.New(result.Problem)
 	}

@@ -16,7 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	runclock "github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -33,9 +35,9 @@ type cluster struct {
 	logs     map[string]*nodeLog
 	entries  *entries
 	clock    runclock.Clock
-	history  *phases.Memory
-	observer *phases.Observer
-	nemesis  *phases.Simulated
+	history  *simulated.History
+	observer *observer.Observer
+	nemesis  *simulated.Cluster
 	clients  *clients
 	phases   atomic.Pointer[phases.Run] // nil until the test begins
 	closing  sync.WaitGroup             // Close of the processes that were killed
@@ -50,7 +52,7 @@ type cluster struct {
 
 // nodeLog is what the processes of a node have logged.
 type nodeLog struct {
-	*phases.Log
+	*simulated.Log
 	text strings.Builder
 }
 
@@ -62,22 +64,22 @@ func newCluster(
 		plan: plan, names: plan.nodeNames(), start: start, network: network.New(seed), hosts: make(map[string]*host),
 		clock: runclock.Goroutines{Origin: time.Now()}, logs: make(map[string]*nodeLog), nodes: make(map[string]*Node),
 	}
-	c.history = phases.NewMemory(c.clock)
+	c.history = simulated.NewHistory(c.clock)
 	c.history.BeginAt(0)
-	c.observer = phases.NewObserver(c.history, plan.groups(seed).Main)
-	c.nemesis = phases.NewSimulated(c.history, phases.Controls{Pause: c.pause, Resume: c.resume})
+	c.observer = observer.New(c.history, plan.groups(seed).Main)
+	c.nemesis = simulated.NewCluster(c.history, simulated.Controls{Pause: c.pause, Resume: c.resume})
 	c.entries = &entries{record: c.observed, first: make(map[position]claim)}
 	c.clients = newClients(c)
 	for i, name := range c.names {
 		c.hosts[name] = &host{name: name, root: directory, disk: crashfs.New(seed<<8 + uint64(i)), clock: newClock()}
 		log := new(nodeLog)
-		log.Log = phases.NewLog(&log.text)
+		log.Log = simulated.NewLog(&log.text)
 		c.logs[name] = log
 	}
 	return c
 }
 
-func (c *cluster) observed(e histories.Event) { phases.Observed(c.history, e) }
+func (c *cluster) observed(e histories.Event) { observer.Record(c.history, e) }
 
 // log adds a line to the log of a node, and lets the nemesis act on it before the node continues.
 func (c *cluster) log(node string, level slog.Level, line string) {

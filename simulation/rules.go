@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -91,7 +91,7 @@ func (p *Plan) lackFor(rule rules.Rule) string {
 	if !slices.Contains(rule.Sizes(), p.Nodes) {
 		return fmt.Sprintf("it needs %s nodes, so leave out Plan.Nodes", rule.SizesText())
 	}
-	withoutServers := (&cluster{names: p.nodeNames(), observer: new(phases.Observer)}).forFaults()
+	withoutServers := (&cluster{names: p.nodeNames(), observer: new(observer.Observer)}).forFaults()
 	for _, step := range rule.Faults() {
 		if !withoutServers.Supports(step.Fault, step.Params) {
 			return "it needs the fault " + strings.TrimSpace(step.Fault+" "+step.Params["kind"]) + ", and so " +

@@ -6,15 +6,16 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// members adapts a system's interface for membership changes to the nemesis.
-type members struct {
-	phases.Members
+// memberSystem adapts a system's interface for membership changes to the nemesis.
+type memberSystem struct {
+	*members.Check
 	d *Deployment
 }
 
@@ -23,10 +24,10 @@ func (d *Deployment) members() membership.System {
 	if d.Can.Membership == nil {
 		return nil
 	}
-	return members{d.Phases.Members(), d}
+	return memberSystem{d.Phases.Members, d}
 }
 
-func (m members) Joining(node, through string) clusters.Process {
+func (m memberSystem) Joining(node, through string) clusters.Process {
 	if m.d.releases != nil {
 		return m.d.releases.joining(node, through)
 	}
@@ -67,11 +68,4 @@ func (d *Deployment) Intolerances() map[string]string {
 			"empty one, and tell a first start by {{.Restart}})"
 	}
 	return reasons
-}
-
-// procedures returns the faults that the phases perform, by name.
-func (d *Deployment) procedures() map[string]schedule.Procedure {
-	procedures := d.Phases.Custom(d.deposit)
-	maps.Copy(procedures, d.Phases.GroupChanges())
-	return procedures
 }

@@ -20,7 +20,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/knownlogs"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -32,9 +35,9 @@ import (
 
 // Plan is what a deployment needs of the plan of a run. Package harness describes the values.
 type Plan struct {
-	phases.Plan
+	probe.Plan
 	// System has the workload and the groups. The deployment adds the adapter and the hosts.
-	System phases.System
+	System probe.System
 	// MakeSystem returns the adapter, and MakeRelease that of another release. Both may build programs.
 	MakeSystem  func(context.Context) (systems.System, error)
 	MakeRelease func(ctx context.Context, release string) (systems.System, error)
@@ -90,7 +93,7 @@ type Deployment struct {
 	plan         Plan
 	record       *rundir.Active
 	progress     Progress
-	interruption *phases.Interruption
+	interruption *probe.Interruption
 	clock        *clockWatch
 	began, built time.Time // when the deployment began, and when its programs were ready
 
@@ -130,7 +133,7 @@ const (
 )
 
 // New returns a deployment that has done nothing yet.
-func New(plan Plan, record *rundir.Active, progress Progress, interruption *phases.Interruption) *Deployment {
+func New(plan Plan, record *rundir.Active, progress Progress, interruption *probe.Interruption) *Deployment {
 	return &Deployment{
 		plan: plan, record: record, progress: progress, interruption: interruption,
 		clock: newClockWatch(machineClocks()), began: time.Now(), lost: make(map[string]time.Duration),
@@ -161,7 +164,7 @@ func (d *Deployment) Process(node string) clusters.Process {
 // prepare adds the plan's environment variables and secrets to a process, and what the faults of the schedule need.
 func (d *Deployment) prepare(process clusters.Process) clusters.Process {
 	process = withAssertions(process)
-	process = d.plan.Prepare(process, &d.Can, d.schedule.Steps)
+	process = launch.Prepare(&d.plan.Plan, process, &d.Can, d.schedule.Steps)
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk = d.schedule.Needs(agent.Disks)
 	process.MakesData = process.MakesData || d.plan.Limits.CreatesData
@@ -190,7 +193,7 @@ func (d *Deployment) exited(node string, exit agent.Exited) {
 		return
 	}
 	event := d.record.Recorder.Record(d.exitEvent(node, exit))
-	if event.Exit.Excuse == phases.KnownExitExcuse {
+	if event.Exit.Excuse == knownlogs.ExitExcuse {
 		d.restartLater(node)
 		return
 	}
@@ -202,7 +205,7 @@ func (d *Deployment) exited(node string, exit agent.Exited) {
 		return
 	}
 	cause, _ := checkers.CauseOf(exit.Tail)
-	d.Phases.EarlyExits.Add(exit.Status, cause)
+	d.Phases.Starter.EarlyExits.Add(exit.Status, cause)
 	select {
 	case d.died <- nodeExit{node, exit}: // startNodes reports it
 	default: // the channel has room for one exit of each node

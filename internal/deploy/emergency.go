@@ -53,7 +53,7 @@ func (d *Deployment) installTools(ctx context.Context, planned nemesis.Schedule)
 
 // nextProcess returns the process with which the nemesis starts a node now.
 func (d *Deployment) nextProcess(node string) clusters.Process {
-	if first, replaced := d.Phases.FirstProcess(node); replaced {
+	if first, replaced := d.Phases.Emergency.FirstProcess(node); replaced {
 		return d.prepare(first)
 	}
 	return d.Process(node)
@@ -99,7 +99,7 @@ func (d *Deployment) generation() uint64 {
 	if d.Phases == nil {
 		return 0
 	}
-	return d.Phases.Generation()
+	return d.Phases.Env.Generation.Load()
 }
 
 // endTraces collects the traces while the nodes are down. What they append later is not checked.

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -45,7 +46,7 @@ func (d *Deployment) watch(f func(context.Context)) {
 
 func (d *Deployment) stopWatching(ctx context.Context) {
 	d.watchers.Stop()
-	ending, cancel := d.interruption.Phase(ctx, phases.ReadDeadline, phases.ReturnLimit)
+	ending, cancel := d.interruption.Phase(ctx, probe.ReadDeadline, probe.ReturnLimit)
 	defer cancel()
 	_, _ = d.watchers.Await(ending) // a read that hangs records nothing more
 }
@@ -55,7 +56,7 @@ type phasesCluster struct{ *Deployment }
 
 func (d phasesCluster) Begin(ctx context.Context) error {
 	d.watch(d.followLogs(ctx))
-	if d.Phases.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
+	if d.Phases.Env.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
 		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
 	}
 	if err := d.injector.DelayLinks(ctx, d.plan.LinkDelay); err != nil {
@@ -132,7 +133,7 @@ func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 // stopNemesis waits until the nemesis has returned. If it does not, the agents heal its faults when they exit.
 func (d *Deployment) stopNemesis(ctx context.Context, injecting *clock.Group) error {
 	injecting.Stop()
-	healing, cancel := d.interruption.Phase(ctx, phases.HealDeadline, max(takeDownLimit, d.injector.HealLimit()))
+	healing, cancel := d.interruption.Phase(ctx, probe.HealDeadline, max(takeDownLimit, d.injector.HealLimit()))
 	defer cancel()
 	returned, err := injecting.Await(healing)
 	if !returned {
@@ -176,12 +177,12 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 	if d.isLost("") {
 		limit = lostHealLimit
 	}
-	healing, cancel := d.interruption.Phase(ctx, phases.HealDeadline, limit)
+	healing, cancel := d.interruption.Phase(ctx, probe.HealDeadline, limit)
 	defer cancel()
 	healErr := d.injector.HealAll(healing)
 	if healErr != nil {
 		_, stalled := control.Stalled(healErr)
-		if !stalled && !d.crashed() && !d.isLost("") && !d.Phases.HasEndedAtKnownCause() {
+		if !stalled && !d.crashed() && !d.isLost("") && !d.Phases.KnownLogs.HasEndedTest() {
 			return false, rundir.WithKind(rundir.NemesisFailed, healErr)
 		}
 		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
@@ -189,7 +190,7 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 		switch {
 		case d.Controller.HasLostAgent():
 			d.record.Note("the healing of faults is not verified, but an agent that loses the checker undoes its own")
-		case d.condition() != phases.Broken:
+		case d.condition() != probe.Broken:
 			d.record.Note("some faults could not be healed: %v", healErr)
 		}
 	}
@@ -201,7 +202,7 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 
 // recordUseOfLinks records if the nodes bypass the links on which the faults of the network act.
 func (d *Deployment) recordUseOfLinks(ctx context.Context) error {
-	asking, cancel := d.interruption.Phase(ctx, phases.HealDeadline, askTimeout)
+	asking, cancel := d.interruption.Phase(ctx, probe.HealDeadline, askTimeout)
 	defer cancel()
 	linked, err := d.Controller.Linked(asking)
 	if err != nil && !d.isLost("") {
@@ -213,19 +214,19 @@ func (d *Deployment) recordUseOfLinks(ctx context.Context) error {
 	return nil
 }
 
-func (d phasesCluster) Condition() phases.Condition { return d.condition() }
+func (d phasesCluster) Condition() probe.Condition { return d.condition() }
 
-func (d *Deployment) condition() phases.Condition {
+func (d *Deployment) condition() probe.Condition {
 	alarmed := d.record.Facts().Alarm != nil
 	switch {
 	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load():
-		return phases.Broken
-	case d.Phases != nil && d.Phases.HasEndedAtKnownCause():
-		return phases.Broken
+		return probe.Broken
+	case d.Phases != nil && d.Phases.KnownLogs.HasEndedTest():
+		return probe.Broken
 	case alarmed:
-		return phases.Violated
+		return probe.Violated
 	}
-	return phases.Open
+	return probe.NoViolationYet
 }
 
 // unlessBroken returns a function like wait that gives up soon after the cluster is broken.
@@ -235,13 +236,13 @@ func (d *Deployment) unlessBroken(wait func(context.Context, string) error) func
 		defer cancel()
 		go func() {
 			for control.Sleep(ctx, phases.BrokenLimit) {
-				if d.condition() == phases.Broken {
+				if d.condition() == probe.Broken {
 					cancel()
 				}
 			}
 		}()
 		err := wait(ctx, node)
-		if err != nil && ctx.Err() != nil && d.condition() == phases.Broken {
+		if err != nil && ctx.Err() != nil && d.condition() == probe.Broken {
 			return stall.ErrStopped
 		}
 		return err
@@ -251,14 +252,14 @@ func (d *Deployment) unlessBroken(wait func(context.Context, string) error) func
 // sayUnlessBroken prints a line of progress. After a crash has stopped the run, the troubles of the nemesis only follow
 // from that, and the history has them.
 func (d *Deployment) sayUnlessBroken(format string, args ...any) {
-	if d.condition() != phases.Broken {
+	if d.condition() != probe.Broken {
 		d.progress.Say(format, args...)
 	}
 }
 
 // nemesisConfig returns what the nemesis needs to run the schedule.
 func (d *Deployment) nemesisConfig() nemesis.Config {
-	observer := d.Phases.Observer
+	observer := d.Phases.Env.Observer
 	processes := make(map[string]clusters.Process)
 	for _, node := range d.Cluster.Nodes() {
 		processes[node] = d.Process(node)
@@ -278,10 +279,10 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		InTurn:    observer.IsBlind,
 		WriteSize: phases.WriteSize(d.plan.Clients, d.plan.ValueSize),
 		Clock:     d.nodeClock(),
-		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
-		Members: d.members(), Maintenance: d.Phases.Maintenance(), Releases: d.releases.forNemesis(),
-		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergencies, HasKnownExit: d.hasKnownExit(),
-		AdminTimeout: d.Can.AdminTimeout, Procedures: d.procedures(),
+		Ready:     d.unlessBroken(d.Phases.Starter.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.Env.Progress.CatchUp,
+		Members: d.members(), Maintenance: d.Phases.Env.Maintenance(), Releases: d.releases.forNemesis(),
+		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergency.Procedures, HasKnownExit: d.hasKnownExit(),
+		AdminTimeout: d.Can.AdminTimeout, Procedures: d.Phases.Procedures(d.deposit),
 		Log: observer,
 		Say: d.sayUnlessBroken,
 	}

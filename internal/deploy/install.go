@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -60,7 +60,7 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 		engine := containers.Engine(ctx)
 		d.record.Update(func(f *rundir.Facts) { f.Environment.Engine = engine })
 	}
-	if err := phases.CheckProcesses(system, cluster); err != nil {
+	if err := launch.CheckProcesses(system, cluster); err != nil {
 		return nil, err
 	}
 	if d.Can.Image != "" && len(system.Process(cluster, cluster.Nodes()[0]).Argv) == 0 {

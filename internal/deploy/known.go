@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/nemesis"
 )
 
@@ -70,7 +70,7 @@ func (d *Deployment) hasKnownExit() func(node string) bool {
 // restartLater starts a process again that has exited with a known finding. It does not block.
 func (d *Deployment) restartLater(node string) {
 	d.knownExits.set(node, true)
-	time.AfterFunc(phases.KnownExitPause, func() {
+	time.AfterFunc(knownlogs.ExitPause, func() {
 		d.mu.Lock()
 		isOver := d.stage == stopping
 		d.mu.Unlock()

@@ -10,7 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/knownlogs"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -23,13 +24,13 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	if nodes := d.nodeCheck.Load(); nodes != nil {
 		now := d.record.Recorder.Elapsed()
 		exit.Excuse = nodes.input(nil).ExcuseForExit(node, now, exit)
-		mustRun := slices.Contains(d.Phases.Observer.EmptyNodes(), node)
+		mustRun := slices.Contains(d.Phases.Env.Observer.EmptyNodes(), node)
 		if broken := nodes.explains(now); exit.Excuse == "" && broken != "" && !mustRun {
 			exit.Excuse = "after " + broken + ", which a correct system may not survive"
 		}
 	}
-	if exit.Excuse == "" && d.plan.IsKnownExit(secrets.HideIn(exit)) {
-		exit.Excuse = phases.KnownExitExcuse
+	if exit.Excuse == "" && knownlogs.IsKnownExit(d.plan.Known, secrets.HideIn(exit)) {
+		exit.Excuse = knownlogs.ExitExcuse
 	}
 	release := d.releases.starting(node)
 	cause, crash := checkers.CauseOf(exit.Tail)
@@ -37,7 +38,7 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	if !crash && endsLog && release == "" { // a program that does not start has logged little else
 		cause = ""
 	}
-	text := phases.DescribeExit(node, exit.Excuse, report.Status, cause)
+	text := launch.DescribeExit(node, exit.Excuse, report.Status, cause)
 	if cause == "" && len(exit.Tail) > 0 {
 		text += "; its log ends with: " + exit.Tail[len(exit.Tail)-1]
 	}

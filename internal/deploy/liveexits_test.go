@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
@@ -37,7 +39,7 @@ func TestAnExitIsCalledUnexpectedOnlyIfNoFaultCausedIt(t *testing.T) {
 		for _, e := range c.events {
 			n.add(e)
 		}
-		n.d.Phases = &phases.Run{Config: phases.Config{Observer: new(phases.Observer)}}
+		n.d.Phases = &phases.Run{Env: probe.NewEnv(probe.Config{Observer: new(observer.Observer)})}
 		e := n.d.exitEvent("n1", agent.Exited{Status: "exit status 7", Code: 7, Tail: c.tail})
 		if e.Error != want || e.Exit.Code != 7 || (e.Exit.Excuse == "") != strings.Contains(want, "unexpectedly") {
 			t.Errorf("%q with %+v, want %q", e.Error, e.Exit, want)

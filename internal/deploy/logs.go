@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
@@ -27,8 +27,7 @@ const (
 // followLogs reads what the nodes have logged so far, and returns a function that reads on until its context ends. If
 // only the report needs the lines, for their snapshots, a node that logs much has most of them skipped.
 func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Context)) {
-	awaitsKnown := d.plan.Known.HasLogs() || len(d.plan.Known.Causes()) > 0
-	needsAll := d.Phases.ReadsLogs() || d.Phases.AwaitsSnapshots() || d.Phases.ComparesAnswers() || awaitsKnown
+	needsAll := d.Phases.NeedsEveryLine()
 	interval := snapshotLogPoll
 	if needsAll {
 		interval = leaderLogPoll
@@ -47,7 +46,7 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 			if isComplete {
 				previous = began
 			}
-			d.Phases.LogPolled(node, time.Since(previous))
+			d.Phases.KnownLogs.Polled(node, time.Since(previous))
 		})
 	}
 	ctx, cancel := context.WithTimeout(ctx, oldLogTimeout)
@@ -136,7 +135,7 @@ func (d *Deployment) fetchLog(ctx context.Context, node string) (string, error) 
 func (d *Deployment) noteCutLog(ctx context.Context, node string) {
 	cut, err := control.Call(ctx, d.Controller, node, agent.LogCut{Process: d.Process(node).Name})
 	if err == nil && cut.Bytes > 0 { // the loss of an agent is reported elsewhere
-		d.record.Note("%s", phases.DescribeCut(node, logfile.Cut{Bytes: cut.Bytes, Matches: cut.Matches}))
+		d.record.Note("%s", launch.DescribeCut(node, logfile.Cut{Bytes: cut.Bytes, Matches: cut.Matches}))
 	}
 }
 

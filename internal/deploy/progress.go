@@ -84,11 +84,11 @@ func (d *Deployment) showProgress(ctx context.Context) {
 	var before int64
 	beforeAt := started
 	for control.Sleep(ctx, d.progress.Interval()) {
-		counts := d.Phases.Counts()
-		observer := d.Phases.Observer
+		counts := &d.Phases.Env.Outcomes
+		observer := d.Phases.Env.Observer
 		now := Snapshot{
 			elapsed: time.Since(started), limit: d.plan.TimeLimit,
-			ok: counts.OK, fail: counts.Fail, info: counts.Info, refused: counts.Refused,
+			ok: counts.OK.Load(), fail: counts.Fail.Load(), info: counts.Info.Load(), refused: counts.Refused.Load(),
 			faults: d.injector.Active(), leaderUnreported: observer.IsBlind(),
 		}
 		now.leader, now.term = observer.Leader()

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/launch"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -58,11 +60,11 @@ func (d *Deployment) newPhases() *phases.Run {
 	system.Adapter = d.System
 	system.Can = d.Can
 	system.Hosts = d.Cluster
-	return phases.New(phases.Config{
-		Plan: d.plan.Plan, System: system, Cluster: phasesCluster{d},
+	return phases.New(probe.Config{
+		Plan: d.plan.Plan, System: system,
 		Clock: d.interruption.Clock, Interruption: d.interruption, History: d.record.Recorder,
-		Observer: phases.NewObserver(d.record.Recorder, system.Groups.Main),
-		Hooks: phases.Hooks{
+		Observer: observer.New(d.record.Recorder, system.Groups.Main),
+		Hooks: probe.Hooks{
 			Say: d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
 			ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces, Upgrade: d.finalUpgrade(),
 			AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
@@ -72,7 +74,7 @@ func (d *Deployment) newPhases() *phases.Run {
 				}
 			},
 		},
-	})
+	}, phasesCluster{d})
 }
 
 // startNodes runs the phase of the start, which it ends early if a process exits or a host is lost.
@@ -93,12 +95,12 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 	case <-returned:
 		return err
 	case exit := <-d.died:
-		alike := d.Phases.EarlyExits.AwaitAlike(ctx, d.interruption.Clock)
+		alike := d.Phases.Starter.EarlyExits.AwaitAlike(ctx, d.interruption.Clock)
 		d.record.Update(func(f *rundir.Facts) { f.SetupFailed = alike })
 		cancel()
 		<-returned
 		// The line is only for the verdict, because the progress masks no passwords.
-		line := phases.DescribeCommandLine(exit.node, firstArgv[exit.node])
+		line := launch.DescribeCommandLine(exit.node, firstArgv[exit.node])
 		d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
 		isAtOnce := d.Can.StartAfter == "" && !d.schedule.DisturbsStart()
 		if d.plan.Spec != nil && isAtOnce && exit.node != d.Cluster.Nodes()[0] && !alike {
@@ -116,23 +118,22 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 // startCluster runs the phase of the start, with a nemesis if the schedule has steps for it.
 func (d *Deployment) startCluster(ctx context.Context) error {
 	if !d.schedule.DisturbsStart() {
-		return d.Phases.Start(ctx, launcher{d})
+		return d.Phases.Starter.Start(ctx, launcher{d})
 	}
 	config := d.nemesisConfig()
 	config.Schedule = d.schedule.Only(schedule.StartSteps)
 	config.Ready = nil
-	config.Procedures[faultspec.LateStart] = d.Phases.LateStart()
 	injector := nemesis.New(config)
 	d.knownExits.handOver(injector)
 	d.record.Recorder.Begin()
-	err := d.Phases.StartUnder(ctx, launcher{d}, d.schedule.Steps, injector)
+	err := d.Phases.FirstStart.Start(ctx, launcher{d}, d.schedule.Steps, injector)
 	if len(injector.Active()) > 0 && ctx.Err() == nil {
 		return rundir.WithKind(rundir.NemesisFailed, phases.ErrNotHealed)
 	}
 	return err
 }
 
-// launcher is the [phases.Launcher] of a deployment.
+// launcher is the [launch.Launcher] of a deployment.
 type launcher struct{ *Deployment }
 
 func (l launcher) Launch(ctx context.Context, node string) error {
@@ -164,8 +165,8 @@ type nodeExit struct {
 // the end of a stack trace, or of a list of flags.
 func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
 	cause, crash := checkers.CauseOf(e.exit.Tail)
-	if d.plan.Spec != nil && d.Can.Ready == nil && crash && d.Phases.WasReached(e.node) {
-		d.record.Note("%s", phases.ReadyAdvice)
+	if d.plan.Spec != nil && d.Can.Ready == nil && crash && d.Phases.Starter.WasReached(e.node) {
+		d.record.Note("%s", launch.ReadyAdvice)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -174,7 +175,7 @@ func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
 			cause = whole
 		}
 	}
-	return phases.ExitedAtStart(e.node, e.exit.Status, cause, e.exit.Tail)
+	return launch.ExitedAtStart(e.node, e.exit.Status, cause, e.exit.Tail)
 }
 
 // findCause searches the log of a node for the cause of its exit.

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/systems"
@@ -26,7 +26,7 @@ func deployed(t *testing.T, plan Plan, cluster clusters.Cluster, system systems.
 	t.Helper()
 	record := rundir.NewActive(rundir.Directory(t.TempDir()), rundir.Facts{}, quiet{}.Say)
 	record.Recorder = new(histories.Recorder)
-	d := New(plan, record, quiet{}, &phases.Interruption{Clock: clock.Goroutines{Origin: time.Now()}})
+	d := New(plan, record, quiet{}, &probe.Interruption{Clock: clock.Goroutines{Origin: time.Now()}})
 	d.Cluster = cluster
 	d.System = system
 	return d

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories/messages"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -32,7 +32,7 @@ const quickStopLimit = 500 * time.Millisecond
 // TakeDown stops the system, collects logs and traces, stops the agents and removes the cluster. An interrupted or
 // failed run does that too.
 func (d *Deployment) TakeDown(ctx context.Context) error {
-	ctx, cancel := d.interruption.Phase(ctx, phases.StopDeadline, takeDownLimit)
+	ctx, cancel := d.interruption.Phase(ctx, probe.StopDeadline, takeDownLimit)
 	defer cancel()
 	defer d.clearLeftovers() // an error names what remains
 	d.saveKeys()

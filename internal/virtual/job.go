@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -23,7 +23,7 @@ const Cluster = "virtual"
 
 // Job is one run. Its times are virtual, and its paths are absolute.
 type Job struct {
-	phases.Plan
+	probe.Plan
 	System string // the system file; empty if the simulator was built with an adapter
 	Setup  systems.Setup
 	// SecretFiles has the secrets that the checker has read from files, because a pipe can be read only once.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -80,7 +80,7 @@ func NewSystemOfFile(ctx context.Context, spec *command.Spec, nodes []string) (*
 
 func newSystem(adapter systems.System, groups systems.Groups, nodes, helpers []string) (*System, error) {
 	cluster := outline{nodes: nodes}
-	if err := phases.CheckProcesses(adapter, cluster); err != nil {
+	if err := launch.CheckProcesses(adapter, cluster); err != nil {
 		return nil, err
 	}
 	process := adapter.Process(cluster, nodes[0])

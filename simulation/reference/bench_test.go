@@ -21,7 +21,7 @@ func BenchmarkSimulation(b *testing.B) {
 			var virtual time.Duration
 			began := processorTime(b)
 			for i := range b.N {
-				o := simulated(uint64(i), registers(b, register.Usual), time.Minute)
+				o := optionsFor(uint64(i), registers(b, register.Usual), time.Minute)
 				o.Schedule = schedule.Schedule{}
 				o.Generator = generators.Stagger(time.Second/time.Duration(rate), o.Workload.NewGenerator(o.Seed, o.Clients))
 				virtual += Run(b.Context(), o).Lasted

@@ -73,7 +73,7 @@ func (h *host) exit(reason error) {
 // end ends the process, and with it the connections of its clients.
 func (p *process) end() {
 	p.ended, p.host.process, p.inbox = true, nil, nil
-	p.host.cluster.trigger(p.host.cluster.observer.leaders.Observe(p.host.name, histories.Status{})...)
+	p.host.cluster.trigger(p.host.cluster.awaited.leaders.Observe(p.host.name, histories.Status{})...)
 	if p.receiving != nil {
 		p.receiving(false)
 	}

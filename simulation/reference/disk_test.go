@@ -25,7 +25,7 @@ func TestAFaultOfTheDiskCountsOnlyIfItAffectsAnOperation(t *testing.T) {
 		{params{"kind": "stall", "after": "1000000"}, false, false},
 		{params{"kind": "short"}, true, false},
 	} {
-		o := simulated(1, registers(t, register.Usual), 5*time.Second)
+		o := optionsFor(1, registers(t, register.Usual), 5*time.Second)
 		o.Schedule = schedule.Schedule{Steps: []schedule.Step{
 			{At: time.Second, Duration: 3 * time.Second, Fault: "disk", Target: "all", Params: c.params},
 		}}

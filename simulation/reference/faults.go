@@ -164,16 +164,16 @@ func (c *cluster) transfer(to string) {
 	}
 }
 
-// observer passes events to the nemesis, for steps that begin or end at one.
-type observer struct {
+// awaitedEvents says which events the nemesis needs, because a step begins or ends at one.
+type awaitedEvents struct {
 	traced  [trace.PreVoteSend + 1]bool // that a step waits for
 	states  bool                        // a step waits for a state of the leadership
 	updates bool                        // a step waits for an acknowledgement
 	leaders *schedule.Leadership
 }
 
-func newObserver(options *Options) observer {
-	o := observer{leaders: &schedule.Leadership{Main: options.Groups.Main}}
+func newAwaitedEvents(options *Options) awaitedEvents {
+	o := awaitedEvents{leaders: &schedule.Leadership{Main: options.Groups.Main}}
 	for _, step := range options.Schedule.Steps {
 		for _, trigger := range [...]*schedule.Trigger{step.When, step.Until} {
 			if trigger == nil {
@@ -207,11 +207,11 @@ func (c *cluster) observe(host string, e *trace.Event) {
 	if slices.Contains(turningPoints, e.Kind) {
 		c.host(host).releaseLate()
 	}
-	if c.observer.traced[e.Kind] {
+	if c.awaited.traced[e.Kind] {
 		c.trigger(schedule.Event{Node: host, Trace: e.Kind.String(), Group: e.Group})
 	}
-	if c.observer.states && (e.Kind == trace.Leader || e.Kind == trace.StepDown) {
-		c.trigger(c.observer.leaders.Report(e.Group, host, e.Kind == trace.Leader, e.T)...)
+	if c.awaited.states && (e.Kind == trace.Leader || e.Kind == trace.StepDown) {
+		c.trigger(c.awaited.leaders.Report(e.Group, host, e.Kind == trace.Leader, e.T)...)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 func TestEveryAcknowledgedKeyOfAScriptWasSyncedOnAMajority(t *testing.T) {
 	simulate := func() Result {
-		o := simulated(1, registers(t, "register"), time.Minute)
+		o := optionsFor(1, registers(t, "register"), time.Minute)
 		o.Nodes = o.Nodes[:3]
 		o.Schedule = schedule.Schedule{Seed: 1, Script: &schedule.Script{Rule: "log-survives-power-loss"}}
 		return Run(t.Context(), o)

@@ -24,7 +24,7 @@ func TestConnectionsRepeatAndLoseMessagesInAStorm(t *testing.T) {
 		{"every connection breaks", 0, 1, 0, raft.MsgHeartbeat, 0},
 		{"after the storm", 1, 1, storm, raft.MsgHeartbeat, 1},
 	} {
-		c := newCluster(simulated(1, registers(t, register.Usual), 10*time.Second))
+		c := newCluster(optionsFor(1, registers(t, register.Usual), 10*time.Second))
 		c.timeline = timeline{} // without the nodes' own messages
 		c.now, c.conditions.stalls = test.at, 0
 		c.conditions.repeats, c.conditions.breaks = test.repeats, test.breaks
@@ -40,7 +40,7 @@ func TestAnotherNodeLeadsTheFinalReadsOfSomeSeeds(t *testing.T) {
 	testenv.Slow(t)
 	changed := 0
 	for seed := range uint64(10) {
-		c := newCluster(simulated(seed, registers(t, register.Usual), 10*time.Second))
+		c := newCluster(optionsFor(seed, registers(t, register.Usual), 10*time.Second))
 		never := func() bool { return false }
 		c.poll()
 		c.runUntil(time.Second, never)

@@ -11,8 +11,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/adapters/refclient"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
@@ -20,10 +21,10 @@ import (
 
 // phases returns the run of the cluster. The clients begin at the time 0 whether or not the nodes serve, because any
 // request before that would disturb the elections that some seeds arrange.
-func (c *cluster) phases() phases.Config {
+func (c *cluster) phases() probe.Config {
 	o := &c.options
-	config := phases.Config{
-		Plan: phases.Plan{
+	config := probe.Config{
+		Plan: probe.Plan{
 			Nodes: o.Nodes, Clients: o.Clients, End: c.clientsEnd, Backoff: clientloop.DefaultBackoff,
 			Disturbed: true, // even without a schedule, the network loses and delays messages
 			OpTimeout: o.OpTimeout, RecoveryLimit: o.RecoveryLimit,
@@ -32,23 +33,23 @@ func (c *cluster) phases() phases.Config {
 			ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, Promises: rundir.Promises{ServeWithin: o.RecoveryLimit},
 			MembersMayDiffer: true, ExtraClients: o.ExtraClients,
 		},
-		System: phases.System{
-			Adapter:  phases.AdapterOf(func(node string) systems.KV { return newProbeClient(c, node) }),
+		System: probe.System{
+			Adapter:  simulated.Adapter(func(node string) systems.KV { return newProbeClient(c, node) }),
 			Can:      systems.Capabilities{State: c.stateOfNode, Limits: systems.Limits(refclient.Limits())},
 			Workload: o.Workload, Generator: o.Generator,
 			Client: func(home string, pinned bool) clientloop.Client { return newClient(c.running, home, pinned) },
 		},
-		Hooks: phases.Hooks{AfterFinalReads: func(time.Duration, bool) {
+		Hooks: probe.Hooks{AfterFinalReads: func(time.Duration, bool) {
 			c.runUntil(c.now+o.RecoveryLimit, c.appliedAlike) // the simulation sees that sooner than a poll
 		}},
-		Clock: timelineClock{c}, History: c.history, Observer: c.statuses, Cluster: phasesCluster{c},
+		Clock: timelineClock{c}, History: c.history, Observer: c.statuses,
 	}
 	config.Can.Limits.Sessions = cmp.Or(c.conditions.limits.Sessions, config.Can.Limits.Sessions)
 	if o.Groups.several() {
-		config.Groups = phases.Groups{Count: o.Groups.Count, Main: o.Groups.Main, Of: o.Groups.Of, Keys: o.Groups.Keys}
+		config.Groups = probe.Groups{Count: o.Groups.Count, Main: o.Groups.Main, Of: o.Groups.Of, Keys: o.Groups.Keys}
 	} else {
 		config.Can.Membership = operator{cluster: c}
-		config.IsChangedAside = func(node string) bool { return c.host(node).place.asked }
+		config.HasUntrackedChange = func(node string) bool { return c.host(node).place.asked }
 	}
 	return config
 }
@@ -120,7 +121,7 @@ func (c phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 
 // Observe passes on only the events of clients, because the nemesis gets the others from the trace when they happen.
 func (c phasesCluster) Observe(e schedule.Event) {
-	if c.observer.updates && e.State == schedule.Acknowledged {
+	if c.awaited.updates && e.State == schedule.Acknowledged {
 		c.trigger(e)
 	}
 }
@@ -157,9 +158,9 @@ func (c phasesCluster) SetCuts(_ context.Context, pairs []faultspec.Pair) error 
 
 func (c phasesCluster) IsLost(string) bool { return false }
 
-func (c phasesCluster) Condition() phases.Condition {
+func (c phasesCluster) Condition() probe.Condition {
 	if c.broken != "" {
-		return phases.Broken
+		return probe.Broken
 	}
-	return phases.Open
+	return probe.NoViolationYet
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/raftnode"
@@ -48,14 +49,14 @@ func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
 		"forgets-idle-group": "A write from before the faults was lost",
 		"ends-read-only":     "No write was accepted after healing",
 	} {
-		o := simulated(2, registers(t, register.Usual), 2*time.Second)
+		o := optionsFor(2, registers(t, register.Usual), 2*time.Second)
 		o.Schedule = schedule.Schedule{}
-		placed := phases.GroupsOf(groups, load.NewPlacement(groups, o.Seed, "register", 5))
+		placed := probe.GroupsOf(groups, load.NewPlacement(groups, o.Seed, "register", 5))
 		o.Groups = Groups{Count: placed.Count, Main: placed.Main, Of: placed.Of, Keys: placed.Keys}
 		c := newCluster(o)
 		c.warmUp()
 		config := c.phases()
-		config.Adapter = phases.AdapterOf(func(node string) systems.KV {
+		config.Adapter = simulated.Adapter(func(node string) systems.KV {
 			return brokenProbes{newProbeClient(c, node), bug}
 		})
 		events := c.test(config).Events
@@ -69,7 +70,7 @@ func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
 
 func TestTheProbesForLatentDamageOnlyAddEventsAndAcceptTheReferenceNode(t *testing.T) {
 	run := func(faults []string) []histories.Event {
-		o := simulated(2, registers(t, register.Usual), 3*time.Second)
+		o := optionsFor(2, registers(t, register.Usual), 3*time.Second)
 		o.ProbeFaults = faults
 		return Run(t.Context(), o).Events
 	}
@@ -97,7 +98,7 @@ func TestTheProbesForLatentDamageOnlyAddEventsAndAcceptTheReferenceNode(t *testi
 }
 
 func TestASlowDiskLeavesTimeForElectionsAfterHealing(t *testing.T) {
-	c := newCluster(simulated(1, registers(t, register.Usual), time.Second))
+	c := newCluster(optionsFor(1, registers(t, register.Usual), time.Second))
 	defer c.stop()
 	election := time.Duration(c.conditions.election) * tick
 	slow, fast := c.hosts[0], c.hosts[1]

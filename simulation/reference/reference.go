@@ -35,7 +35,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/observer"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/trace"
@@ -57,7 +58,7 @@ type cluster struct {
 	links      map[link]*wire
 	byMember   map[uint64]*host // the current ID of each host, and no earlier ones
 	nemesis    *faults.Nemesis
-	observer   observer
+	awaited    awaitedEvents
 	polled     *schedule.Leadership // the leaders of several groups, as last observed; nil with a single group
 	turn       int                  // of the nemesis: an earlier event for it is void
 	invariants *invariants.Checker
@@ -72,8 +73,8 @@ type cluster struct {
 	walking    bool // the history has no statuses, because it would not explain the members that lose their data
 
 	interrupted context.Context // ends the simulation early
-	history     *phases.Memory
-	statuses    *phases.Observer
+	history     *simulated.History
+	statuses    *observer.Observer
 	threads     []*thread
 	running     *thread // nil while the timeline runs
 	sessions    int     // of clients, used so far
@@ -196,14 +197,14 @@ func newCluster(o Options) *cluster {
 	c := &cluster{
 		options: o, random: random, conditions: newConditions(random, len(o.Nodes)), links: make(map[link]*wire),
 		byMember: make(map[uint64]*host), clientsEnd: o.TimeLimit + o.Overtime,
-		observer: newObserver(&o), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
+		awaited: newAwaitedEvents(&o), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
 	c.roughUntil = o.TimeLimit
 	c.recoveries = newRecoveries(o.Seed, recoveryBudget)
 	c.interrupted = context.Background()
-	c.history = phases.NewMemory(timelineClock{c})
+	c.history = simulated.NewHistory(timelineClock{c})
 	c.history.BeginAt(0)
-	c.statuses = phases.NewObserver(c.history, o.Groups.Main)
+	c.statuses = observer.New(c.history, o.Groups.Main)
 	c.conditions.encodes = o.Seed%4 == 1
 	// Without a session, a proposal that the network duplicates takes effect twice.
 	isPacketFault := func(s schedule.Step) bool { return s.Fault == "packet" }

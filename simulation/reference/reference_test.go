@@ -33,8 +33,8 @@ import (
 	"github.com/capsize-raft/capsize/workloads/transact"
 )
 
-// simulated returns the options of a simulation with random faults of all kinds.
-func simulated(seed uint64, workload workloads.Workload, lasts time.Duration) Options {
+// optionsFor returns the options of a simulation with random faults of all kinds.
+func optionsFor(seed uint64, workload workloads.Workload, lasts time.Duration) Options {
 	o := Options{
 		Seed: seed, Nodes: []string{"n1", "n2", "n3", "n4", "n5"}, Workload: workload, Clients: 10,
 		Generator: generators.Stagger(10*time.Millisecond, workload.NewGenerator(seed, 10)),
@@ -89,7 +89,7 @@ func TestACorrectNodeSurvivesEveryFault(t *testing.T) {
 	testenv.Slow(t)
 	effective, tested := make(map[string]int), make(map[invariants.Invariant]uint64)
 	for seed := range uint64(12) {
-		o := simulated(seed, registers(t, register.Usual), 20*time.Second)
+		o := optionsFor(seed, registers(t, register.Usual), 20*time.Second)
 		r := Run(t.Context(), o)
 		if wrong := judge(t, &o, &r); wrong != "" {
 			t.Fatalf("seed %d: %s", seed, wrong)
@@ -126,7 +126,7 @@ func TestSeveralGroupsSurviveEveryFault(t *testing.T) {
 		groups.Keys[groupOf(fmt.Sprint("last", i))] = fmt.Sprint("last", i)
 	}
 	run := func(seed uint64) (Options, Result) {
-		o := simulated(seed, registers(t, register.Usual), 10*time.Second)
+		o := optionsFor(seed, registers(t, register.Usual), 10*time.Second)
 		random := []schedule.RandomSteps{{From: []string{schedule.AllGroups}, Interval: time.Second, Overlap: 2}}
 		o.Groups, o.Schedule = groups, schedule.Schedule{Seed: seed, OutageLimit: 10 * time.Second, Random: random}.
 			Expand(schedule.Circumstances{Nodes: o.Nodes, TimeLimit: o.TimeLimit, Works: groups.Works})
@@ -155,7 +155,7 @@ func TestSeveralGroupsSurviveEveryFault(t *testing.T) {
 }
 
 func TestTheNodesHaveALeaderWhenTheClientsStart(t *testing.T) {
-	c := newCluster(simulated(1, registers(t, register.Usual), 10*time.Second))
+	c := newCluster(optionsFor(1, registers(t, register.Usual), 10*time.Second))
 	defer c.stop()
 	c.runUntil(-1, func() bool { return false })
 	if !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.process.replica.Status().Role == raft.Leader }) {
@@ -164,7 +164,7 @@ func TestTheNodesHaveALeaderWhenTheClientsStart(t *testing.T) {
 }
 
 func TestAPanicOfANodeIsAnExit(t *testing.T) {
-	o := simulated(1, registers(t, register.Usual), 10*time.Second)
+	o := optionsFor(1, registers(t, register.Usual), 10*time.Second)
 	c := newCluster(o)
 	defer c.stop()
 	c.runUntil(time.Second, func() bool { return false })
@@ -178,7 +178,7 @@ func TestAPanicOfANodeIsAnExit(t *testing.T) {
 
 func TestARequestWithoutAnswerEndsTheSimulation(t *testing.T) {
 	for _, answered := range []bool{true, false} {
-		o := simulated(1, registers(t, register.Usual), 10*time.Second)
+		o := optionsFor(1, registers(t, register.Usual), 10*time.Second)
 		o.Schedule = schedule.Schedule{}
 		c := newCluster(o)
 		p := c.hosts[0].process
@@ -215,7 +215,7 @@ func TestEveryWorkloadRuns(t *testing.T) {
 		made[*transact.Workload](t)(transact.NewRegisters(limits)),
 	} {
 		t.Run(workload.Name(), func(t *testing.T) {
-			o := simulated(1, workload, 10*time.Second)
+			o := optionsFor(1, workload, 10*time.Second)
 			r := Run(t.Context(), o)
 			if wrong := judge(t, &o, &r); wrong != "" {
 				t.Error(wrong)
@@ -235,7 +235,7 @@ func TestEveryWorkloadRuns(t *testing.T) {
 
 func TestMembersLeaveAndJoinAgain(t *testing.T) {
 	const second = time.Second
-	o := simulated(1, registers(t, register.Usual), 60*second)
+	o := optionsFor(1, registers(t, register.Usual), 60*second)
 	o.Schedule = schedule.Schedule{Seed: 1, Steps: []schedule.Step{
 		{At: second, Duration: 4 * second, Fault: "remove", Target: "n2"},
 		{At: 3 * second, Duration: second, Fault: "add", Target: "removed", Params: map[string]string{"as": "learner"}},
@@ -301,7 +301,7 @@ func TestAViolationIsFound(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := simulated(1, registers(t, c.workload), 10*second)
+			o := optionsFor(1, registers(t, c.workload), 10*second)
 			o.Schedule = c.faults
 			r := Run(t.Context(), o)
 			if wrong := judge(t, &o, &r); !strings.Contains(wrong, c.want) {
@@ -314,7 +314,7 @@ func TestAViolationIsFound(t *testing.T) {
 func TestAStepBeginsAtAnEvent(t *testing.T) {
 	for name, trigger := range map[string]schedule.Trigger{"state": {State: schedule.Elected},
 		"trace": {Trace: "Leader"}, "acknowledgement": {State: schedule.Acknowledged}} {
-		o := simulated(1, registers(t, register.Usual), 20*time.Second)
+		o := optionsFor(1, registers(t, register.Usual), 20*time.Second)
 		o.Schedule = schedule.Schedule{Steps: []schedule.Step{
 			{At: time.Second, Duration: 5 * time.Second, Fault: "kill", Target: schedule.Leader},
 			{At: time.Second, Duration: 3 * time.Second, Fault: "pause", Target: "origin", When: &trigger},
@@ -342,7 +342,7 @@ func (b *buffer) Close() error { b.closed = true; return nil }
 func TestTheSameSeedGivesTheSameBytes(t *testing.T) {
 	run := func(seed uint64) (history []byte, traces map[string]*buffer) {
 		traces = make(map[string]*buffer)
-		o := simulated(seed, registers(t, register.Usual), 20*time.Second)
+		o := optionsFor(seed, registers(t, register.Usual), 20*time.Second)
 		o.Trace = func(node string) io.WriteCloser {
 			traces[node] = new(buffer)
 			return traces[node]
@@ -362,7 +362,7 @@ func TestTheSameSeedGivesTheSameBytes(t *testing.T) {
 	if len(history) == 0 || !bytes.Equal(history, again) || !reflect.DeepEqual(traces, tracesAgain) {
 		t.Error("two simulations with the same seed differ")
 	}
-	untraced := simulated(7, registers(t, register.Usual), 20*time.Second)
+	untraced := optionsFor(7, registers(t, register.Usual), 20*time.Second)
 	var swept []byte
 	for _, e := range Run(t.Context(), untraced).Events {
 		swept = append(e.AppendJSON(swept), '\n')
@@ -376,7 +376,7 @@ func TestTheSameSeedGivesTheSameBytes(t *testing.T) {
 }
 
 func TestAnEventIsConvertedLikeItsLine(t *testing.T) {
-	o := simulated(3, registers(t, register.Usual), 20*time.Second)
+	o := optionsFor(3, registers(t, register.Usual), 20*time.Second)
 	traces := make(map[string]*buffer)
 	o.Trace = func(node string) io.WriteCloser {
 		traces[node] = new(buffer)

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
@@ -85,10 +86,10 @@ func (c *cluster) warmUp() {
 	}
 }
 
-func (c *cluster) test(config phases.Config) Result {
+func (c *cluster) test(config probe.Config) Result {
 	simulated, cancel := timelineClock{c}.WithCancel(context.Background())
 	defer cancel()
-	run := phases.New(config)
+	run := phases.New(config, phasesCluster{c})
 	_ = run.Test(simulated) // neither these clients nor this cluster can fail
 	for _, h := range c.hosts {
 		h.disk.keys = nil // a walk writes no key of a script

@@ -27,7 +27,7 @@ func TestANodeServesBesideAnyFaultThatLeavesAQuorum(t *testing.T) {
 		steps[i].At, steps[i].Duration = time.Duration(i)*(lasts+time.Second)+time.Second, lasts
 	}
 	for seed := range uint64(2) {
-		o := simulated(seed, registers(t, register.Usual), time.Duration(len(steps))*(lasts+2*time.Second))
+		o := optionsFor(seed, registers(t, register.Usual), time.Duration(len(steps))*(lasts+2*time.Second))
 		o.Schedule = schedule.Schedule{Seed: seed, Steps: steps}
 		o.Generator = generators.Stagger(50*time.Millisecond, o.Workload.NewGenerator(seed, o.Clients))
 		r := Run(t.Context(), o)
@@ -42,7 +42,7 @@ func TestANodeServesBesideAnyFaultThatLeavesAQuorum(t *testing.T) {
 
 func TestMembersThatCannotBeChangedBackAreAViolation(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
-		c := newCluster(simulated(1, registers(t, register.Usual), time.Second))
+		c := newCluster(optionsFor(1, registers(t, register.Usual), time.Second))
 		c.poll()
 		never := func() bool { return false }
 		c.runUntil(0, never)

@@ -17,7 +17,7 @@ import (
 
 // calmCluster returns five nodes that have a leader, and no clients.
 func calmCluster(t *testing.T, seed uint64) *cluster {
-	o := simulated(seed, registers(t, register.Usual), 0)
+	o := optionsFor(seed, registers(t, register.Usual), 0)
 	o.Schedule = schedule.Schedule{}
 	c := newCluster(o)
 	t.Cleanup(c.stop)

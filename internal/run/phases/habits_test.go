@@ -15,9 +15,12 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -28,23 +31,27 @@ var (
 	errRedirect = &histories.NotLeader{Leader: "n1", Answer: "307"}
 )
 
-// conduct is how the nodes of a [store] behave. n1 always leads, and n3 is killed once.
+// conduct is how the nodes of a [store] behave. n1 always leads, and n3 is killed once, at killAt.
 type conduct struct {
-	follower  error         // the answer of a healthy follower; nil: it serves
-	killAt    time.Duration // of the history
-	stuck     error         // a bug: the only answer of n3 after its restart
-	loseWrite bool          // a bug: writes have no effect while n3 is down
+	// follower is the answer of a healthy follower. If it is nil, followers serve.
+	follower error
+	killAt   time.Duration
 
-	// The harmless habits.
-	slowStart, slowRestart time.Duration // for which a follower answers with starting
+	// These are the bugs. After its restart n3 only answers with stuck, or writes have no effect while it is down.
+	stuck     error
+	loseWrite bool
+
+	// These are the harmless habits. A follower answers with starting for a while after its start and its restart, only
+	// n1 votes for a while, or n3 stays a learner.
+	slowStart, slowRestart time.Duration
 	starting               error
-	learners               time.Duration // for which only n1 votes
-	neverVotes             bool          // n3 stays a learner
+	learners               time.Duration
+	neverVotes             bool
 }
 
 // store is a system in memory, and the cluster that kills its node.
 type store struct {
-	*Simulated
+	*simulated.Cluster
 	systems.Membership
 	conduct
 	began time.Time
@@ -53,7 +60,8 @@ type store struct {
 	values    map[string]histories.Value
 	down      bool
 	restarted time.Time
-	voterless bool // the kill came before the nodes were voters, so nothing is served any more
+	// voterless is true if the kill came before the nodes were voters, so that nothing is served any more.
+	voterless bool
 }
 
 func (s *store) Members(context.Context, clusters.Cluster, string) ([]systems.Member, error) {
@@ -128,41 +136,43 @@ func (c storeClient) Put(_ context.Context, key string, value int64) (histories.
 	})
 }
 
-// judge takes a store through all phases. The error is that of its start.
+// judge takes a store through all phases. It returns an error if the start fails.
 func (c conduct) judge(t *testing.T, seed uint64) (j *rundir.Judgement, err error) {
 	t.Helper()
 	workload, err := load.Workloads["register"](load.Options{Keys: 2, Swapless: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var r *Run
+	var fake *probetest.Cluster
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{conduct: c, began: time.Now(), values: make(map[string]histories.Value)}
 		pace := load.Pace{Seed: seed, Rate: 60, TimeLimit: 9 * time.Second}
-		r = newTestRun(System{
-			Adapter: AdapterOf(func(node string) systems.KV { return storeClient{store: s, node: node} }),
+		fake = probetest.New()
+		s.Cluster = fake.Cluster
+		config := blindConfig(fake)
+		config.System = probe.System{
+			Adapter: simulated.Adapter(func(node string) systems.KV { return storeClient{store: s, node: node} }),
 			Can:     systems.Capabilities{Membership: s}, Generator: pace.Of(workload.NewGenerator(seed, 3)),
-		})
-		s.Simulated = r.Cluster.(*Simulated)
-		r.Cluster = s
-		r.Workload = workload
-		r.Plan.Clients, r.End, r.OpTimeout, r.Backoff = 3, pace.End(), time.Second, clientloop.DefaultBackoff
-		r.ProbeEachNode = false
-		if err = r.Start(t.Context(), started{}); err != nil {
+			Workload: workload,
+		}
+		config.Clients = 3
+		config.End = pace.End()
+		r := New(config, s)
+		if err = r.Starter.Start(t.Context(), fake); err != nil {
 			return
 		}
-		s.history.BeginAt(r.Clock.Now())
+		fake.History.BeginAt(r.Env.Clock.Now())
 		if err := r.Test(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	})
 	run := &rundir.Run{
-		Facts:   rundir.Facts{Nodes: r.Nodes, Ended: time.Now(), Planned: 1, LeaderUnreported: true},
-		History: &histories.History{Events: eventsOf(r)},
+		Facts:   rundir.Facts{Nodes: fake.Env.Nodes, Ended: time.Now(), Planned: 1, LeaderUnreported: true},
+		History: &histories.History{Events: fake.History.Events()},
 	}
 	return verdict.Judge(t.Context(), run, verdict.Options{
 		Workload: workload.Checkers(checkers.Limits{}), QuorumServes: new(checkers.QuorumServes),
-		RecoveryLimit: r.RecoveryLimit, MinOK: 10, HasSystemFile: true,
+		RecoveryLimit: fake.Env.RecoveryLimit, MinOK: 10, HasSystemFile: true,
 	}), err
 }
 
@@ -188,13 +198,13 @@ func TestAHarmlessHabitChangesNoVerdict(t *testing.T) {
 			if seed > 0 { // the first one has no habit
 				drawn.slowStart = upTo(5)
 				drawn.slowRestart = upTo(4)
-				drawn.learners = pick(random, []time.Duration{0, 0, upTo(15)})
+				drawn.learners = disturb.Pick(random, []time.Duration{0, 0, upTo(15)})
 				starting := []error{errSealed, errSealed, histories.ErrNotSent}
 				// Followers that first redirect, and then only fail, give the same history as those that have a bug.
 				if !errors.Is(c.follower, errFollower) {
 					starting = append(starting, new(histories.NotLeader))
 				}
-				drawn.starting = pick(random, starting)
+				drawn.starting = disturb.Pick(random, starting)
 			}
 			if j, err := drawn.judge(t, seed); err != nil || j.Status != c.want {
 				t.Errorf("%s, seed %d, %#v: %s: %s, %v", name, seed, drawn, j.Verdict, j.Headline, err)
@@ -229,16 +239,5 @@ func TestAGuessThatStandsIsACaveat(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(j.Notes), "n2 and n3 served no final read") ||
 		!strings.Contains(fmt.Sprint(j.Caveats), "taken for a follower") {
 		t.Errorf("notes %q, caveats %q", j.Notes, j.Caveats)
-	}
-}
-
-func TestANodeWithoutACopyOfTheDataNeedNotVote(t *testing.T) {
-	for copies, forms := range map[int]bool{0: false, 3: true, 5: false} {
-		r := newToyRun("")
-		r.Nodes = append(r.Nodes, "n4")
-		r.Copies = copies
-		if complete, err := r.listVoters(t.Context()); complete != forms {
-			t.Errorf("%d copies: %t, %v", copies, complete, err)
-		}
 	}
 }

@@ -37,7 +37,7 @@ type Key struct {
 var removals = []string{"delete", "delete-range", "dequeue"}
 
 // Observe is called with each operation when it has completed.
-func (k *Keys) Observe(op *histories.Operation) {
+func (k *Keys) Observe(op histories.Operation) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if op.Final && op.Type == histories.OK && !slices.Contains(k.readers, op.Node) {
@@ -45,10 +45,10 @@ func (k *Keys) Observe(op *histories.Operation) {
 	}
 	steps, hasSteps := op.Input.Micros()
 	if !hasSteps {
-		k.observe(op, op.F, op.Key)
+		k.observe(&op, op.F, op.Key)
 	}
 	for _, step := range steps {
-		k.observe(op, step.F, step.Key)
+		k.observe(&op, step.F, step.Key)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 func complete(k *Keys, result histories.Type, ops ...workloads.Op) {
 	for _, op := range ops {
-		k.Observe(&histories.Operation{F: op.F, Key: op.Key, Input: op.Value, Final: op.Final, Type: result})
+		k.Observe(histories.Operation{F: op.F, Key: op.Key, Input: op.Value, Final: op.Final, Type: result})
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // startCluster runs the phase of the start, with a nemesis if the schedule has steps for it.
 func (t *test) startCluster(ctx context.Context) error {
 	if !t.Schedule.DisturbsStart() {
-		return t.phases.Start(ctx, t)
+		return t.phases.Starter.Start(ctx, t)
 	}
 	if err := t.nemesis.Begin(ctx); err != nil {
 		return err
@@ -23,7 +23,7 @@ func (t *test) startCluster(ctx context.Context) error {
 	cluster := t.forFaults()
 	cluster.Wall = nil    // it needs a process
 	cluster.Storage = nil // a node may have stored nothing yet
-	return t.phases.StartUnder(ctx, t, t.Schedule.Steps, startNemesis{
+	return t.phases.FirstStart.Start(ctx, t, t.Schedule.Steps, startNemesis{
 		t: t, faults: faults.New(t.Schedule.Only(schedule.StartSteps), cluster, t.recordFault),
 		started: make(chan schedule.Event, len(t.Nodes)),
 	})
@@ -42,7 +42,7 @@ func (t *test) laterSteps() schedule.Schedule {
 	return later
 }
 
-// startNemesis is the [phases.StartNemesis] of a test.
+// startNemesis is the [firststart.Nemesis] of a test.
 type startNemesis struct {
 	t       *test
 	faults  *faults.Nemesis

@@ -22,7 +22,7 @@ import (
 // or have several groups.
 func (t *test) observeLibraries() {
 	if !t.described.WritesTraces && max(t.system.Can.Groups, len(t.described.Groups.Names)) <= 1 {
-		t.recording = observed.Begin(t.phases.Observer.Elected)
+		t.recording = observed.Begin(t.phases.Env.Observer.Elected)
 	}
 }
 

@@ -20,14 +20,14 @@ import (
 )
 
 func (t *test) forFaults() faults.Cluster {
-	observer := t.phases.Observer
+	observer := t.phases.Env.Observer
 	host := func(node string) *kernel.Host { return t.hosts.nodes[node].host }
 	procedures := t.procedures()
 	t.inClients = procedures.Go
 	cluster := faults.Cluster{
 		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Kill: t.kill, Pause: t.pause, Resume: t.resume,
 		Start: t.processes.start, Procedures: procedures, Garbles: true, Reset: t.links.Reset,
-		Groups: &observer.Leaders, InTurn: observer.IsBlind, AwaitRecovery: t.phases.AwaitRecovery,
+		Groups: &observer.Leaders, InTurn: observer.IsBlind, AwaitRecovery: t.phases.Starter.AwaitRecovery,
 		Leader: func() string {
 			leader, _ := observer.Leader()
 			return leader

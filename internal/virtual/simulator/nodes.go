@@ -25,7 +25,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -38,7 +40,7 @@ type node struct {
 	results       string // the directory for its log and its trace
 	file          *os.File
 	buffer        *bufio.Writer // of file
-	log           *phases.Log
+	log           *simulated.Log
 	argv          []string            // of its latest process
 	env           []string            // of its latest process; commands get it too
 	files         []clusters.TextFile // that were written for that process
@@ -78,7 +80,7 @@ func (n *node) openLog() (err error) {
 		return err
 	}
 	n.buffer = bufio.NewWriterSize(n.file, 1<<16)
-	n.log = phases.NewLog(n.buffer)
+	n.log = simulated.NewLog(n.buffer)
 	return nil
 }
 
@@ -203,8 +205,8 @@ func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
 	n.keyFiles = phases.FilesWithKeys(n, process, &t.system.Can)
 	n.argv = process.Argv
-	process = t.Prepare(process, &t.system.Can, t.Schedule.Steps)
-	process.Generation = t.phases.Generation()
+	process = launch.Prepare(&t.Plan, process, &t.system.Can, t.Schedule.Steps)
+	process.Generation = t.phases.Env.Generation.Load()
 	n.cancelRestart()
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})

@@ -12,10 +12,10 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/nemesis/membership"
@@ -28,7 +28,7 @@ const requestLimit = 10 * time.Second
 
 // memberSystem is the [membership.System] of a test.
 type memberSystem struct {
-	phases.Members
+	*members.Check
 	t *test
 }
 
@@ -43,18 +43,17 @@ func (m memberSystem) Joining(node, through string) clusters.Process {
 func (t *test) procedures() faults.Procedures {
 	var system membership.System
 	if t.system.Can.Membership != nil {
-		system = memberSystem{t.phases.Members(), t}
+		system = memberSystem{t.phases.Members, t}
 	}
-	t.members = membership.New(system, t.Nodes, t.processes, t.phases.Serves)
+	t.members = membership.New(system, t.Nodes, t.processes, t.phases.Starter.Serves)
 	limit := requestLimit + t.ReadyLimit
 	byFault := t.members.Procedures(limit, func(string) bool { return t.described.Data != "" })
 	isDown := func(node string) bool { return t.processes.DownBy(node) != 0 }
-	byFault["maintain"] = t.phases.Maintenance().ProcedureWithin(t.system.Can.AdminTimeout, isDown)
+	byFault["maintain"] = t.phases.Env.Maintenance().ProcedureWithin(t.system.Can.AdminTimeout, isDown)
 	// A simulated host ends with the checker, so it needs no actions of its own to heal a fault.
-	maps.Copy(byFault, t.phases.Custom(func(context.Context, string, string, []clusters.Action) error { return nil }))
-	maps.Copy(byFault, t.phases.GroupChanges())
-	byFault[faultspec.LateStart] = t.phases.LateStart()
-	maps.Copy(byFault, t.phases.Emergencies(t.members.Operators(t.stopInOrder)))
+	noDeposit := func(context.Context, string, string, []clusters.Action) error { return nil }
+	maps.Copy(byFault, t.phases.Procedures(noDeposit))
+	maps.Copy(byFault, t.phases.Emergency.Procedures(t.members.Operators(t.stopInOrder)))
 	return faults.Procedures{
 		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,
 	}
@@ -100,7 +99,7 @@ func (t *test) recordFault(e histories.Event) {
 		e.Fault.Proof = append(e.Fault.Proof, t.delaysOf(e.Fault.Nodes)...)
 	}
 	t.nemesis.RecordFault(e)
-	t.phases.Observer.NoteFault(e.Fault)
+	t.phases.Env.Observer.NoteFault(e.Fault)
 }
 
 // lossesOf says which files of some nodes have lost data. That is only known when the healing begins, because the
@@ -126,14 +125,14 @@ func (t *test) delaysOf(nodes []string) (proof []string) {
 
 // operated is the cluster of a test.
 type operated struct {
-	*phases.Simulated
+	*simulated.Cluster
 	t *test
 }
 
 // Heal also makes every node a voter, because a change without an answer may have been made after its step had ended.
 func (o operated) Heal(ctx context.Context) (healed bool, err error) {
 	t := o.t
-	healed, err = o.Simulated.Heal(ctx)
+	healed, err = o.Cluster.Heal(ctx)
 	err = cmp.Or(err, t.abandoned)
 	if err != nil || t.lastChange == nil || t.stuck { // the nemesis has ended, so no lock is needed
 		return healed && !t.stuck, err

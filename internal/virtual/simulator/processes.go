@@ -76,7 +76,7 @@ func (p *processes) start(node string) {
 		return
 	}
 	p.t.members.NoteRestart()
-	if first, replaced := p.t.phases.FirstProcess(node); replaced {
+	if first, replaced := p.t.phases.Emergency.FirstProcess(node); replaced {
 		p.t.start(node, first)
 		return
 	}
@@ -108,7 +108,7 @@ func (p *processes) damage(node string, request damage.Request) (damage.Reply, e
 	if !present {
 		return damage.Reply{What: "nothing to restore, since it has become another member"}, nil
 	}
-	request.WAL = p.t.phases.Adapter.Process(p.t.phases.Hosts, node).WAL
+	request.WAL = p.t.phases.Env.Adapter.Process(p.t.phases.Env.Hosts, node).WAL
 	return p.t.hosts.nodes[node].host.Damage(request)
 }
 
@@ -179,7 +179,7 @@ func (p *processes) AwaitServing(ctx context.Context, node string) error {
 		}
 		cancel()
 	}()
-	err := p.t.phases.Serves(serving, node)
+	err := p.t.phases.Starter.Serves(serving, node)
 	switch {
 	case err == nil:
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 )
 
 // save writes the history, and completes the files of the nodes. It saves all that it can.
@@ -59,10 +59,10 @@ func (t *test) hideKeptSecrets() error {
 func (t *test) saveNode(n *node) error {
 	cut, err := n.closeLog()
 	if cut.Bytes > 0 {
-		t.note("%s", phases.DescribeCut(n.name, cut))
+		t.note("%s", launch.DescribeCut(n.name, cut))
 	}
 	err = errors.Join(err, n.saveAssertions())
-	if err != nil || t.system.Can.Artifacts == nil || t.phases.Generation() > 0 { // see endTraces
+	if err != nil || t.system.Can.Artifacts == nil || t.phases.Env.Generation.Load() > 0 { // see endTraces
 		return err
 	}
 	return t.saveArtifacts(n)

@@ -16,8 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
@@ -48,7 +49,7 @@ func prepared(t *testing.T) *test {
 	}
 	nodes := []string{"n1", "n2"}
 	job := virtual.Job{
-		Plan: phases.Plan{Nodes: nodes, Clients: 1}, System: filepath.Join(dir, "system.yaml"),
+		Plan: probe.Plan{Nodes: nodes, Clients: 1}, System: filepath.Join(dir, "system.yaml"),
 		Workload: "register", Load: load.Options{Nodes: nodes}, Pace: load.Pace{Seed: 7},
 		History: filepath.Join(dir, "history.jsonl"), Scratch: t.TempDir(),
 		NodeDir: map[string]string{"n1": filepath.Join(dir, "n1"), "n2": filepath.Join(dir, "n2")},
@@ -66,7 +67,7 @@ func prepared(t *testing.T) *test {
 func crash(t *testing.T, s *test, lines ...string) {
 	t.Helper()
 	n := s.hosts.nodes["n1"]
-	if err := n.beginLog(s.Prepare(clusters.Process{}, &s.system.Can, nil)); err != nil {
+	if err := n.beginLog(launch.Prepare(&s.Plan, clusters.Process{}, &s.system.Can, nil)); err != nil {
 		t.Fatal(err)
 	}
 	for _, line := range lines {
@@ -111,7 +112,7 @@ func TestAnExitBeforeTheHistoryEndsTheStart(t *testing.T) {
 	ctx, abort := context.WithCancelCause(t.Context())
 	s.abort = abort
 	crash(t, s, "starting", "unknown flag: -htp")
-	failed, ofNode := errors.AsType[*phases.NodeError](context.Cause(ctx))
+	failed, ofNode := errors.AsType[*launch.NodeError](context.Cause(ctx))
 	if !ofNode || failed.Node != "n1" || !strings.Contains(failed.Error(), "exit status 2: unknown flag: -htp") {
 		t.Errorf("the start has ended with %v", context.Cause(ctx))
 	}

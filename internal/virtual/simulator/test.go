@@ -21,8 +21,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/knownlogs"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
@@ -41,14 +46,14 @@ type test struct {
 	main      func()
 
 	described *virtual.System
-	system    phases.System
+	system    probe.System
 	hosts     *hosts
 	links     *network.Network
 	network   *kernel.Network
 
 	// These exist only in the bubble.
-	history   *phases.Memory
-	nemesis   *phases.Simulated
+	history   *simulated.History
+	nemesis   *simulated.Cluster
 	phases    *phases.Run
 	recording *observed.Recording // nil if the Raft libraries are not observed
 	machines  *machines.Recording
@@ -118,8 +123,8 @@ func (t *test) loadSystem() (err error) {
 	if err != nil {
 		return err
 	}
-	t.system = phases.System{
-		Adapter: t.described.Adapter, Can: t.described.Can, Groups: phases.GroupsOf(groups, t.Load.Placement),
+	t.system = probe.System{
+		Adapter: t.described.Adapter, Can: t.described.Can, Groups: probe.GroupsOf(groups, t.Load.Placement),
 		Workload: workload, Generator: t.Pace.Of(workload.NewGenerator(t.Pace.Seed, t.Clients)),
 	}
 	return nil
@@ -179,19 +184,19 @@ func (t *test) run() error {
 
 func (t *test) newPhases() *phases.Run {
 	now := clock.Goroutines{Origin: t.origin}
-	t.history = phases.NewMemory(now)
-	t.nemesis = phases.NewSimulated(t.history, phases.Controls{
+	t.history = simulated.NewHistory(now)
+	t.nemesis = simulated.NewCluster(t.history, simulated.Controls{
 		Pause: t.pause, Resume: t.resume, Kill: func(node string) { t.kill(node, "") }, Start: t.processes.start,
 		Cut: t.links.Cut,
 	})
-	return phases.New(phases.Config{
-		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: operated{t.nemesis, t},
-		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
-		Hooks: phases.Hooks{
+	return phases.New(probe.Config{
+		Plan: t.Plan, System: t.system, Clock: now, History: t.history,
+		Observer: observer.New(t.history, t.system.Groups.Main),
+		Hooks: probe.Hooks{
 			Note: t.note, AfterFinalReads: t.afterFinalReads, AfterUnmetDemand: t.keepStacks, AwaitRelease: t.awaitRelease,
 			Output: t.hosts.output, ReadFile: t.readFile, WriteFile: t.writeFile, EndTraces: t.endTraces,
 		},
-	})
+	}, operated{t.nemesis, t})
 }
 
 func (t *test) note(format string, args ...any) {
@@ -228,7 +233,7 @@ func (t *test) drive() error {
 	t.tested = make(chan struct{})
 	defer close(t.tested)
 	if err := t.startNodes(); err != nil {
-		if failed, ofNode := errors.AsType[*phases.NodeError](err); ofNode {
+		if failed, ofNode := errors.AsType[*launch.NodeError](err); ofNode {
 			t.result.Node = cmp.Or(failed.Node, t.Nodes[0])
 			t.result.Leaderless = failed.Leaderless
 		}
@@ -249,19 +254,19 @@ func (t *test) startNodes() error {
 	outside(func() { t.shape(nil) })
 	err := t.startCluster(ctx)
 	if exit := context.Cause(ctx); exit != nil {
-		t.result.SetupFailed = t.phases.EarlyExits.AwaitAlike(context.Background(), t.phases.Clock)
+		t.result.SetupFailed = t.phases.Starter.EarlyExits.AwaitAlike(context.Background(), t.phases.Env.Clock)
 		return exit
 	}
 	return err
 }
 
-// Launch implements [phases.Launcher].
+// Launch implements [launch.Launcher].
 func (t *test) Launch(_ context.Context, node string) error {
 	outside(func() { t.start(node, t.system.Adapter.Process(t.hosts, node)) })
 	return nil
 }
 
-// LastLines implements [phases.Launcher].
+// LastLines implements [launch.Launcher].
 func (t *test) LastLines(_ context.Context, node string) ([]string, error) {
 	return t.hosts.nodes[node].lastLines(), nil
 }
@@ -273,23 +278,23 @@ func (t *test) exited(n *node, code int, refused string) {
 		return
 	}
 	exit, cause := n.exit(code)
-	if refused == "" && t.IsKnownExit(exit) {
+	if refused == "" && knownlogs.IsKnownExit(t.Known, exit) {
 		t.restartLater(n, exit, cause)
 		return
 	}
 	if !t.history.HasBegun() {
-		if !t.phases.EarlyExits.Add(exit.String(), cause) {
+		if !t.phases.Starter.EarlyExits.Add(exit.String(), cause) {
 			return
 		}
 		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
-			t.note("%s", phases.ReadyAdvice)
+			t.note("%s", launch.ReadyAdvice)
 		}
-		t.note("%s", phases.DescribeCommandLine(n.name, n.argv))
+		t.note("%s", launch.DescribeCommandLine(n.name, n.argv))
 		status := exit.String()
 		if refused != "" {
 			status += " (" + refused + ")"
 		}
-		t.abort(phases.ExitedAtStart(n.name, status, cause, exit.Tail))
+		t.abort(launch.ExitedAtStart(n.name, status, cause, exit.Tail))
 		return
 	}
 	if refused != "" {
@@ -299,8 +304,8 @@ func (t *test) exited(n *node, code int, refused string) {
 		}
 		t.observed(histories.Event{F: histories.Lost, Node: n.name, Error: why})
 	}
-	text := phases.DescribeExit(n.name, "", exit.String(), cause)
+	text := launch.DescribeExit(n.name, "", exit.String(), cause)
 	t.observed(histories.Event{F: histories.Exited, Node: n.name, Error: text, Exit: exit})
 }
 
-func (t *test) observed(e histories.Event) { phases.Observed(t.history, e) }
+func (t *test) observed(e histories.Event) { observer.Record(t.history, e) }

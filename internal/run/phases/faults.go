@@ -5,12 +5,13 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/nemesis/maintenance"
+	"github.com/capsize-raft/capsize/internal/run/customfault"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// LacksData is the reason for a fault that needs the data directory of a system without one.
+// LacksData is the reason why a system without a data directory cannot have a fault that needs one.
 const LacksData = "does not say where a node keeps its data across a restart (`data` in a system file)"
 
 // SystemAbility returns an ability of a system, or else the reason why it is missing.
@@ -66,6 +67,25 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 	}
 }
 
+// whyNoEmergency returns why a system lacks [schedule.Restores] or [schedule.Rebuilds], or "" if it has the ability.
+func whyNoEmergency(ability string, can *systems.Capabilities) string {
+	switch {
+	case ability == schedule.Restores && can.Restore == nil:
+		return "has no interface for backups" + keysInFile("`restore`", can)
+	case ability == schedule.Restores && can.Restore.Unavailable != nil:
+		return "cannot be restored here: " + can.Restore.Unavailable.Error()
+	case ability == schedule.Rebuilds && can.Rebuild == nil:
+		return "has no interface to recover from a lost quorum" + keysInFile("`rebuild`", can)
+	case ability == schedule.Rebuilds && (can.Membership == nil || can.MemberLimits.NoRemoval):
+		return "has no interface for membership changes, by which the lost nodes would join again"
+	case !can.ReportsLeader() && can.State == nil:
+		return "reports neither status nor state, so no node is known to have every write"
+	case can.Groups > 1:
+		return "has several Raft groups, so no node is known to have every write"
+	}
+	return ""
+}
+
 // keysInFile names keys of a system file at the end of a reason, unless no such file could describe the system.
 func keysInFile(keys string, can *systems.Capabilities) string {
 	if can.StatusAdvice != "" {
@@ -74,24 +94,26 @@ func keysInFile(keys string, can *systems.Capabilities) string {
 	return " (" + keys + " in a system file)"
 }
 
-// Maintenance returns the actions of the fault maintain.
-func (r *Run) Maintenance() maintenance.Actions {
-	actions := make(maintenance.Actions)
-	for name, action := range r.Can.Maintenance {
-		actions[name] = func(ctx context.Context, node string) error { return action(ctx, r.Hosts, node) }
+// Procedures returns the faults that change Raft groups, the system's own faults and the late start, by name.
+func (r *Run) Procedures(deposit customfault.Deposit) map[string]schedule.Procedure {
+	procedures := r.replicas.Procedures()
+	if r.Env.Can.GroupChanges.Delete != nil {
+		procedures["recreate-group"] = r.recreate.Procedure()
 	}
-	if len(actions) == 0 && r.Can.Maintain != nil {
-		actions[""] = func(ctx context.Context, node string) error { return r.Can.Maintain(ctx, r.Hosts, node) }
-	}
-	return actions
+	procedures[customfault.Name] = customfault.Procedure(r.Env, deposit)
+	procedures[faultspec.LateStart] = r.FirstStart.LateStart()
+	return procedures
 }
 
-// Stop returns how a node is asked to exit now, for a system with the capability Stopping. A step that fails before it
-// does not keep the node from stopping, because the node may be down or cut off.
+// Stop prepares a node for an orderly exit, and returns how to end it. The system must have the capability Stopping. If
+// the preparation fails, the node is stopped anyway, because it may be down or cut off.
 func (r *Run) Stop(ctx context.Context, node string) clusters.Stop {
-	stop, err := r.Can.Stopping(ctx, r.Hosts, node)
+	stop, err := r.Env.Can.Stopping(ctx, r.Env.Hosts, node)
 	if err != nil {
-		r.Note("%s was stopped by a signal alone: %s", node, shortText(err))
+		r.Env.Note("%s was stopped by a signal alone: %s", node, probe.ShortText(err))
 	}
 	return stop
 }
+
+// WriteSize estimates the largest number of bytes that a node appends between two fsyncs: a record for each client.
+func WriteSize(clients int, valueSize int64) int64 { return 4<<10 + int64(clients)*(512+2*valueSize) }

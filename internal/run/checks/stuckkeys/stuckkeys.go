@@ -1,0 +1,159 @@
+// Package stuckkeys demands that a key whose last requests have failed is served again after healing.
+//
+// A workload replaces a key after a few timeouts, so nothing else would notice that the key is stuck for good, for
+// example behind a lock that a deposed leader never released. The check must not accuse a key that is only slow, that
+// is locked for a while, or that only one node serves. Nor does it blame a key if the whole cluster accepts no writes.
+package stuckkeys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/run/usedkeys"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/rolling"
+)
+
+// Check makes the demands on the keys.
+type Check struct {
+	*probe.Env
+	Keys *usedkeys.Keys
+
+	hasRun bool
+}
+
+// Run demands a read of each unreadable key, and then a write of each unwritable one. It needs the results of the reads
+// of the old keys, and only its first call after them has an effect. The history does not record its writes, so no read
+// of the workload may follow.
+func (c *Check) Run(ctx context.Context) {
+	workload, replacesKeys := c.Workload.(rolling.Workload)
+	if !replacesKeys || !c.Recovery.OldKeysRead || c.hasRun {
+		return
+	}
+	c.hasRun = true
+	if !c.Recovery.Healed || c.Demands.AnyUnmet() || !c.MayProbe(ctx) {
+		return
+	}
+	read := func(key string) workloads.Op { return workload.FinalReadsOf(key)[0] }
+	// Each try has a value of its own, because a correct system may reject an element that it has already.
+	write := func(key string) workloads.Op { return workload.UpdateOf(key, c.Keys.UnusedValue()) }
+	if c.demandEach(ctx, histories.KeyReadable, c.Keys.Unreadable(), read) {
+		c.demandEach(ctx, histories.KeyWritable, c.Keys.Unwritable(), write)
+	}
+}
+
+// demandEach demands an operation on each of the keys, records the result, and reports whether the demand was met.
+func (c *Check) demandEach(ctx context.Context, kind string, keys []usedkeys.Key, opOf func(string) workloads.Op) bool {
+	if len(keys) == 0 {
+		return true
+	}
+	p := c.newKeyProber(opOf)
+	// The last key may begin at the end of one limit, and then has another one and two further rounds.
+	allowed := 3 * c.Timeouts.LongestDemand(c.DemandLimit())
+	for range c.Nodes {
+		allowed += 3 * c.Timeouts.Longest(c.lastTryTimeout())
+	}
+	err := c.Await(ctx, allowed, func(ctx context.Context) error {
+		defer p.callers.Close(c.Nodes...)
+		return p.demandAll(ctx, kind, keys)
+	})
+	if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
+		c.Note("it is unknown whether the keys whose last requests failed serve again: %s", probe.ShortText(err))
+	}
+	return err == nil
+}
+
+// lastTryTimeout is generous, because a key that is only slow must not be taken for a stuck one.
+func (c *Check) lastTryTimeout() time.Duration {
+	return max(c.OpTimeout, c.AnswerTimeout, probe.MaxAnswerTimeout)
+}
+
+// keyProber sends operations of the workload without recording them. It is for one goroutine.
+type keyProber struct {
+	*Check
+	opOf    func(key string) workloads.Op
+	callers *clientloop.Callers
+	// nodes begins with the node that has served last.
+	nodes []string
+	// last is the completion of the latest operation.
+	last histories.Event
+}
+
+func (c *Check) newKeyProber(opOf func(string) workloads.Op) *keyProber {
+	p := &keyProber{Check: c, opOf: opOf, nodes: c.LeaderFirst(c.Nodes)}
+	loop := &clientloop.Loop{
+		Open: c.Loop.Open, Clock: c.Clock, OpTimeout: c.lastTryTimeout(),
+		Record: func(e histories.Event) histories.Event {
+			p.last = e
+			return e
+		},
+	}
+	p.callers = loop.NewCallers()
+	return p
+}
+
+func (p *keyProber) demandAll(ctx context.Context, kind string, keys []usedkeys.Key) error {
+	began := p.History.Elapsed()
+	isOver := p.Timeouts.Begin(p.DemandLimit())
+	for i, key := range keys {
+		if isOver() {
+			return fmt.Errorf("%w: the time sufficed for %d of %d keys", probe.ErrUndecided, i, len(keys))
+		}
+		demand := histories.Event{Key: kind, Since: p.History.Elapsed()}
+		if err := p.demand(ctx, key.Name); err != nil {
+			p.Demands.Record(demand, err)
+			return err
+		}
+	}
+	p.Demands.Record(histories.Event{Key: kind, Since: began}, nil)
+	return nil
+}
+
+// demand returns nil if some node serves a key within the limit. The key is blamed only if the cluster accepts another
+// write both before that limit and after it, and then still does not serve the key.
+func (p *keyProber) demand(ctx context.Context, key string) error {
+	isOver := p.Timeouts.Begin(p.DemandLimit())
+	for round := 0; ; round++ {
+		err := p.askEachNode(ctx, key, max(p.OpTimeout, p.AnswerTimeout))
+		if err == nil || errors.Is(err, probe.ErrUndecided) {
+			return err
+		}
+		isLast := isOver()
+		if round == 0 || isLast {
+			if err := p.Requests.DemandWrite(ctx, p.nodes, p.AnswerTimeout); err != nil {
+				return fmt.Errorf("%w: the cluster accepts no other write either", probe.ErrUndecided)
+			}
+		}
+		if isLast {
+			return p.askEachNode(ctx, key, p.lastTryTimeout())
+		}
+		p.Sleep(ctx, probe.RetryPause)
+	}
+}
+
+// askEachNode asks one node after the other until one serves a key.
+func (p *keyProber) askEachNode(ctx context.Context, key string, timeout time.Duration) error {
+	var refusal error
+	for i, node := range p.nodes {
+		op := p.opOf(key)
+		op.Node = node
+		done, err := p.callers.Call(ctx, op, timeout, func() {})
+		switch {
+		case err != nil || ctx.Err() != nil || p.last.Harness:
+			return probe.ErrNoClient
+		case done.Type == histories.OK || done.Refused || p.last.Cut:
+			p.nodes = slices.Concat(p.nodes[i:], p.nodes[:i])
+			return nil
+		case refusal == nil:
+			refusal = fmt.Errorf("each %s of %s failed, although another key could be written (%s: %.200s)", op.F, key, node,
+				done.Error)
+		}
+	}
+	return refusal
+}

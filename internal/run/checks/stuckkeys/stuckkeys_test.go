@@ -1,0 +1,57 @@
+package stuckkeys
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
+	"github.com/capsize-raft/capsize/internal/run/usedkeys"
+)
+
+func TestAKeyIsAccusedOnlyIfItAloneStaysStuck(t *testing.T) {
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.UseRegisters(20)
+		c.Checkers = nil
+		c.Env.Recovery.OldKeysRead = true
+		check := &Check{Env: c.Env, Keys: new(usedkeys.Keys)}
+		for _, outcome := range []histories.Type{histories.OK, histories.Info, histories.Info} {
+			check.Keys.Observe(histories.Operation{F: "write", Key: "k1", Type: outcome})
+		}
+		check.Keys.Observe(histories.Operation{F: "read", Key: "k1", Type: histories.Fail, Final: true})
+		check.Run(ctx)
+	}, map[string]probetest.Case{
+		"the key has recovered": {Want: "valid each key whose last updates had failed accepted one"},
+		"it is slow": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
+			c.OnRequest = func(r *probetest.Request) error {
+				if r.Key == "k1" {
+					r.Delay = 5 * time.Second
+				}
+				return nil
+			}
+		}},
+		"it is locked for a while": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Key == "k1" && c.History.Elapsed() < 9*time.Second })
+		}},
+		"only n2 serves it": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Key == "k1" && r.Node != "n2" })
+		}},
+		"the cluster is read-only": {
+			Want: "valid .*accepts no other write either",
+			Setup: func(c *probetest.Cluster) {
+				c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "put" })
+			},
+		},
+		"the key is unreadable": {
+			Want: "invalid .*each read of k1 failed.*bad block",
+			Setup: func(c *probetest.Cluster) {
+				c.Fail(errors.New("bad block"), func(r *probetest.Request) bool { return r.Kind == "get" })
+			},
+		},
+		"the key is stuck": {Want: "invalid .*each write of k1 failed", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "put" && r.Key == "k1" })
+		}},
+	})
+}
