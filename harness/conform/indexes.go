@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 )
 
 // logIndexes only warns, because a run does not judge indexes that mean something else.

@@ -1,8 +1,8 @@
 package search
 
 import (
+	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 )
 
 // learnIndexes notes what a test has found against the indexes in the statuses. Once they are refuted, the plans of all

@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/fewvoters"
 	"github.com/capsize-raft/capsize/internal/run/checks/latent"
 	"github.com/capsize-raft/capsize/internal/run/checks/limits"
-	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/checks/onecluster"
 	"github.com/capsize-raft/capsize/internal/run/checks/states"
 	"github.com/capsize-raft/capsize/internal/run/checks/stuckkeys"
@@ -25,8 +24,7 @@ type check func(context.Context) bool
 // only read come first, then the checks that write, and the checks that inject faults come last.
 func (r *Run) checks() []check {
 	env := r.Env
-	oldKeys := &oldkeys.Check{Env: env, Keys: &r.usedKeys, Reads: r.finalReads}
-	stuckKeys := &stuckkeys.Check{Env: env, Keys: &r.usedKeys}
+	stuckKeys := &stuckkeys.Check{Env: env, Old: r.oldKeys}
 	allDemandsMet := func(context.Context) bool { return !env.Demands.AnyUnmet() }
 	return []check{
 		// These two settle which nodes have to answer the final reads.
@@ -45,8 +43,8 @@ func (r *Run) checks() []check {
 		states.Check{Env: env}.Run,
 
 		// From here on the checks write. If that changes a key of the workload, the old keys must be read first.
-		when(func() bool { return env.ProbeRepeatsUpdate }, step(oldKeys.Run)),
-		step(r.suspicions.TestIndexes),
+		when(func() bool { return env.ProbeRepeatsUpdate }, step(r.oldKeys.Run)),
+		step(r.statuses.TestIndexes),
 
 		// An application's answers are compared before the faults of other checks can repair one of its nodes.
 		failovers.Check{Env: env, Members: r.Members}.Run,
@@ -61,7 +59,7 @@ func (r *Run) checks() []check {
 			// A new leader may release a stuck key, so the keys come before the leader changes. But the history lacks the
 			// writes to stuck keys, so they have to wait if the final reads are going to be repeated.
 			when(func() bool { return !env.SeeksLatentDamage() || !env.ReadsAreLatest() },
-				step(oldKeys.Run), step(stuckKeys.Run), allDemandsMet),
+				step(r.oldKeys.Run), step(stuckKeys.Run), allDemandsMet),
 			r.writes.WithEachNode,
 
 			// The absences come first, because a new leader would repair a follower that the current one neglects. The limits
@@ -77,7 +75,7 @@ func (r *Run) checks() []check {
 		),
 
 		// The keys are checked now unless that has happened above, and the preload must have survived all other checks.
-		step(oldKeys.Run),
+		step(r.oldKeys.Run),
 		step(stuckKeys.Run),
 		step(r.preload.ReadAgain),
 	}

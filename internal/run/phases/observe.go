@@ -68,7 +68,7 @@ func (r *Run) startPolling(ctx context.Context) (stop func()) {
 		}
 	}
 	if r.Env.Traits.IsSelfManaged() && r.Env.Can.Membership != nil {
-		start(r.suspicions.WatchVoters)
+		start(r.statuses.WatchVoters)
 	}
 	return func() {
 		pollers.Stop()

@@ -23,10 +23,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/groups"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/checks/preload"
 	"github.com/capsize-raft/capsize/internal/run/checks/recreate"
 	"github.com/capsize-raft/capsize/internal/run/checks/replicas"
-	"github.com/capsize-raft/capsize/internal/run/checks/suspicions"
+	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/checks/unasked"
 	"github.com/capsize-raft/capsize/internal/run/checks/writes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -36,7 +37,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/traffic"
-	"github.com/capsize-raft/capsize/internal/run/usedkeys"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -77,9 +77,8 @@ type Run struct {
 	Members    *members.Check
 	Emergency  *emergency.Check
 
-	cluster  Cluster
-	clients  *traffic.Clients
-	usedKeys usedkeys.Keys
+	cluster Cluster
+	clients *traffic.Clients
 	// scriptKeys finds the keys of a script in the files of the nodes. It is nil in other runs.
 	scriptKeys *follow.Collector
 	// snapshotLog collects log lines for a script that waits for snapshots.
@@ -90,9 +89,10 @@ type Run struct {
 	preload    preload.Check
 	replicas   *replicas.Check
 	recreate   *recreate.Check
-	suspicions *suspicions.Check
+	statuses   *statuses.Check
 	unasked    unasked.Check
 	finalReads *finalreads.Check
+	oldKeys    *oldkeys.Check
 	writes     *writes.Check
 }
 
@@ -109,15 +109,15 @@ func New(config probe.Config, cluster Cluster) *Run {
 	r.preload = preload.Check{Env: env, Answers: r.followers}
 	r.replicas = &replicas.Check{Operator: replicas.Operator{Env: env}, Members: r.Members}
 	r.recreate = &recreate.Check{Operator: r.replicas.Operator}
-	r.suspicions = &suspicions.Check{Env: env, Members: r.Members, Perform: cluster.Perform}
+	r.statuses = &statuses.Check{Env: env, Members: r.Members, Perform: cluster.Perform}
 	r.unasked = unasked.Check{Env: env, Members: r.Members}
 	r.finalReads = &finalreads.Check{Env: env}
+	r.oldKeys = &oldkeys.Check{Env: env, Reads: r.finalReads}
 	r.writes = &writes.Check{Env: env, Members: r.Members}
 	r.clients = &traffic.Clients{
 		Env: env, Notify: cluster.Observe, MustServeReads: r.followers.MustServeReads,
-		Listeners: []func(histories.Operation){r.finalReads.Outdated.Observe, r.usedKeys.Observe},
+		Listeners: []func(histories.Operation){r.finalReads.Outdated.Observe, r.oldKeys.Keys.Observe},
 	}
-	env.Statuses.OnPoll = r.suspicions.JudgeStatus
 	env.Demands.ReviewMembers = r.unasked.ReviewAll
 	return r
 }
@@ -133,7 +133,7 @@ func (r *Run) Test(ctx context.Context) error {
 	}
 
 	// The polls continue during the checks, which need to know the leader.
-	r.suspicions.Begin()
+	r.statuses.Begin()
 	stopPolling := r.startPolling(ctx)
 	defer stopPolling()
 	defer r.recordMistake()
@@ -141,7 +141,7 @@ func (r *Run) Test(ctx context.Context) error {
 	defer stopFollowing()
 
 	err := r.cluster.Inject(ctx, func(working context.Context) error { return r.work(ctx, working) })
-	r.suspicions.End()
+	r.statuses.End()
 	if errors.Is(err, ErrNotHealed) {
 		return err
 	}
@@ -164,11 +164,11 @@ func (r *Run) prepare(ctx context.Context) error {
 	}
 
 	// If the start had faults, the history has begun with them, but the time of the clients begins only now.
-	var begin time.Duration
+	begin := r.FirstStart.HealedAt
 	if r.FirstStart.FaultTime > 0 {
 		begin = env.History.Elapsed()
+		env.End += begin
 	}
-	env.End += begin
 	env.Loop = r.clients.NewLoop(begin)
 	env.Activity = activity.Of(ctx)
 	env.Activity.Note()
@@ -191,7 +191,7 @@ func (r *Run) work(ctx, working context.Context) error {
 		run = r.playScript
 	}
 	err := run(ctx, working)
-	r.suspicions.AwaitOpen(working)
+	r.statuses.AwaitOpen(working)
 	if r.Env.ServeWithin > 0 && r.clients.Silence() > r.Env.ServeWithin {
 		r.unasked.ReviewAll(ctx)
 	}

@@ -97,8 +97,6 @@ type Recovery struct {
 	ReadsAnswered bool
 	// NodeLags is true if the state of a node has stopped advancing before it caught up.
 	NodeLags bool
-	// OldKeysRead is true once the keys that the workload has replaced were read again.
-	OldKeysRead bool
 }
 
 // NewEnv fills in the defaults of a configuration, and returns its environment.

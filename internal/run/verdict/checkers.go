@@ -13,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
+	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 )
 
 // doubter is a checker whose findings have premises that the table of excuses cannot see.

@@ -36,9 +36,9 @@ type Check struct {
 	Starter *launch.Starter
 	// FaultTime is how long the faults of the start last if none of them overlap. It is 0 for a start without faults.
 	FaultTime time.Duration
+	// HealedAt is the time of the history at which the faults had ended.
+	HealedAt time.Duration
 
-	// healedAt is the time of the history at which the faults had ended.
-	healedAt time.Duration
 	// late holds the nodes of each active step of the fault late-start, by the number of the step.
 	late sync.Map
 	// launched holds the nodes that were started.
@@ -60,7 +60,7 @@ func (c *Check) Start(ctx context.Context, launcher launch.Launcher, steps []sch
 	err := c.form(ctx, lateLauncher{launcher, c, nemesis}, steps, written)
 	_, nodesHaveFailed := errors.AsType[*launch.NodeError](err)
 	if ctx.Err() == nil && (err == nil || nodesHaveFailed) {
-		c.Demands.Record(histories.Event{Key: histories.ClusterFormed, Since: c.healedAt}, err)
+		c.Demands.Record(histories.Event{Key: histories.ClusterFormed, Since: c.HealedAt}, err)
 	}
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (c *Check) form(ctx context.Context, launcher lateLauncher, steps []schedul
 		}
 		c.isFormed.Store(true)
 		_, err := injecting.Await(ctx)
-		c.healedAt = c.History.Elapsed()
+		c.HealedAt = c.History.Elapsed()
 		return err
 	})
 }

@@ -42,9 +42,6 @@ func (m *listComparison) add(history observer.History, node string, members []cl
 	own.nodes = lists.Map(members, func(member clusters.Member) string { return member.Node })
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.latest == nil {
-		m.latest = make(map[string]memberList)
-	}
 	if before := m.latest[node]; before.text == own.text && now-before.until < membersLag {
 		own.since = before.since
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 )
 
 // Check stands between the nemesis and the system's [systems.Membership], so that it knows which members were
@@ -24,8 +23,10 @@ import (
 type Check struct {
 	*probe.Env
 	Requested Requested
-	// Watcher is told about each change and each list, because it must know who votes when it judges a commit.
-	Watcher statuses.Shared
+	// The check of the statuses must know who votes. OnRequest is called with 1 before each request about a node, and
+	// with -1 after it. OnListed is called when a list shows a node as it was requested.
+	OnRequest func(node string, delta int)
+	OnListed  func(node string, state faultspec.State)
 
 	lists listComparison
 	// interception is nil unless a script waits for the next request.
@@ -34,7 +35,11 @@ type Check struct {
 
 // New returns the check for a cluster in which every node is a voter.
 func New(env *probe.Env) *Check {
-	return &Check{Env: env, Requested: Requested{isSelfManaged: env.Traits.IsSelfManaged()}}
+	return &Check{
+		Env: env, OnRequest: func(string, int) {}, OnListed: func(string, faultspec.State) {},
+		Requested: Requested{isSelfManaged: env.Traits.IsSelfManaged(), byNode: make(map[string]*nodeRequests)},
+		lists:     listComparison{latest: make(map[string]memberList)},
+	}
 }
 
 // List returns the members according to one node.
@@ -55,7 +60,7 @@ func (c *Check) noteCompleted(list []clusters.Member) {
 	for _, node := range c.Nodes {
 		if state := StateIn(list, node); c.Requested.Is(node, state) {
 			c.Requested.noteListed(node, c.History.Elapsed())
-			c.Watcher.With(func(w *statuses.Watcher) { w.Listed(node, state == faultspec.Voter, c.History.Elapsed()) })
+			c.OnListed(node, state)
 		}
 	}
 }
@@ -84,7 +89,7 @@ func (c *Check) Change(ctx context.Context, changes ...clusters.MemberChange) er
 	began := c.Clock.Now()
 	watched, unanswered := answers.WatchMissing(ctx)
 	for _, change := range changes {
-		c.Watcher.With(func(w *statuses.Watcher) { w.BeginChange(change.Node) })
+		c.OnRequest(change.Node, 1)
 		c.Requested.addOpen(change.Node, 1)
 	}
 	err := c.Can.Membership.Change(watched, c.Hosts, changes...)
@@ -92,7 +97,7 @@ func (c *Check) Change(ctx context.Context, changes ...clusters.MemberChange) er
 	for _, change := range changes {
 		c.Requested.Note(change, err, wasRepeated)
 		c.Requested.addOpen(change.Node, -1)
-		c.Watcher.With(func(w *statuses.Watcher) { w.EndChange(change.Node) })
+		c.OnRequest(change.Node, -1)
 	}
 	if err == nil && !c.Traits.IsSelfManaged() {
 		c.demandChange(ctx, changes)

@@ -99,7 +99,8 @@ func TestALeaderAndItsFollowersMustListTheSameMembers(t *testing.T) {
 
 func TestNothingIsDemandedOfAChangeThatMayStillHappen(t *testing.T) {
 	nodes, removal := []string{"n1"}, clusters.MemberChange{Op: clusters.RemoveMember, Node: "n1"}
-	var refused, lost Requested
+	env := probetest.New().Env
+	refused, lost := &New(env).Requested, &New(env).Requested
 	refused.Note(removal, histories.Definite(errors.New("no")), false)
 	lost.Note(removal, errors.New("timeout"), false)
 	if refused.compare(nodes, nil) == nil || lost.compare(nodes, nil) != nil {
@@ -122,7 +123,7 @@ func TestOnlyPeersThatDisagreeForLongHaveDifferentMembers(t *testing.T) {
 		synctest.Test(t, func(*testing.T) {
 			history := probetest.New().History
 			defer func() { got = history.Events() }()
-			var m listComparison
+			m := listComparison{latest: make(map[string]memberList)}
 			voter := func(node string) clusters.Member { return clusters.Member{Node: node, Voter: true} }
 			for ; history.Elapsed() < c.lasts; time.Sleep(100 * time.Millisecond) {
 				m.add(history, "n1", lists.Map(strings.Fields(c.first), voter))

@@ -49,9 +49,6 @@ var statesAfter = map[clusters.MemberOp][]faultspec.State{
 func (q *Requested) with(node string, f func(*nodeRequests)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.byNode == nil {
-		q.byNode = make(map[string]*nodeRequests)
-	}
 	if q.byNode[node] == nil {
 		q.byNode[node] = new(nodeRequests)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/run/usedkeys"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -22,8 +21,11 @@ const maxKeys = 2000
 // Check reads the old keys.
 type Check struct {
 	*probe.Env
-	Keys  *usedkeys.Keys
+	// Keys must observe every operation of the workload.
+	Keys  Keys
 	Reads *finalreads.Check
+	// HasRead is true once the reads were made and their clients have returned.
+	HasRead bool
 
 	hasRun bool
 }
@@ -41,7 +43,7 @@ func (c *Check) Run(ctx context.Context) {
 		// The run cannot be valid anyway.
 		return
 	}
-	c.Recovery.OldKeysRead = c.MayProbe(ctx) && c.read(ctx, workload, readers)
+	c.HasRead = c.MayProbe(ctx) && c.read(ctx, workload, readers)
 	unread := len(c.Keys.Unread(c.ProbeSeed))
 	report := c.Say
 	if unread > 0 {

@@ -7,14 +7,13 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
-	"github.com/capsize-raft/capsize/internal/run/usedkeys"
 )
 
 // readOldKeys returns a test that runs about a thousand operations in each second, and then reads the keys.
 func readOldKeys(t *testing.T, seconds time.Duration, opsPerKey int) func(context.Context, *probetest.Cluster) {
 	return func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.End = seconds*time.Second - 500*time.Microsecond
-		check := &Check{Env: c.Env, Keys: new(usedkeys.Keys), Reads: &finalreads.Check{Env: c.Env}}
+		check := &Check{Env: c.Env, Reads: &finalreads.Check{Env: c.Env}}
 		clients := c.UseRegisters(opsPerKey, check.Keys.Observe)
 		if err := clients.Run(ctx, ctx); err != nil {
 			t.Error(err)

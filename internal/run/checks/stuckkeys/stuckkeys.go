@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/run/usedkeys"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -23,7 +23,7 @@ import (
 // Check makes the demands on the keys.
 type Check struct {
 	*probe.Env
-	Keys *usedkeys.Keys
+	Old *oldkeys.Check
 
 	hasRun bool
 }
@@ -33,7 +33,7 @@ type Check struct {
 // of the workload may follow.
 func (c *Check) Run(ctx context.Context) {
 	workload, replacesKeys := c.Workload.(rolling.Workload)
-	if !replacesKeys || !c.Recovery.OldKeysRead || c.hasRun {
+	if !replacesKeys || !c.Old.HasRead || c.hasRun {
 		return
 	}
 	c.hasRun = true
@@ -42,14 +42,14 @@ func (c *Check) Run(ctx context.Context) {
 	}
 	read := func(key string) workloads.Op { return workload.FinalReadsOf(key)[0] }
 	// Each try has a value of its own, because a correct system may reject an element that it has already.
-	write := func(key string) workloads.Op { return workload.UpdateOf(key, c.Keys.UnusedValue()) }
-	if c.demandEach(ctx, histories.KeyReadable, c.Keys.Unreadable(), read) {
-		c.demandEach(ctx, histories.KeyWritable, c.Keys.Unwritable(), write)
+	write := func(key string) workloads.Op { return workload.UpdateOf(key, c.Old.Keys.UnusedValue()) }
+	if c.demandEach(ctx, histories.KeyReadable, c.Old.Keys.Unreadable(), read) {
+		c.demandEach(ctx, histories.KeyWritable, c.Old.Keys.Unwritable(), write)
 	}
 }
 
 // demandEach demands an operation on each of the keys, records the result, and reports whether the demand was met.
-func (c *Check) demandEach(ctx context.Context, kind string, keys []usedkeys.Key, opOf func(string) workloads.Op) bool {
+func (c *Check) demandEach(ctx context.Context, kind string, keys []oldkeys.Key, opOf func(string) workloads.Op) bool {
 	if len(keys) == 0 {
 		return true
 	}
@@ -98,7 +98,7 @@ func (c *Check) newKeyProber(opOf func(string) workloads.Op) *keyProber {
 	return p
 }
 
-func (p *keyProber) demandAll(ctx context.Context, kind string, keys []usedkeys.Key) error {
+func (p *keyProber) demandAll(ctx context.Context, kind string, keys []oldkeys.Key) error {
 	began := p.History.Elapsed()
 	isOver := p.Timeouts.Begin(p.DemandLimit())
 	for i, key := range keys {

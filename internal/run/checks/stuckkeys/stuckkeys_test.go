@@ -7,20 +7,19 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
-	"github.com/capsize-raft/capsize/internal/run/usedkeys"
 )
 
 func TestAKeyIsAccusedOnlyIfItAloneStaysStuck(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.UseRegisters(20)
 		c.Checkers = nil
-		c.Env.Recovery.OldKeysRead = true
-		check := &Check{Env: c.Env, Keys: new(usedkeys.Keys)}
+		check := &Check{Env: c.Env, Old: &oldkeys.Check{HasRead: true}}
 		for _, outcome := range []histories.Type{histories.OK, histories.Info, histories.Info} {
-			check.Keys.Observe(histories.Operation{F: "write", Key: "k1", Type: outcome})
+			check.Old.Keys.Observe(histories.Operation{F: "write", Key: "k1", Type: outcome})
 		}
-		check.Keys.Observe(histories.Operation{F: "read", Key: "k1", Type: histories.Fail, Final: true})
+		check.Old.Keys.Observe(histories.Operation{F: "read", Key: "k1", Type: histories.Fail, Final: true})
 		check.Run(ctx)
 	}, map[string]probetest.Case{
 		"the key has recovered": {Want: "valid each key whose last updates had failed accepted one"},

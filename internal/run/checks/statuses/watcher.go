@@ -1,9 +1,3 @@
-// Package statuses judges the last index and the commit index that nodes report, so that damage is noticed before Raft
-// has repaired it, and without a trace.
-//
-// A status can lag behind its node. So a [Watcher] first raises a [Suspicion], which the later statuses confirm or
-// refute. An index may also mean something else than it does in the Raft paper, which [CheckIndexes] finds out. The run
-// records both results, and [Checker] reports a violation only if it has both.
 package statuses
 
 import (
@@ -11,11 +5,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
-// Cluster describes the nodes that a [Watcher] judges.
-type Cluster struct {
+// clusterTraits describes the nodes that a [watcher] judges.
+type clusterTraits struct {
 	Nodes []string
 	// AllVote says that a commit needs a majority of the members, and that all nodes are members at first.
 	AllVote bool
@@ -27,17 +20,21 @@ type Cluster struct {
 	IsOwn bool
 }
 
-// Watcher follows the statuses, the faults and the members of one Raft group. It has at most one open suspicion, and
-// ends at the first one that is confirmed. Its times are those of the history. It is not safe for concurrent use.
-type Watcher struct {
-	cluster Cluster
+// watcher follows the statuses, the faults and the members of one Raft group. It has at most one open suspicion, and
+// ends at the first one that is confirmed. All times are on the clock of the history. It is not safe for concurrent
+// use.
+type watcher struct {
+	cluster clusterTraits
 	nodes   []*node
-	steps   map[int]*histories.Fault // that are active
-	commits []commit                 // the latest ones, in increasing order
-	term    uint64                   // the highest one so far
-	index   uint64                   // likewise
+	// steps holds the active faults by their numbers.
+	steps map[int]*histories.Fault
+	// commits holds the latest commits in increasing order.
+	commits []commit
+	// term and index are the highest ones that any node has reported.
+	term  uint64
+	index uint64
 
-	open     *Suspicion
+	open     *suspicion
 	hasEnded bool
 
 	// Seen has what the statuses have shown before any suspicion was confirmed.
@@ -46,14 +43,15 @@ type Watcher struct {
 
 // node is what is known of a node.
 type node struct {
-	name            string
-	status          histories.Status // the latest answer; not up if there was none
+	name string
+	// status is the latest answer. It is not up if the node did not answer.
+	status          histories.Status
 	asked, answered time.Duration
 
 	// kept is the highest index that its present process has reported as both committed and in its log.
 	kept   uint64
 	keptAt time.Duration
-	// wipedUntil is the last time at which a fault may have removed its data; negative if none has.
+	// wipedUntil is the last time at which a fault may have removed its data. It is negative if none has.
 	wipedUntil time.Duration
 	vote
 	start
@@ -70,9 +68,9 @@ type commit struct {
 // maxCommits is how many commits are compared with each status. Under load the latest one is too new for that.
 const maxCommits = 16
 
-// NewWatcher returns a watcher of a cluster that has had no fault.
-func NewWatcher(c Cluster) *Watcher {
-	w := &Watcher{cluster: c, steps: make(map[int]*histories.Fault)}
+// newWatcher returns a watcher of a cluster that has had no fault.
+func newWatcher(c clusterTraits) *watcher {
+	w := &watcher{cluster: c, steps: make(map[int]*histories.Fault)}
 	for _, name := range c.Nodes {
 		w.nodes = append(w.nodes, &node{name: name, wipedUntil: -1, vote: vote{isVoter: true, knownSince: -settleTime}})
 	}
@@ -83,8 +81,8 @@ func NewWatcher(c Cluster) *Watcher {
 	return w
 }
 
-// nodeNamed returns nil for a name that is no node, such as that of the clients.
-func (w *Watcher) nodeNamed(name string) *node {
+// nodeNamed returns nil for a name that is not a node, such as the clients' host.
+func (w *watcher) nodeNamed(name string) *node {
 	if i := slices.Index(w.cluster.Nodes, name); i >= 0 {
 		return w.nodes[i]
 	}
@@ -93,9 +91,10 @@ func (w *Watcher) nodeNamed(name string) *node {
 
 // Answer notes the status for which a node was asked at one time, and which arrived at another. It returns a suspicion
 // if that has been raised or has ended, and otherwise nil.
-func (w *Watcher) Answer(name string, status histories.Status, asked, answered time.Duration) *Suspicion {
+func (w *watcher) Answer(name string, status histories.Status, asked, answered time.Duration) *suspicion {
 	n := w.nodeNamed(name)
-	if w.hasEnded || asked < n.answered { // the order of overlapping answers is unknown
+	// If two polls overlap, it is unknown which answer is newer, so the second one is ignored.
+	if w.hasEnded || asked < n.answered {
 		return nil
 	}
 	n.status = status
@@ -105,7 +104,7 @@ func (w *Watcher) Answer(name string, status histories.Status, asked, answered t
 		n.forgetProcess()
 	}
 	w.noteStart(n)
-	var changed *Suspicion
+	var changed *suspicion
 	if w.open != nil {
 		changed = w.review(n)
 	} else {
@@ -117,7 +116,7 @@ func (w *Watcher) Answer(name string, status histories.Status, asked, answered t
 }
 
 // remember keeps what later statuses are compared with.
-func (w *Watcher) remember(n *node) {
+func (w *watcher) remember(n *node) {
 	s := n.status
 	w.term = max(w.term, s.Term)
 	if s.Commit > n.kept && s.Commit <= n.end() && !w.isDisturbed(n) {
@@ -150,33 +149,7 @@ func (n *node) forgetProcess() {
 }
 
 // End ends the watch. It returns the suspicion that is still open, or nil.
-func (w *Watcher) End() *Suspicion {
+func (w *watcher) End() *suspicion {
 	w.hasEnded = true
 	return w.close(Unconfirmed)
-}
-
-// HasSuspicion reports whether one is open.
-func (w *Watcher) HasSuspicion() bool { return w.open != nil }
-
-// HasEnded reports whether further statuses are ignored.
-func (w *Watcher) HasEnded() bool { return w.hasEnded }
-
-// Shared lets concurrent callers use one [Watcher]. The zero value has none.
-type Shared struct {
-	mu      hooks.Mutex
-	watcher *Watcher
-}
-
-// Set sets the watcher.
-func (s *Shared) Set(w *Watcher) {
-	defer s.mu.Lock().Unlock()
-	s.watcher = w
-}
-
-// With calls f with the watcher while it holds the lock. It does nothing if there is no watcher.
-func (s *Shared) With(f func(*Watcher)) {
-	defer s.mu.Lock().Unlock()
-	if s.watcher != nil {
-		f(s.watcher)
-	}
 }

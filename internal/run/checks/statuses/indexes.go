@@ -14,12 +14,15 @@ import (
 
 // Seen counts what some statuses have shown about their indexes.
 type Seen struct {
-	Statuses int // that have both indexes
-	// ahead counts those whose last index is above their commit index, and behind those in which it is below.
+	// Statuses counts the statuses that have both indexes.
+	Statuses int
+	// ahead and behind count the statuses whose last index is above or below their commit index.
 	ahead, behind int
 
-	isOwn, isSelfManaged bool // as in [Cluster]
-	hasVoters            bool // some were known at the time of a commit
+	// These two are copied from the traits of the cluster.
+	isOwn, isSelfManaged bool
+	// hasVoters is true if any voter was known at the time of a commit.
+	hasVoters bool
 }
 
 func (s *Seen) add(status histories.Status) {
@@ -43,7 +46,8 @@ func (s *Seen) hasUncommitted() bool { return s.isOwn || s.ahead > s.behind }
 type Healthy struct {
 	Nodes []string
 	Clock clock.Clock
-	Write func(context.Context) error // returns when a write is acknowledged
+	// Write returns when a write is acknowledged.
+	Write func(context.Context) error
 	// Status returns the status of a node, which is zero if there is no answer.
 	Status func(ctx context.Context, node string) histories.Status
 	// CatchUp is how long a node may still lag because of earlier faults.
@@ -51,7 +55,8 @@ type Healthy struct {
 }
 
 const (
-	maxLag = ConfirmationTime / 2 // after which all statuses must show a write
+	// maxLag is the time after which all statuses must show a write.
+	maxLag = ConfirmationTime / 2
 	// timedWrites follow each other as soon as the statuses show them. A single one could come just before the rare
 	// moment at which a node refreshes its indexes.
 	timedWrites  = 3
@@ -59,13 +64,13 @@ const (
 	pollsInWrite = 50
 )
 
-// The errors of [CheckIndexes] that refute nothing.
+// These errors of [CheckIndexes] refute nothing.
 var (
 	errUntested   = errors.New("the indexes could not be tested")
 	errNeverAhead = errors.New("`last` was never seen above `commit`, so it may leave out uncommitted entries")
 )
 
-// CheckIndexes returns nil if the last index and the commit index of a cluster mean what a [Watcher] takes them for,
+// CheckIndexes returns nil if the last index and the commit index of a cluster mean what a [watcher] takes them for,
 // and are recent. seen has the earlier statuses of the cluster.
 func CheckIndexes(ctx context.Context, c Healthy, seen Seen) error {
 	limit := max(c.CatchUp, maxLag)
@@ -95,11 +100,7 @@ func CheckIndexes(ctx context.Context, c Healthy, seen Seen) error {
 }
 
 func (c Healthy) statuses(ctx context.Context) []histories.Status {
-	statuses := make([]histories.Status, len(c.Nodes))
-	for i, node := range c.Nodes {
-		statuses[i] = c.Status(ctx, node)
-	}
-	return statuses
+	return lists.Map(c.Nodes, func(node string) histories.Status { return c.Status(ctx, node) })
 }
 
 // pollDuringWrite asks as often as it can, because an entry may stay uncommitted for less than a millisecond.
@@ -115,7 +116,8 @@ func (c Healthy) pollDuringWrite(ctx context.Context, seen *Seen) error {
 	})
 	err := c.Write(ctx)
 	polling.Stop()
-	_, _ = polling.Await(context.WithoutCancel(ctx)) // it has no error, and each status has a timeout
+	// This wait ends, because each request for a status has a timeout.
+	_, _ = polling.Await(context.WithoutCancel(ctx))
 	if err != nil {
 		return fmt.Errorf("%w, because no write succeeded: %w", errUntested, err)
 	}
@@ -152,7 +154,8 @@ func (c Healthy) showWrite(ctx context.Context, seen *Seen, limit time.Duration)
 	}
 }
 
-// agree returns the nodes that have an entry after an earlier commit, if the statuses are those of an idle cluster.
+// agree returns the nodes that have an entry after an earlier commit. It fails unless the statuses show an idle
+// cluster.
 func (c Healthy) agree(statuses []histories.Status, before uint64) (having []string, err error) {
 	var commit uint64
 	for i, s := range statuses {

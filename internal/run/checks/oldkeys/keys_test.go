@@ -1,4 +1,4 @@
-package usedkeys
+package oldkeys
 
 import (
 	"slices"

@@ -10,16 +10,20 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Suspicion is a violation that some statuses suggest.
-type Suspicion struct {
+// suspicion is a violation that some statuses suggest.
+type suspicion struct {
 	Invariant invariants.Invariant
-	Node      string        // that would have violated it
-	Since     time.Duration // of the status with which the others conflict
-	Text      string        // a sentence without its full stop
-	State     State
-	Witnesses []string // whose statuses have last supported it
+	// Node is the node that would have violated the invariant.
+	Node string
+	// Since is the time of the status with which the others conflict.
+	Since time.Duration
+	// Text describes the violation in a sentence without a full stop.
+	Text  string
+	State suspicionState
+	// Witnesses are the nodes whose statuses have most recently supported the suspicion.
+	Witnesses []string
 
-	// witnesses returns the nodes whose latest statuses support the suspicion; none if these no longer suffice.
+	// witnesses returns the nodes whose latest statuses support the suspicion, or nil if they no longer suffice.
 	witnesses func() []*node
 	// Each witness must repeat its status in that many answers, and for that long.
 	answers  int
@@ -27,12 +31,12 @@ type Suspicion struct {
 	repeats  map[*node]repetition
 }
 
-// State is how far a suspicion has come.
-type State int
+// suspicionState says how far a suspicion has come.
+type suspicionState int
 
-// The states of a suspicion.
+// A suspicion is open until later statuses confirm it or stop supporting it.
 const (
-	Open State = iota
+	Open suspicionState = iota
 	Confirmed
 	Unconfirmed
 )
@@ -54,11 +58,11 @@ const (
 )
 
 // NeedsCut reports whether replication would soon remove the evidence.
-func (s *Suspicion) NeedsCut() bool { return s.duration > 0 }
+func (s *suspicion) NeedsCut() bool { return s.duration > 0 }
 
 // suspect raises a suspicion if the status of a node gives rise to one.
-func (w *Watcher) suspect(n *node) *Suspicion {
-	for _, check := range []func(*node) *Suspicion{w.droppedEntry, w.commitWithoutQuorum, w.leaderWithoutVote} {
+func (w *watcher) suspect(n *node) *suspicion {
+	for _, check := range []func(*node) *suspicion{w.droppedEntry, w.commitWithoutQuorum, w.leaderWithoutVote} {
 		if w.open = check(n); w.open != nil {
 			w.open.repeats = make(map[*node]repetition)
 			w.review(n)
@@ -69,7 +73,7 @@ func (w *Watcher) suspect(n *node) *Suspicion {
 }
 
 // review notes the next answer of a node. It returns the suspicion if that has ended.
-func (w *Watcher) review(n *node) *Suspicion {
+func (w *watcher) review(n *node) *suspicion {
 	s := w.open
 	witnesses := s.witnesses()
 	if len(witnesses) == 0 {
@@ -97,7 +101,7 @@ func (w *Watcher) review(n *node) *Suspicion {
 	return w.close(Confirmed)
 }
 
-func (w *Watcher) close(state State) *Suspicion {
+func (w *watcher) close(state suspicionState) *suspicion {
 	s := w.open
 	w.open = nil
 	if s != nil {
@@ -107,7 +111,7 @@ func (w *Watcher) close(state State) *Suspicion {
 }
 
 // droppedEntry suspects a process whose log ends before an entry that it had committed.
-func (w *Watcher) droppedEntry(n *node) *Suspicion {
+func (w *watcher) droppedEntry(n *node) *suspicion {
 	kept := n.kept
 	witnesses := func() []*node {
 		if n.kept == 0 || n.status.Last == 0 || n.end() >= kept {
@@ -118,7 +122,7 @@ func (w *Watcher) droppedEntry(n *node) *Suspicion {
 	if witnesses() == nil {
 		return nil
 	}
-	return &Suspicion{
+	return &suspicion{
 		Invariant: invariants.CommitSafety, Node: n.name, Since: n.keptAt,
 		Text: fmt.Sprintf("%s reported entry %d as committed at %s, but from %s on the same process reported a log that "+
 			"ends at entry %d", n.name, kept, checkers.Clock(n.keptAt), checkers.Clock(n.answered), n.end()),
@@ -127,7 +131,7 @@ func (w *Watcher) droppedEntry(n *node) *Suspicion {
 }
 
 // commitWithoutQuorum suspects the latest commit of an entry that half of the voters have lacked since.
-func (w *Watcher) commitWithoutQuorum(*node) *Suspicion {
+func (w *watcher) commitWithoutQuorum(*node) *suspicion {
 	if !w.cluster.AllVote {
 		return nil
 	}
@@ -137,7 +141,7 @@ func (w *Watcher) commitWithoutQuorum(*node) *Suspicion {
 			continue
 		}
 		logs := lists.Map(lacking, func(n *node) string { return fmt.Sprintf("%s at entry %d", n.name, n.end()) })
-		return &Suspicion{
+		return &suspicion{
 			Invariant: invariants.CommitRule, Node: c.node.name, Since: c.seenAt,
 			Text: fmt.Sprintf("%s reported entry %d as committed at %s, but no majority of the voters had it afterwards: "+
 				"the log ended on %s", c.node.name, c.index, checkers.Clock(c.seenAt), lists.And(logs)),
@@ -150,7 +154,7 @@ func (w *Watcher) commitWithoutQuorum(*node) *Suspicion {
 
 // votersWithout returns the voters that lack a committed entry, unless the other nodes are a majority of some
 // configuration that can be in effect. A node counts as having the entry unless its status shows the contrary.
-func (w *Watcher) votersWithout(c commit) (lacking []*node) {
+func (w *watcher) votersWithout(c commit) (lacking []*node) {
 	having := 0
 	for _, n := range w.nodes {
 		isKnown := n.isKnownAt(c.after)
@@ -171,8 +175,9 @@ func (w *Watcher) votersWithout(c commit) (lacking []*node) {
 
 // leaderWithoutVote suspects a node that leads a new term although it is no voter. A second answer suffices, because
 // only the role and the term of one answer can be from different times.
-func (w *Watcher) leaderWithoutVote(n *node) *Suspicion {
-	if w.cluster.IsSelfManaged { // it may have been promoted since the last list
+func (w *watcher) leaderWithoutVote(n *node) *suspicion {
+	// Such a system may have promoted the node since its last list.
+	if w.cluster.IsSelfManaged {
 		return nil
 	}
 	term := n.status.Term
@@ -185,7 +190,7 @@ func (w *Watcher) leaderWithoutVote(n *node) *Suspicion {
 	if witnesses() == nil {
 		return nil
 	}
-	return &Suspicion{
+	return &suspicion{
 		Invariant: invariants.VoteQuorum, Node: n.name, Since: n.answered,
 		Text: fmt.Sprintf("%s reported at %s that it leads term %d, although it had been no voter since %s",
 			n.name, checkers.Clock(n.answered), term, checkers.Clock(n.knownSince)),

@@ -1,6 +1,4 @@
-// Package usedkeys remembers what became of the updates of each key, so that the end of a run can return to the keys
-// that its workload has replaced long ago.
-package usedkeys
+package oldkeys
 
 import (
 	"math/rand/v2"
@@ -11,11 +9,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Keys has one small entry for each key that a client has tried to update. The zero value has none. It is safe for
-// concurrent use.
+// Keys remembers what became of the updates of each key, so that the end of a run can return to keys that the workload
+// has replaced long ago. The zero value is empty. It is safe for concurrent use.
 type Keys struct {
-	mu      sync.Mutex // is never held while time passes
-	all     []*Key     // the oldest first
+	mu sync.Mutex
+	// all holds the keys in the order of their first use.
+	all     []*Key
 	byName  map[string]*Key
 	updates int64
 	readers []string
@@ -23,14 +22,19 @@ type Keys struct {
 
 // Key is what is known of one key.
 type Key struct {
-	Name         string
-	Acknowledged int // updates
+	Name string
+	// Acknowledged counts the successful updates.
+	Acknowledged int
 
-	failed       int  // updates that ended with an error or a timeout
-	failedInARow int  // those since the last acknowledged one
-	mayBeMissing bool // something may have been removed from it
-	isAsked      bool // by a final read
-	isRead       bool // by a final read that succeeded
+	// failed counts the updates that ended with an error or a timeout.
+	failed int
+	// failedInARow counts only the failures since the last successful update.
+	failedInARow int
+	// mayBeMissing is true if a client has tried to remove something from the key.
+	mayBeMissing bool
+	// isAsked is true if a final read has asked for the key, and isRead if one has succeeded.
+	isAsked bool
+	isRead  bool
 }
 
 // removals are the operations after which a key may no longer exist.
@@ -68,11 +72,13 @@ func (k *Keys) observe(op *histories.Operation, f, name string) {
 	key := k.named(name)
 	key.mayBeMissing = key.mayBeMissing || removes
 	switch {
-	case op.Refused: // the system may have answered that without a write
+	// The system may have refused the update without writing anything, so that shows nothing.
+	case op.Refused:
 	case op.Type != histories.OK:
 		key.failed++
 		key.failedInARow++
-	case !removes: // likewise, if there was nothing to remove
+	// A removal shows nothing either, because there may have been nothing to remove.
+	case !removes:
 		key.Acknowledged++
 		key.failedInARow = 0
 	}
@@ -91,7 +97,7 @@ func (k *Keys) named(name string) *Key {
 	return key
 }
 
-// Readers returns those of some nodes that have served a final read themselves.
+// Readers returns the nodes, among the given ones, that have served a final read themselves.
 func (k *Keys) Readers(nodes []string) []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

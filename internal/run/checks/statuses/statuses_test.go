@@ -1,4 +1,4 @@
-package suspicions
+package statuses
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -29,16 +28,15 @@ func followersLag(until time.Duration) func(*probetest.Cluster) {
 }
 
 func TestACommitWithoutAMajorityIsAccusedOnlyIfItIsConfirmed(t *testing.T) {
-	const faultsEnd = 3 * statuses.ConfirmationTime
+	const faultsEnd = 3 * ConfirmationTime
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Hosts = struct{ clusters.Cluster }{}
-		c.Checkers = []checkers.Checker{statuses.Checker{}}
+		c.Checkers = []checkers.Checker{Checker{}}
 		check := &Check{Env: c.Env, Members: members.New(c.Env)}
 		check.Perform = func(schedule.Step, func(histories.Event)) func() {
 			c.Env.Say("cut")
 			return func() { c.Env.Say("restored") }
 		}
-		c.Env.Statuses.OnPoll = check.JudgeStatus
 		check.Begin()
 		c.Env.Observer.NoteFault(&histories.Fault{ID: 1, Name: "partition", Phase: histories.TookEffect})
 		for ; c.History.Elapsed() < faultsEnd; time.Sleep(probe.PollInterval) {

@@ -14,9 +14,11 @@ const settleTime = time.Second
 
 // vote says whether a node is a voter.
 type vote struct {
-	isVoter    bool
-	knownSince time.Duration // [histories.Forever]: it is not known
-	requests   int           // that have not returned
+	isVoter bool
+	// knownSince is when a list showed isVoter, or [histories.Forever] if the vote is in doubt.
+	knownSince time.Duration
+	// requests counts the requests about the node that have not returned.
+	requests int
 
 	// A node without a vote may still win an election as long as it does not know that its change is committed. It knows
 	// that once it has the entry at proofIndex, which was committed later, unless it has been restarted since.
@@ -24,21 +26,18 @@ type vote struct {
 	mayHaveForgotten      bool
 }
 
-// BeginChange notes that a change of a member is requested. The caller calls [Watcher.EndChange] when that returns.
-func (w *Watcher) BeginChange(name string) {
+// AddRequests is called with 1 before a change of a member is requested, and with -1 when the request has returned.
+func (w *watcher) AddRequests(name string, delta int) {
 	n := w.nodeNamed(name)
-	n.requests++
+	n.requests += delta
 	n.doubt()
 }
 
-// EndChange notes that a request has returned, with any result.
-func (w *Watcher) EndChange(name string) { w.nodeNamed(name).requests-- }
-
 // Doubt notes that a node may or may not be a voter.
-func (w *Watcher) Doubt(name string) { w.nodeNamed(name).doubt() }
+func (w *watcher) Doubt(name string) { w.nodeNamed(name).doubt() }
 
 // DoubtAll notes that any node may or may not be a voter.
-func (w *Watcher) DoubtAll() {
+func (w *watcher) DoubtAll() {
 	for _, n := range w.nodes {
 		n.doubt()
 	}
@@ -46,7 +45,7 @@ func (w *Watcher) DoubtAll() {
 
 // Listed notes what a complete list of the members says about a node. It must agree with the requests, unless the
 // system manages its members. While a fault slows down the nodes, a list does not show when a leader will follow it.
-func (w *Watcher) Listed(name string, isVoter bool, now time.Duration) {
+func (w *watcher) Listed(name string, isVoter bool, now time.Duration) {
 	n := w.nodeNamed(name)
 	if n.isVoter != isVoter {
 		n.doubt()

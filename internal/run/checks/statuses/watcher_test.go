@@ -14,16 +14,16 @@ const pollInterval = 100 * time.Millisecond
 
 // story is a cluster whose nodes are polled in turn. At first n1 leads term 1, and all have committed entry 10.
 type story struct {
-	*Watcher
+	*watcher
 	now      time.Duration
 	statuses map[string]*histories.Status
 	steps    int
 	raised   int
-	ended    []*Suspicion
+	ended    []*suspicion
 }
 
-func newStory(c Cluster) *story {
-	s := &story{Watcher: NewWatcher(c), statuses: make(map[string]*histories.Status)}
+func newStory(c clusterTraits) *story {
+	s := &story{watcher: newWatcher(c), statuses: make(map[string]*histories.Status)}
 	for _, node := range c.Nodes {
 		s.statuses[node] = &histories.Status{Up: true, Term: 1, Role: "follower", Last: 10, Commit: 10}
 	}
@@ -32,7 +32,7 @@ func newStory(c Cluster) *story {
 	return s
 }
 
-func (s *story) note(changed *Suspicion) {
+func (s *story) note(changed *suspicion) {
 	switch {
 	case changed == nil:
 	case changed.State == Open:
@@ -74,8 +74,8 @@ func (s *story) inject(fault string, nodes ...string) (heal func()) {
 
 // takeVote lets a node lose its vote, and the others commit until that is certain.
 func (s *story) takeVote(node string, voters ...string) {
-	s.BeginChange(node)
-	s.EndChange(node)
+	s.AddRequests(node, 1)
+	s.AddRequests(node, -1)
 	s.Listed(node, false, s.now)
 	for range 2 * settleTime / pollInterval {
 		s.commit(voters...)
@@ -98,8 +98,8 @@ func (s *story) confirmed() invariants.Invariant {
 	return 0
 }
 
-func fourNodes() Cluster {
-	return Cluster{Nodes: []string{"n1", "n2", "n3", "n4"}, AllVote: true, IsDurable: true}
+func fourNodes() clusterTraits {
+	return clusterTraits{Nodes: []string{"n1", "n2", "n3", "n4"}, AllVote: true, IsDurable: true}
 }
 
 func TestDamageThatLastsIsConfirmed(t *testing.T) {
@@ -109,7 +109,7 @@ func TestDamageThatLastsIsConfirmed(t *testing.T) {
 	}{
 		"half of the voters commit": {invariants.CommitRule, func(s *story) { s.commit("n1", "n2") }},
 		"a leader counts itself while its removal is requested": {invariants.CommitRule, func(s *story) {
-			s.BeginChange("n1")
+			s.AddRequests("n1", 1)
 			s.commit("n1", "n2")
 		}},
 		"a leader counts a learner": {invariants.CommitRule, func(s *story) {
@@ -157,13 +157,13 @@ func TestWhatACorrectClusterMayShowRaisesNoSuspicion(t *testing.T) {
 			s.commit("n1", "n2")
 		},
 		"a removal may have taken effect": func(s *story) {
-			s.BeginChange("n3")
+			s.AddRequests("n3", 1)
 			s.commit("n1", "n2")
 		},
 		"a leader may not have applied a promotion": func(s *story) {
 			s.takeVote("n4", "n1", "n2", "n3", "n4")
-			s.BeginChange("n4")
-			s.EndChange("n4")
+			s.AddRequests("n4", 1)
+			s.AddRequests("n4", -1)
 			s.Listed("n4", true, s.now)
 			s.commit("n1", "n2")
 		},

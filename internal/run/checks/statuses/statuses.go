@@ -1,43 +1,46 @@
-// Package suspicions judges the statuses of the nodes while the faults last, and confirms what they suggest.
+// Package statuses judges the statuses of the nodes while the faults last, and confirms what they suggest.
 //
-// It catches a leader that commits without a majority, and a node that loses committed entries, before Raft has
-// repaired the damage. Package statuses has the rules. A status may lag behind its node, or its indexes may mean
-// something else, and neither must be accused. So the check cuts the links to preserve the evidence until later
-// statuses confirm it, and it tests the meaning of the indexes on the healed cluster.
-package suspicions
+// It catches a leader that commits without a majority, a node that loses committed entries, and a leader without a
+// vote, before Raft has repaired the damage. A status may lag behind its node, or its indexes may mean something other
+// than in the Raft paper, and neither must be accused. So a status only raises a suspicion, and the check cuts the
+// links to preserve the evidence until later statuses confirm it. [CheckIndexes] tests the meaning of the indexes on
+// the healed cluster. [Checker] reports a violation only if the history has both results.
+package statuses
 
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/checks/unasked"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/run/statuses"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Check passes statuses and faults to a [statuses.Watcher], and acts on its suspicions. It is safe for concurrent use.
+// Check passes statuses and faults to a [watcher], and acts on its suspicions. It is safe for concurrent use.
 type Check struct {
 	*probe.Env
 	Members *members.Check
 	// Perform adds a step to the running nemesis, and returns a function that ends it.
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 
-	// The lock of the watcher also guards the following fields.
-
+	// watcher is nil if the statuses are not judged. Its content and the later fields are guarded by mu.
+	watcher *watcher
+	mu      hooks.Mutex
 	// mayCut is true once a partition has taken effect, which shows that the system and the user accept another one.
 	mayCut bool
 	cuts   int
 	// endCut is nil unless the links are cut for the open suspicion.
-	endCut      func()
-	hasNote     bool
-	isConfirmed bool
+	endCut       func()
+	hasConcluded atomic.Bool
+	isConfirmed  atomic.Bool
 }
 
 // maxCuts bounds how often a status that merely lags can disturb a test.
@@ -49,52 +52,61 @@ func (c *Check) Begin() {
 	if c.Hosts == nil || c.Groups.Count > 1 {
 		return
 	}
-	watcher := statuses.NewWatcher(statuses.Cluster{
+	c.watcher = newWatcher(clusterTraits{
 		Nodes: c.Nodes, AllVote: c.NeedsMajority(), IsDurable: c.Adapter.Process(c.Hosts, c.Nodes[0]).Data != "",
 		IsSelfManaged: c.Traits.IsSelfManaged(), IsOwn: c.OwnNodes,
 	})
 	for _, node := range c.InitialLearners {
-		watcher.Doubt(node)
+		c.watcher.Doubt(node)
 	}
-	c.Members.Watcher.Set(watcher)
+	c.Members.OnRequest = func(node string, delta int) { c.locked(func() { c.watcher.AddRequests(node, delta) }) }
+	c.Members.OnListed = c.noteListed
+	c.Statuses.OnPoll = c.judgeStatus
 	c.Observer.OnFault.Store(new(c.judgeFault))
 }
 
-// JudgeStatus must be called with each status as soon as it has arrived.
-func (c *Check) JudgeStatus(ctx context.Context, node string, status histories.Status, asked time.Duration) {
-	var s *statuses.Suspicion
-	c.Members.Watcher.With(func(w *statuses.Watcher) { s = w.Answer(node, status, asked, c.History.Elapsed()) })
-	switch {
-	case s == nil:
-	case s.State == statuses.Open:
+// locked calls f with the lock, unless the statuses are not judged.
+func (c *Check) locked(f func()) {
+	defer c.mu.Lock().Unlock()
+	if c.watcher != nil {
+		f()
+	}
+}
+
+func (c *Check) noteListed(node string, state faultspec.State) {
+	c.locked(func() { c.watcher.Listed(node, state == faultspec.Voter, c.History.Elapsed()) })
+}
+
+func (c *Check) judgeStatus(ctx context.Context, node string, status histories.Status, asked time.Duration) {
+	var s *suspicion
+	c.locked(func() { s = c.watcher.Answer(node, status, asked, c.History.Elapsed()) })
+	if s != nil && s.State == Open {
 		c.investigate(ctx, s)
-	default:
+	} else {
 		c.conclude(s)
 	}
 }
 
 func (c *Check) judgeFault(f *histories.Fault) {
-	var s *statuses.Suspicion
-	c.Members.Watcher.With(func(w *statuses.Watcher) {
+	var s *suspicion
+	c.locked(func() {
 		c.mayCut = c.mayCut || f.Name == "partition" && f.Phase == histories.TookEffect
-		s = w.Fault(f, c.History.Elapsed())
+		s = c.watcher.Fault(f, c.History.Elapsed())
 	})
-	if s != nil {
-		c.conclude(s)
-	}
+	c.conclude(s)
 }
 
 // investigate cuts all links between the nodes until a suspicion has ended. Leaving the links as they are would not
 // preserve the evidence, because a new leader soon gives its followers other entries with the same indexes.
-func (c *Check) investigate(ctx context.Context, s *statuses.Suspicion) {
+func (c *Check) investigate(ctx context.Context, s *suspicion) {
 	cuts := false
-	c.Members.Watcher.With(func(*statuses.Watcher) { cuts = s.NeedsCut() && c.mayCut && c.cuts < maxCuts })
+	c.locked(func() { cuts = s.NeedsCut() && c.mayCut && c.cuts < maxCuts })
 	if cuts {
 		pairs := strings.Join(schedule.PairNames(schedule.AllPairs(c.Nodes)), ",")
 		step := moves.Partition.With("pairs", pairs).Step()
-		step.Duration = 2 * statuses.ConfirmationTime
+		step.Duration = 2 * ConfirmationTime
 		end := c.Perform(step, func(histories.Event) {})
-		c.Members.Watcher.With(func(*statuses.Watcher) {
+		c.locked(func() {
 			c.cuts++
 			c.endCut = end
 		})
@@ -116,24 +128,26 @@ func (c *Check) doubtUnlisted(ctx context.Context, node string) {
 	list := c.Members.Peek(ctx, node)
 	for _, other := range c.Nodes {
 		if list != nil && members.StateIn(list, other) != faultspec.Voter && c.Members.Requested.Is(other, faultspec.Voter) {
-			c.Members.Watcher.With(func(w *statuses.Watcher) { w.Doubt(other) })
+			c.locked(func() { c.watcher.Doubt(other) })
 		}
 	}
 }
 
-// conclude records a suspicion that has ended, and heals its cut. Only the first unconfirmed one becomes a note.
-func (c *Check) conclude(s *statuses.Suspicion) {
+// conclude records a suspicion that has ended, if there is one, and restores the links. Only the first unconfirmed
+// suspicion becomes a note.
+func (c *Check) conclude(s *suspicion) {
+	if s == nil {
+		return
+	}
 	var endCut func()
-	var isFirst bool
-	c.Members.Watcher.With(func(*statuses.Watcher) {
+	isFirst := !c.hasConcluded.Swap(true)
+	c.locked(func() {
 		endCut = c.endCut
-		isFirst = !c.hasNote
 		c.endCut = nil
-		c.hasNote = true
-		c.isConfirmed = c.isConfirmed || s.State == statuses.Confirmed
 	})
 	switch {
-	case s.State == statuses.Confirmed:
+	case s.State == Confirmed:
+		c.isConfirmed.Store(true)
 		c.Record(s.Events()...)
 	case isFirst:
 		c.Note("%s. Later statuses did not confirm that, so a status may only have lagged behind its node", s.Text)
@@ -151,7 +165,7 @@ const listInterval = 500 * time.Millisecond
 func (c *Check) WatchVoters(ctx context.Context) {
 	for c.Sleep(ctx, listInterval) {
 		isJudged := false
-		c.Members.Watcher.With(func(w *statuses.Watcher) { isJudged = w.Seen.Statuses > 0 && !w.HasEnded() })
+		c.locked(func() { isJudged = c.watcher.Seen.Statuses > 0 && !c.watcher.hasEnded })
 		if leader := c.Leader(); isJudged && leader != "" {
 			c.updateVoters(ctx, leader)
 		}
@@ -161,36 +175,34 @@ func (c *Check) WatchVoters(ctx context.Context) {
 // updateVoters tells the watcher of the statuses which voters a node lists.
 func (c *Check) updateVoters(ctx context.Context, node string) {
 	list := c.Members.Peek(ctx, node)
-	c.Members.Watcher.With(func(w *statuses.Watcher) {
+	c.locked(func() {
 		if list == nil || members.IsJoint(list) {
-			w.DoubtAll()
+			c.watcher.DoubtAll()
 			return
 		}
 		for _, member := range c.Nodes {
-			w.Listed(member, members.StateIn(list, member) == faultspec.Voter, c.History.Elapsed())
+			c.watcher.Listed(member, members.StateIn(list, member) == faultspec.Voter, c.History.Elapsed())
 		}
 	})
 }
 
 // AwaitOpen waits until the open suspicion has ended, if there is one. The faults must not be healed before that.
 func (c *Check) AwaitOpen(ctx context.Context) {
-	c.WaitUntil(ctx, 2*statuses.ConfirmationTime, func() bool {
+	c.WaitUntil(ctx, 2*ConfirmationTime, func() bool {
 		isOpen := false
-		c.Members.Watcher.With(func(w *statuses.Watcher) { isOpen = w.HasSuspicion() })
+		c.locked(func() { isOpen = c.watcher.open != nil })
 		return !isOpen
 	})
 }
 
 // End stops judging, and returns what the statuses have shown. It returns nil if they were not judged.
-func (c *Check) End() (seen *statuses.Seen) {
-	var s *statuses.Suspicion
-	c.Members.Watcher.With(func(w *statuses.Watcher) {
-		s = w.End()
-		seen = new(w.Seen)
+func (c *Check) End() (seen *Seen) {
+	var s *suspicion
+	c.locked(func() {
+		s = c.watcher.End()
+		seen = new(c.watcher.Seen)
 	})
-	if s != nil {
-		c.conclude(s)
-	}
+	c.conclude(s)
 	return seen
 }
 
@@ -202,33 +214,32 @@ func (c *Check) TestIndexes(ctx context.Context) {
 		return
 	}
 	if c.IgnoreIndexes {
-		c.Record(statuses.IgnoredEvent())
+		const why = "the plan has --ignore-indexes, which a search sets when a test has refuted them"
+		c.Record(histories.Event{F: watchEvent, Key: indexesIgnored, Error: why})
 		return
 	}
-	isConfirmed := false
-	c.Members.Watcher.With(func(*statuses.Watcher) { isConfirmed = c.isConfirmed })
+	isConfirmed := c.isConfirmed.Load()
 	isWanted := !c.Disturbed
 	if isConfirmed {
 		isWanted = !c.OwnNodes
 	}
 	if seen.Statuses == 0 || !isWanted || !c.Recovery.Healed || !c.MayProbe(ctx) {
-		c.Record(seen.Events()...)
+		c.Record(seen.Events(errUntested)...)
 		return
 	}
 	if isConfirmed && c.Observer.Crashes.Load() > 0 {
 		c.Sleep(ctx, firstSample)
 	}
-	problem := statuses.CheckIndexes(ctx, statuses.Healthy{
+	problem := CheckIndexes(ctx, Healthy{
 		Nodes: c.Nodes, Clock: c.Clock, Status: c.Statuses.Current, CatchUp: maxCatchUp,
 		Write: func(ctx context.Context) error {
 			return c.Requests.DemandWrite(ctx, c.LeaderFirst(c.Nodes), c.DemandLimit())
 		},
 	}, *seen)
 	if ctx.Err() != nil {
-		c.Record(seen.Events()...)
-		return
+		problem = errUntested
 	}
-	c.Record(seen.CheckedEvents(problem)...)
+	c.Record(seen.Events(problem)...)
 }
 
 // firstSample is how long the test of the indexes waits after a restart. A node that samples its indexes may report the

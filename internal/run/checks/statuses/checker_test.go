@@ -15,13 +15,13 @@ import (
 func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {
 	type events = []histories.Event
 	seen, own := &Seen{Statuses: 40, hasVoters: true}, &Seen{Statuses: 40, isOwn: true}
-	suspicion := (&Suspicion{
+	suspicion := (&suspicion{
 		Invariant: invariants.CommitRule, Node: "n1", Text: "n1 committed alone", Witnesses: []string{"n2"},
 	}).Events()
 	after := func(later ...events) events { return append(slices.Clone(suspicion), slices.Concat(later...)...) }
 	exitOf := func(node string) events { return events{{F: histories.Exited, Node: node}} }
 	wrong := errors.New("it counts bytes")
-	fit := seen.CheckedEvents(nil)
+	fit := seen.Events(nil)
 	for _, c := range []struct {
 		events   events
 		breaches []checkers.BrokenAssumption
@@ -29,14 +29,14 @@ func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {
 		summary  string
 	}{
 		{after(fit), nil, checkers.Invalid, "I9, commit rule: n1 committed alone."},
-		{seen.Events(), nil, checkers.Valid, "40 statuses show no commit without a quorum"},
-		{(&Seen{Statuses: 9}).Events(), nil, checkers.Valid, "9 statuses show no dropped entry and no leader without a vote; commits were not checked"},
-		{new(Seen).Events(), nil, checkers.Valid, "not checked: no status has"},
-		{events{IgnoredEvent()}, nil, checkers.Valid, "--ignore-indexes"},
-		{after(seen.CheckedEvents(wrong)), nil, checkers.Valid, "may mean something else: it counts bytes"},
-		{after(seen.Events()), nil, checkers.Unknown, "could not test what the indexes mean"},
-		{after(own.Events()), nil, checkers.Invalid, "n1 committed alone"},
-		{own.CheckedEvents(wrong), nil, checkers.Invalid, "it counts bytes"},
+		{seen.Events(errUntested), nil, checkers.Valid, "40 statuses show no commit without a quorum"},
+		{(&Seen{Statuses: 9}).Events(errUntested), nil, checkers.Valid, "9 statuses show no dropped entry and no leader without a vote; commits were not checked"},
+		{new(Seen).Events(errUntested), nil, checkers.Valid, "not checked: no status has"},
+		{events{histories.Event{F: watchEvent, Key: indexesIgnored, Error: "the plan has --ignore-indexes"}}, nil, checkers.Valid, "--ignore-indexes"},
+		{after(seen.Events(wrong)), nil, checkers.Valid, "may mean something else: it counts bytes"},
+		{after(seen.Events(errUntested)), nil, checkers.Unknown, "could not test what the indexes mean"},
+		{after(own.Events(errUntested)), nil, checkers.Invalid, "n1 committed alone"},
+		{own.Events(wrong), nil, checkers.Invalid, "it counts bytes"},
 		{after(exitOf("n2"), fit), nil, checkers.Unknown, "n2 has exited"},
 		{after(exitOf("n3"), fit), nil, checkers.Invalid, "n1 committed alone"},
 		{after(fit, exitOf("n2")), nil, checkers.Invalid, "n1 committed alone"},
