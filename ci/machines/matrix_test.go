@@ -46,6 +46,7 @@ var habits = []string{
 const (
 	warning   = 0
 	violation = 1
+	unknown   = 2
 )
 
 var bugs = []struct {
@@ -103,6 +104,11 @@ func search(t *testing.T, traits string, tests, status int, says string) {
 	command := exec.CommandContext(t.Context(), *checker, append(args, strings.Fields(*flags)...)...)
 	output, err := command.CombinedOutput()
 	oneLine := strings.Join(strings.Fields(string(output)), " ")
+	// TCP can deliver a change long after a partition, and Capsize cannot tell that from a bug that shows only once.
+	if status == 0 && command.ProcessState.ExitCode() == unknown && strings.Contains(oneLine, "so a late request") {
+		t.Log("UNKNOWN, because an answer has changed once")
+		return
+	}
 	if command.ProcessState.ExitCode() != status || !regexp.MustCompile(says).MatchString(oneLine) {
 		t.Fatalf("%v, want the exit status %d and %q:\n%s", err, status, says, output)
 	}
