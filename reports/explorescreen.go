@@ -102,7 +102,6 @@ func firstOf(texts []string, length int) string {
 
 func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) string {
 	t := &terminal{colour: colour}
-	t.line("")
 	for _, label := range screenLabels {
 		for _, item := range items {
 			if item.Key == label {
@@ -126,14 +125,14 @@ func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) 
 	return t.String()
 }
 
-// oneOfEachForm leaves out the texts that differ from an earlier one only in a few words, such as the name of a field,
-// and adds their number to it. A system with many such fields would otherwise fill the screen.
+// oneOfEachForm leaves out the texts that resemble an earlier one, and adds their number to it. A system with many
+// fields that are not compared would otherwise fill the screen.
 func oneOfEachForm(texts []string) (shown []string) {
 	for len(texts) > 0 {
 		first := texts[0]
 		others := lists.Filter(texts, func(text string) bool { return !hasSameForm(first, text) })
 		if similar := len(texts) - len(others) - 1; similar > 0 {
-			first += fmt.Sprintf(" (the page has %d more like this)", similar)
+			first += fmt.Sprintf(" (and %d more like this)", similar)
 		}
 		shown = append(shown, first)
 		texts = others
@@ -141,7 +140,12 @@ func oneOfEachForm(texts []string) (shown []string) {
 	return shown
 }
 
+// hasSameForm reports whether two texts have a long beginning in common, or differ only in a few words.
 func hasSameForm(a, b string) bool {
+	const longBeginning = 70
+	if short(a, longBeginning) == short(b, longBeginning) {
+		return true
+	}
 	ours, theirs := strings.Fields(a), strings.Fields(b)
 	different := lists.Filter(ours, func(word string) bool { return !slices.Contains(theirs, word) })
 	return len(ours) == len(theirs) && 5*len(different) <= len(ours)

@@ -25,6 +25,7 @@ func TestAPassingSearchFitsOnAScreenAndKeepsWhatQualifiesItsVerdict(t *testing.T
 		e.Caveats = append(e.Caveats, fmt.Sprintf("the field f%d is not compared", i))
 	}
 	e.Caveats = append(e.Caveats, "the states could not be compared"+filler)
+	e.Caveats = append(e.Caveats, e.Caveats[12]+" for another reason")
 	e.FirstWarnings = []rundir.Warning{{Text: "a node was slow" + filler}, {Text: "the states differ" + filler}}
 	var text, junit strings.Builder
 	if err := errors.Join(e.WriteText(&text, false), e.WriteJUnit(&junit)); err != nil {
