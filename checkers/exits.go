@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,10 +58,9 @@ func describeAllowedExits(exits []Finding) string {
 }
 
 func processEnd(r Result, exit Finding) ProcessEnd {
-	end := ProcessEnd{
-		Node: exit.Nodes[0], Time: exit.To, Text: exit.Text, Exit: exit.stop.exit, Excused: shownExcuse(r, exit),
-		Known: exit.IsExcusedBy(RuleKnown),
-	}
+	end := *exit.Exit
+	end.Excused = shownExcuse(r, exit)
+	end.Known = exit.IsExcusedBy(RuleKnown)
 	if end.Exit != nil && len(end.Exit.Tail) > 1 {
 		end.Text += "\nIts last log lines:\n    " + strings.Join(end.Exit.Tail, "\n    ")
 	}
@@ -75,13 +75,29 @@ func exitFindings(run *Run, served bool) (exits []Finding) {
 			served = true
 		}
 		if isExit(e) {
-			exits = append(exits, Finding{
-				Class: ClassCrash, Nodes: []string{e.Node}, From: e.Time, To: e.Time, Kind: known.Crash, Text: e.Error,
-				position: i, stop: &stop{output: outputOf(e), exit: e.Exit, knownText: ExitText(e.Exit), inSetup: !served},
-			})
+			f := ProcessEnd{Node: e.Node, Time: e.Time, Text: e.Error, Exit: e.Exit}.finding()
+			f.position = i
+			f.stop.output = outputOf(e)
+			f.stop.inSetup = !served
+			exits = append(exits, f)
 		}
 	}
 	return exits
+}
+
+func (end ProcessEnd) finding() Finding {
+	symptom := Symptom{
+		Name: "Unexpected exit", RunKind: known.Crash, Seen: end.Time, LastStep: end.Node + " exits", Exit: &end,
+	}
+	return Finding{
+		Class: ClassCrash, Nodes: []string{end.Node}, From: end.Time, To: end.Time, Kind: known.Crash, Text: end.Text,
+		Symptom: symptom.on(end.Node), stop: &stop{exit: end.Exit, knownText: cmp.Or(ExitText(end.Exit), "\n"+end.Text)},
+	}
+}
+
+// findings returns the exits that have no excuse.
+func (e *ExitsEvidence) findings(*Run) []Finding {
+	return lists.Map(lists.Filter(e.Ends, func(end ProcessEnd) bool { return end.Excused == "" }), ProcessEnd.finding)
 }
 
 // outputOf returns the last lines of a process. A simulated library has only the error or the panic that ended it.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -27,13 +26,21 @@ type Finding struct {
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
 	Text string        `json:"text"` // one sentence
-	// Title is as in [Result], and Kind is what a known finding calls it. A checker may leave both empty.
+	// Title names the finding in a few words, and Kind is what an entry of known calls it. If a checker leaves them empty,
+	// [JudgeAll] takes them from its evidence, or else from the title of its result and from its name.
 	Title string `json:"title,omitempty"`
 	Kind  string `json:"kind,omitempty" mask:"-"`
+	// LookAt continues the words "look at" with the part of an implementation that must be wrong, and Layers names up to
+	// two layers of that part. Both are empty if the finding alone does not show where the bug is.
+	LookAt string   `json:"lookAt,omitempty"`
+	Layers []string `json:"layers,omitempty" mask:"-"`
 	// Signature is a part of Text that tells the finding from others of its checker in every run, such as the message of
 	// an assertion. It may be empty.
 	Signature string  `json:"signature,omitempty"`
 	Excuse    *Excuse `json:"excuse,omitempty"` // nil: the finding counts
+
+	// The symptom is not saved, because [Reported] can derive it from the evidence again.
+	Symptom `json:"-"`
 
 	position      int         // of the event at To in the history, which orders events with the same time; 0: none
 	stop          *stop       // of a crash
@@ -42,8 +49,6 @@ type Finding struct {
 	evidence      Evidence    // of the result that reported it first
 	index         int         // among the violations of that evidence
 	mayHideOthers bool        // its checker does not look past it
-
-	operations []histories.Operation // that conflict
 }
 
 // Excuse says why a finding is no evidence against the system.

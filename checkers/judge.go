@@ -13,7 +13,7 @@ import (
 
 // JudgeAll runs the checkers one after the other, so that each has the whole machine, and returns their results in that
 // order. The result of a checker that panics is unknown, with the stack and a Defect. [ApplyExcuses] has judged the
-// findings of each result, and [Overall] combines the verdicts.
+// findings of each result, which are complete, and [Overall] combines the verdicts.
 func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 	results := make([]Result, 0, len(all))
 	for _, checker := range all {
@@ -26,7 +26,7 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 		if timed, ok := checker.(interface{ Timed() bool }); ok {
 			result.Timed = timed.Timed()
 		}
-		result = ApplyExcuses(run, result)
+		result = ApplyExcuses(run, result).withCompleteFindings(run)
 		result.Timed = result.Timed && !slices.ContainsFunc(result.Findings(), countsDespiteLoad)
 		results = append(results, result)
 	}

@@ -59,7 +59,7 @@ func (f Finding) IsExplainedBy(o known.Occurrence) bool {
 		return o.To >= f.From+(f.To-f.From)/2
 	}
 	// Such a cause spoils only the reads of its moment. They can be at any node, because followers forward them.
-	return slices.ContainsFunc(f.operations, func(op histories.Operation) bool {
+	return f.Conflict != nil && slices.ContainsFunc(f.Conflict.Core, func(op histories.Operation) bool {
 		return !histories.IsUpdate(op.F, op.Input) && o.Overlaps(op.Call, op.Return)
 	})
 }

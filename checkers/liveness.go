@@ -77,6 +77,7 @@ func (l *Liveness) check(run *Run) Result {
 			end := asked.askedAt + l.Bound + asked.starts.between(asked.askedAt, asked.openUntil)
 			findings = append(findings, Finding{
 				Class: ClassLiveness, Nodes: []string{node}, From: asked.askedAt, To: end, Text: text,
+				Title: "No recovery on " + node,
 			})
 		}
 		given := r.timeUntil(r.openUntil)

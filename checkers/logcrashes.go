@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
@@ -42,11 +43,18 @@ func findingOfLine(run *Run, line *LogLine, previous string) Finding {
 		Class: ClassCrash, Nodes: []string{line.Node}, To: run.end(), Kind: kind, Text: line.summary(),
 		stop: &stop{output: append([]string{previous, line.Text}, line.After...), line: line, knownText: text},
 	}
+	f.Symptom = Symptom{Name: words.Capitalized(line.Kind), RunKind: kind, Line: line}.on(line.Node)
 	if !known.IsCrash(kind) { // no fault explains a data race
 		f.Class = ClassSafety
 		f.damage = noDamage
 	}
 	return f
+}
+
+// findings returns the lines that have no excuse.
+func (e *LogsEvidence) findings(run *Run) []Finding {
+	lines := lists.Filter(e.Found, func(line LogLine) bool { return line.Excused == "" })
+	return lists.Map(lines, func(line LogLine) Finding { return findingOfLine(run, &line, "") })
 }
 
 // finding returns the finding of a line with its time. If it is a crash, it has this number, from 0, among the lines of

@@ -195,11 +195,11 @@ func (l *logFindings) result() Result {
 	e := l.evidence
 	result := l.x.decide(Result{Evidence: e}, l.findings)
 	for _, f := range l.findings {
-		line := *f.stop.line
+		line := f.Line
 		line.Excused = shownExcuse(result, f)
 		line.Undecided = line.Excused != "" && f.verdict() == Unknown
 		line.Known = f.IsExcusedBy(RuleKnown) && !f.stop.repeatsExit
-		e.Found = append(e.Found, line)
+		e.Found = append(e.Found, *line)
 	}
 	switch found := mostSevere(l.findings); result.Verdict {
 	case Invalid:

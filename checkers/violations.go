@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
@@ -11,22 +12,27 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// violationList is evidence that lists its violations, so that a checker which returns it need not list them again.
-type violationList interface {
+// findingSource is evidence that describes its violations, so that a checker which returns it need not list them again.
+type findingSource interface {
 	// findings returns one finding for each violation, in their order.
 	findings(run *Run) []Finding
+}
+
+// violationList is such evidence that can be narrowed down to the violations which have no excuse.
+type violationList interface {
+	findingSource
 	// only returns a copy with the violations at some indexes.
 	only(indexes []int) Evidence
 }
 
 // findingsOf returns a copy of the findings of an invalid result, at least one: see [Result.WithFindings].
 func findingsOf(run *Run, r Result) []Finding {
-	if r.Found != nil {
+	if len(r.Findings()) > 0 {
 		return slices.Clone(*r.Found)
 	}
 	var findings []Finding
-	if all, isList := r.Evidence.(violationList); isList {
-		findings = listedIn(r.Evidence, all.findings(run))
+	if _, isList := r.Evidence.(violationList); isList {
+		findings = r.findingsInEvidence(run)
 	}
 	if len(findings) == 0 {
 		findings = []Finding{{To: run.end(), Title: r.Title, Text: r.Summary, mayHideOthers: true}}
@@ -41,6 +47,14 @@ func findingsOf(run *Run, r Result) []Finding {
 		f.Group = cmp.Or(f.Group, r.Group)
 	}
 	return findings
+}
+
+// findingsInEvidence returns the findings that the evidence of a result describes, if it is of a built-in type.
+func (r Result) findingsInEvidence(run *Run) []Finding {
+	if source, isSource := r.Evidence.(findingSource); isSource {
+		return listedIn(r.Evidence, source.findings(run))
+	}
+	return nil
 }
 
 // listedIn links each finding to the violation with the same index in the evidence.
@@ -76,31 +90,18 @@ func (e *FindingsEvidence) only(indexes []int) Evidence {
 	return &part
 }
 
-// finding leaves the class of a conflict between operations to its checker, which may only have waited too briefly for
-// replicas to converge. No delay makes a single operation wrong.
-func (v Violation) finding() Finding {
-	f := Finding{From: v.At, To: v.At, Text: v.Explanation, operations: v.Core, mayHideOthers: true}
-	if len(v.Core) == 1 {
-		f.Class = ClassSafety
-	}
-	var groups []string
-	for _, op := range v.Core {
-		f.From = min(f.From, op.Call)
-		groups = append(groups, op.Group)
-		if op.Node != "" && !f.isOn(op.Node) {
-			f.Nodes = append(f.Nodes, op.Node)
-		}
-	}
-	if len(slices.Compact(groups)) == 1 {
-		f.Group = groups[0]
-	}
-	return f
-}
-
 func (e *LeadersEvidence) findings(run *Run) []Finding {
 	return lists.Map(e.Conflicts, func(c LeaderConflict) Finding {
 		nodes := lists.Map(c.Claims, func(claim Leadership) string { return claim.Node })
-		return Finding{Class: ClassSafety, Nodes: nodes, Group: c.Group, To: c.polledAt(run), Text: describeConflict(c)}
+		part := partsByInvariant[invariants.ElectionSafety]
+		return Finding{
+			Class: ClassSafety, Nodes: nodes, Group: c.Group, To: c.polledAt(run), Text: describeConflict(c),
+			LookAt: part.lookAt, Layers: part.layers,
+			Symptom: Symptom{
+				Name: fmt.Sprintf("Two leaders in term %d", c.Term), Place: ": " + lists.And(nodes),
+				RunKind: invariants.ElectionSafety.Kind(), Certainty: "proven by the nodes' own reports", Leaders: &c,
+			},
+		}
 	})
 }
 
@@ -132,6 +133,10 @@ func (c LeaderConflict) polledAt(run *Run) time.Duration {
 func (e *AgreementEvidence) findings(run *Run) []Finding {
 	return lists.Map(e.Differences, func(d Difference) Finding {
 		f := Finding{Class: ClassSafety, To: run.end(), Text: d.String()}
+		f.Symptom = Symptom{Name: "Diverged state", RunKind: "diverged-state", Difference: &d}.on(d.Node)
+		if len(e.States) > 0 {
+			f.Seen = e.States[0].Time
+		}
 		for _, nodes := range d.Held {
 			f.Nodes = append(f.Nodes, nodes...)
 		}
@@ -158,9 +163,20 @@ func (e *AgreementEvidence) only(indexes []int) Evidence {
 func (e *ServingEvidence) findings(run *Run) []Finding {
 	return lists.Map(e.Silent, func(s Silence) Finding {
 		alone := ServingEvidence{Bound: e.Bound, Silent: []Silence{s}}
+		stall := &Stall{Nodes: s.Quorum, From: s.From, To: s.To, SteadyFrom: s.From, IsDuringFaults: true}
+		stall.SteadyTo = s.To - (s.To-s.From)/4 // The first answer may come some time after the recovery.
+		missing := "operation"
+		if s.Updates {
+			missing = "write"
+		}
+		step := fmt.Sprintf("No %s succeeds at %s from %s to %s", missing, lists.And(s.Quorum), Clock(s.From), Clock(s.To))
 		return Finding{
 			Class: ClassLiveness, Nodes: s.Quorum, From: s.From, To: min(s.To, s.From+e.Bound),
 			Text: alone.judge(len(run.Nodes)).Summary, demand: demandScope{duringFaults: true},
+			Symptom: Symptom{
+				Name: "No service from a quorum", Place: " (" + strings.Join(s.Quorum, " ") + ")", RunKind: "no-service",
+				Seen: s.To, LastStep: step, Stall: stall,
+			},
 		}
 	})
 }
@@ -171,11 +187,21 @@ func (e *ServingEvidence) only(indexes []int) Evidence {
 	return &part
 }
 
-func (e *LivenessEvidence) findings(*Run) []Finding {
+// findings returns a finding for each silent node, because each can have another excuse. They share one symptom.
+func (e *LivenessEvidence) findings(run *Run) []Finding {
+	stall := &Stall{Nodes: e.Silent, From: e.HealedAt, To: e.HealedAt + e.Bound}
+	stall.SteadyFrom, stall.SteadyTo = max(e.HealedAt, run.end()-e.Bound), run.end()
+	if slices.ContainsFunc(e.Silent, func(node string) bool { return e.Answered[node] > e.Bound }) {
+		stall.SteadyFrom, stall.SteadyTo = stall.From, stall.To // A node has recovered, but too late.
+	}
+	symptom := Symptom{
+		Name: "No recovery", Place: " on " + lists.And(e.Silent), RunKind: "no-recovery", Stall: stall,
+		LastStep: fmt.Sprintf("No operation succeeds at %s within %s of the last fault", lists.And(e.Silent), e.Bound),
+	}
 	return lists.Map(e.Silent, func(node string) Finding {
 		return Finding{
-			Class: ClassLiveness, Nodes: []string{node}, From: e.HealedAt, To: e.HealedAt + e.Bound,
-			Text: node + " did not recover",
+			Class: ClassLiveness, Nodes: []string{node}, From: stall.From, To: stall.To,
+			Text: node + " did not recover", Symptom: symptom,
 		}
 	})
 }
@@ -190,19 +216,21 @@ func (e *LivenessEvidence) only(indexes []int) Evidence {
 const clockMargin = time.Second
 
 func (e *InvariantsEvidence) findings(run *Run) []Finding {
-	clocks := clocksOf(run)
+	wall := run.WallClock()
 	return lists.Map(e.Report.Violations, func(v invariants.Violation) Finding {
+		part := partsByInvariant[v.Invariant]
 		f := Finding{
-			Class: ClassSafety, Group: v.Group, To: run.end(),
-			Text:   fmt.Sprintf("%s, %s: %s", v.Invariant, v.Name, v.Explanation),
-			damage: damageScopes[v.Invariant], mayHideOthers: e.Report.More+len(e.Report.Undecided) > 0,
+			Class: ClassSafety, Group: v.Group, To: run.end(), LookAt: part.lookAt, Layers: part.layers,
+			Symptom: e.symptom(v, wall),
+			Text:    fmt.Sprintf("%s, %s: %s", v.Invariant, v.Name, v.Explanation),
+			damage:  damageScopes[v.Invariant], mayHideOthers: e.Report.More+len(e.Report.Undecided) > 0,
 		}
 		switch {
 		case len(v.Events) > 0:
 			first := &v.Events[0]
 			f.Nodes = []string{first.Owner}
-			if first.Time != 0 && !run.Started.IsZero() && len(clocks.Nodes[first.Owner]) > 0 {
-				at := clocks.Moment(first.Owner, time.Unix(0, first.Time), run.Started)
+			if first.Time != 0 && !run.Started.IsZero() && len(wall.clocks.Nodes[first.Owner]) > 0 {
+				at := wall.clocks.Moment(first.Owner, time.Unix(0, first.Time), run.Started)
 				f.From, f.To = max(0, at-clockMargin), at+clockMargin
 			}
 		case v.Node != "": // it is from a status
@@ -213,6 +241,23 @@ func (e *InvariantsEvidence) findings(run *Run) []Finding {
 		}
 		return f
 	})
+}
+
+func (e *InvariantsEvidence) symptom(v invariants.Violation, wall *WallClock) Symptom {
+	s := Symptom{
+		Name: cmp.Or(partsByInvariant[v.Invariant].title, v.Name), RunKind: v.Invariant.Kind(),
+		Certainty: "proven by the nodes' traces", IsTraced: len(e.Nodes) > 0, Invariant: &v,
+	}
+	if len(e.Untraced) > 0 && !s.IsTraced {
+		s.Certainty = "proven by the nodes' status"
+	}
+	if at := wall.OfViolation(v); at != histories.Forever {
+		s.Seen = at
+	}
+	if len(v.Events) > 0 {
+		return s.on(v.Events[0].NodeName())
+	}
+	return s.on(v.Node)
 }
 
 func (e *InvariantsEvidence) only(indexes []int) Evidence {

@@ -27,7 +27,7 @@ const (
 
 // logsOf returns the log of each node, and the main events of its trace. Long files are complete around a time.
 func (f *nodeFiles) logsOf(around time.Duration) (logs []logScene) {
-	wall, group := newWallClock(f.run), f.run.shownGroup(f.run.deciding())
+	wall, group := f.run.checked().WallClock(), f.run.shownGroup(f.run.deciding())
 	add := func(node, path string, read func(*excerpt.File) ([]excerpt.Line, bool)) {
 		file, _ := f.file(path)
 		if file == nil || f.run.Started.IsZero() {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports/causes"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
@@ -19,11 +18,7 @@ func (r *Run) Cause() causes.Cause {
 	if r.Verdict != string(checkers.Invalid) {
 		return causes.Cause{}
 	}
-	r = r.inGroup(r.shownGroup(r.deciding()))
-	c := (&causes.Run{
-		Results: r.Results, Violations: evidence.Violations(r.Results), History: r.History, Faults: r.Faults,
-		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation, Keys: r.Keys, Timeline: r.timeline(), Shared: r.Shared,
-	}).Likely()
+	c := r.inGroup(r.shownGroup(r.deciding())).Likely()
 	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
 	if at < 0 {
 		return c
@@ -46,15 +41,11 @@ func (r *Run) Cause() causes.Cause {
 
 // printerOfExit describes the place of a crash without a stack by its message; "" if the result has no such crash.
 func (r *Run) printerOfExit(result *checkers.Result) string {
-	e, isOfExits := result.Evidence.(*checkers.ExitsEvidence)
-	if !isOfExits {
+	end := r.firstFinding(result).Exit
+	if end == nil {
 		return ""
 	}
-	at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
-	if at < 0 {
-		return ""
-	}
-	line, _ := checkers.CauseOf(tailOf(e.Ends[at]))
+	line, _ := checkers.CauseOf(tailOf(*end))
 	if line == "" {
 		return ""
 	}

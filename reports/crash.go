@@ -27,24 +27,15 @@ type crash struct {
 
 // crashOf returns the crash that a result is about; nil if there is none, or if its summary already has all the output.
 func (r *Run) crashOf(result *checkers.Result) *crash {
-	if result == nil || result.Verdict != checkers.Invalid {
-		return nil
-	}
-	switch e := result.Evidence.(type) {
-	case *checkers.ExitsEvidence:
-		if at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); at >= 0 {
-			return r.crashOfExit(e.Ends[at], e.Ends[:at])
-		}
-	case *checkers.LogsEvidence:
-		at := slices.IndexFunc(e.Found, func(line checkers.LogLine) bool { return line.Excused == "" })
-		if at < 0 {
-			return nil
-		}
-		line := e.Found[at]
-		if line.Number == 0 {
-			return r.firstCrash(line.Node)
-		}
-		return newCrash(line.Node, r.logOf(line.Node).OfLine(line.Number, append([]string{line.Text}, line.After...)))
+	switch f := r.firstFinding(result); {
+	case f.Exit != nil && isExit(result):
+		ends := checkers.Find[*checkers.ExitsEvidence](*result).Ends
+		return r.crashOfExit(*f.Exit, ends[:max(0, slices.Index(ends, *f.Exit))])
+	case f.Line != nil && f.Line.Number == 0:
+		return r.firstCrash(f.Line.Node)
+	case f.Line != nil:
+		lines := append([]string{f.Line.Text}, f.Line.After...)
+		return newCrash(f.Line.Node, r.logOf(f.Line.Node).OfLine(f.Line.Number, lines))
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // cycle is a diagram of a cycle of dependencies: the transactions below each other, an arrow down for each dependency,
@@ -90,11 +89,11 @@ func drawCycle(core []histories.Operation, order []checkers.Precedence) *cycle {
 // meaning returns the common name of an anomaly, "" if it has none.
 func meaning(kind string) string {
 	for suffix, which := range map[string]string{"-process": ", by process order", "-realtime": ", by real-time order"} {
-		if plain, is := strings.CutSuffix(kind, suffix); is && evidence.CommonName(plain) != "" {
-			return evidence.CommonName(plain) + which
+		if plain, is := strings.CutSuffix(kind, suffix); is && checkers.CommonName(plain) != "" {
+			return checkers.CommonName(plain) + which
 		}
 	}
-	return evidence.CommonName(kind)
+	return checkers.CommonName(kind)
 }
 
 // edge describes a dependency: its kind in Adya's terms, the key and the values.

@@ -164,7 +164,7 @@ func (f *nodeFiles) around(scope excerptScope) *excerptView {
 	if f.run.Started.IsZero() || len(f.run.Traces)+len(f.run.Logs) == 0 {
 		return nil
 	}
-	elections := electionsIn(f.run.inGroup(scope.group).History)
+	elections := electionsIn(groupHistory(scope.group, f.run.History))
 	v := &excerptView{Detailed: max(scope.from, scope.to-maxExcerpt), group: scope.group}
 	margin := min(max((scope.to-v.Detailed)/4, 10*time.Millisecond), 250*time.Millisecond)
 	v.Detailed -= margin

@@ -24,7 +24,7 @@ func (r *Run) explanation() string {
 		return ""
 	}
 	if result := r.deciding(); result != nil && result.EffectiveVerdict() == checkers.Invalid {
-		if all := evidence.Violations([]checkers.Result{*result}); len(all) > 0 && len(reasons(all[0])) > 0 {
+		if all := checkers.Conflicts(*result); len(all) > 0 && len(reasons(all[0])) > 0 {
 			return ""
 		}
 	}
@@ -65,6 +65,11 @@ func (r *Run) furtherNotes() []string {
 // deciding returns the result that the headline is about; nil if the run is valid, or if its harness failed.
 func (r *Run) deciding() *checkers.Result { return evidence.Deciding(r.Verdict, r.Results) }
 
+// firstFinding returns the finding that names a result. It is empty if the result is nil or not invalid.
+func (r *Run) firstFinding(result *checkers.Result) checkers.Finding {
+	return evidence.FirstFinding(r.checked(), result)
+}
+
 func (r *Run) isDeciding(result checkers.Result) bool {
 	deciding := r.deciding()
 	return deciding != nil && deciding.Checker == result.Checker
@@ -79,7 +84,7 @@ func (r *Run) summaryOf(result checkers.Result) string {
 	if r.Title == "" || !r.isDeciding(result) {
 		return result.Summary
 	}
-	if all := evidence.Violations([]checkers.Result{result}); len(all) > 1 {
+	if all := checkers.Conflicts(result); len(all) > 1 {
 		return r.Title + " (and " + plural(len(all)-1, "more violation") + ")"
 	}
 	return r.Title
@@ -142,7 +147,7 @@ func proofOf(results []checkers.Result) string {
 
 // operations writes [proofOf] without the faults and the leaders, which it returns. They may be nil.
 func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
-	all := evidence.Violations(results)
+	all := checkers.Conflicts(results...)
 	at := slices.IndexFunc(all, func(v checkers.Violation) bool { return len(v.Core) > 0 && len(v.Core) <= maxCoreText })
 	if at < 0 {
 		return nil

@@ -20,8 +20,7 @@ func Headline(status string, results []checkers.Result) string {
 // "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
 // Both are empty unless a checker has made the run invalid or unknown.
 func TitleOf(r *Run) (title, kind string) {
-	run := &checkers.Run{Started: r.Started, Nodes: r.Nodes, History: r.History, Faults: r.Faults}
-	return verdict.TitleOf(r.Verdict, r.Results, run, r.Keys)
+	return verdict.TitleOf(r.Verdict, r.Results, r.checked(), r.Keys)
 }
 
 // MutantVariable selects a mutant of the reference node, in a program that was built with several.

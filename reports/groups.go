@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -18,27 +19,31 @@ func (r *Run) shownGroup(result *checkers.Result) string {
 	if result == nil {
 		return ""
 	}
-	if e, is := result.Evidence.(*checkers.LivenessEvidence); is && result.Group == "" && len(e.Silent) > 0 {
+	f := r.firstFinding(result)
+	if f.Stall != nil && !f.Stall.IsDuringFaults && f.Group == "" {
 		for i := range slices.Backward(r.History) {
-			if event := &r.History[i]; event.Type == histories.Invoke && event.Node == e.Silent[0] {
+			if event := &r.History[i]; event.Type == histories.Invoke && event.Node == f.Nodes[0] {
 				return event.Group
 			}
 		}
 	}
-	return newWallClock(r).GroupOf(result)
+	return cmp.Or(f.Group, result.Group)
 }
 
 // inGroup returns the run with the history, the members and the findings of one group. A system with one group, and the
 // group "", leave the run as it is.
-func (r *Run) inGroup(group string) *Run {
-	if group == "" {
-		return r
+func (r *Run) inGroup(group string) *causes.Run {
+	own := causes.InGroup(group, r.checked(), r.Results, r.timeline(), r.Keys)
+	own.Shared = r.Shared
+	return own
+}
+
+// groupHistory returns the events of one group, or all events if group is empty.
+func groupHistory(group string, events []histories.Event) []histories.Event {
+	if group != "" {
+		events, _ = evidence.HistoryOfGroup(group, events, nil)
 	}
-	own := *r
-	own.History, own.Nodes = evidence.HistoryOfGroup(group, r.History, r.Nodes)
-	own.Results = evidence.ResultsOfGroup(group, r.Results)
-	own.happened = nil
-	return &own
+	return events
 }
 
 // groupsInWords says how many groups a run has, and how many of them the workload has used. It is empty for one group.

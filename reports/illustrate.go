@@ -34,7 +34,7 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 	group := d.shownGroup(&s.result)
 	events := d.failedEvents(s.result.Evidence)
 	at := d.end()
-	history := d.inGroup(group).History
+	history := groupHistory(group, d.History)
 	if len(events) > 0 {
 		at = events[0].At
 		events[0].First = true

@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // incident is a violation, or another event of the whole cluster that helps to read the timeline.
@@ -24,7 +23,7 @@ type incident struct {
 
 // incidentsOf returns all violations in order of time, and the number of those without a known time.
 func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timeless int) {
-	for _, v := range evidence.Violations(r.Results) {
+	for _, v := range checkers.Conflicts(r.Results...) {
 		text := "violation at " + clock(v.At)
 		if v.Key != "" {
 			text = "key " + short(v.Key, 16) + ": " + text
@@ -39,7 +38,7 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 			}
 		}
 	}
-	wall := newWallClock(r)
+	wall := r.checked().WallClock()
 	if e := checkers.Find[*checkers.AgreementEvidence](r.Results...); e != nil && len(e.Differences) > 0 &&
 		len(e.States) > 0 {
 		last := slices.MaxFunc(e.States, func(a, b checkers.NodeState) int { return cmp.Compare(a.Time, b.Time) })
@@ -113,12 +112,12 @@ func claimsOf(r *Run) map[string]leaderClaims {
 			}
 		}
 	}
-	wall := newWallClock(r)
+	wall := r.checked().WallClock()
 	for _, v := range brokenInvariants(r.Results) {
 		for j := range v.Events {
 			if e := &v.Events[j]; v.Invariant == invariants.ElectionSafety && e.Kind == invariants.Leader && e.Time != 0 {
-				if at, known := wall.At(evidence.TracedNode(e), time.Unix(0, e.Time)); known {
-					add(v.Group, termKey{term: e.Term}, evidence.TracedNode(e), at)
+				if at, known := wall.At(e.NodeName(), time.Unix(0, e.Time)); known {
+					add(v.Group, termKey{term: e.Term}, e.NodeName(), at)
 				}
 			}
 		}

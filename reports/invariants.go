@@ -51,7 +51,7 @@ func (h happening) When() string {
 // invariantsOf returns the first violation of each invariant, with the others of the same invariant, in order of time.
 func (f *nodeFiles) invariantsOf(report invariants.Report) []invariantView {
 	var views []invariantView
-	for _, v := range newWallClock(f.run).InOrder(report.Violations) {
+	for _, v := range f.run.checked().WallClock().InOrder(report.Violations) {
 		at := slices.IndexFunc(views, func(p invariantView) bool { return p.Invariant == v.Invariant })
 		if at >= 0 {
 			views[at].Others = append(views[at].Others, v)
@@ -146,7 +146,7 @@ func (f *nodeFiles) situationOf(group string, events []happening) (from, to time
 			}
 		}
 	}
-	s = checkers.SituationOf(&checkers.Run{History: (&Run{History: f.changes}).inGroup(group).History}, from, to)
+	s = checkers.SituationOf(&checkers.Run{History: groupHistory(group, f.changes)}, from, to)
 	s.Leaders = append(s.Leaders, elected(events, s.Leaders)...)
 	return from, to, s
 }

@@ -199,7 +199,7 @@ func signsOf(r *Run) (signs []laneSign, timeless int) {
 			signs = append(signs, laneSign{e.Time, e.Node, true, "process exited: " + short(oneLine(e.Error), 300)})
 		}
 	}
-	wall := newWallClock(r)
+	wall := r.checked().WallClock()
 	if logs := checkers.Find[*checkers.LogsEvidence](r.Results...); logs != nil {
 		timeless = logs.More
 		for _, line := range logs.Found {

@@ -83,7 +83,7 @@ func inFlight(core []histories.Operation, at time.Duration) bool {
 // traffic returns the messages in the time of the operations, and the names that the programs know the nodes by.
 func (f *nodeFiles) traffic(core []histories.Operation) (all []*passed, names map[string]string) {
 	byNumber, node := make(map[int64]*passed), make(map[string]string) // node has Capsize's names
-	wall := newWallClock(f.run)
+	wall := f.run.checked().WallClock()
 	from, to := core[0].Call, core[0].Return
 	for _, op := range core {
 		from, to = min(from, op.Call), max(to, op.Return)

@@ -73,6 +73,11 @@ func (r *Run) timeline() *timeline.Timeline {
 	return timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
 }
 
+// checked returns the run as the checkers have read it.
+func (r *Run) checked() *checkers.Run {
+	return &checkers.Run{Started: r.Started, Nodes: r.Nodes, History: r.History, Faults: r.Faults}
+}
+
 // Condition is a setting of the system or a link delay, without which shrinking has tried a failed test.
 type Condition = rundir.Condition
 

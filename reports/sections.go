@@ -9,12 +9,11 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // prove adds the explanations of the violations: the first ones with diagrams and logs, the others as a list.
 func (d *pageData) prove(files *nodeFiles) {
-	all := evidence.Violations(d.Results)
+	all := checkers.Conflicts(d.Results...)
 	for i, v := range all[:min(len(all), violationsDrawn)] {
 		if i == 0 {
 			v = withHiddenWrite(v, d.History)

@@ -20,13 +20,13 @@ func (r *Run) failureStory() story.Story {
 	}
 	cause := r.Cause()
 	failure := story.Failure{
-		Result: *result, Title: r.Title, Mechanism: cause.Mechanism, At: cause.Began,
+		Finding: r.firstFinding(result), Title: r.Title, Mechanism: cause.Mechanism, At: cause.Began,
 		Node: cause.Node, Origin: cause.Origin, Shared: r.Shared,
 	}
-	if all := evidence.Violations([]checkers.Result{*result}); len(all) > 0 && cause.Mechanism == evidence.DeniedWrite {
-		failure.Denied, _ = causes.HiddenWrite(all[0], r.History)
+	if v := failure.Finding.Conflict; v != nil && cause.Mechanism == evidence.DeniedWrite {
+		failure.Denied, _ = causes.HiddenWrite(*v, r.History)
 	}
-	return story.Tell(r.inGroup(r.shownGroup(result)).timeline(), failure)
+	return story.Tell(r.inGroup(r.shownGroup(result)).Timeline, failure)
 }
 
 // storyView is a story as panels, like those of figure 8 in the Raft paper.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
@@ -128,7 +127,7 @@ func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 	if len(notes) > maxNotes {
 		t.item("note", "the report has "+plural(len(notes)-maxNotes, "more note"))
 	}
-	if all := evidence.Violations(r.provingResults()); len(all) > 0 && r.wall(0) != "" {
+	if all := checkers.Conflicts(r.provingResults()...); len(all) > 0 && r.wall(0) != "" {
 		t.item("time", r.moment(all[0].At))
 	}
 	if groups := r.groupsInWords(); groups != "" {
@@ -152,7 +151,7 @@ func (t *terminal) failure(number int, f Failure) {
 		t.line("\n%s\n", crash.shortened().text())
 	}
 	steps := run.failureStory().Steps
-	if len(steps) == 0 || len(evidence.Violations(run.provingResults())) == 0 { // else the story says the same
+	if len(steps) == 0 || len(checkers.Conflicts(run.provingResults()...)) == 0 { // else the story says the same
 		t.sentences("what", crash.withoutQuote(f.Headline))
 	}
 	t.explanation(run, steps)

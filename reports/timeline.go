@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
@@ -89,7 +88,7 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timeA
 	if len(groups) > 0 && len(groups[0].tenures) > 0 {
 		title = "Nodes, and the leader of each Raft group"
 		if histories.GroupName(groups[0].name) == histories.GroupName(failed) {
-			shown, history = groups[0].name, r.inGroup(groups[0].name).History
+			shown, history = groups[0].name, groupHistory(groups[0].name, r.History)
 			title = safeLine("Nodes"+ofGroup(shown)+", and the leader of each Raft group", 100)
 		}
 	}
@@ -149,7 +148,7 @@ func axisOf(
 // drawnOperations returns the operations as they are drawn, and how many of the proofs' are not among them.
 func drawnOperations(r *Run, operations []histories.Operation) (drawn []pictures.Operation, unmatched int) {
 	proof := make(map[int]bool) // by the index of their invoke
-	for _, v := range evidence.Violations(r.Results) {
+	for _, v := range checkers.Conflicts(r.Results...) {
 		for _, op := range v.Core {
 			proof[op.Invoked] = true
 		}

@@ -4,16 +4,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
-func newWallClock(r *Run) *evidence.WallClock {
-	return evidence.NewWallClock(r.Started, r.History, r.Results)
-}
-
 // timeOfLine returns the time of a line of a node's log, if the line has a timestamp.
-func (r *Run) timeOfLine(wall *evidence.WallClock, node, line string) (time.Duration, bool) {
+func (r *Run) timeOfLine(wall *checkers.WallClock, node, line string) (time.Duration, bool) {
 	shown, zoned, ok := excerpt.Stamp(line, r.Started)
 	switch {
 	case !ok:

@@ -12,10 +12,8 @@ import (
 
 func TestTheTimesOfLogLinesAreFound(t *testing.T) {
 	started := time.Date(2026, 11, 23, 7, 35, 37, 0, time.UTC)
-	clocks := &checkers.ClocksEvidence{Nodes: map[string][]checkers.ClockPoint{
-		"ahead": {{Time: 0}, {Time: 10 * time.Second, Offset: 5 * time.Second}},
-	}}
-	r := &Run{Started: started, History: []histories.Event{{Time: time.Minute}}, Results: []checkers.Result{{Evidence: clocks}}}
+	ahead := histories.Event{Time: 10 * time.Second, Node: "ahead", Clock: &histories.Clock{Offset: 5 * time.Second}}
+	r := &Run{Started: started, History: []histories.Event{ahead, {Time: time.Minute}}}
 	for line, want := range map[string]time.Duration{
 		"2026/11/23 07:35:49.500000 panic: no entry":                                   12500 * time.Millisecond,
 		`{"level":"fatal","ts":"2026-11-23T07:35:49.500Z","msg":"x"}`:                  12500 * time.Millisecond,
@@ -30,15 +28,15 @@ func TestTheTimesOfLogLinesAreFound(t *testing.T) {
 		"2026/13/45 99:99:99 nonsense":                    -1,
 		"":                                                -1,
 	} {
-		at, known := r.timeOfLine(newWallClock(r), "n1", line)
+		at, known := r.timeOfLine(r.checked().WallClock(), "n1", line)
 		if known != (want >= 0) || known && at != want {
 			t.Errorf("%q is of %s (known: %t), want %s", line, at, known, want)
 		}
 	}
-	if at, _ := r.timeOfLine(newWallClock(r), "ahead", "2026/11/23 07:35:59 panic"); at != 17*time.Second {
+	if at, _ := r.timeOfLine(r.checked().WallClock(), "ahead", "2026/11/23 07:35:59 panic"); at != 17*time.Second {
 		t.Errorf("a clock that is 5 s ahead puts a line at %s, want 17 s", at)
 	}
-	if _, known := new(Run).timeOfLine(newWallClock(new(Run)), "n1", "2026/11/23 07:35:49 panic"); known {
+	if _, known := new(Run).timeOfLine(new(Run).checked().WallClock(), "n1", "2026/11/23 07:35:49 panic"); known {
 		t.Error("a line has a place in a run of which nobody knows when it began")
 	}
 }

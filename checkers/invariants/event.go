@@ -242,3 +242,9 @@ func (e *Event) missing() string {
 	}
 	return ""
 }
+
+// NodeName returns the node in whose trace the event is, without its incarnation.
+func (e *Event) NodeName() string {
+	node, _, _ := strings.Cut(e.Node, "#")
+	return cmp.Or(e.Owner, node)
+}

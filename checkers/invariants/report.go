@@ -152,3 +152,11 @@ func (l *ledger) report() Report {
 	}
 	return r
 }
+
+// Kind returns the kind of the findings that violate the invariant, by which an entry of known names them.
+func (i Invariant) Kind() string {
+	if i == ElectionSafety {
+		return "two-leaders"
+	}
+	return "invariant-" + i.String()
+}

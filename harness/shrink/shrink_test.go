@@ -224,7 +224,7 @@ func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
 func TestAnotherCrashIsAnotherFailure(t *testing.T) {
 	crash := func(line string) *reports.Run {
 		run := new(reports.Run)
-		run.Results = []checkers.Result{{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{
+		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{
 			{Exit: &histories.Exit{Tail: []string{"the member was removed"}}, Excused: "a process may exit after step 1"},
 			{Exit: &histories.Exit{Tail: []string{line}}},
 		}}}}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -48,7 +49,7 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 // violationTime returns the time of the first violation of a test, or the latest possible one if that is unknown.
 func violationTime(o *outcome) time.Duration {
 	at := time.Duration(math.MaxInt64)
-	for _, v := range evidence.Violations(o.judgement.Results) {
+	for _, v := range checkers.Conflicts(o.judgement.Results...) {
 		at = min(at, cmp.Or(v.At, at))
 	}
 	return at

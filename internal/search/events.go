@@ -69,13 +69,10 @@ func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.E
 
 // forbiddenAt returns the position of the first line that the checker of the logs has reported, or -1.
 func forbiddenAt(lines []contrast.Event, results []checkers.Result) int {
-	logs := checkers.Find[*checkers.LogsEvidence](results...)
-	if logs == nil {
-		return -1
-	}
+	findings := checkers.Reported(nil, results...)
 	return slices.IndexFunc(lines, func(e contrast.Event) bool {
-		return slices.ContainsFunc(logs.Found, func(line checkers.LogLine) bool {
-			return line.Excused == "" && line.Node == e.Node && strings.Contains(e.Line, line.Text)
+		return slices.ContainsFunc(findings, func(f checkers.Finding) bool {
+			return f.Line != nil && f.Line.Node == e.Node && strings.Contains(e.Line, f.Line.Text)
 		})
 	})
 }
@@ -129,12 +126,9 @@ func timedLines(run *reports.Run, node string, until time.Duration) (lines []con
 
 // withoutCrash cuts off the lines of a node at the reason for its unexpected exit, if it has had one.
 func withoutCrash(lines []contrast.Event, results []checkers.Result, node string) []contrast.Event {
-	exits := checkers.Find[*checkers.ExitsEvidence](results...)
-	if exits == nil {
-		return lines
-	}
-	for _, end := range exits.Ends {
-		if end.Node != node || end.Excused != "" || end.Exit == nil {
+	for _, f := range checkers.Reported(nil, results...) {
+		end := f.Exit
+		if end == nil || end.Node != node || end.Exit == nil {
 			continue
 		}
 		output := evidence.CrashOutputOf(end.Exit, end.Time)

@@ -31,7 +31,7 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 		t.Fatal(err)
 	}
 	exit := &histories.Exit{Code: 2, Tail: []string{"panic: index is missing", "goroutine 1 [running]:"}}
-	run.Results = []checkers.Result{{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 6 * time.Second, Exit: exit}}}}}
+	run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 6 * time.Second, Exit: exit}}}}}
 	for second, want := range map[time.Duration]string{1: "transferring to n2", 9: "transferring to n3; compacted the log"} {
 		got := lists.Join(eventsBefore(run, second*time.Second), "; ", func(e contrast.Event) string { return e.Line })
 		if got != want {
@@ -42,7 +42,7 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 	for signal, want := range map[string]string{"": "transferring to n3", "SIGKILL": "goroutine 1 [running]:"} {
 		exit := &histories.Exit{Code: 1, Signal: signal, Tail: []string{"an earlier error", "compacted the log"}}
 		end := checkers.ProcessEnd{Node: "n1", Time: 4 * time.Second, Exit: exit}
-		run.Results = []checkers.Result{{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{end}}}}
+		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{end}}}}
 		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
 			t.Errorf("after an exit with the signal %q: %v", signal, events)
 		}
@@ -50,7 +50,7 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 
 	for excuse, want := range map[string]string{"": "compacted the log", "known": "goroutine 1 [running]:"} {
 		found := checkers.LogLine{Node: "n1", Text: "PANIC index is missing", Excused: excuse}
-		run.Results = []checkers.Result{{Evidence: &checkers.LogsEvidence{Found: []checkers.LogLine{found}}}}
+		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LogsEvidence{Found: []checkers.LogLine{found}}}}
 		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
 			t.Errorf("without an exit, and with the excuse %q: %v", excuse, events)
 		}

@@ -181,18 +181,12 @@ func (o *outcome) accuseOfNoStart() {
 func (o *outcome) began() bool { return o.operations().OK+o.operations().Fail+o.operations().Info > 0 }
 
 func (o *outcome) operations() checkers.Counts {
-	if statistics := checkers.Find[*checkers.Statistics](o.judgement.Results...); statistics != nil {
-		return statistics.Operations[""]
-	}
-	return checkers.Counts{}
+	return checkers.MeasurementsOf(o.judgement.Results...).Operations[""]
 }
 
 // effectiveFaults returns the faults that took effect, by name.
 func (o *outcome) effectiveFaults() map[string]int {
-	if faults := checkers.Find[*checkers.FaultsEvidence](o.judgement.Results...); faults != nil {
-		return faults.ByName
-	}
-	return nil
+	return checkers.MeasurementsOf(o.judgement.Results...).Faults.ByName
 }
 
 // hadEffectOf reports whether a fault of a group or a scenario took effect.

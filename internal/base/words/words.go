@@ -122,3 +122,9 @@ func Plural(n int, noun string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
+
+// MaxTitle is the number of characters in the longest title of a failure.
+const MaxTitle = 80
+
+// Slug returns the words of a text in lower case, joined by hyphens.
+func Slug(text string) string { return strings.ToLower(strings.Join(strings.Fields(text), "-")) }

@@ -45,6 +45,13 @@ const NoFault = "none"
 // Crash is the kind of an unexpected exit.
 const Crash = "crash"
 
+// StaleUpdate is the kind of a compare-and-swap that acts on an old value. A user who accepts stale reads has not
+// accepted that.
+const StaleUpdate = "stale-update"
+
+// KindOf returns the kind of an entry for the kind of a run, without the commas that would end it in YAML.
+func KindOf(runKind string) string { return strings.ReplaceAll(runKind, ",", "") }
+
 // endingKinds lists Crash and the kinds of log line that a process writes when it dies. One crash is reported both as
 // an exit and as such a line, so an entry with any of these kinds matches all of them.
 var endingKinds = []string{Crash, "panic", "fatal-error", "fatal-signal", "failed-assertion", "uncaught-exception"}

@@ -107,7 +107,7 @@ func (r *Run) failedWrite() Cause {
 // isInCluster reports whether the value of a write, which a reader has seen, cannot be that of one other node with a
 // wrong state. That is so if the node of the write, or a majority, has returned it.
 func (r *Run) isInCluster(write, reader histories.Operation) bool {
-	nodes := evidence.NodesOf(append(r.Timeline.Completed(timeline.EffectOf(write).IsSeenBy), reader))
+	nodes := checkers.NodesOf(append(r.Timeline.Completed(timeline.EffectOf(write).IsSeenBy), reader))
 	return reader.Node == write.Node || slices.Contains(nodes, write.Node) || r.Timeline.IsMajorityAt(nodes, reader.Return)
 }
 
@@ -146,7 +146,7 @@ func (r *Run) minorityWrite() Cause {
 		return Cause{}
 	}
 	v := r.Violations[0]
-	wrong, _ := evidence.Subject(v)
+	wrong, _ := v.SubjectOperation()
 	alone := r.isolated(wrong)
 	inMinority := func(op histories.Operation) bool {
 		isRelated := slices.ContainsFunc(v.Core, func(other histories.Operation) bool { return other.Key == op.Key })
@@ -179,7 +179,7 @@ func (r *Run) staleRead() (op histories.Operation, is bool) {
 		return op, false
 	}
 	v := r.Violations[0]
-	op, is = evidence.Subject(v)
+	op, is = v.SubjectOperation()
 	unreported := v.Anomaly == "" && v.Kind == "" && op.Refused // it does not say what it found
 	if unreported {
 		return op, is && r.isolated(op)
@@ -193,7 +193,7 @@ func (r *Run) deposedLeader() Cause {
 	if _, stale := r.staleRead(); !stale {
 		return Cause{}
 	}
-	for _, op := range evidence.Suspects(r.Violations[0]) {
+	for _, op := range r.Violations[0].Suspects() {
 		if c := r.unconfirmedRead(op); c.Text != "" {
 			return c
 		}
@@ -264,7 +264,7 @@ func (r *Run) oldValue() Cause {
 	if !writeWasKept {
 		return Cause{}
 	}
-	nodes := evidence.NodesOf(evidence.Suspects(r.Violations[0]))
+	nodes := checkers.NodesOf(r.Violations[0].Suspects())
 	who := cmp.Or(strings.Join(nodes, " or "), checkers.NodeOf(op))
 	c := Cause{
 		Text:      who + " answered before it had applied a write that had already taken effect.",
@@ -351,7 +351,7 @@ func (r *Run) wrongResult() Cause {
 	default:
 		return Cause{}
 	}
-	if op, _ := evidence.Subject(v); v.Anomaly == checkers.WrongRevision && r.restarted(op.Node, v.At) {
+	if op, _ := v.SubjectOperation(); v.Anomaly == checkers.WrongRevision && r.restarted(op.Node, v.At) {
 		return c.in(part("what a start restores, and how an answer is matched with its request"))
 	}
 	if r.retried() {
@@ -387,8 +387,5 @@ func (r *Run) restarted(node string, until time.Duration) bool {
 }
 
 func (r *Run) tracesAreCorrect() bool {
-	return slices.ContainsFunc(r.Results, func(result checkers.Result) bool {
-		e, is := result.Evidence.(*checkers.InvariantsEvidence)
-		return is && result.Verdict == checkers.Valid && len(e.Nodes) > 0
-	})
+	return checkers.MeasurementsOf(r.Results...).CorrectTraces != nil
 }

@@ -15,11 +15,11 @@ import (
 // inApplication returns the cause if a function of the application was seen to go wrong. A violated invariant of Raft
 // would explain that too, so there is none then.
 func (r *Run) inApplication() Cause {
-	if e, _ := violated[*checkers.InvariantsEvidence](r); e != nil {
+	if slices.ContainsFunc(r.findings, func(f checkers.Finding) bool { return f.Invariant != nil }) {
 		return Cause{}
 	}
-	if exits, checker := violated[*checkers.ExitsEvidence](r); exits != nil {
-		return r.crashInApplication(exits, checker)
+	if exit, found := r.find(func(f checkers.Finding) bool { return f.Exit != nil }); found {
+		return r.crashInApplication(*exit.Exit, exit.Checker)
 	}
 	const unconfirmed = "likely: it was seen in the state machine itself, but a correct one can do that too"
 	for _, c := range []struct {
@@ -66,22 +66,21 @@ func (r *Run) canExplain(e *histories.Event, class checkers.Class) bool {
 }
 
 // crashInApplication returns the first exit, if it is a panic in a function that the Raft library has called.
-func (r *Run) crashInApplication(exits *checkers.ExitsEvidence, checker string) Cause {
-	at := slices.IndexFunc(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
-	if at < 0 || exits.Ends[at].Exit == nil || exits.Ends[at].Time > r.noticed() {
+func (r *Run) crashInApplication(end checkers.ProcessEnd, checker string) Cause {
+	if end.Exit == nil || end.Time > r.noticed() {
 		return Cause{}
 	}
-	_, stack, _ := strings.Cut(strings.Join(exits.Ends[at].Exit.Tail, "\n"), "\ngoroutine ")
+	_, stack, _ := strings.Cut(strings.Join(end.Exit.Tail, "\n"), "\ngoroutine ")
 	stack, _, _ = strings.Cut(stack, "\ngoroutine ")
 	function := evidence.MachineFunction(stack)
 	if function == "" {
 		return Cause{}
 	}
-	c := r.exit(exits.Ends[at]).in(part(function+", which the Raft library had called", stateMachine))
+	c := r.exit(end).in(part(function+", which the Raft library had called", stateMachine))
 	c.Checker = checker
-	restore := r.restoreBefore(exits.Ends[at])
-	crashesWithoutRestore := func(end checkers.ProcessEnd) bool { return end.Excused == "" && r.restoreBefore(end) == nil }
-	if !applyFunction.MatchString(function) || slices.ContainsFunc(exits.Ends, crashesWithoutRestore) {
+	restore := r.restoreBefore(end)
+	crashesWithoutRestore := func(f checkers.Finding) bool { return f.Exit != nil && r.restoreBefore(*f.Exit) == nil }
+	if !applyFunction.MatchString(function) || slices.ContainsFunc(r.findings, crashesWithoutRestore) {
 		return c
 	}
 	c.Origin = restore

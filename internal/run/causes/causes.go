@@ -14,8 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -74,7 +72,7 @@ func (c Cause) Advice() string {
 const scriptChecker = "script"
 
 // Untimed is the time of a finding without one.
-const Untimed = evidence.Untimed
+const Untimed = histories.Forever
 
 // Run is what a cause is concluded from.
 type Run struct {
@@ -90,6 +88,26 @@ type Run struct {
 	Timeline *timeline.Timeline
 	// Shared is what the tests that failed in this way have in common. Only a search knows any.
 	Shared []evidence.SharedEvent
+
+	// findings has the findings of all invalid results, and deciding is the one that gives the run its title.
+	findings []checkers.Finding
+	deciding checkers.Finding
+}
+
+// InGroup returns a run as if it had only one Raft group, or the whole run if group is empty. The title and the reports
+// both conclude their cause from it, so that they name the same node. t is the timeline of the whole run.
+func InGroup(group string, run *checkers.Run, all []checkers.Result, t *timeline.Timeline, keys *follow.Record) *Run {
+	r := &Run{
+		Results: all, History: run.History, Nodes: run.Nodes, Faults: run.Faults, TimeOf: run.WallClock().OfViolation,
+		Keys: keys, Timeline: t,
+	}
+	if group != "" {
+		r.History, r.Nodes = evidence.HistoryOfGroup(group, r.History, r.Nodes)
+		r.Results = evidence.ResultsOfGroup(group, all)
+		r.Timeline = timeline.New(r.History, r.Nodes, r.Faults, keys)
+	}
+	r.Violations = checkers.Conflicts(r.Results...)
+	return r
 }
 
 // Likely returns the likely cause.
@@ -98,6 +116,9 @@ func (r *Run) Likely() Cause {
 	if own.Timeline == nil {
 		own.Timeline = timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
 	}
+	run := &checkers.Run{Nodes: r.Nodes, History: r.History}
+	own.findings = checkers.Reported(run, r.Results...)
+	own.deciding = evidence.FirstFinding(run, evidence.Deciding(string(checkers.Invalid), r.Results))
 	c := own.likely()
 	s := own.symptom(c)
 	c = own.acrossSnapshot(c, s)
@@ -148,11 +169,10 @@ func (r *Run) noticed() time.Duration {
 	if len(r.Violations) > 0 {
 		at = r.Violations[0].At
 	}
-	if e, _ := violated[*checkers.ServingEvidence](r); e != nil && len(e.Silent) > 0 {
-		at = min(at, e.Silent[0].To)
-	}
-	if e, _ := violated[*checkers.AgreementEvidence](r); e != nil && len(e.States) > 0 {
-		at = min(at, e.States[0].Time)
+	for _, f := range r.findings {
+		if f.Seen > 0 && (f.Stall != nil || f.Difference != nil) {
+			at = min(at, f.Seen)
+		}
 	}
 	if s := r.symptom(Cause{}); s.kind == stall {
 		at = min(at, s.began)
@@ -161,14 +181,9 @@ func (r *Run) noticed() time.Duration {
 }
 
 // isOfLaterExit reports whether a line of a log is the crash of a node whose first exit came after the violation.
-func (r *Run) isOfLaterExit(line checkers.LogLine) bool {
-	e, _ := violated[*checkers.ExitsEvidence](r)
-	if e == nil || !known.IsCrash(strings.ReplaceAll(line.Kind, " ", "-")) {
-		return false
-	}
-	isUnexpected := func(end checkers.ProcessEnd) bool { return end.Node == line.Node && end.Excused == "" }
-	at := slices.IndexFunc(e.Ends, isUnexpected)
-	return at >= 0 && e.Ends[at].Time > r.noticed()
+func (r *Run) isOfLaterExit(line checkers.Finding) bool {
+	exit, found := r.find(func(f checkers.Finding) bool { return f.Exit != nil && f.Exit.Node == line.Line.Node })
+	return found && line.Class == checkers.ClassCrash && exit.Seen > r.noticed()
 }
 
 // in returns the cause with its place.
@@ -183,15 +198,11 @@ func (c Cause) in(p place) Cause {
 func (r *Run) firstFinding() Cause {
 	var found []Cause
 	noticed := r.noticed()
-	for _, result := range r.Results {
-		if result.Verdict != checkers.Invalid {
-			continue
-		}
-		for _, c := range r.findings(result) {
-			c.Checker = result.Checker
-			if c.At == Untimed || c.At <= noticed {
-				found = append(found, c)
-			}
+	for _, f := range r.findings {
+		c := r.causeIn(f)
+		c.Checker = f.Checker
+		if c.Text != "" && (c.At <= noticed || c.At == Untimed && f.From <= noticed) {
+			found = append(found, c)
 		}
 	}
 	if len(found) == 0 {
@@ -200,59 +211,47 @@ func (r *Run) firstFinding() Cause {
 	return slices.MinFunc(found, func(a, b Cause) int { return cmp.Compare(a.At, b.At) })
 }
 
-func (r *Run) findings(result checkers.Result) (found []Cause) {
-	switch e := result.Evidence.(type) {
-	case *checkers.InvariantsEvidence:
-		source := "traces"
-		if len(e.Untraced) > 0 && len(e.Nodes) == 0 {
-			source = "status"
-		}
-		for _, v := range e.Report.Violations {
-			found = append(found, Cause{
-				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
-				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
-				At:        r.TimeOf(v), Finding: v.Explanation, Mechanism: r.mechanismOf(v),
-			}.in(r.placeOf(v, r.TimeOf(v))))
-		}
-	case *checkers.LeadersEvidence:
-		for _, conflict := range e.Conflicts {
-			found = append(found, r.twoLeaders(conflict))
-		}
-	case *checkers.ExitsEvidence:
-		for _, end := range e.Ends {
-			if end.Excused == "" {
-				found = append(found, r.exit(end))
-			}
-		}
-	case *checkers.Table:
-		if move, isViolated := r.Timeline.ScriptViolation(); isViolated && result.Checker == scriptChecker {
-			found = append(found, Cause{
-				Text: result.Summary, Certainty: "proven by the script's observations", At: move.At,
-				Mechanism: evidence.CommitWithoutMajority,
-			}.in(part("how many acknowledgements a leader needs for a commit", replication)))
-		}
-		if p, hasPlace := checkerPlaces[result.Checker]; hasPlace {
-			found = append(found, Cause{Text: result.Summary, Certainty: "proven by the nodes' own records", At: Untimed}.in(p))
-		}
-	case *checkers.LogsEvidence:
-		for _, line := range e.Found {
-			if line.Excused == "" && !r.isOfLaterExit(line) {
-				found = append(found, Cause{
-					Text: line.Node + " logged: " + line.Text, Certainty: "likely: a correct node logs no such line", At: Untimed,
-				})
-			}
-		}
+// causeIn returns a finding as a cause. Its text is empty if the finding is only a symptom, such as a wrong answer.
+func (r *Run) causeIn(f checkers.Finding) Cause {
+	switch v := f.Invariant; {
+	case v != nil:
+		return Cause{
+			Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
+			Certainty: f.Certainty + ", and the earliest finding about a node",
+			At:        r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
+		}.in(r.placeOf(f, *v, r.TimeOf(*v)))
+	case f.Leaders != nil:
+		return r.twoLeaders(f)
+	case f.Exit != nil:
+		return r.exit(*f.Exit)
+	case f.Line != nil && !r.isOfLaterExit(f):
+		text := f.Line.Node + " logged: " + f.Line.Text
+		return Cause{Text: text, Certainty: "likely: a correct node logs no such line", At: Untimed}
+	case f.LookAt != "":
+		return Cause{Text: f.Text, Certainty: f.Certainty, At: Untimed}.in(part(f.LookAt, f.Layers...))
 	}
-	return found
+	if move, isViolated := r.scriptViolation(f); isViolated {
+		return Cause{
+			Text: f.Text, Certainty: "proven by the script's observations", At: move.At,
+			Mechanism: evidence.CommitWithoutMajority,
+		}.in(part("how many acknowledgements a leader needs for a commit", replication))
+	}
+	return Cause{}
+}
+
+// scriptViolation returns the move with which a script has proven a finding, if one has.
+func (r *Run) scriptViolation(f checkers.Finding) (evidence.Move, bool) {
+	if f.Checker != scriptChecker {
+		return evidence.Move{}, false
+	}
+	return r.Timeline.ScriptViolation()
 }
 
 // twoLeaders has the time at which a second node reported that it leads the term.
-func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
-	nodes := lists.Join(conflict.Claims, " and ", func(claim checkers.Leadership) string { return claim.Node })
-	c := Cause{
-		Text:      fmt.Sprintf("%s were leaders of the same term %d.", nodes, conflict.Term),
-		Certainty: "proven by the nodes' own reports", At: Untimed,
-	}
+func (r *Run) twoLeaders(f checkers.Finding) Cause {
+	conflict := f.Leaders
+	text := fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(f.Nodes, " and "), conflict.Term)
+	c := Cause{Text: text, Certainty: f.Certainty, At: Untimed}
 	first := ""
 	for i := range r.History {
 		if e := &r.History[i]; conflict.IsClaim(e.Status) {
@@ -262,7 +261,7 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 			}
 		}
 	}
-	c = c.in(r.placeOf(invariants.Violation{Invariant: invariants.ElectionSafety}, c.At))
+	c = c.in(r.placeOf(f, invariants.Violation{Invariant: invariants.ElectionSafety}, c.At))
 	claims := r.Timeline.LeadersOf(conflict.Term)
 	if len(claims) < 2 || !r.Timeline.KeepsVoters(0, claims[1].At) {
 		return c
@@ -342,12 +341,10 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	return c
 }
 
-// violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.
-func violated[E checkers.Evidence](r *Run) (evidence E, checker string) {
-	for _, result := range r.Results {
-		if e, is := result.Evidence.(E); is && result.Verdict == checkers.Invalid {
-			return e, result.Checker
-		}
+// find returns the first finding that matches.
+func (r *Run) find(matches func(checkers.Finding) bool) (checkers.Finding, bool) {
+	if at := slices.IndexFunc(r.findings, matches); at >= 0 {
+		return r.findings[at], true
 	}
-	return evidence, ""
+	return checkers.Finding{}, false
 }

@@ -113,14 +113,6 @@ func TestAWriteWithoutAMajorityIsBlamedInsteadOfTheNodeThatMissedIt(t *testing.T
 	}
 }
 
-func TestEachInvariantHasAPlaceToLookAt(t *testing.T) {
-	for _, i := range invariants.All() {
-		if places[i].lookAt == "" {
-			t.Errorf("%s has none", i)
-		}
-	}
-}
-
 func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 	exit := func(line string) Run {
 		return Run{
@@ -325,5 +317,15 @@ func TestTheAffectedNodeOfAnOutageIsItsLeader(t *testing.T) {
 	history := []histories.Event{status(1, "n1", "leader", 2), status(3, "n2", "leader", 3), status(22, "n3", "leader", 4)}
 	if got := (&Run{Results: invalid(outage), History: history}).Likely(); got.Affected != "n2" || got.Node != "" {
 		t.Errorf("%q is affected and %q is blamed, want n2 and nobody", got.Affected, got.Node)
+	}
+}
+
+func TestTheAdviceOfAnyCheckerIsShownUnlessItsFindingFollowsTheViolation(t *testing.T) {
+	for second, want := range map[time.Duration]string{3: "Look at the queue (layer: server).", 11: ""} {
+		f := checkers.Finding{From: second * time.Second, Text: "it is full", LookAt: "the queue", Layers: []string{server}}
+		r := Run{Violations: stale("n1"), Results: []checkers.Result{invalid(nil)[0].WithFindings(f)}}
+		if got := r.Likely().Advice(); got != want {
+			t.Errorf("with a finding at %d s: got %q, want %q", second, got, want)
+		}
 	}
 }

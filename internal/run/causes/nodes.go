@@ -43,38 +43,30 @@ func (r *Run) logsAgree() bool {
 // differentStates: nodes that have applied the same number of changes differ. It gives no advice, because after an
 // election a bug in any layer can have given them different entries.
 func (r *Run) differentStates() Cause {
-	e, checker := violated[*checkers.AgreementEvidence](r)
-	if e == nil || len(e.Differences) == 0 {
+	f, found := r.find(func(f checkers.Finding) bool { return f.Difference != nil })
+	if !found {
 		return Cause{}
 	}
 	var groups []string
-	for _, nodes := range e.Differences[0].Held {
+	for _, nodes := range f.Difference.Held {
 		groups = append(groups, strings.Join(nodes, " "))
 	}
 	slices.Sort(groups)
 	return Cause{
-		Text:      fmt.Sprintf("the nodes have diverged in %s: %s.", e.Differences[0].Part, strings.Join(groups, " | ")),
-		Certainty: "proven by the nodes' final states; the time is unknown", Checker: checker, At: Untimed,
+		Text:      fmt.Sprintf("the nodes have diverged in %s: %s.", f.Difference.Part, strings.Join(groups, " | ")),
+		Certainty: "proven by the nodes' final states; the time is unknown", Checker: f.Checker, At: Untimed,
 	}
 }
 
 // stall describes a cluster that did not serve: its leaders, and the clients' errors.
 func (r *Run) stall() Cause {
-	c := Cause{Certainty: "possible: concluded from polls of the nodes' status"}
-	var from time.Duration
-	var silent []string
-	if e, checker := violated[*checkers.LivenessEvidence](r); e != nil && len(r.History) > 0 {
-		c.Checker, c.At, silent = checker, r.History[len(r.History)-1].Time, e.Silent
-		from = max(e.HealedAt, c.At-e.Bound)
-		if slices.ContainsFunc(silent, func(node string) bool { return e.Answered[node] > e.Bound }) {
-			from, c.At = e.HealedAt, e.HealedAt+e.Bound // a node has recovered, too late
-		}
-	} else if e, checker := violated[*checkers.ServingEvidence](r); e != nil && len(e.Silent) > 0 {
-		s := e.Silent[0]
-		c.Checker, from, c.At, silent = checker, s.From, s.To-(s.To-s.From)/4, s.Quorum // To may be after the recovery
-	} else {
+	f, found := r.find(func(f checkers.Finding) bool { return f.Stall != nil })
+	if !found {
 		return Cause{}
 	}
+	c := Cause{Certainty: "possible: concluded from polls of the nodes' status", Checker: f.Checker, At: f.Stall.SteadyTo}
+	from := f.Stall.SteadyFrom
+	silent := f.Stall.Nodes
 	after := r.Timeline.ReportsUntil(c.At)
 	if len(after) == 0 || r.Timeline.HasGroups {
 		return Cause{}

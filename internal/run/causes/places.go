@@ -20,40 +20,13 @@ type place struct {
 
 func part(lookAt string, layers ...string) place { return place{lookAt, layers} }
 
-var places = map[invariants.Invariant]place{
-	invariants.ElectionSafety:     part("how votes are granted, stored and counted", consensus),
-	invariants.OneVote:            part("where a node stores, restores and clears its vote", consensus),
-	invariants.VoteQuorum:         part("which answers a candidate counts as votes, and how many", consensus),
-	invariants.UpToDateVotes:      part("how a voter compares the candidate's log with its own", consensus),
-	invariants.TermMonotone:       part("how the term is stored, and restored at a start", storage, consensus),
-	invariants.LogMatching:        part("how entries are compared, replaced, and restored at a start"),
-	invariants.LeaderAppendOnly:   part("what lets a leader truncate its log", replication),
-	invariants.CommitSafety:       part("how a node advances its commit index, and what it keeps", replication, snapshot),
-	invariants.CommitRule:         part("which acknowledgements and terms a leader counts for a commit", replication),
-	invariants.LeaderCompleteness: part("how voters compare logs, and the rule for a commit", consensus, replication),
-	invariants.StateMachine:       part("what a snapshot replaces, and what is applied", replication, snapshot),
-	invariants.Durability:         part("what is synced before it counts as durable, and what a start reads", storage),
-	invariants.PersistBeforeSend:  part("whether a message waits for the write that it reports", consensus, storage),
-	invariants.Snapshots:          part("what a snapshot contains, and when one is taken or installed", snapshot),
-	invariants.Membership:         part("when a configuration takes effect, and what its members may do", membership),
-	invariants.LinearizableReads:  part("how the index of a read is chosen and confirmed, and when it is served", reads),
-	invariants.ReplicationView:    part("which answers change the leader's match index of a follower", replication),
-}
-
-// checkerPlaces has the checkers whose evidence is a table about nodes.
-var checkerPlaces = map[string]place{
-	new(checkers.Fsyncs).Name():         part("what is synced before a write counts as durable", storage),
-	new(checkers.Votes).Name():          part(places[invariants.OneVote].lookAt, consensus, storage),
-	new(checkers.AppliedEntries).Name(): part("which entries a node commits, keeps and applies"),
-}
-
-// placeOf refines the place of an invariant by the events that violate it at a time.
-func (r *Run) placeOf(v invariants.Violation, at time.Duration) place {
+// placeOf refines the place that a finding names by the events that violate its invariant at a time.
+func (r *Run) placeOf(f checkers.Finding, v invariants.Violation, at time.Duration) place {
 	if r.fellWhileRunning(v) {
 		return part("where a running node sets its term, which no old message may lower, and which term it reports",
 			consensus)
 	}
-	p := places[v.Invariant]
+	p := part(f.LookAt, f.Layers...)
 	var revealing, other invariants.Event
 	if n := len(v.Events); n > 0 {
 		revealing, other = v.Events[0], v.Events[n-1]
@@ -71,7 +44,7 @@ func (r *Run) placeOf(v invariants.Violation, at time.Duration) place {
 		if revealing.Kind != invariants.Boot {
 			return part("which entries a follower acknowledges, and which messages make it truncate its log", replication)
 		} else if other.Candidate != "" {
-			return part(places[invariants.OneVote].lookAt, consensus, storage)
+			return part("where a node stores, restores and clears its vote", consensus, storage)
 		}
 	case invariants.PersistBeforeSend:
 		if revealing.Kind == invariants.AckSend {

@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -34,15 +35,15 @@ const (
 
 // symptom returns the failure of the run. c is its cause as far as the patterns know it.
 func (r *Run) symptom(c Cause) symptom {
-	result := evidence.Deciding(string(checkers.Invalid), r.Results)
-	if len(r.Violations) > 0 && (result == nil || len(evidence.Violations([]checkers.Result{*result})) > 0) {
+	hasFinding := r.deciding.Name != ""
+	if len(r.Violations) > 0 && (!hasFinding || r.deciding.Conflict != nil) {
 		return r.wrongAnswer(c)
 	}
-	if result == nil {
+	if !hasFinding {
 		return symptom{}
 	}
-	s := r.symptomOfNodes(result)
-	s.checker = result.Checker
+	s := r.symptomOfNodes(r.deciding)
+	s.checker = r.deciding.Checker
 	if s.kind == stall && s.seenAt == "" {
 		// Several nodes wait for their leader. A stall often begins with the loss of the previous one, and ends with the
 		// election of the next.
@@ -53,54 +54,40 @@ func (r *Run) symptom(c Cause) symptom {
 	return s
 }
 
-func (r *Run) symptomOfNodes(result *checkers.Result) symptom {
-	s := symptom{began: r.Timeline.End()}
-	switch e := result.Evidence.(type) {
-	case *checkers.ExitsEvidence:
-		if at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); at >= 0 {
-			return symptom{kind: crash, node: e.Ends[at].Node, began: e.Ends[at].Time}
-		}
-	case *checkers.InvariantsEvidence:
-		for _, v := range e.Report.Violations {
-			node := v.Node
-			if len(v.Events) > 0 {
-				node = evidence.TracedNode(&v.Events[0])
-			}
-			if at := r.TimeOf(v); at != Untimed && (s.node == "" || at < s.began) {
-				s = symptom{node: node, began: at}
-			}
-		}
-		return s
-	case *checkers.AgreementEvidence:
-		s.kind = wrongState
-		if len(e.States) > 0 {
-			s.began = e.States[0].Time
-		}
-		if len(e.Differences) > 0 {
-			s.node = r.divergedNode(e.Differences[0], s.began)
-		}
-		return s
-	case *checkers.LivenessEvidence:
-		return symptom{kind: stall, began: e.HealedAt, lasted: e.Bound, seenAt: onlyOne(e.Silent)}
-	case *checkers.ServingEvidence:
-		if len(e.Silent) > 0 {
-			return symptom{kind: stall, began: e.Silent[0].From, lasted: e.Silent[0].To - e.Silent[0].From}
-		}
-	}
-	if move, isViolated := r.Timeline.ScriptViolation(); isViolated && result.Checker == scriptChecker {
+// symptomOfNodes returns the symptom of a finding that is no conflict between operations.
+func (r *Run) symptomOfNodes(f checkers.Finding) symptom {
+	end := r.Timeline.End()
+	switch move, isOfScript := r.scriptViolation(f); {
+	case isOfScript:
 		return symptom{node: move.Node, began: move.At}
+	case f.Exit != nil:
+		return symptom{kind: crash, node: f.Exit.Node, began: f.Seen}
+	case f.Invariant != nil:
+		return r.earliestInvariant(f.Checker)
+	case f.Difference != nil:
+		began := cmp.Or(f.Seen, end)
+		return symptom{kind: wrongState, node: r.divergedNode(*f.Difference, began), began: began}
+	case f.Stall != nil:
+		return symptom{kind: stall, began: f.From, lasted: f.Stall.To - f.From, seenAt: onlyOne(f.Stall.Nodes)}
+	case f.Class == checkers.ClassLiveness && f.From > 0:
+		s := symptom{kind: stall, began: r.beginningOfOutage(f), lasted: f.To - f.From}
+		if _, wasAbsent := r.unmetWithoutNode(); !wasAbsent { // A probe may name the node that Capsize had stopped.
+			s.seenAt = onlyOne(f.Nodes)
+		}
+		return s
 	}
-	for _, f := range result.Findings() { // the node that a probe names may be one that Capsize had stopped
-		switch {
-		case f.Excuse != nil || f.To == 0:
-		case f.Class == checkers.ClassLiveness && f.From > 0:
-			s = symptom{kind: stall, began: r.beginningOfOutage(f), lasted: f.To - f.From}
-			if _, wasAbsent := r.unmetWithoutNode(); !wasAbsent {
-				s.seenAt = onlyOne(f.Nodes)
-			}
-			return s
-		default:
-			return symptom{began: min(f.To, s.began), seenAt: onlyOne(f.Nodes)}
+	return symptom{began: min(cmp.Or(f.To, end), end), seenAt: onlyOne(f.Nodes)}
+}
+
+// earliestInvariant returns the symptom of the earliest violation of an invariant that a checker has found.
+func (r *Run) earliestInvariant(checker string) symptom {
+	s := symptom{began: r.Timeline.End()}
+	for _, f := range r.findings {
+		if f.Invariant == nil || f.Checker != checker {
+			continue
+		}
+		if at := r.TimeOf(*f.Invariant); at != Untimed && (s.node == "" || at < s.began) {
+			s = symptom{node: onlyOne(f.Suspects), began: at}
 		}
 	}
 	return s
@@ -143,10 +130,10 @@ func (r *Run) wrongAnswer(c Cause) symptom {
 	v := r.Violations[0]
 	s := symptom{kind: wrongAnswer, began: v.At}
 	s.write, _ = r.Timeline.DecisiveWrite(v)
-	if wrong, isKnown := evidence.Subject(v); isKnown {
+	if wrong, isKnown := v.SubjectOperation(); isKnown {
 		s.seenAt = wrong.Node
 	}
-	switch answering := evidence.NodesOf(evidence.Suspects(v)); {
+	switch answering := checkers.NodesOf(v.Suspects()); {
 	case c.Node != "":
 		s.node = c.Node
 	case c.suspect != "":

@@ -89,7 +89,7 @@ func (r *Run) leaderDuring(op histories.Operation) timeline.Report {
 func (r *Run) lastAnswer() histories.Operation {
 	v := r.Violations[0]
 	v.Subject = nil
-	op, _ := evidence.Subject(v)
+	op, _ := v.SubjectOperation()
 	return op
 }
 
@@ -155,15 +155,11 @@ func (r *Run) lossesOfData() []timeline.Fault {
 // isSymptomOfLoss reports whether a finding may only show that a power failure has taken more than writes, such as the
 // term. Traces, exits and records of fsyncs say more than the loss does.
 func (r *Run) isSymptomOfLoss(finding Cause) bool {
-	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == finding.Checker })
-	switch e := r.Results[at].Evidence.(type) {
-	case *checkers.InvariantsEvidence:
-		if len(e.Nodes) > 0 || slices.ContainsFunc(e.Report.Violations, r.fellWhileRunning) {
+	for _, f := range r.findings {
+		isPolledTerm := f.Invariant != nil && !f.IsTraced && !r.fellWhileRunning(*f.Invariant)
+		if f.Checker == finding.Checker && f.Leaders == nil && !isPolledTerm {
 			return false
 		}
-	case *checkers.LeadersEvidence:
-	default:
-		return false
 	}
 	loss := r.unsynced()
 	return loss.Text != "" && loss.At <= finding.At

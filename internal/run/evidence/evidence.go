@@ -1,30 +1,14 @@
 // Package evidence answers the questions about the results of a run that both its verdict and its reports ask: which
-// result decides, which operation and which group it is about, and when it happened. So a title and the report below it
-// speak of the same violation.
+// result decides, and which finding and which group it is about. So a title and the report below it speak of the same
+// violation. It also defines the events that the phases of a run record for them.
 package evidence
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 )
-
-// Violations returns the conflicts between operations that the results have.
-func Violations(results []checkers.Result) []checkers.Violation {
-	var all []checkers.Violation
-	for _, result := range results {
-		switch e := result.Evidence.(type) {
-		case *checkers.LinearizabilityEvidence:
-			all = append(all, e.Violations...)
-		case *checkers.FindingsEvidence:
-			all = append(all, e.Violations...)
-		}
-	}
-	return all
-}
 
 // Deciding returns the result that the headline is about; nil if the run is valid, or if its harness failed.
 func Deciding(verdict string, results []checkers.Result) *checkers.Result {
@@ -42,41 +26,10 @@ func Deciding(verdict string, results []checkers.Result) *checkers.Result {
 	return &results[at]
 }
 
-// Subject returns the operation that a violation is about: the one that its checker names, or else the one whose answer
-// completed the violation.
-func Subject(v checkers.Violation) (op histories.Operation, known bool) {
-	i := slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Return == v.At })
-	if v.Subject != nil {
-		i = *v.Subject
-	}
-	if i < 0 || i >= len(v.Core) {
-		return op, false
-	}
-	return v.Core[i], true
-}
-
 // IsLoss reports whether a violation is that a write is gone for good. Its subject is the write, and not an answer.
 func IsLoss(v checkers.Violation) bool {
 	return v.Anomaly == checkers.LostWrite || v.Kind == "lost element"
 }
-
-// commonNames has the common names of Adya's phenomena.
-var commonNames = map[string]string{
-	"G0": "a dirty write", "G1a": "an aborted read", "G1b": "an intermediate read", "G1c": "circular information flow",
-	"G-single": "a read skew", "G-nonadjacent": "a long fork", "G2-item": "a write skew",
-}
-
-// TracedNode returns the node of an event in a trace.
-func TracedNode(e *invariants.Event) string {
-	if e.Owner != "" {
-		return e.Owner
-	}
-	node, _, _ := strings.Cut(e.Node, "#") // without its incarnation
-	return node
-}
-
-// CommonName returns the common name of one of Adya's phenomena, such as "a write skew"; "" if it has none.
-func CommonName(phenomenon string) string { return commonNames[phenomenon] }
 
 // SnapshotEvent is F in the events of the observer that say what Node has done with a snapshot after Since. Their Key
 // is a loglines.Action. Either Error has the line of the node's log, or Value has the indexes of the snapshot in the
@@ -115,3 +68,11 @@ const (
 	// Key, which spaces separate.
 	MembersUnlisted = "members-unlisted"
 )
+
+// FirstFinding returns the finding that names a result. It is empty if the result is nil or not invalid.
+func FirstFinding(run *checkers.Run, result *checkers.Result) checkers.Finding {
+	if result == nil || result.Verdict != checkers.Invalid {
+		return checkers.Finding{}
+	}
+	return checkers.Reported(run, *result)[0]
+}

@@ -2,7 +2,6 @@ package evidence
 
 import (
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
@@ -25,23 +24,14 @@ func ResultsOfGroup(group string, results []checkers.Result) (own []checkers.Res
 		return other == "" || histories.GroupName(other) == histories.GroupName(group)
 	}
 	for _, result := range results {
-		switch e := result.Evidence.(type) {
-		case *checkers.InvariantsEvidence:
-			part := *e
-			part.Report.Violations = lists.Filter(e.Report.Violations, func(v invariants.Violation) bool {
-				return isOwn(v.Group)
-			})
-			result.Evidence = &part
-		case *checkers.LeadersEvidence:
-			part := *e
-			part.Conflicts = lists.Filter(e.Conflicts, func(c checkers.LeaderConflict) bool { return isOwn(c.Group) })
-			result.Evidence = &part
-		default:
-			if result.Verdict != checkers.Valid && !isOwn(result.Group) {
-				continue
-			}
+		all := checkers.Reported(nil, result)
+		kept := lists.Filter(all, func(f checkers.Finding) bool { return isOwn(f.Group) })
+		switch {
+		case len(kept) > 0 && len(kept) < len(all):
+			own = append(own, result.About(kept[0], kept[1:]...))
+		case len(kept) > 0, len(all) == 0 && (result.Verdict == checkers.Valid || isOwn(result.Group)):
+			own = append(own, result)
 		}
-		own = append(own, result)
 	}
 	return own
 }

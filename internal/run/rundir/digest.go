@@ -55,18 +55,15 @@ func (d Digest) Decided() bool {
 // Judged returns the digest with the verdict and the results.
 func (d Digest) Judged(verdict, headline string, results []checkers.Result) Digest {
 	d.Verdict, d.Headline, d.Measures = verdict, headline, Measure(results)
-	d.By, d.Faults, d.OK = nil, nil, 0
+	d.By = nil
 	for _, r := range results {
 		if r.Verdict != checkers.Valid && string(r.EffectiveVerdict()) == verdict {
 			d.By = append(d.By, r.Checker)
 		}
 	}
-	if faults := checkers.Find[*checkers.FaultsEvidence](results...); faults != nil {
-		d.Faults = faults.ByName
-	}
-	if statistics := checkers.Find[*checkers.Statistics](results...); statistics != nil {
-		d.OK = statistics.Operations[""].OK
-	}
+	measured := checkers.MeasurementsOf(results...)
+	d.Faults = measured.Faults.ByName
+	d.OK = measured.Operations[""].OK
 	return d
 }
 

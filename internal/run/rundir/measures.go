@@ -38,25 +38,24 @@ func Measure(results ...[]checkers.Result) Measures {
 	calm, calmFor := 0, time.Duration(0)
 	under := make(map[string][]checkers.FaultRate)
 	for _, r := range slices.Concat(results...) {
-		switch e := r.Evidence.(type) {
-		case *checkers.AvailabilityEvidence:
-			if r.Verdict == checkers.Valid {
-				served = append(served, e.Share)
-				m.recovered(e.Recoveries)
+		measured := checkers.MeasurementsOf(r)
+		if a := measured.Availability; a != nil {
+			served = append(served, a.Share)
+			m.recovered(a.Recoveries)
+		}
+		if measured.Operations != nil {
+			p50 = append(p50, measured.Operations[""].P50)
+			p99 = append(p99, measured.Operations[""].P99)
+		}
+		for _, phase := range measured.Phases {
+			isCalm := phase.Name == "before faults" || phase.Name == "without faults" || phase.Name == "between faults"
+			if isCalm && phase.PerSec > 0 {
+				calm += phase.OK
+				calmFor += time.Duration(float64(phase.OK) / phase.PerSec * float64(time.Second))
 			}
-		case *checkers.Statistics:
-			counts := e.Operations[""]
-			p50, p99 = append(p50, counts.P50), append(p99, counts.P99)
-			for _, phase := range e.Phases {
-				if (phase.Name == "before faults" || phase.Name == "without faults" || phase.Name == "between faults") &&
-					phase.PerSec > 0 {
-					calm += phase.OK
-					calmFor += time.Duration(float64(phase.OK) / phase.PerSec * float64(time.Second))
-				}
-			}
-			for _, rate := range e.Under {
-				under[rate.Fault] = append(under[rate.Fault], rate)
-			}
+		}
+		for _, rate := range measured.Under {
+			under[rate.Fault] = append(under[rate.Fault], rate)
 		}
 	}
 	for _, share := range served {

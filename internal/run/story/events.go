@@ -126,38 +126,20 @@ func (c *teller) ending(f Failure) []event {
 	if f.Node != "" {
 		last.nodes = []string{f.Node}
 	}
-	if all := evidence.Violations([]checkers.Result{f.Result}); len(all) > 0 {
-		if denial := c.denial(f, all[0]); denial != nil {
-			return denial
-		}
-	}
-	switch e := f.Result.Evidence.(type) {
-	case *checkers.ExitsEvidence:
-		if at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); at >= 0 {
-			last.at, last.text = e.Ends[at].Time, e.Ends[at].Node+" exits"
+	switch found := f.Finding; {
+	case found.Conflict != nil && f.Denied.Node != "":
+		return c.denial(f, *found.Conflict)
+	case found.LastStep != "":
+		last.at = min(found.To, c.End())
+		last.text = found.LastStep
+		if found.Stall == nil {
 			return []event{last}
 		}
-	case *checkers.ServingEvidence:
-		if len(e.Silent) == 0 {
-			return nil
-		}
-		s, what := e.Silent[0], "operation"
-		if s.Updates {
-			what = "write"
-		}
-		last.at, last.nodes = min(s.From+e.Bound, s.To), s.Quorum
-		last.text = fmt.Sprintf("No %s succeeds at %s from %s to %s", what, lists.And(s.Quorum), checkers.Clock(s.From),
-			checkers.Clock(s.To))
-		return append(c.tails(s.Quorum, s.From), last)
-	case *checkers.LivenessEvidence:
-		last.at, last.nodes = min(e.HealedAt+e.Bound, c.End()), e.Silent
-		last.text = fmt.Sprintf("No operation succeeds at %s within %s of the last fault", lists.And(e.Silent), e.Bound)
-		return append(c.tails(e.Silent, e.HealedAt), last)
-	case *checkers.LeadersEvidence:
-		for _, conflict := range e.Conflicts {
-			if leaders := c.LeadersOf(conflict.Term); len(leaders) > 1 {
-				return []event{electionEvent(leaders[0], essential), secondElection(leaders[1])}
-			}
+		last.nodes = found.Stall.Nodes
+		return append(c.tails(last.nodes, found.From), last)
+	case found.Leaders != nil:
+		if leaders := c.LeadersOf(found.Leaders.Term); len(leaders) > 1 {
+			return []event{electionEvent(leaders[0], essential), secondElection(leaders[1])}
 		}
 	}
 	if _, isScript := c.Beginning(last.at); !isScript && len(f.Shared) == 0 && f.Node == "" {
@@ -166,12 +148,9 @@ func (c *teller) ending(f Failure) []event {
 	return []event{last}
 }
 
-// denial returns the events of a write that has failed and yet took effect; nil if the failure is another one.
+// denial returns the events of a write that has failed and yet took effect.
 func (c *teller) denial(f Failure, v checkers.Violation) []event {
-	if f.Denied.Node == "" {
-		return nil
-	}
-	reader, _ := evidence.Subject(v)
+	reader, _ := v.SubjectOperation()
 	name := "the write of " + histories.Int(timeline.EffectOf(f.Denied).Value).String()
 	return []event{
 		{

@@ -55,7 +55,7 @@ const (
 
 // Failure is what a story leads to.
 type Failure struct {
-	Result    checkers.Result // that has the violation
+	Finding   checkers.Finding
 	Title     string
 	Mechanism evidence.Mechanism
 	At        time.Duration          // at which it began
@@ -82,11 +82,11 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 	}
 	var w *write
 	var events []event
-	if all := evidence.Violations([]checkers.Result{f.Result}); len(all) > 0 {
-		if decisive, found := c.DecisiveWrite(all[0]); found {
+	if v := f.Finding.Conflict; v != nil {
+		if decisive, found := c.DecisiveWrite(*v); found {
 			w = &write{decisive, c}
 		}
-		f.At = all[0].At
+		f.At = v.At
 	}
 	if w != nil {
 		events = w.events(f)

@@ -30,7 +30,7 @@ type Write struct {
 // DecisiveWrite returns the write that the last answer of a violation has missed, if it is of that kind.
 func (t *Timeline) DecisiveWrite(v checkers.Violation) (*Write, bool) {
 	v.Subject = nil // that of a lost write is the write
-	missed, known := evidence.Subject(v)
+	missed, known := v.SubjectOperation()
 	if !known || isWrite(missed) && missed.F != "cas" || missed.Node == "" {
 		return nil, false
 	}
@@ -120,7 +120,7 @@ func (w *Write) IsAcknowledged() bool { return w.Shown.Invoked == w.Op.Invoked }
 // ReturnedLater returns the nodes that have answered with the value of the write after it was missed.
 func (w *Write) ReturnedLater() []string {
 	isLater := func(op histories.Operation) bool { return op.Return > w.Missed.Return && w.Effect.IsSeenBy(op) }
-	return evidence.NodesOf(w.t.Completed(isLater))
+	return checkers.NodesOf(w.t.Completed(isLater))
 }
 
 // IsSkipped reports whether the node that missed the write had, as the leader, already acknowledged a later one. Its

@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -27,11 +26,7 @@ func adviseWithoutFile(results []checkers.Result, o Options) {
 
 // leaderNotes says how the user can reveal the leader, if faults took effect without a known one.
 func leaderNotes(facts *rundir.Facts, results []checkers.Result, o Options) []string {
-	missesLeader := func(r checkers.Result) bool {
-		e := checkers.Find[*checkers.FaultsEvidence](r)
-		return e != nil && e.LeaderUnknown && e.Landed > 0
-	}
-	if !slices.ContainsFunc(results, missesLeader) {
+	if faults := checkers.MeasurementsOf(results...).Faults; !faults.LeaderUnknown || faults.Landed == 0 {
 		return nil
 	}
 	source := cmp.Or(facts.StatusAdvice, "Status or LeaderLine in the adapter's Capabilities")

@@ -13,50 +13,42 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
-// blaming returns the failure with the node that its cause names. A node whose answer shows a violation may be right,
-// so the title keeps that node only if the cause does.
-func (f failure) blaming(c causes.Cause, result *checkers.Result, t *timeline.Timeline) failure {
-	violations := evidence.Violations([]checkers.Result{*result})
-	if f.kind == divergedState {
-		return f.on(c.Node, f.from, f.to)
+// blaming returns a symptom with the node that its cause names. A node whose answer shows a violation may be right, so
+// the title keeps that node only if the cause does.
+func blaming(s checkers.Symptom, c causes.Cause, t *timeline.Timeline) checkers.Symptom {
+	if s.Difference != nil && c.Node != "" {
+		s.Place = " on " + c.Node
 	}
-	if len(violations) == 0 {
-		return f
+	if s.Conflict == nil {
+		return s
 	}
-	v := violations[0]
-	isLoss := f.kind == string(checkers.LostWrite) || evidence.IsLoss(v)
-	if c.Mechanism == evidence.DeniedWrite && v.Anomaly == checkers.UnwrittenValue {
-		return deniedWrite(f, c.Node)
-	}
+	v := *s.Conflict
+	isLoss := s.RunKind == string(checkers.LostWrite) || evidence.IsLoss(v)
 	switch {
-	case c.Node == "" && (isLoss || len(f.nodes) == 1):
-		f.place = ""
-		if subject, _ := evidence.Subject(v); words.IsPlain(subject.Key) {
-			f.place = " of key " + subject.Key
+	case c.Mechanism == evidence.DeniedWrite && v.Anomaly == checkers.UnwrittenValue:
+		s.Name = "A failed write took effect"
+		s.Place = ""
+		if c.Node != "" {
+			s.Name = "A write that failed on " + c.Node + " took effect"
+		}
+	case c.Node == "" && (isLoss || len(s.Suspects) == 1):
+		s.Place = ""
+		if subject, _ := v.SubjectOperation(); words.IsPlain(subject.Key) {
+			s.Place = " of key " + subject.Key
 		}
 	case c.Node == "":
 	case isLoss:
 		w, found := t.DecisiveWrite(v)
 		if found && c.Node == w.Missed.Node && c.Node != w.Leader && len(w.ReturnedLater()) > 0 {
-			f.name = "Missing write" // the other nodes have it
+			s.Name = "Missing write" // The other nodes have it.
 		}
-		f.place = " on " + c.Node
-	case slices.Contains(f.nodes, c.Node):
-		f.place = " on " + c.Node
-	case len(f.nodes) > 0: // their answers only show what another node has done
-		f.place = ", caused by " + c.Node
+		s.Place = " on " + c.Node
+	case slices.Contains(s.Suspects, c.Node):
+		s.Place = " on " + c.Node
+	case len(s.Suspects) > 0: // Their answers only show what another node has done.
+		s.Place = ", caused by " + c.Node
 	}
-	return f
-}
-
-// deniedWrite renames the read of a value whose write has failed. node has reported that wrongly, and may be empty.
-func deniedWrite(f failure, node string) failure {
-	f.name = "A failed write took effect"
-	f.place = ""
-	if node != "" {
-		f.name = "A write that failed on " + node + " took effect"
-	}
-	return f
+	return s
 }
 
 // hasClause matches a title that a further clause would make hard to read.
@@ -74,7 +66,7 @@ func WithSharedEvent(title string, shared []evidence.SharedEvent) string {
 		subject = "it"
 	}
 	longer := title + " after " + subject + " " + e.Did
-	if utf8.RuneCountInString(longer) > maxTitle {
+	if utf8.RuneCountInString(longer) > words.MaxTitle {
 		return title
 	}
 	return longer

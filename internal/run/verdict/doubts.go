@@ -42,12 +42,11 @@ func refutesStatuses(ctx context.Context, traces *checkers.Invariants, run *chec
 	if !found || traces.Observed || len(run.Traces) == 0 {
 		return false
 	}
-	result := traces.Check(ctx, run)
-	e := checkers.Find[*checkers.InvariantsEvidence](result)
-	if result.Verdict != checkers.Valid || e == nil || e.Report.Checks[suspected] == 0 {
+	report := checkers.MeasurementsOf(traces.Check(ctx, run)).CorrectTraces
+	if report == nil || report.Checks[suspected] == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(e.Report.Undecided, func(u invariants.Undecided) bool { return u.Invariant == suspected })
+	return !slices.ContainsFunc(report.Undecided, func(u invariants.Undecided) bool { return u.Invariant == suspected })
 }
 
 // doubtsAboutVoters returns the signs that a system has changed its members by itself.

@@ -1,59 +1,49 @@
 package verdict
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// finding is a finding with its operations.
-type finding struct {
+// knownFinding is a finding with the entry by which it is known.
+type knownFinding struct {
 	checkers.Finding
-	violation *checkers.Violation // nil if it is not about operations
-	entry     known.Entry         // by which it is known, if it is
+	entry known.Entry
 }
 
-// named gives a finding a title, and the kind that the run would have if it were the only one.
-func named(f checkers.Finding, result checkers.Result, run *judged) finding {
-	if f.Kind != "" {
-		return finding{Finding: f}
+// refine adds to a finding what only the rest of the run shows. A stale read may turn out to be a lost write. The time
+// of a violation in traces or logs loses its margin, so that a later known bug does not explain it. The other excuses
+// keep that margin, because they only make a run unknown.
+func (r *judged) refine(f checkers.Finding) checkers.Finding {
+	switch {
+	case f.Invariant != nil && f.Seen > 0:
+		f.To = min(f.To, f.Seen)
+	case f.Leaders != nil:
+		f.To = min(f.To, endOfTerm(*f.Leaders, r.History))
+	case f.Conflict != nil && f.Conflict.Anomaly == checkers.StaleRead && f.RunKind == string(checkers.StaleRead):
+		return r.withLoss(f)
 	}
-	alone := []checkers.Result{result.About(f)}
-	symptom := failureOf(withLoss(&alone[0], run), evidence.NewWallClock(run.Started, run.History, alone))
-	if slices.Contains(lossKinds, symptom.kind) { // only the cause says where, and a run may have thousands of findings
-		symptom.place = ""
-	}
-	f.Title = cmp.Or(f.Title, words.SafeLine(symptom.name+symptom.place, maxTitle))
-	f.Kind = entryKind(symptom.kind)
-	violations := evidence.Violations(alone)
-	if len(violations) == 0 {
-		f.To = min(f.To, completedAt(alone[0].Evidence, symptom, run))
-		return finding{Finding: f}
-	}
-	f.Kind = kindOfConflict(f.Kind, violations[0])
-	return finding{Finding: f, violation: &violations[0]}
+	return f
 }
 
-// completedAt returns the latest time of a violation in traces or logs, so that a later known bug does not explain it.
-// Its checker leaves a margin for the other excuses, which only make a run unknown.
-func completedAt(found checkers.Evidence, symptom failure, run *judged) time.Duration {
-	switch e := found.(type) {
-	case *checkers.InvariantsEvidence:
-		if symptom.to > 0 {
-			return symptom.to
-		}
-	case *checkers.LeadersEvidence:
-		for _, conflict := range e.Conflicts {
-			return endOfTerm(conflict, run.History)
-		}
+// withLoss renames a stale read if the write that it has missed was lost. The checker says so only after a wait of
+// several seconds, which most runs do not have.
+func (r *judged) withLoss(f checkers.Finding) checkers.Finding {
+	v := *f.Conflict
+	write, found := r.timeline.DecisiveWrite(v)
+	if !found || !write.IsLost() {
+		return f
 	}
-	return histories.Forever
+	v.Anomaly = checkers.LostWrite
+	v.Subject = new(slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Invoked == write.Op.Invoked }))
+	lost := v.Finding()
+	f.Kind, f.RunKind = lost.Kind, lost.RunKind
+	f.Title, f.Name, f.Place = lost.Title, lost.Name, lost.Place
+	return f
 }
 
 // endOfTerm returns when all leaders of a conflict had reported a later term.
@@ -72,37 +62,23 @@ func endOfTerm(conflict checkers.LeaderConflict, events []histories.Event) time.
 	return histories.Forever
 }
 
-// kindOfConflict returns the kind that an entry needs for a conflict between operations. A user who accepts stale reads
-// has not accepted a compare-and-swap that acts on an old value.
-func kindOfConflict(kind string, v checkers.Violation) string {
-	subject, hasSubject := evidence.Subject(v)
-	if kind == string(checkers.StaleRead) && hasSubject && histories.IsUpdate(subject.F, subject.Input) {
-		return staleUpdate
-	}
-	return kind
-}
-
-const staleUpdate = "stale-update"
-
-// withoutKnown names the findings of a result, so that the table of excuses can compare them with the known ones. It
-// returns those that have turned out to be known. Exits and log lines had their names from the beginning.
-func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, familiar []finding) {
+// withoutKnown lets the table of excuses compare the findings of a result with the known ones, and returns those that
+// have turned out to be known.
+func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, familiar []knownFinding) {
 	if result.EffectiveVerdict() != checkers.Invalid {
 		return result, nil
 	}
-	all := slices.Clone(result.Findings())
-	open := make(map[int]finding)
-	for i, f := range all {
+	before := slices.Clone(result.Findings())
+	for i, f := range before {
 		if f.Excuse == nil {
-			open[i] = asKnownStaleRead(named(f, result, run), run)
-			all[i] = open[i].Finding
+			before[i] = asKnownStaleRead(run.refine(f), run)
 		}
 	}
-	result = checkers.ApplyExcuses(run.Run, result.WithFindings(all...))
-	for i, f := range result.Findings() {
-		if before, wasOpen := open[i]; wasOpen && f.IsExcusedBy(checkers.RuleKnown) {
+	result = checkers.ApplyExcuses(run.Run, result.WithFindings(before...))
+	for i, f := range result.Findings()[:len(before)] {
+		if before[i].Excuse == nil && f.IsExcusedBy(checkers.RuleKnown) {
 			occurrence := run.Occurrences[slices.IndexFunc(run.Occurrences, f.IsExplainedBy)]
-			familiar = append(familiar, finding{f, before.violation, occurrence.Entry})
+			familiar = append(familiar, knownFinding{f, occurrence.Entry})
 		}
 	}
 	return result, familiar

@@ -25,7 +25,8 @@ func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) str
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
 	}
-	if hint := removalHint(*result, run, o); hint != "" {
+	first := evidence.FirstFinding(run.Run, result)
+	if hint := removalHint(first.Exit, run, o); hint != "" {
 		return hint
 	}
 	entries := entriesFor(j, run, o.Registered)
@@ -43,8 +44,8 @@ func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) str
 		// Every weaker consistency model would give up more than reads.
 		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else.\nTo do so"
 	}
-	if e, isStall := result.Evidence.(*checkers.ServingEvidence); isStall && len(e.Silent) > 0 {
-		purpose = stallHint(e.Silent[0], run) + "\n" + purpose
+	if first.Stall != nil && first.Stall.IsDuringFaults {
+		purpose = stallHint(first.Stall, run) + "\n" + purpose
 	}
 	if len(listed) == 0 {
 		return entries.Proposal(purpose+", add to the system file:\nknown:", nil)
@@ -60,11 +61,8 @@ const maxProposedFindings = 20
 //
 // No entry names the rule or a fault of the run, because the next search would reach the same bug in another way.
 func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) known.List {
-	entryOf := func(result checkers.Result, kind string) known.Entry {
-		isAdded := slices.ContainsFunc(added, func(c checkers.Checker) bool { return c.Name() == result.Checker })
-		return entryFor(result, kind, isAdded)
-	}
-	entries := entryOf(*evidence.Deciding(j.Verdict, j.Results), entryKind(j.Kind)).WithOtherForms()
+	first := evidence.FirstFinding(run.Run, evidence.Deciding(j.Verdict, j.Results))
+	entries := entryFor(run.refine(first), added).WithOtherForms()
 	if entries[0].Match != "" && entries[0].Kind != known.Outage {
 		return entries // The pattern identifies the bug, so a finding without it may be another one.
 	}
@@ -74,7 +72,7 @@ func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) know
 		}
 		open := lists.Filter(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
 		for _, f := range open[:min(len(open), maxProposedFindings)] {
-			for _, entry := range entryOf(result.About(f).WithFindings(f), named(f, result, run).Kind).WithOtherForms() {
+			for _, entry := range entryFor(run.refine(f), added).WithOtherForms() {
 				if known.IsCrash(entry.Kind) { // An exit and its log line need only one entry.
 					entry.Kind = known.Crash
 				}
@@ -88,16 +86,16 @@ func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) know
 }
 
 // stallHint names the keys that allow a stall. A quorum without a leader may have waited for a node that never leads.
-func stallHint(stall checkers.Silence, run *judged) string {
+func stallHint(stall *checkers.Stall, run *judged) string {
 	hint := "If a quorum may take longer, raise serve-within in the system file, or set it to none."
-	if run.Traits.ManagesMembers == nil && len(run.Nodes)-len(stall.Quorum) > 1 {
+	if run.Traits.ManagesMembers == nil && len(run.Nodes)-len(stall.Nodes) > 1 {
 		hint += "\nIf the system takes votes from nodes by itself, set manages-members to true."
 	}
 	isLeader := func(node string) bool { return run.timeline.StatusAt(node, (stall.From+stall.To)/2).Role == "leader" }
-	neverLed := lists.Filter(run.Traits.MayLead(stall.Quorum), func(node string) bool {
+	neverLed := lists.Filter(run.Traits.MayLead(stall.Nodes), func(node string) bool {
 		return !slices.ContainsFunc(run.timeline.Elections, func(e timeline.Election) bool { return e.Node == node })
 	})
-	if len(neverLed) == 0 || slices.ContainsFunc(stall.Quorum, isLeader) {
+	if len(neverLed) == 0 || slices.ContainsFunc(stall.Nodes, isLeader) {
 		return hint
 	}
 	return "If " + strings.Join(neverLed, " or ") + " never leads by design, as a witness does, list it in " +
@@ -105,18 +103,12 @@ func stallHint(stall checkers.Silence, run *judged) string {
 }
 
 // removalHint names members.exits for a node that has exited without a crash while it was no member; otherwise "".
-func removalHint(result checkers.Result, run *judged, o Options) string {
-	exits, isExit := result.Evidence.(*checkers.ExitsEvidence)
-	if !isExit {
+func removalHint(end *checkers.ProcessEnd, run *judged, o Options) string {
+	if end == nil || end.Exit == nil || !isOutsideCluster(run, end.Node, end.Time) {
 		return ""
 	}
-	at := slices.IndexFunc(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
-	if at < 0 || exits.Ends[at].Exit == nil || !isOutsideCluster(run, exits.Ends[at].Node, exits.Ends[at].Time) {
-		return ""
-	}
-	exit := exits.Ends[at].Exit
-	line, isCrash := checkers.CauseOf(exit.Tail)
-	if isCrash || exit.Signal != "" {
+	line, isCrash := checkers.CauseOf(end.Exit.Tail)
+	if isCrash || end.Exit.Signal != "" {
 		return ""
 	}
 	const purpose = "If a node may exit when it is no member, "
@@ -134,12 +126,12 @@ func removalHint(result checkers.Result, run *judged, o Options) string {
 // isNothingLost reports whether the evidence shows that the first violation is only a late answer, and whether no other
 // one shows a loss or a wrong state.
 func isNothingLost(results []checkers.Result, run *judged) bool {
-	violations := evidence.Violations(results)
+	violations := checkers.Conflicts(results...)
 	showsLoss := func(v checkers.Violation) bool {
-		return v.Anomaly == checkers.DivergedReplica || slices.Contains(lossKinds, operationsFailure(v).kind)
+		return v.Anomaly == checkers.DivergedReplica || v.Finding().IsLoss()
 	}
 	isAboutNodes := func(r checkers.Result) bool {
-		return r.Verdict == checkers.Invalid && len(evidence.Violations([]checkers.Result{r})) == 0
+		return r.Verdict == checkers.Invalid && len(checkers.Conflicts(r)) == 0
 	}
 	if len(violations) == 0 || slices.ContainsFunc(violations, showsLoss) || slices.ContainsFunc(results, isAboutNodes) {
 		return false
@@ -156,27 +148,20 @@ func isOutsideCluster(r *judged, node string, at time.Duration) bool {
 	})
 }
 
-// entryFor returns the entry for the first finding of a result that counts. kind is that of the run. A checker that
-// the user has added has no other kinds, so the message must tell its findings apart.
-func entryFor(result checkers.Result, kind string, isAdded bool) known.Entry {
-	at := slices.IndexFunc(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
-	if at < 0 {
-		return known.Entry{Kind: kind}
-	}
-	f := result.Findings()[at]
+// entryFor returns the entry for a finding. A checker that the user has added has only one kind, so the message must
+// tell its findings apart.
+func entryFor(f checkers.Finding, added []checkers.Checker) known.Entry {
+	isAdded := slices.ContainsFunc(added, func(c checkers.Checker) bool { return c.Name() == f.Checker })
 	lines := strings.Split(strings.TrimSpace(new(mask.Mask).Text(f.KnownText())), "\n")
-	switch result.Evidence.(type) {
-	case *checkers.ExitsEvidence:
+	switch {
+	case f.Exit != nil:
 		return entryForExit(lines[0], lines[1:])
-	case *checkers.LogsEvidence:
-		return suggestFrom(kind, lines)
+	case f.Line != nil:
+		return suggestFrom(f.Kind, lines)
+	case isAdded && f.Conflict == nil && f.Signature == "":
+		return entryForMessage(f.Kind, lines[len(lines)-1])
 	}
-	if violations := evidence.Violations([]checkers.Result{result}); len(violations) > 0 {
-		kind = kindOfConflict(kind, violations[0])
-	} else if isAdded && f.Signature == "" {
-		return entryForMessage(kind, lines[len(lines)-1])
-	}
-	return known.Entry{Kind: kind, Match: regexp.QuoteMeta(f.Signature)}
+	return known.Entry{Kind: f.Kind, Match: regexp.QuoteMeta(f.Signature)}
 }
 
 // entryForMessage returns the entry for a line. It covers no longer line, if its pattern describes all of this one.

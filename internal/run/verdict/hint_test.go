@@ -108,7 +108,7 @@ func TestTheHintForAnOwnCheckCoversOneMessage(t *testing.T) {
 }
 
 func TestAStallWithoutALeaderLeadsToNeverLead(t *testing.T) {
-	stall := checkers.Silence{Quorum: []string{"n2", "n3"}, From: time.Minute, To: time.Hour}
+	stall := &checkers.Stall{Nodes: []string{"n2", "n3"}, From: time.Minute, To: time.Hour}
 	for leader, want := range map[string]bool{"n1": true, "n2": false} {
 		s := new(script)
 		s.add(histories.Event{Process: histories.Observer, Node: leader, Status: &histories.Status{Up: true, Role: "leader"}})

@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 // anomalyKinds are the kinds of violations between operations, by the checkers that find them.
-const anomalyKinds = staleUpdate + `
+const anomalyKinds = known.StaleUpdate + `
 	not-linearizable not-sequential not-regular not-eventual stale-read lost-write diverged-replica applied-twice
 	aborted-read unwritten-value refused-applied double-swap opposite-orders wrong-revision lost-update missing-element
 	repeated-dequeue wrong-order lock-overlap
@@ -32,7 +33,7 @@ const anomalyKinds = staleUpdate + `
 	skipped-messages unknown-message unseen`
 
 // nodeKinds are the kinds of the other violations, except for those of processes and invariants.
-const nodeKinds = twoLeaders + ` diverged-state no-recovery no-service one-vote-a-term state-machine-safety
+const nodeKinds = `diverged-state no-recovery no-service one-vote-a-term state-machine-safety
 	writes-after-healing membership progress limits preload restore-and-rebuild fsyncs assertions script
 	answers state-machines one-cluster`
 
@@ -40,7 +41,7 @@ const nodeKinds = twoLeaders + ` diverged-state no-recovery no-service one-vote-
 func Kinds(otherCheckers ...string) []string {
 	kinds := slices.Concat(known.ProcessKinds(), strings.Fields(anomalyKinds), strings.Fields(nodeKinds))
 	for _, invariant := range invariants.All() {
-		kinds = append(kinds, invariantFailure(invariants.Violation{Invariant: invariant}, 0).kind)
+		kinds = append(kinds, invariant.Kind())
 	}
 	for _, name := range otherCheckers {
 		kinds = append(kinds, KindOfChecker(name))
@@ -50,7 +51,4 @@ func Kinds(otherCheckers ...string) []string {
 }
 
 // KindOfChecker returns the kind of the findings of a checker that is not built in.
-func KindOfChecker(name string) string { return entryKind(slug(name)) }
-
-// entryKind returns a kind as a known finding has it, without the commas that would end it in YAML.
-func entryKind(kind string) string { return strings.ReplaceAll(kind, ",", "") }
+func KindOfChecker(name string) string { return known.KindOf(words.Slug(name)) }

@@ -62,7 +62,7 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	}
 	k.counts = lists.Map(k.list, func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	k.countEnd()
-	k.countProcesses(results)
+	k.countRecognized(results)
 	k.recheck(ctx, results[:len(o.Workload)], o.Workload)
 	k.excuse(results[len(o.Workload):])
 	isOutage := func(f checkers.Finding) bool { return f.IsExcusedBy(checkers.RuleKnownOutage) }
@@ -100,8 +100,8 @@ func (k *knownFindings) count(entry int, title string) {
 }
 
 // excuse excuses and counts the known findings of results, and returns them for each result.
-func (k *knownFindings) excuse(results []checkers.Result) [][]finding {
-	found := make([][]finding, len(results))
+func (k *knownFindings) excuse(results []checkers.Result) [][]knownFinding {
+	found := make([][]knownFinding, len(results))
 	for i := range results {
 		results[i], found[i] = withoutKnown(results[i], k.run)
 		for _, f := range found[i] {
@@ -111,31 +111,22 @@ func (k *knownFindings) excuse(results []checkers.Result) [][]finding {
 	return found
 }
 
-// countProcesses counts the exits and the log lines that their checkers have recognized.
-func (k *knownFindings) countProcesses(results []checkers.Result) {
-	for _, end := range knownEnds(results) {
-		title := fmt.Sprintf("%s exited at %s", end.Node, checkers.Clock(end.Time))
-		k.count(k.list.Find(known.Crash, checkers.ExitText(end.Exit)), title)
+// countRecognized counts the known findings whose checkers gave them a kind, so that they were excused at once.
+func (k *knownFindings) countRecognized(results []checkers.Result) {
+	for _, result := range results {
+		for _, f := range result.Findings() {
+			example := f.Title
+			switch {
+			case !f.IsExcusedBy(checkers.RuleKnown), f.Line != nil && !f.Line.Known: // The line only repeats an exit.
+				continue
+			case f.Exit != nil:
+				example = fmt.Sprintf("%s exited at %s", f.Exit.Node, checkers.Clock(f.Seen))
+			case f.Line != nil:
+				example = fmt.Sprintf("line %d of the log of %s", f.Line.Number, f.Line.Node)
+			}
+			k.count(k.list.Find(f.Kind, f.KnownText()), example)
+		}
 	}
-	for _, line := range knownLines(results) {
-		k.count(k.list.Find(line.Finding()), fmt.Sprintf("line %d of the log of %s", line.Number, line.Node))
-	}
-}
-
-func knownLines(results []checkers.Result) []checkers.LogLine {
-	logs := checkers.Find[*checkers.LogsEvidence](results...)
-	if logs == nil {
-		return nil
-	}
-	return lists.Filter(logs.Found, func(line checkers.LogLine) bool { return line.Known })
-}
-
-func knownEnds(results []checkers.Result) []checkers.ProcessEnd {
-	exits := checkers.Find[*checkers.ExitsEvidence](results...)
-	if exits == nil {
-		return nil
-	}
-	return lists.Filter(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Known })
 }
 
 // recheck runs the checkers of the workload again, without the operations of their known findings, until they find no
@@ -146,13 +137,13 @@ func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, 
 	earlier := make([][]checkers.Finding, len(results)) // the known findings that the last check no longer sees
 	found := k.excuse(results)
 	for range maxRechecks {
-		isSafety := func(f finding) bool { return f.entry.Kind != known.Outage }
+		isSafety := func(f knownFinding) bool { return f.entry.Kind != known.Outage }
 		changed := relax(relaxed.History, lists.Filter(slices.Concat(found...), isSafety))
 		if !changed {
 			break
 		}
 		for i := range found {
-			earlier[i] = append(earlier[i], lists.Map(found[i], func(f finding) checkers.Finding { return f.Finding })...)
+			earlier[i] = append(earlier[i], lists.Map(found[i], func(f knownFinding) checkers.Finding { return f.Finding })...)
 		}
 		copy(results, checkers.JudgeAll(ctx, &relaxed, all))
 		found = k.excuse(results)

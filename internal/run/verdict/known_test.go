@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -243,7 +244,7 @@ func TestEveryKindThatACheckerNamesCanBeKnown(t *testing.T) {
 			}
 			source, err := os.ReadFile(path)
 			for _, match := range named.FindAllSubmatch(source, -1) {
-				if kind := entryKind(slug(string(match[1]))); !slices.Contains(kinds, kind) {
+				if kind := known.KindOf(words.Slug(string(match[1]))); !slices.Contains(kinds, kind) {
 					t.Errorf("%s: add %s to anomalyKinds", path, kind)
 				}
 			}

@@ -8,18 +8,16 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // addAnsweringLeaders completes the leaders of each violation. They come from polls of the status, but a new leader
 // often answers its first operation before the next poll.
 func addAnsweringLeaders(results []checkers.Result, history []histories.Event) {
-	known := checkers.Find[*checkers.LeadersEvidence](results...)
-	violations := evidence.Violations(results)
-	if known == nil || len(violations) == 0 {
+	violations := checkers.Conflicts(results...)
+	if len(violations) == 0 {
 		return
 	}
-	claims := withLooseClaims(known.Terms, history)
+	claims := withLooseClaims(checkers.MeasurementsOf(results...).Leaders, history)
 	const explained = 20 // violations; each takes a few passes over the history
 	for _, v := range violations[:min(len(violations), explained)] {
 		if v.Situation == nil {

@@ -71,13 +71,14 @@ func (t *trial) termOfFirstStatuses() (term uint64, shared bool) {
 // termOfFirstLeaders returns the first term with a leader if every node has led it. Lines of logs have no times, but
 // that term began before any fault, because the faults wait until the cluster serves.
 func (t *trial) termOfFirstLeaders(results []checkers.Result) (term uint64, shared bool) {
-	leaders := checkers.Find[*checkers.LeadersEvidence](results...)
-	if leaders == nil || len(leaders.Conflicts) == 0 {
-		return 0, false
+	leaders := checkers.MeasurementsOf(results...).Leaders
+	for _, f := range checkers.Reported(nil, results...) {
+		if c := f.Leaders; c != nil && len(leaders) > 0 {
+			isFirst := c.Generation == 0 && c.Term == leaders[0].Term
+			return c.Term, isFirst && c.Group == "" && len(c.Claims) == len(t.Facts.Nodes)
+		}
 	}
-	first := leaders.Conflicts[0]
-	isFirst := first.Generation == 0 && first.Term == leaders.Terms[0].Term
-	return first.Term, isFirst && first.Group == "" && len(first.Claims) == len(t.Facts.Nodes)
+	return 0, false
 }
 
 // addMistake lets the results of a run begin with a mistake, and tells the table of excuses what that can explain.
@@ -150,10 +151,7 @@ func (t *trial) doubtsAboutStarts() (all []doubts.Doubt) {
 // putBypassFirst lets the checker of faults name a run whose nodes have bypassed their links, because that is why other
 // checkers cannot decide. A violation still names the run.
 func putBypassFirst(results []checkers.Result) {
-	at := slices.IndexFunc(results, func(r checkers.Result) bool {
-		faults := checkers.Find[*checkers.FaultsEvidence](r)
-		return faults != nil && faults.Bypassed > 0
-	})
+	at := slices.IndexFunc(results, func(r checkers.Result) bool { return checkers.MeasurementsOf(r).Faults.Bypassed > 0 })
 	if at >= 0 {
 		moveToFront(results, at)
 	}

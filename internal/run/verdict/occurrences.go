@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -91,7 +90,7 @@ func loggedAt(run *judged, node, pattern string, line []byte) time.Duration {
 	changesClock := func(f timeline.Fault) bool { return f.Kind == "clock" }
 	shown, _, hasStamp := (&logtime.Clock{Began: run.Started}).Read(line)
 	if hasStamp && !slices.ContainsFunc(run.timeline.Faults, changesClock) {
-		if at, isInRun := evidence.NewWallClock(run.Started, run.History, nil).AtInAnyZone(node, shown); isInRun {
+		if at, isInRun := run.WallClock().AtInAnyZone(node, shown); isInRun {
 			times = append(times, max(0, at))
 		}
 	}

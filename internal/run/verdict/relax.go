@@ -6,23 +6,19 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
-
-// lossKinds are the violations that an acknowledgement is to blame for, rather than the read that shows them.
-var lossKinds = []string{string(checkers.LostWrite), "lost-element", "unseen"}
 
 // relax takes the results out of a history that known findings are about, and reports whether there were any. A read
 // then counts as failed, and any other operation as indeterminate. Both only allow more, so every violation that
 // remains is one of the real history.
-func relax(events []histories.Event, found []finding) (changed bool) {
+func relax(events []histories.Event, found []knownFinding) (changed bool) {
 	if len(found) == 0 {
 		return false
 	}
 	operations := histories.Operations(events)
 	blamed := make(map[int]bool) // by the index of the completion
 	for _, f := range found {
-		if f.violation == nil {
+		if f.Conflict == nil {
 			continue
 		}
 		for _, op := range blamedFor(f, operations) {
@@ -47,11 +43,11 @@ func relax(events []histories.Event, found []finding) (changed bool) {
 }
 
 // blamedFor returns the operations whose results make up a finding.
-func blamedFor(f finding, all []histories.Operation) []histories.Operation {
-	subject, hasSubject := evidence.Subject(*f.violation)
-	changes := lists.Filter(f.violation.Core, func(op histories.Operation) bool { return op.F != "read" })
+func blamedFor(f knownFinding, all []histories.Operation) []histories.Operation {
+	subject, hasSubject := f.Conflict.SubjectOperation()
+	changes := lists.Filter(f.Conflict.Core, func(op histories.Operation) bool { return op.F != "read" })
 	switch {
-	case slices.Contains(lossKinds, f.Kind) && len(changes) > 0:
+	case f.IsLoss() && len(changes) > 0:
 		isAlike := func(op histories.Operation) bool {
 			return hasSubject && op.F == "read" && op.Key == subject.Key && op.Output.Equal(subject.Output)
 		}
@@ -60,7 +56,7 @@ func blamedFor(f finding, all []histories.Operation) []histories.Operation {
 		}
 		return changes
 	case !hasSubject:
-		return f.violation.Core
+		return f.Conflict.Core
 	case f.Kind == string(checkers.StaleRead) && subject.F == "read" && f.entry.Cause == "":
 		return append(staleLike(subject, all, f.entry.Match == ""), subject)
 	}
@@ -108,18 +104,18 @@ func writes(op histories.Operation, value histories.Value) bool {
 // Suppose that two writes overlap, a late follower returns the first, and the leader then returns the second. If every
 // read is trusted, the first write came last and was lost. If reads may be stale, nothing was lost. The history is
 // checked again without the follower's read, so a loss for which there is other evidence is still found.
-func asKnownStaleRead(f finding, run *judged) finding {
+func asKnownStaleRead(f checkers.Finding, run *judged) checkers.Finding {
 	kind := string(checkers.StaleRead)
-	if f.violation == nil || f.Kind == kind || run.Known == nil || !run.Known(kind, "") {
+	if f.Conflict == nil || f.Kind == kind || run.Known == nil || !run.Known(kind, "") {
 		return f
 	}
-	core := f.violation.Core
+	core := f.Conflict.Core
 	for i, read := range core {
 		if read.F == "read" && !read.Final && mayHaveBeenOverwritten(read, core) {
-			stale := *f.violation
+			stale := *f.Conflict
 			stale.Subject = &i
-			f.violation = &stale
-			f.Kind = kind
+			f.Conflict = &stale
+			f.Kind, f.RunKind = kind, kind
 			f.Title = "Stale read on " + read.Node
 			break
 		}

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -44,9 +43,6 @@ func titleOfNodes(problem rundir.Problem) string {
 	return "A node did not work, so the system could not be tested"
 }
 
-// maxTitle is the number of characters of the longest title.
-const maxTitle = 80
-
 // TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1". The kind, such as
 // "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
 // Both are empty unless a checker has made the run invalid or unknown.
@@ -61,67 +57,31 @@ func titleOf(verdict string, results []checkers.Result, run *judged) (title, kin
 	case result == nil:
 		return "", ""
 	case result.Verdict != checkers.Invalid:
-		return words.SafeLine(undecidedTitle(result), maxTitle), "undecided-" + slug(result.Checker)
+		return words.SafeLine(undecidedTitle(result), words.MaxTitle), "undecided-" + words.Slug(result.Checker)
 	}
-	wall := evidence.NewWallClock(run.Started, run.History, results)
-	f := failureOf(withLoss(result, run), wall)
-	group := wall.GroupOf(result)
-	cause := causeOf(results, run, group, wall)
-	f = f.blaming(cause, result, run.timeline)
-	if group != "" {
-		f.place = " in group " + histories.GroupName(group) + f.place
+	first := run.refine(evidence.FirstFinding(run.Run, result))
+	group := causes.InGroup(first.Group, run.Run, results, run.timeline, run.keys)
+	f := blaming(first.Symptom, group.Likely(), run.timeline)
+	if first.Group != "" {
+		f.Place = " in group " + histories.GroupName(first.Group) + f.Place
 	}
 	when := ""
 	if result.Beyond != "" {
 		when = " after a fault beyond Raft's assumptions"
 	}
-	for _, title = range []string{f.name + f.place + when, f.name + f.place, f.name} {
-		if utf8.RuneCountInString(title) <= maxTitle {
+	for _, title = range []string{f.Name + f.Place + when, f.Name + f.Place, f.Name} {
+		if utf8.RuneCountInString(title) <= words.MaxTitle {
 			break
 		}
 	}
-	return words.SafeLine(title, maxTitle), f.kind
-}
-
-// causeOf returns the likely cause as a report shows it, so that the title names the same node.
-func causeOf(results []checkers.Result, run *judged, group string, wall *evidence.WallClock) causes.Cause {
-	r := causes.Run{
-		Results: results, History: run.History, Nodes: run.Nodes, Faults: run.Faults, TimeOf: wall.OfViolation,
-		Keys: run.keys, Timeline: run.timeline,
-	}
-	if group != "" {
-		r.History, r.Nodes = evidence.HistoryOfGroup(group, r.History, r.Nodes)
-		r.Results = evidence.ResultsOfGroup(group, results)
-		r.Timeline = nil
-	}
-	r.Violations = evidence.Violations(r.Results)
-	return r.Likely()
-}
-
-// withLoss returns a result whose first stale read is a lost write, if the rest of the run shows that. The checker says
-// so only after a wait of several seconds, which most runs do not have.
-func withLoss(result *checkers.Result, run *judged) *checkers.Result {
-	e, isOfRegisters := result.Evidence.(*checkers.LinearizabilityEvidence)
-	if !isOfRegisters || len(e.Violations) == 0 || e.Violations[0].Anomaly != checkers.StaleRead {
-		return result
-	}
-	v := e.Violations[0]
-	write, found := run.timeline.DecisiveWrite(v)
-	if !found || !write.IsLost() {
-		return result
-	}
-	v.Anomaly = checkers.LostWrite
-	v.Subject = new(slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Invoked == write.Op.Invoked }))
-	lost := *result
-	lost.Evidence = &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{v}}
-	return &lost
+	return words.SafeLine(title, words.MaxTitle), f.RunKind
 }
 
 func undecidedTitle(result *checkers.Result) string {
-	switch result.Evidence.(type) {
-	case *checkers.FaultsEvidence, *checkers.CoverageEvidence:
+	switch result.Checker {
+	case new(checkers.Faults).Name(), new(checkers.Coverage).Name():
 		return "The faults did not take effect as planned"
-	case *checkers.Statistics:
+	case new(checkers.Stats).Name():
 		return "Too few operations succeeded for a verdict"
 	}
 	for _, n := range needs {
@@ -153,8 +113,7 @@ func Headline(verdict string, results []checkers.Result) string {
 	}
 	for _, r := range results {
 		isOfAnswers := r.Checker == evidence.AnswersEvent && !r.Skipped()
-		if checkers.Find[*checkers.LinearizabilityEvidence](r) != nil ||
-			checkers.Find[*checkers.FindingsEvidence](r) != nil || isOfAnswers {
+		if checkers.MeasurementsOf(r).HasCheckedAnswers || isOfAnswers {
 			return "No violation found: " + words.OneLine(r.Summary) + "."
 		}
 	}
@@ -163,7 +122,7 @@ func Headline(verdict string, results []checkers.Result) string {
 
 // sentenceOf returns the summary of a result on one line, without the output of a process that has exited.
 func sentenceOf(r checkers.Result) string {
-	if _, isExit := r.Evidence.(*checkers.ExitsEvidence); isExit {
+	if r.Checker == new(checkers.Exits).Name() {
 		r.Summary, _, _ = strings.Cut(r.Summary, "\n")
 	}
 	return words.OneLine(r.Summary)

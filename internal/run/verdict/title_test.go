@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -71,13 +72,8 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 		t.Errorf("a valid run has the title %q (%s)", title, kind)
 	}
 	long := checkers.Result{Verdict: checkers.Invalid, Title: strings.Repeat("ü\n", 90)}
-	if title, _ := TitleOf("invalid", []checkers.Result{long}, new(checkers.Run), nil); utf8.RuneCountInString(title) != maxTitle {
+	if title, _ := TitleOf("invalid", []checkers.Result{long}, new(checkers.Run), nil); utf8.RuneCountInString(title) != words.MaxTitle {
 		t.Errorf("a checker's long title is %q", title)
-	}
-	for _, i := range invariants.All() {
-		if invariantTitles[i] == "" {
-			t.Errorf("%s has no title", i)
-		}
 	}
 }
 

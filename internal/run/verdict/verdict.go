@@ -164,12 +164,8 @@ func notes(run *rundir.Run, results []checkers.Result) []string {
 	if run.History.Truncated != "" {
 		notes = append(notes, "history.jsonl ends in the middle of a line, which was ignored: "+run.History.Truncated)
 	}
-	for _, result := range results {
-		if coverage := checkers.Find[*checkers.CoverageEvidence](result); coverage != nil {
-			for _, broken := range coverage.Beyond {
-				notes = append(notes, "faults of this run that a correct system may not survive: "+broken)
-			}
-		}
+	for _, broken := range checkers.MeasurementsOf(results...).Beyond {
+		notes = append(notes, "faults of this run that a correct system may not survive: "+broken)
 	}
 	return notes
 }
@@ -177,10 +173,9 @@ func notes(run *rundir.Run, results []checkers.Result) []string {
 // ModelNotes names the consistency models that a history has and lacks, if it is not linearizable.
 func ModelNotes(results []checkers.Result) (notes []string) {
 	for _, result := range results {
-		if e := checkers.Find[*checkers.LinearizabilityEvidence](result); e != nil && len(e.Violated) > 0 &&
-			len(e.Satisfied) > 0 {
+		if m := checkers.MeasurementsOf(result); len(m.Violated) > 0 && len(m.Satisfied) > 0 {
 			notes = append(notes, fmt.Sprintf("consistency models that the history violates: %s; that it satisfies: %s",
-				strings.Join(e.Violated, ", "), strings.Join(e.Satisfied, ", ")))
+				strings.Join(m.Violated, ", "), strings.Join(m.Satisfied, ", ")))
 		}
 	}
 	return notes

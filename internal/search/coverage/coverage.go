@@ -56,19 +56,17 @@ func (c *Counter) Add(t Test, at time.Duration) {
 		c.Workloads[t.Workload]++
 		c.Nodes = lists.Union(c.Nodes, []int{t.Nodes})
 	}
-	if statistics := checkers.Find[*checkers.Statistics](t.Results...); statistics != nil {
-		t.Operations = statistics.Operations[""].OK
+	measured := checkers.MeasurementsOf(t.Results...)
+	if measured.Operations != nil {
+		t.Operations = measured.Operations[""].OK
 	}
-	if faults := checkers.Find[*checkers.FaultsEvidence](t.Results...); faults != nil {
-		t.Faults = faults.ByName
+	if measured.Faults.ByName != nil {
+		t.Faults = measured.Faults.ByName
 	}
 	c.Operations += t.Operations
 	addCounts(c.Faults, t.Faults)
 	c.Listed = withListed(c.Listed, t.ListedTest)
-	if leaders := checkers.Find[*checkers.LeadersEvidence](t.Results...); leaders != nil {
-		t.Elections = max(t.Elections, len(leaders.Terms))
-	}
-	c.Elections += t.Elections
+	c.Elections += max(t.Elections, len(measured.Leaders))
 	for _, result := range t.Results {
 		if result.Skipped() {
 			c.skipped[result.Checker] = checkers.Need(result.Needed())

@@ -83,16 +83,16 @@ func obstacleOf(j *rundir.Judgement) Verdict {
 // doubtOf returns why no other test makes up for a result: it may be a violation, or it shows that the tests which pass
 // mean less than they should. It returns "" for other results.
 func doubtOf(result checkers.Result) string {
-	faults := checkers.Find[*checkers.FaultsEvidence](result)
+	faults := checkers.MeasurementsOf(result).Faults
 	switch {
 	case result.Verdict == checkers.Valid:
 		return ""
 	case mayBeViolation(result):
 		return describeUnproven(result)
-	case faults != nil && faults.Escaped > 0:
+	case faults.Escaped > 0:
 		return "A node has answered while it was supposed to be down or paused, so these faults miss its server: start " +
 			"the server directly instead of through a service manager or a container engine"
-	case faults != nil && faults.Bypassed > 0:
+	case faults.Bypassed > 0:
 		return "Network faults have no effect, because no node connects to another over the link between them: configure " +
 			"the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen"
 	}

@@ -11,12 +11,8 @@ import (
 // ExitCause returns the words with which the first unexpected exit of a node gives its reason, so that two different
 // crashes are two failures. It returns "" if there is none.
 func ExitCause(results []checkers.Result) string {
-	exits := checkers.Find[*checkers.ExitsEvidence](results...)
-	if exits == nil {
-		return ""
-	}
-	for _, end := range exits.Ends {
-		if end.Exit != nil && end.Excused == "" {
+	for _, f := range checkers.Reported(nil, results...) {
+		if end := f.Exit; end != nil && end.Exit != nil {
 			cause, _ := checkers.CauseOf(end.Exit.Tail)
 			return strings.Join(loglines.Words(reports.Lines(cause)), " ")
 		}

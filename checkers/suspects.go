@@ -1,19 +1,31 @@
-package evidence
+package checkers
 
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// Suspects returns the operations of a violation whose answers may be the wrong one, beginning with its [Subject]. It
+// SubjectOperation returns the operation that a violation is about: the one that its checker names, or else the one
+// whose answer completed the violation.
+func (v Violation) SubjectOperation() (op histories.Operation, known bool) {
+	i := slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Return == v.At })
+	if v.Subject != nil {
+		i = *v.Subject
+	}
+	if i < 0 || i >= len(v.Core) {
+		return op, false
+	}
+	return v.Core[i], true
+}
+
+// Suspects returns the operations of a violation whose answers may be the wrong one, beginning with its subject. It
 // returns none if the violation has no subject.
 //
 // The answer that completes a violation need not be wrong. If two writes are concurrent, a deposed leader can return
 // the older value, which is still legal. Only the next read, which a correct node answers, makes the history illegal.
-func Suspects(v checkers.Violation) []histories.Operation {
-	subject, known := Subject(v)
+func (v Violation) Suspects() []histories.Operation {
+	subject, known := v.SubjectOperation()
 	if !known {
 		return nil
 	}
@@ -29,16 +41,16 @@ func Suspects(v checkers.Violation) []histories.Operation {
 
 // isSuspect reports whether a wrong answer to an operation of the core would explain a violation as well as one to its
 // subject.
-func isSuspect(v checkers.Violation, i int) bool {
+func isSuspect(v Violation, i int) bool {
 	op := v.Core[i]
 	switch v.Anomaly {
-	case checkers.StaleRead, checkers.DivergedReplica, checkers.OppositeOrders:
+	case StaleRead, DivergedReplica, OppositeOrders:
 		// A read can be too old only if the proof depends on when it began.
-		dependsOnStart := func(p checkers.Precedence) bool { return p.Kind == checkers.ByRealTime && p.To == i }
+		dependsOnStart := func(p Precedence) bool { return p.Kind == ByRealTime && p.To == i }
 		return (op.F == "read" || op.Refused) && slices.ContainsFunc(v.Order, dependsOnStart)
-	case checkers.WrongRevision:
+	case WrongRevision:
 		return op.Revision > 0
-	case checkers.DoubleSwap, checkers.WrongOrder:
+	case DoubleSwap, WrongOrder:
 		return observesState(op)
 	case "":
 		isUnexplained := v.Kind == ""

@@ -1,36 +1,24 @@
-package evidence
+package checkers
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 )
-
-// Untimed is the time of a finding whose time is unknown.
-const Untimed = time.Duration(math.MaxInt64)
 
 // WallClock converts the timestamps of nodes to times of the run, by the recorded offsets of their clocks.
 type WallClock struct {
 	started time.Time
 	length  time.Duration
-	clocks  checkers.ClocksEvidence
+	clocks  *ClocksEvidence
 }
 
-// NewWallClock returns the clock of a run that started at the given time.
-func NewWallClock(started time.Time, history []histories.Event, results []checkers.Result) *WallClock {
-	w := &WallClock{started: started}
-	if len(history) > 0 {
-		w.length = history[len(history)-1].Time
-	}
-	if e := checkers.Find[*checkers.ClocksEvidence](results...); e != nil {
-		w.clocks = *e
-	}
-	return w
+// WallClock returns the clock of the run.
+func (r *Run) WallClock() *WallClock {
+	return &WallClock{started: r.Started, length: r.end(), clocks: clocksOf(r)}
 }
 
 // wallMargin is how far outside of the recording a time may be: nodes start before it and end after it.
@@ -50,20 +38,20 @@ func (w *WallClock) At(node string, shown time.Time) (time.Duration, bool) {
 func (w *WallClock) OfEvents(events []invariants.Event) (time.Duration, bool) {
 	for i := range events {
 		if events[i].Time != 0 {
-			return w.At(TracedNode(&events[i]), time.Unix(0, events[i].Time))
+			return w.At(events[i].NodeName(), time.Unix(0, events[i].Time))
 		}
 	}
 	return 0, false
 }
 
-// OfViolation returns the time of the last of the conflicting events, or [Untimed].
+// OfViolation returns the time of the last of the conflicting events, or [histories.Forever] if none has one.
 func (w *WallClock) OfViolation(v invariants.Violation) time.Duration {
 	if v.Node != "" {
 		return v.At
 	}
-	last := Untimed
+	last := histories.Forever
 	for i := range v.Events {
-		if at, known := w.OfEvents(v.Events[i : i+1]); known && (last == Untimed || at > last) {
+		if at, known := w.OfEvents(v.Events[i : i+1]); known && (last == histories.Forever || at > last) {
 			last = at
 		}
 	}
@@ -89,12 +77,4 @@ func (w *WallClock) AtInAnyZone(node string, shown time.Time) (time.Duration, bo
 		}
 	}
 	return 0, false
-}
-
-// GroupOf returns the Raft group of the first violation of a result; "" if it is about no single one of several.
-func (w *WallClock) GroupOf(result *checkers.Result) string {
-	if e, is := result.Evidence.(*checkers.InvariantsEvidence); is && len(e.Report.Violations) > 0 {
-		return w.InOrder(e.Report.Violations)[0].Group
-	}
-	return result.Group
 }

@@ -1,0 +1,143 @@
+package lint
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// readersOfFindings are the packages that get the results of checkers, and must work with any checker.
+var readersOfFindings = []string{
+	"internal/run/verdict", "internal/run/causes", "internal/run/rundir", "internal/run/evidence", "internal/run/story",
+	"internal/run/timeline", "internal/search", "internal/script/checklist", "internal/publish", "harness",
+}
+
+func TestReadersOfFindingsDoNotInspectEvidence(t *testing.T) {
+	const upgrade = "internal/run/rundir/upgrade.go" // It mends the evidence in the files of earlier releases.
+	for name, file := range goFiles(t, false) {
+		isReader := slices.ContainsFunc(readersOfFindings, func(dir string) bool { return within(path.Dir(name), dir) })
+		if !isReader || name == upgrade {
+			continue
+		}
+		for _, use := range inspectionsOfEvidence(file) {
+			t.Errorf("%s: %s inspects evidence; use checkers.Reported or checkers.MeasurementsOf", name, use)
+		}
+	}
+}
+
+var evidenceType = regexp.MustCompile(`^\*checkers\.(\w+Evidence|Statistics|Table)$`)
+
+// inspectionsOfEvidence returns the expressions of a file that ask for the type of some evidence.
+func inspectionsOfEvidence(file *ast.File) (uses []string) {
+	isEvidenceType := func(e ast.Expr) bool { return e != nil && evidenceType.MatchString(types.ExprString(e)) }
+	for node := range ast.Preorder(file) {
+		switch n := node.(type) {
+		case *ast.TypeAssertExpr:
+			if strings.HasSuffix(types.ExprString(n.X), ".Evidence") || isEvidenceType(n.Type) {
+				uses = append(uses, types.ExprString(n.X))
+			}
+		case *ast.CaseClause:
+			if slices.ContainsFunc(n.List, isEvidenceType) {
+				uses = append(uses, "case "+types.ExprString(n.List[0]))
+			}
+		case *ast.SelectorExpr:
+			if text := types.ExprString(n); text == "checkers.Find" || strings.HasSuffix(text, ".Evidence.Key") {
+				uses = append(uses, text)
+			}
+		}
+	}
+	return uses
+}
+
+// harmlessVerdictChanges has the functions outside of package checkers that overwrite a verdict, each with the reason
+// why no finding is weakened.
+var harmlessVerdictChanges = map[string]string{
+	"internal/run/verdict.waiveNeeds":                        "it leaves every result alone that may be a violation",
+	"internal/run/verdict.injections.Check":                  "this checker has no findings",
+	"internal/run/plainlock.Holders.Check":                   "it only skips a check that had no grant to judge",
+	"internal/foreign/historyfile.wholeLogs.Check":           "only a valid result is incomplete",
+	"internal/foreign/stores.etcdWatches.Check":              "it only changes a valid result",
+	"workloads/ranges.progress.judge":                        "it only changes a valid result",
+	"internal/foreign/stores.etcdRequests.agreesWithWatches": "it sets no verdict of a result",
+}
+
+func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
+	used := make(map[string]bool)
+	for name, file := range goFiles(t, false) {
+		for _, function := range weakeningFunctions(file) {
+			function = path.Dir(name) + "." + function
+			used[function] = true
+			// The packages below checkers compute their own verdicts step by step, before there is any finding.
+			isChecker := strings.HasPrefix(path.Dir(name), "checkers/")
+			if harmlessVerdictChanges[function] == "" && name != "checkers/excuses.go" && !isChecker {
+				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in checkers/excuses.go", function)
+			}
+		}
+	}
+	for function := range harmlessVerdictChanges {
+		if !used[function] {
+			t.Errorf("%s no longer needs its exception", function)
+		}
+	}
+}
+
+var (
+	weakResult = regexp.MustCompile(`^checkers\.(Valid|Unknown|Result\{.*)$`)
+	excuseType = regexp.MustCompile(`^(checkers\.)?Excuse$`)
+)
+
+// weakeningFunctions returns the functions that create an excuse, or overwrite a verdict or a whole result.
+func weakeningFunctions(file *ast.File) (names []string) {
+	for _, declaration := range file.Decls {
+		function, isFunction := declaration.(*ast.FuncDecl)
+		if !isFunction || !slices.ContainsFunc(slices.Collect(ast.Preorder(function)), weakens) {
+			continue
+		}
+		name := function.Name.Name
+		if function.Recv != nil {
+			name = receiver(function) + "." + name
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+func weakens(node ast.Node) bool {
+	switch n := node.(type) {
+	case *ast.CompositeLit:
+		return n.Type != nil && excuseType.MatchString(types.ExprString(n.Type))
+	case *ast.AssignStmt:
+		isWeak := func(e ast.Expr) bool { return weakResult.MatchString(types.ExprString(e)) }
+		return n.Tok == token.ASSIGN && slices.ContainsFunc(n.Rhs, isWeak)
+	}
+	return false
+}
+
+func TestInspectedEvidenceAndWeakenedFindingsAreFound(t *testing.T) {
+	for body, want := range map[string]bool{
+		"switch r.Evidence.(type) {}":                       true,
+		"switch e.(type) { case *checkers.Table: }":         true,
+		"_ = e.(*checkers.ExitsEvidence)":                   true,
+		"_ = checkers.Find[E](r)":                           true,
+		"r.Verdict = checkers.Unknown":                      true,
+		"r = checkers.Result{Verdict: checkers.Unknown}":    true,
+		"f.Excuse = &checkers.Excuse{}":                     true,
+		"r.Verdict = checkers.Invalid":                      false,
+		"r := checkers.Result{Evidence: &checkers.Table{}}": false,
+		"r = checkers.ApplyExcuses(run, r)":                 false,
+	} {
+		file, err := parser.ParseFile(token.NewFileSet(), "p.go", "package p; func f() {"+body+"}", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(inspectionsOfEvidence(file))+len(weakeningFunctions(file)) > 0; got != want {
+			t.Errorf("%s: found is %t", body, got)
+		}
+	}
+}
