@@ -16,6 +16,7 @@ var factsOfRows = map[string]string{
 	"lost-connection": "the line names the broken connection",
 	"wrong-setup":     "no operation has begun, so the run is not valid for another reason",
 	"exact-trace":     "complete traces have decided the invariant",
+	"ended-lease":     "the history has the fault, and the user has not promised a lock without a lease",
 	"known":           "the user has listed the finding",
 	"known-end":       "a hook has stopped a node",
 }
@@ -26,7 +27,7 @@ func judgeCase(c excusingCase, class Class, earlier ...Finding) Result {
 	if c.setup != nil {
 		c.setup(run)
 	}
-	during := Finding{Class: class, Nodes: []string{"n1"}, From: second(15), To: second(15), Kind: "any", stop: &c.crash}
+	during := Finding{Class: class, Nodes: []string{"n1"}, From: second(15), To: second(15), Kind: "any", stop: &c.crash, Assumes: c.assumes}
 	return ApplyExcuses(run, Result{Verdict: Invalid}.WithFindings(append(earlier, during)...))
 }
 
@@ -51,7 +52,7 @@ func TestAViolationFromBeforeItsCauseSurvivesEveryExcuse(t *testing.T) {
 		}
 		for _, class := range everyClass {
 			earlier := Finding{
-				Class: class, Nodes: []string{"n1"}, From: second(4), To: second(5), Kind: "any", Text: "a new bug",
+				Class: class, Nodes: []string{"n1"}, From: second(4), To: second(5), Kind: "any", Text: "a new bug", Assumes: c.assumes,
 			}
 			result := judgeCase(c, class, earlier)
 			if result.EffectiveVerdict() != Invalid || result.Findings()[0].Excuse != nil {

@@ -13,6 +13,7 @@ const (
 	RuleKnown       = "known"        // the user has listed the finding
 	RuleKnownOutage = "known-outage" // a known crash keeps a node from running
 	RuleKnownEnd    = "known-end"    // the cause of a known bug has ended the test
+	RuleEndedLease  = "ended-lease"  // a fault can have ended the lease of a lock
 	RuleOverload    = "overload"     // the machine was overloaded
 )
 
@@ -71,6 +72,11 @@ var excuseRules = []excuseRule{
 		name: "wrong-setup", classes: onlyCrash, verdict: Valid, reason: (*excuser).wrongSetup,
 		what: "Before the first operation, a node logs that it rejects its arguments or its environment, or all nodes " +
 			"exit in the same way.",
+	},
+	{
+		name: RuleEndedLease, classes: onlySafety, verdict: Valid, reason: (*excuser).endedLease,
+		what: "A lock with a lease gets a second holder while a fault changes a clock. If the system file does not state " +
+			"the lease, any earlier fault counts, and the check is listed as skipped.",
 	},
 	{
 		name: "exact-trace", classes: onlySafety, verdict: Valid, reason: (*excuser).exactTrace,

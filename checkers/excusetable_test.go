@@ -43,11 +43,12 @@ func TestTheDocsHaveTheTableOfExcuses(t *testing.T) {
 
 // excusingCase is something that happens on n1 from second 10 to second 20.
 type excusingCase struct {
-	rule   string
-	events []histories.Event
-	damage []BrokenAssumption
-	crash  stop
-	setup  func(*Run) // may be nil
+	rule    string
+	events  []histories.Event
+	damage  []BrokenAssumption
+	crash   stop
+	assumes Premise
+	setup   func(*Run) // may be nil
 	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
 	ofSafety, ofLiveness, ofCrash string
 }
@@ -123,6 +124,10 @@ func excusingCases() []excusingCase {
 		{rule: doubts.UnprovenObservation, setup: doubting(doubts.UnprovenObservation), ofSafety: ownDuring},
 		{rule: doubts.Mistake, setup: doubting(doubts.Mistake), ofSafety: ownDuring, ofLiveness: ownDuring},
 		{rule: doubts.MistakenStart, setup: doubting(doubts.MistakenStart), ofCrash: ownDuring},
+		{rule: RuleEndedLease, events: stepOf("clock"), assumes: SteadyClocks, ofSafety: "-x- -x-"},
+		{rule: RuleEndedLease, events: stepOf("pause"), assumes: NoFaultYet, ofSafety: fromThen},
+		{rule: RuleEndedLease, events: stepOf("pause"), assumes: SteadyClocks},
+		{rule: RuleEndedLease, events: stepOf("clock")},
 		{rule: "not-ready", crash: stop{inSetup: true}, ofCrash: always},
 		{rule: "machine", crash: stop{exit: killed}, ofCrash: always},
 		{rule: "lost-host", events: events{observedEvent(10, histories.Event{F: histories.Lost})}, ofLiveness: fromThen, ofCrash: ownFromThen},
@@ -169,7 +174,7 @@ func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 		for class, want := range map[Class]string{ClassSafety: c.ofSafety, ClassLiveness: c.ofLiveness, ClassCrash: c.ofCrash} {
 			got := lists.Join([]string{"n1", "n2"}, " ", func(node string) string {
 				return lists.Join([]float64{5, 15, 25}, "", func(at float64) string {
-					f := Finding{Class: class, Nodes: []string{node}, From: second(at), To: second(at), Kind: "any", stop: &c.crash}
+					f := Finding{Class: class, Nodes: []string{node}, From: second(at), To: second(at), Kind: "any", stop: &c.crash, Assumes: c.assumes}
 					result := ApplyExcuses(run, Result{Verdict: Invalid}.WithFindings(f))
 					switch f = result.Findings()[0]; {
 					case result.EffectiveVerdict() != f.verdict():

@@ -34,6 +34,8 @@ type Finding struct {
 	// two layers of that part. Both are empty if the finding alone does not show where the bug is.
 	LookAt string   `json:"lookAt,omitempty"`
 	Layers []string `json:"layers,omitempty" mask:"-"`
+	// Assumes is what must have held for the finding to be a violation, beyond the assumptions of Raft. It may be empty.
+	Assumes Premise `json:"assumes,omitempty" mask:"-"`
 	// Signature is a part of Text that tells the finding from others of its checker in every run, such as the message of
 	// an assertion. It may be empty.
 	Signature string  `json:"signature,omitempty"`

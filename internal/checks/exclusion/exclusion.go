@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -23,8 +24,9 @@ type Locks struct {
 	// answer of its process, or in the first one.
 	clients map[int]string
 	crashed map[int]int // by process: the invocation of its indeterminate operation
-	// mayBeLost reports whether something else than its lease or its owner can have ended a grant. It may be nil.
-	mayBeLost func(first, second *histories.Operation) bool
+	// mayBeStolen reports whether a client can have stolen a lock between two times. It may be nil.
+	mayBeStolen func(lock string, from, to time.Duration) bool
+	premise     checkers.Premise
 }
 
 // anyClient stands for the client of a process that has had no answer with a name.
@@ -53,9 +55,12 @@ func LocksOf(events []histories.Event) *Locks {
 }
 
 // OfRun returns the locks of one of Capsize's own runs, in which the argument of an operation may be its owner.
-// mayBeLost reports whether one of two grants can have been taken from its owner before the second one has completed.
-func OfRun(events []histories.Event, mayBeLost func(first, second *histories.Operation) bool) *Locks {
-	l := &Locks{clients: make(map[int]string), mayBeLost: mayBeLost}
+// premise is what the length of a lease depends on, and mayBeStolen reports whether a client can have stolen a lock
+// between two times.
+func OfRun(
+	events []histories.Event, premise checkers.Premise, mayBeStolen func(lock string, from, to time.Duration) bool,
+) *Locks {
+	l := &Locks{clients: make(map[int]string), premise: premise, mayBeStolen: mayBeStolen}
 	for _, op := range histories.Operations(events) {
 		if !slices.Contains([]string{"acquire", "renew", "release"}, op.F) {
 			continue

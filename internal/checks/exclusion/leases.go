@@ -46,6 +46,7 @@ func (l leases) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	found := checkers.NewFindings(run, checked)
 	holds, lateReleases := l.holds()
 	found.Count(checked, len(holds))
+	var overlaps []checkers.Finding
 	current := make(map[string][]*hold) // by lock: at most one of each owner
 	for _, h := range holds {
 		op := h.grant
@@ -58,22 +59,51 @@ func (l leases) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			}
 			switch {
 			case l.takeRelease(lateReleases, other.grant, op), l.takeRelease(lateReleases, op, other.grant):
-			case l.mayBeLost != nil && l.mayBeLost(other.grant, op):
-				found.Count("that may have ended early", 1)
+			case l.mayBeStolen != nil && l.mayBeStolen(op.Key, min(other.grant.Call, op.Call), op.Return):
+				found.Count(endedEarly, 1)
 			default:
 				renewed := ""
 				if other.renewal != nil {
 					renewed = ", was renewed at " + checkers.Clock(other.renewal.Call) + ","
 				}
-				found.Add("lock overlap", []histories.Operation{*other.grant, *op},
+				text := fmt.Sprintf(
 					"%s was granted %s %s after %s had asked for it, although that grant %s%s and was not released", l.nameOf(op),
 					cmp.Or(op.Key, "the lock"), op.Return-other.grant.Call, l.nameOf(other.grant), lasting, renewed)
+				core := []histories.Operation{*other.grant, *op}
+				f := checkers.Violation{Kind: "lock overlap", Core: core, At: op.Return, Explanation: text}.Finding()
+				f.Class = checkers.ClassSafety
+				f.Assumes = l.premise
+				overlaps = append(overlaps, f)
 			}
 			return true
 		})
 		current[op.Key] = append(others, h)
 	}
-	return found.Result()
+	return judgeOverlaps(run, found, overlaps)
+}
+
+const endedEarly = "that may have ended early"
+
+// judgeOverlaps asks the table of excuses about all overlaps before it lists any, because a result has room for only a
+// few violations, and those that a fault explains must not displace another one.
+func judgeOverlaps(run *checkers.Run, found *checkers.Findings, overlaps []checkers.Finding) checkers.Result {
+	if len(overlaps) == 0 {
+		return found.Result()
+	}
+	judged := checkers.ApplyExcuses(run, checkers.Result{Verdict: checkers.Invalid}.WithFindings(overlaps...)).Findings()
+	for _, f := range judged {
+		if f.IsExcusedBy(checkers.RuleEndedLease) {
+			found.Count(endedEarly, 1)
+		} else {
+			found.AddOrder(f.Conflict.Kind, f.Conflict.Core, nil, f.Text)
+		}
+	}
+	result := found.Result()
+	if result.Verdict == checkers.Invalid {
+		return result
+	}
+	const maxListed = 20
+	return result.WithFindings(judged[:min(len(judged), maxListed)]...)
 }
 
 // holds returns the holds in the order of the completions of their grants, and the indeterminate releases by lock.

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checks/exclusion"
 )
 
@@ -29,31 +27,26 @@ func (Holders) Name() string { return "leases" }
 
 // Check compares each grant with the holds that have not ended.
 func (h Holders) Check(ctx context.Context, run *checkers.Run) checkers.Result {
-	faults := histories.FaultIntervals(run.History)
 	lease := h.Lease
+	var premise checkers.Premise
 	switch {
 	case h.IsUnstated:
 		lease = shortestLease
-	case lease == 0:
-		faults = nil
-	default: // a lease is measured by the clocks of the nodes
-		isOfClock := func(f histories.FaultInterval) bool { return strings.HasSuffix(f.Fault.Name, "clock") }
-		faults = lists.Filter(faults, isOfClock)
+		premise = checkers.NoFaultYet
+	case lease > 0:
+		premise = checkers.SteadyClocks
 	}
+	// A theft is an operation of the workload that ends a hold, as a release does, so it needs no excuse.
 	thefts := theftsIn(run.History)
-	locks := exclusion.OfRun(run.History, func(first, second *histories.Operation) bool {
-		from := min(first.Call, second.Call)
-		overlaps := func(f histories.FaultInterval) bool {
-			return f.Events[0].Time <= second.Return && (h.IsUnstated || f.Last(histories.Healed).Time >= from)
-		}
-		return thefts[first.Key].overlap(from, second.Return) || slices.ContainsFunc(faults, overlaps)
+	locks := exclusion.OfRun(run.History, premise, func(lock string, from, to time.Duration) bool {
+		return thefts[lock].overlap(from, to)
 	})
 	result := locks.LeaseChecker(lease).Check(ctx, run)
 	if h.IsUnstated && result.Verdict != checkers.Invalid {
 		return checkers.Result{
 			Verdict: checkers.Valid, Skip: true, Needs: checkers.NeedLease,
 			Summary: checkers.NotChecked + "the system file does not say how long a lock is held",
-		}
+		}.WithFindings(result.Findings()...)
 	}
 	if len(thefts) > 0 && result.Verdict == checkers.Unknown { // all grants were thefts, which the other checkers judge
 		result.Verdict = checkers.Valid

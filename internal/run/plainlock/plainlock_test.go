@@ -118,3 +118,17 @@ func TestTheWorkloadHoldsLocksLongEnoughToSeeThemLost(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondHolderAfterAClockFaultIsExcusedByTheTableAndHidesNoOther(t *testing.T) {
+	for steps, want := range map[string]checkers.Verdict{
+		"0 acquire 1 ok,1 clock,2 acquire 2 ok":                checkers.Valid,
+		"0 acquire 1 ok,1 acquire 2 ok,2 clock,3 acquire 3 ok": checkers.Invalid,
+	} {
+		run := &checkers.Run{History: parse(steps)}
+		result := checkers.JudgeAll(t.Context(), run, []checkers.Checker{Holders{Lease: time.Second}})[0]
+		found := result.Findings()
+		if result.Verdict != want || len(found) != 1 || found[0].IsExcusedBy(checkers.RuleEndedLease) != (want == checkers.Valid) {
+			t.Errorf("%s: %s with %+v", steps, result.Verdict, found)
+		}
+	}
+}
