@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -241,7 +242,8 @@ func TestALaterFaultOrAHarmlessHabitExcusesNothing(t *testing.T) {
 		return Overall(JudgeAll(t.Context(), run, all))
 	}
 	outputs := []string{"panic: EIO", "panic: cannot write", "panic: nil map", "panic: two leaders", "error 17", "stale members"}
-	keys := append([]string{histories.WriteHealed, histories.LearnerCatchUp, histories.RestoreServes}, answeredProbes...)
+	keys := lists.Filter(slices.Sorted(maps.Keys(probeKinds)), func(key string) bool { return probeKinds[key].class == ClassSafety })
+	keys = append(keys, histories.WriteHealed, histories.LearnerCatchUp, histories.RestoreServes)
 	seen := make(map[Verdict]int)
 	for seed := range uint64(1000) {
 		random := rand.New(rand.NewPCG(seed, 0))
