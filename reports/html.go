@@ -209,17 +209,16 @@ func policy(script string) string {
 // gather sorts the results' evidence into the page's sections.
 func (d *pageData) gather() {
 	for _, result := range d.Results {
-		if result.Skipped() {
+		switch d.prominenceOf(result) {
+		case asSkipped:
 			d.Unchecked = append(d.Unchecked, uncheckedView{
 				result.Checker, strings.TrimPrefix(result.Summary, checkers.NotChecked),
 			})
 			continue // its evidence is empty
-		}
-		if result.Verdict == checkers.Unknown && d.endsWithCrash() {
+		case asCutShort:
 			d.Unchecked = append(d.Unchecked, uncheckedView{result.Checker, "not decided, because a node had crashed"})
 			continue
-		}
-		if result.Verdict == checkers.Unknown {
+		case asUndecided:
 			d.Unchecked = append(d.Unchecked, uncheckedView{result.Checker, result.Summary})
 		}
 		section := sectionOf(result.Evidence)

@@ -99,41 +99,20 @@ func faultsInWords(r *Run) string {
 
 // summaryTable lists the results that are not valid, then those with figures. It only names the others.
 func summaryTable(b *strings.Builder, r *Run) {
-	var wrong, figures, names, skipped []string
-	for _, result := range r.Results {
-		row := fmt.Sprintf("| %s %s | %s | %s |\n", sign(result.Verdict), markdown(string(result.Verdict), 40),
-			markdown(result.Checker, 60), markdown(r.summaryOf(result), 400))
-		switch {
-		case result.Verdict == checkers.Unknown && r.endsWithCrash():
-		case result.Verdict != checkers.Valid:
-			wrong = append(wrong, row)
-		case result.Skipped():
-			skipped = append(skipped, markdown(result.Checker, 60))
-		case hasFigures(result):
-			figures = append(figures, row)
-		default:
-			names = append(names, markdown(result.Checker, 60))
+	name := func(result checkers.Result) string { return markdown(result.Checker, 60) }
+	for i, result := range slices.Concat(r.shown(asViolated, asUndecided), r.shown(asFigures)) {
+		if i == 0 {
+			b.WriteString("\n| verdict | checker | finding |\n|---|---|---|\n")
 		}
+		fmt.Fprintf(b, "| %s %s | %s | %s |\n", sign(result.Verdict), markdown(string(result.Verdict), 40), name(result),
+			markdown(r.summaryOf(result), 400))
 	}
-	if len(wrong)+len(figures) > 0 {
-		b.WriteString("\n| verdict | checker | finding |\n|---|---|---|\n" + strings.Join(wrong, "") +
-			strings.Join(figures, ""))
+	if passed := r.shown(asPassed); len(passed) > 0 {
+		fmt.Fprintf(b, "\n✓ No violation found by %s.\n", lists.Join(passed, ", ", name))
 	}
-	if len(names) > 0 {
-		fmt.Fprintf(b, "\n✓ No violation found by %s.\n", strings.Join(names, ", "))
+	if skipped := r.shown(asSkipped); len(skipped) > 0 {
+		fmt.Fprintf(b, "\nSkipped, since the run has no input for them: %s.\n", lists.Join(skipped, ", ", name))
 	}
-	if len(skipped) > 0 {
-		fmt.Fprintf(b, "\nSkipped, since the run has no input for them: %s.\n", strings.Join(skipped, ", "))
-	}
-}
-
-// hasFigures reports whether readers ask for the finding of a valid result.
-func hasFigures(result checkers.Result) bool {
-	switch result.Evidence.(type) {
-	case *checkers.Statistics, *checkers.CoverageEvidence, *checkers.AvailabilityEvidence:
-		return true
-	}
-	return false
 }
 
 // autolinkPatterns match plain text that GitHub replaces: mentions, which notify people, references to issues, URLs,

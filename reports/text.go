@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -254,32 +253,14 @@ func (t *terminal) item(name, text string) {
 
 // checkers names the checkers without a finding in one line. The others have a line each, failed ones last.
 func (t *terminal) checkers(r *Run) {
-	var found []checkers.Result
-	var quiet, cutShort []string
-	width := 0
 	t.skipped(r.Results)
-	for _, result := range r.Results {
-		switch {
-		case result.Skipped():
-		case result.Verdict == checkers.Valid && !hasFigures(result):
-			quiet = append(quiet, printable(oneLine(result.Checker)))
-		case result.Verdict == checkers.Unknown && r.endsWithCrash():
-			cutShort = append(cutShort, printable(oneLine(result.Checker)))
-		default:
-			found = append(found, result)
-			width = max(width, len(result.Checker))
-		}
+	t.checkerNames(t.paint(green, "✓ valid  "), r.shown(asPassed))
+	t.checkerNames(t.paint(yellow, "? unknown"), r.shown(asCutShort))
+	found := slices.Concat(r.shown(asFigures), r.shown(asUndecided), r.shown(asViolated))
+	width := 0
+	for _, result := range found {
+		width = max(width, len(result.Checker))
 	}
-	for _, row := range []struct {
-		colour, verdict string
-		names           []string
-	}{{green, "✓ valid  ", quiet}, {yellow, "? unknown", cutShort}} {
-		if len(row.names) > 0 {
-			names := strings.Join(breakLines(strings.Join(row.names, ", ")), "\n             ")
-			t.line("  %s  %s", t.paint(row.colour, row.verdict), names)
-		}
-	}
-	slices.SortStableFunc(found, func(a, b checkers.Result) int { return cmp.Compare(badnessOf(a), badnessOf(b)) })
 	for _, result := range found {
 		verdict := fmt.Sprintf("%s %-7s", sign(result.Verdict), printable(string(result.Verdict)))
 		summary, table := r.figures(result)
@@ -289,32 +270,25 @@ func (t *terminal) checkers(r *Run) {
 	}
 }
 
-// skipped writes a line for each thing that checkers have lacked.
-func (t *terminal) skipped(results []checkers.Result) {
-	var reasons []string
-	names := make(map[string][]string) // by reason
-	for _, result := range results {
-		name, reason := result.Checker, "needs "+result.Needed()
-		switch {
-		case result.Skipped() && result.Needs == "":
-			reason = strings.TrimPrefix(result.Summary, checkers.NotChecked)
-		case result.Needs == "":
-			continue
-		case !result.Skipped():
-			name = "part of " + name
-		}
-		if names[reason] == nil {
-			reasons = append(reasons, reason)
-		}
-		names[reason] = append(names[reason], name)
-	}
-	for _, reason := range reasons {
-		t.line("  %s  %s", t.paint(dim, "– skipped"), printable(oneLine(strings.Join(names[reason], ", ")+": "+reason)))
+// checkerNames writes the names of some checkers after a label, if there are any.
+func (t *terminal) checkerNames(label string, results []checkers.Result) {
+	if len(results) > 0 {
+		names := lists.Join(results, ", ", func(result checkers.Result) string { return printable(oneLine(result.Checker)) })
+		t.line("  %s  %s", label, strings.Join(breakLines(names), "\n             "))
 	}
 }
 
-func badnessOf(result checkers.Result) int {
-	return slices.Index([]checkers.Verdict{checkers.Valid, checkers.Unknown, checkers.Invalid}, result.Verdict)
+// skipped writes a line for each thing that checkers have lacked.
+func (t *terminal) skipped(results []checkers.Result) {
+	lines := verdict.Unchecked(results, func(result checkers.Result) string {
+		if result.Needs == "" {
+			return ": " + strings.TrimPrefix(result.Summary, checkers.NotChecked)
+		}
+		return ": needs " + result.Needed()
+	})
+	for _, line := range lines {
+		t.line("  %s  %s", t.paint(dim, "– skipped"), printable(oneLine(line)))
+	}
 }
 
 // list writes a list that is not empty, on as many lines as it needs.

@@ -196,33 +196,35 @@ func defects(results []checkers.Result) (problems []rundir.Problem) {
 // UncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
 // "" if every checker had its input.
 func UncheckedNote(results []checkers.Result) string {
-	var needs []string // in the order of the results
-	names := make(map[string][]string)
-	for _, result := range results {
-		name := result.Checker
-		if !result.Skipped() {
-			if result.Needs == "" {
-				continue
-			}
-			name = "part of " + name
+	parts := Unchecked(results, func(result checkers.Result) string {
+		if result.Needed() == "" {
+			return ""
 		}
-		need := result.Needed()
-		if names[need] == nil {
-			needs = append(needs, need)
-		}
-		names[need] = append(names[need], name)
-	}
-	if len(needs) == 0 {
+		return ", which would need " + result.Needed()
+	})
+	if len(parts) == 0 {
 		return ""
 	}
-	parts := make([]string, len(needs))
-	for i, need := range needs {
-		parts[i] = strings.Join(names[need], ", ")
-		if need != "" {
-			parts[i] += ", which would need " + need
-		}
-	}
 	return checkers.NotChecked + strings.Join(parts, "; ")
+}
+
+// Unchecked groups the checkers that were skipped, wholly or in part, by their reasons. Each text that it returns has
+// the names of some checkers, followed by the reason that they share.
+func Unchecked(results []checkers.Result, reasonOf func(checkers.Result) string) []string {
+	var reasons []string
+	names := make(map[string][]string)
+	for _, result := range lists.Filter(results, func(r checkers.Result) bool { return r.Skipped() || r.Needs != "" }) {
+		name := result.Checker
+		if !result.Skipped() {
+			name = "part of " + name
+		}
+		reason := reasonOf(result)
+		if names[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		names[reason] = append(names[reason], name)
+	}
+	return lists.Map(reasons, func(reason string) string { return strings.Join(names[reason], ", ") + reason })
 }
 
 // isRefuted reports whether the check of the complete history contradicts an alarm of the live check. It need not
