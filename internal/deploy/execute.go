@@ -36,14 +36,6 @@ func (d *Deployment) Test(ctx context.Context) error {
 	return errors.Join(err, saveErr)
 }
 
-// watch calls f in the background until the test ends.
-func (d *Deployment) watch(f func(context.Context)) {
-	d.watchers.Go(func(ctx context.Context) error {
-		f(ctx)
-		return nil
-	})
-}
-
 func (d *Deployment) stopWatching(ctx context.Context) {
 	d.watchers.Stop()
 	ending, cancel := d.interruption.Phase(ctx, probe.ReadDeadline, probe.ReturnLimit)
@@ -55,7 +47,7 @@ func (d *Deployment) stopWatching(ctx context.Context) {
 type phasesCluster struct{ *Deployment }
 
 func (d phasesCluster) Begin(ctx context.Context) error {
-	d.watch(d.followLogs(ctx))
+	d.watchers.Do(d.followLogs(ctx))
 	if d.Phases.Env.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
 		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
 	}
@@ -63,7 +55,7 @@ func (d phasesCluster) Begin(ctx context.Context) error {
 		return fmt.Errorf("--link-delay: %w", err)
 	}
 	d.record.Recorder.Begin()
-	d.watch(d.watchCrashes)
+	d.watchers.Do(d.watchCrashes)
 	return nil
 }
 

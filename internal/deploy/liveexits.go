@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -85,9 +86,7 @@ func recordCrashes(
 	var since time.Duration // every unread line was written after it
 	var sizes logSizes
 	record := func(f, line string) {
-		recorder.Record(histories.Event{
-			Process: histories.Observer, Type: histories.Info, F: f, Node: node, Error: line, Since: since,
-		})
+		observer.Record(recorder, histories.Event{F: f, Node: node, Error: line, Since: since})
 	}
 	crashes := 0
 	for more := true; more && crashes < maxCrashesPerNode; {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
@@ -27,9 +28,8 @@ func (d *Deployment) recordLoss(node string, err error) {
 	if errors.As(err, &loss) && !loss.Worked.IsZero() {
 		since = max(1, d.record.Recorder.Elapsed()-time.Since(loss.Worked))
 	}
-	e := d.record.Recorder.Record(histories.Event{
-		Process: histories.Observer, Type: histories.Info, F: histories.Lost, Node: node, Error: err.Error(), Since: since,
-	})
+	lost := histories.Event{F: histories.Lost, Node: node, Error: err.Error(), Since: since}
+	e := observer.Record(d.record.Recorder, lost)
 	since = cmp.Or(since, e.Time)
 	if !d.markLost(node, since) {
 		return // a consequence of the first loss, which only the history needs

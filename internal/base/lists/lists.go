@@ -59,3 +59,8 @@ func Set[E comparable](list []E) map[E]bool {
 	}
 	return set
 }
+
+// All reports whether a condition holds for every element. It stops at the first element for which it does not.
+func All[E any](list []E, holds func(E) bool) bool {
+	return !slices.ContainsFunc(list, func(e E) bool { return !holds(e) })
+}

@@ -42,6 +42,14 @@ func (g *Group) Go(f func(context.Context) error) {
 	g.clock.Go(func() { g.returned(f(g.ctx)) })
 }
 
+// Do is like [Group.Go] for a function that cannot fail.
+func (g *Group) Do(f func(context.Context)) {
+	g.Go(func(ctx context.Context) error {
+		f(ctx)
+		return nil
+	})
+}
+
 func (g *Group) returned(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -31,8 +31,8 @@ type injector struct {
 	*probe.Env
 	deposit Deposit
 
-	mu     sync.Mutex
-	byName map[faultOnNode]*injection
+	// injections holds an *injection for each faultOnNode.
+	injections sync.Map
 }
 
 type faultOnNode struct{ fault, node string }
@@ -51,7 +51,7 @@ type injection struct {
 
 // Procedure returns the procedure of the fault.
 func Procedure(env *probe.Env, deposit Deposit) schedule.Procedure {
-	c := &injector{Env: env, deposit: deposit, byName: make(map[faultOnNode]*injection)}
+	c := &injector{Env: env, deposit: deposit}
 	// A node that another step has ended must start again before it can be healed.
 	limit := env.ReadyLimit + 2*max(env.Can.AdminTimeout, probe.ActionGrace)
 	return schedule.Procedure{Inject: c.inject, Heal: c.heal, Limit: limit}
@@ -127,7 +127,7 @@ func (c *injector) onEach(
 ) ([]string, error) {
 	lines := make([]string, len(p.Nodes))
 	problems := clock.Map(ctx, c.Clock, p.Nodes, func(ctx context.Context, node string) error {
-		s := c.stateOf(faultOnNode{p.Params["name"], node})
+		s := c.injectionOf(faultOnNode{p.Params["name"], node})
 		var line string
 		var err error
 		select {
@@ -146,11 +146,7 @@ func (c *injector) onEach(
 	return slices.DeleteFunc(lines, func(line string) bool { return line == "" }), errors.Join(problems...)
 }
 
-func (c *injector) stateOf(key faultOnNode) *injection {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.byName[key] == nil {
-		c.byName[key] = &injection{turn: make(chan struct{}, 1), steps: make(map[int]bool)}
-	}
-	return c.byName[key]
+func (c *injector) injectionOf(key faultOnNode) *injection {
+	state, _ := c.injections.LoadOrStore(key, &injection{turn: make(chan struct{}, 1), steps: make(map[int]bool)})
+	return state.(*injection)
 }

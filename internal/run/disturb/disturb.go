@@ -8,9 +8,11 @@ package disturb
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -54,7 +56,7 @@ func Run(ctx context.Context, m *members.Check, faults []string, checks ...Check
 	stopMeasuring := s.stalls.Start()
 	defer stopMeasuring()
 	defer s.BringAllBack(ctx)
-	return !slices.ContainsFunc(checks, func(check Check) bool { return !check(ctx, s) })
+	return lists.All(checks, func(check Check) bool { return check(ctx, s) })
 }
 
 // Absence is a way to take a node out of the cluster. An absent node sends nothing, so the others must work as if it
@@ -174,12 +176,104 @@ func (s *Session) RestartAll(ctx context.Context) bool {
 	if !s.TakeAway(ctx, Killed, s.Nodes...) || !s.BringBack(ctx, s.Nodes...) {
 		return false
 	}
-	const story = "all nodes were killed and started again"
-	return s.DemandWrite(ctx, histories.WriteRestarted, "", story) && s.DemandIdleCatchUp(ctx, story, s.Nodes...)
+	const situation = "all nodes were killed and started again"
+	return s.DemandWrite(ctx, histories.WriteRestarted, "", situation) && s.DemandIdleCatchUp(ctx, situation, s.Nodes...)
 }
 
 // Continues reports whether the session can continue after a step of the harness has returned err.
 func (s *Session) Continues(ctx context.Context, err error) bool {
 	s.NoteError(ctx, "--probe-faults ended early", err)
 	return err == nil && s.MayProbe(ctx)
+}
+
+// Patience returns the time for each demand, which is long enough for a node to start first.
+func (s *Session) Patience() time.Duration { return max(s.DemandLimit(), s.ReadyLimit) }
+
+// Demand records the result of check. The history does not have the steps of a session, so after must describe what has
+// led to the demand. If the machine was overloaded meanwhile, Demand records that too, because it may excuse a failure.
+func (s *Session) Demand(ctx context.Context, key, node, after string, check func() error) bool {
+	event := histories.Event{Key: key, Node: node, Since: s.History.Elapsed()}
+	overloaded := s.stalls.Watch()
+	err := check()
+	if ctx.Err() != nil || errors.Is(err, probe.ErrUndecided) {
+		return s.Continues(ctx, err)
+	}
+	if err != nil && overloaded() {
+		s.Demands.Record(histories.Event{Key: histories.Overloaded, Since: event.Since}, nil)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s: %w", after, err)
+	}
+	return s.Demands.RecordForQuorum(ctx, event, err)
+}
+
+// DemandWrite demands that one of the nodes that are present accepts a write.
+func (s *Session) DemandWrite(ctx context.Context, key, node, after string) bool {
+	return s.Demand(ctx, key, node, after, func() error {
+		return s.Requests.DemandWrite(ctx, s.LeaderFirst(s.Present()), s.Patience())
+	})
+}
+
+// FindReaders finds out whether every node of the healthy cluster serves reads. Only then can a read be demanded of a
+// node that has returned.
+func (s *Session) FindReaders(ctx context.Context) {
+	s.AllServeReads = !s.Followers.Get().Refuse && lists.All(s.Nodes, func(node string) bool {
+		return s.Requests.Demand(ctx, []string{node}, 0, s.Requests.Read) == nil
+	})
+}
+
+// DemandIdleCatchUp demands that nodes catch up, and then serve a read, although nobody writes.
+func (s *Session) DemandIdleCatchUp(ctx context.Context, after string, nodes ...string) bool {
+	if s.Can.State == nil && !s.AllServeReads {
+		return true
+	}
+	return lists.All(nodes, func(node string) bool {
+		return s.Demand(ctx, histories.IdleCatchUp, node, after, func() error {
+			if s.Can.State != nil {
+				err := s.awaitState(ctx, node)
+				if err != nil || !s.AllServeReads {
+					return err
+				}
+			}
+			if err := s.Requests.Demand(ctx, []string{node}, s.Patience(), s.Requests.Read); err != nil {
+				return fmt.Errorf("it serves no read: %w", err)
+			}
+			return nil
+		})
+	})
+}
+
+// awaitState waits until a node has applied what the most advanced node has applied now. The result is undecided for a
+// node that is slow but advances. It is undecided for a leader too, because a leader that adds no entry at the start of
+// its term learns only from the next write what is committed.
+func (s *Session) awaitState(ctx context.Context, node string) error {
+	var goal histories.State
+	for _, other := range probe.Except(s.Present(), node) {
+		if state, err := s.Progress.State(ctx, other); err == nil && state.At > goal.At {
+			goal = state
+		}
+	}
+	var reached uint64
+	began := s.Clock.Now()
+	advanced := began
+	for {
+		isLast := s.Clock.Now()-began > s.Patience()
+		state, err := s.Progress.State(ctx, node)
+		leader := s.Leader()
+		if state.At > reached {
+			reached = state.At
+			advanced = s.Clock.Now()
+		}
+		switch {
+		case err == nil && (state.At >= goal.At || maps.Equal(state.Parts, goal.Parts)):
+			return nil
+		case !isLast && s.Sleep(ctx, probe.RetryPause):
+		case err != nil:
+			return fmt.Errorf("%w: %s does not report its state: %w", probe.ErrUndecided, node, err)
+		case leader == node || s.Clock.Now()-advanced < s.Patience()/2:
+			return fmt.Errorf("%w: %s has not caught up yet", probe.ErrUndecided, node)
+		default:
+			return fmt.Errorf("it stays at change %d, and other nodes have applied %d", state.At, goal.At)
+		}
+	}
 }

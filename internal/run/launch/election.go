@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -41,8 +42,12 @@ func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes 
 	if evidence == "" {
 		return nil
 	}
+	detail := logTail(ctx, launcher, witness)
+	if last := s.lastError(witness); last != nil {
+		detail = ": " + probe.ShortText(last) + detail
+	}
 	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
-		s.Limit, stall.ReadyLimitKey, evidence, witness, s.lastStartError(witness)+logTail(ctx, launcher, witness))
+		s.Limit, stall.ReadyLimitKey, evidence, witness, detail)
 	return &NodeError{Leaderless: true, Err: err}
 }
 
@@ -139,11 +144,8 @@ func (w watchedNode) String() string {
 // describeRefusals is like describeStatuses for a system without a status. Every node must have refused its last
 // request without naming a leader.
 func (s *Starter) describeRefusals(_ context.Context, nodes []string) (evidence, witness string) {
-	last := s.startErrors.all()
-	for _, node := range nodes {
-		if !knowsNoLeader(last[node]) {
-			return "", ""
-		}
+	if !lists.All(nodes, func(node string) bool { return knowsNoLeader(s.lastError(node)) }) {
+		return "", ""
 	}
 	return "every node says that it does not lead, and the system has no status with their roles and terms", nodes[0]
 }
@@ -157,12 +159,4 @@ func knowsNoLeader(answer error) bool {
 		return refusal.Leader == ""
 	}
 	return answer != nil && noLeader.MatchString(answer.Error())
-}
-
-// lastStartError returns the last error of a node as the end of a sentence, if it has had one.
-func (s *Starter) lastStartError(node string) string {
-	if err := s.startErrors.all()[node]; err != nil {
-		return ": " + probe.ShortText(err)
-	}
-	return ""
 }

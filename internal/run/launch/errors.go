@@ -5,14 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -36,42 +37,22 @@ func (n *notServingError) Error() string {
 }
 func (n *notServingError) Unwrap() error { return n.last }
 
-// startErrors holds the last error of each node that does not serve requests yet. It is safe for concurrent use.
-type startErrors struct {
-	mu   sync.Mutex
-	last map[string]error
-}
-
-// set records the last error of a node. Nil means that the node serves requests.
-func (s *startErrors) set(node string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err == nil {
-		delete(s.last, node)
-		return
-	}
-	if s.last == nil {
-		s.last = make(map[string]error)
-	}
-	s.last[node] = err
-}
-
-func (s *startErrors) all() map[string]error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.last)
+// lastError returns the last error of a node that does not serve requests yet, or nil.
+func (s *Starter) lastError(node string) error {
+	stored, _ := s.lastErrors.Load(node)
+	err, _ := stored.(error)
+	return err
 }
 
 // insteadOfRedirect returns the error for a start that took too long. If err is only a follower's redirect, the answer
 // of the node that leads says more.
-func (s *startErrors) insteadOfRedirect(err error) error {
+func (s *Starter) insteadOfRedirect(err error) error {
 	if !leaders.IsRedirect(err) {
 		return err
 	}
-	last := s.all()
-	for _, node := range slices.Sorted(maps.Keys(last)) {
-		if !leaders.IsRedirect(last[node]) {
-			return notServing(node, last[node], context.DeadlineExceeded)
+	for _, node := range slices.Sorted(slices.Values(s.Nodes)) {
+		if last := s.lastError(node); last != nil && !leaders.IsRedirect(last) {
+			return notServing(node, last, context.DeadlineExceeded)
 		}
 	}
 	return err
@@ -88,9 +69,10 @@ func (s *Starter) explainSlowStart(ctx context.Context, launcher Launcher) {
 	if !s.Sleep(ctx, slowStart) {
 		return
 	}
-	errs := s.startErrors.all()
-	for _, node := range slices.Sorted(maps.Keys(errs)) {
-		s.Say("%s does not serve requests yet: %s%s", node, probe.ShortText(errs[node]), logTail(ctx, launcher, node))
+	for _, node := range slices.Sorted(slices.Values(s.Nodes)) {
+		if err := s.lastError(node); err != nil {
+			s.Say("%s does not serve requests yet: %s%s", node, probe.ShortText(err), logTail(ctx, launcher, node))
+		}
 	}
 }
 
@@ -133,4 +115,50 @@ func ExitedAtStart(node, status, cause string, tail []string) error {
 // DescribeCommandLine says how a node was started, because a mistake there is the usual reason for an early exit.
 func DescribeCommandLine(node string, argv []string) string {
 	return "the command line of " + node + " was: " + lists.Join(argv, " ", words.Shell)
+}
+
+// otherExitsLimit is how long after the first exit during a start the other nodes may take to exit too.
+const otherExitsLimit = 3 * time.Second
+
+// EarlyExits compares the exits of the nodes before their cluster has served. It is safe for concurrent use.
+type EarlyExits struct {
+	mu       hooks.Mutex
+	launched int
+	// exits describes each exit by its status and the words of its cause.
+	exits []string
+}
+
+func (e *EarlyExits) noteLaunch() {
+	defer e.mu.Lock().Unlock()
+	e.launched++
+}
+
+// Add notes an exit, and reports whether it is the first. cause is the line of the log that gives the reason, if any.
+func (e *EarlyExits) Add(status, cause string) (isFirst bool) {
+	defer e.mu.Lock().Unlock()
+	e.exits = append(e.exits, status+": "+strings.Join(loglines.Words(cause), " "))
+	return len(e.exits) == 1
+}
+
+// AwaitAlike waits briefly for the other nodes after an exit, and reports whether every node that was launched has
+// exited in the same way. The setup has failed then, whatever the words of the exit are, because a bug that lets no
+// node start would not have survived its author's first try.
+func (e *EarlyExits) AwaitAlike(ctx context.Context, c clock.Clock) bool {
+	ctx, cancel := c.WithTimeout(ctx, otherExitsLimit)
+	defer cancel()
+	for {
+		complete, alike := e.compare()
+		if complete || !alike {
+			return alike
+		}
+		if !clock.Sleep(ctx, c, MinPause) {
+			return false
+		}
+	}
+}
+
+func (e *EarlyExits) compare() (complete, alike bool) {
+	defer e.mu.Lock().Unlock()
+	differs := func(exit string) bool { return exit != e.exits[0] }
+	return len(e.exits) >= e.launched, !slices.ContainsFunc(e.exits, differs)
 }

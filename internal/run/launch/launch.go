@@ -11,13 +11,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
 // Launcher starts the processes of nodes.
@@ -51,7 +54,8 @@ type Starter struct {
 	Limit      time.Duration
 	EarlyExits EarlyExits
 
-	startErrors startErrors
+	// lastErrors holds the last error of each node, which is nil once the node is ready.
+	lastErrors sync.Map
 	// reached holds the nodes to which a request could be sent.
 	reached sync.Map
 }
@@ -162,7 +166,7 @@ func (s *Starter) awaitStart(
 	if leaderless := s.explainNoLeader(starting, launcher, started); leaderless != nil {
 		return leaderless
 	}
-	err = s.startErrors.insteadOfRedirect(err)
+	err = s.insteadOfRedirect(err)
 	err = fmt.Errorf("the cluster did not serve requests within %s of its start (%s): %w",
 		s.Limit, stall.ReadyLimitKey, err)
 	if silent, ok := errors.AsType[*NodeError](err); ok {
@@ -181,10 +185,10 @@ const (
 // Serves waits until a node has served a write and a read. An open port, or a health page that returns OK, does not
 // prove that. A follower may refuse requests while another node serves them. Serves is safe for concurrent use.
 func (s *Starter) Serves(ctx context.Context, node string) error {
-	open := clients.Clients{System: s.Timeouts.Adapter(s.Timeouts.Starts.Begin), Cluster: s.Hosts}
+	open := s.Requests.NewClient()
+	open.Pinned = false
 	defer open.Close()
 	var last error
-	timeout := s.AnswerTimeout
 	// This is when the node began to refuse requests that another node serves.
 	refusingSince := clock.Never
 	for pause := MinPause; ; pause = min(2*pause, maxPause) {
@@ -192,13 +196,13 @@ func (s *Starter) Serves(ctx context.Context, node string) error {
 		if err != nil {
 			return err
 		}
-		err = s.Timeouts.Try(ctx, &timeout, func(ctx context.Context) error { return s.Requests.WriteAndRead(ctx, client.KV) })
+		err = open.Try(ctx, client.KV, s.Requests.WriteAndRead)
 		if s.Can.ClientPrograms && errors.Is(err, probe.ErrNoAnswer) {
 			// The timeout has killed the program, and its next start must not use up the next timeout.
 			open.Close()
 		}
 		if err == nil || ctx.Err() == nil {
-			s.startErrors.set(node, err)
+			s.lastErrors.Store(node, err)
 		}
 		if !errors.Is(err, histories.ErrNotSent) {
 			s.reached.Store(node, true)
@@ -211,7 +215,7 @@ func (s *Starter) Serves(ctx context.Context, node string) error {
 		}
 		if err == nil || grace > 0 && s.Clock.Now()-refusingSince > grace {
 			s.Answers.NoteReady(ctx, node, client.KV, err)
-			s.startErrors.set(node, nil)
+			s.lastErrors.Store(node, nil)
 			if s.AfterServing != nil {
 				s.AfterServing(ctx, node)
 			}
@@ -241,4 +245,91 @@ func (s *Starter) AwaitRecovery(ctx context.Context) {
 	// The error is ignored, because the final reads report a node that does not serve.
 	_ = clock.Each(ctx, s.Clock, s.Nodes, s.Serves)
 	s.Progress.CatchUp(ctx)
+}
+
+// listPause is the time between two requests for the members of a cluster that is still forming.
+const listPause = 200 * time.Millisecond
+
+// awaitVoters waits until every node is a voter, unless no node lists the members. Some systems let a node join as a
+// learner and promote it seconds later. A fault before that could stop the only voter. Others keep a few learners for
+// good, so a minority may still be learners when the time is over.
+func (s *Starter) awaitVoters(ctx context.Context) error {
+	var lastIncomplete *incompleteList
+	// This is when a node first listed all nodes as voters.
+	formed := clock.Never
+	for {
+		complete, incomplete := s.listVoters(ctx)
+		if complete {
+			formed = min(formed, s.Clock.Now())
+		}
+		switch {
+		case incomplete == nil && (complete || lastIncomplete == nil):
+			return nil
+		case complete && s.Clock.Now()-formed > members.ChangeGrace:
+			// A follower's list may stay out of date, so it is not awaited for long.
+			return nil
+		case incomplete != nil:
+			lastIncomplete = incomplete
+		}
+		if s.Sleep(ctx, listPause) {
+			continue
+		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && s.acceptLearners(lastIncomplete.members) {
+			return nil
+		}
+		listed := membership.Describe(lastIncomplete.members)
+		return fmt.Errorf("not every node has become a voter: %s lists %s (%w)", lastIncomplete.node, listed, ctx.Err())
+	}
+}
+
+// incompleteList is the answer of a node that lists too few voters.
+type incompleteList struct {
+	node    string
+	members []clusters.Member
+}
+
+// acceptLearners lets the run begin with the learners of a list, if all nodes are members and most of them vote.
+func (s *Starter) acceptLearners(list []clusters.Member) bool {
+	var learners []string
+	for _, node := range s.Nodes {
+		switch members.StateIn(list, node) {
+		case faultspec.Removed:
+			return false
+		case faultspec.Learner:
+			learners = append(learners, node)
+		}
+	}
+	if 2*len(learners) >= len(s.Nodes) {
+		return false
+	}
+	s.Say("beginning although not every node has become a voter; learners: %s", lists.And(learners))
+	s.InitialLearners = learners
+	s.Copies = len(s.Nodes) - len(learners)
+	// The system may promote these nodes at any time, as it would a node that was just added as a voter.
+	for _, node := range learners {
+		s.Members.Requested.Note(clusters.MemberChange{Op: clusters.AddVoter, Node: node}, nil, false)
+	}
+	return true
+}
+
+// listVoters asks every node for the members. It reports whether one has listed a voter for each copy of the data,
+// and returns the answer of a node that has listed fewer.
+func (s *Starter) listVoters(ctx context.Context) (complete bool, incomplete *incompleteList) {
+	want := len(s.Nodes)
+	if s.Copies > 0 {
+		want = min(want, s.Copies)
+	}
+	for _, node := range s.Nodes {
+		limited, cancel := s.Clock.WithTimeout(ctx, max(probe.MaxAnswerTimeout, s.Can.MemberLimits.CallTimeout))
+		list, err := s.Members.List(limited, node)
+		cancel()
+		switch {
+		case err != nil || len(list) == 0:
+		case len(members.Voters(list)) >= want:
+			complete = true
+		default:
+			incomplete = &incompleteList{node, list}
+		}
+	}
+	return complete, incomplete
 }

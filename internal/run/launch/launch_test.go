@@ -122,13 +122,13 @@ func TestAFollowerMayRefuse(t *testing.T) {
 
 func TestTheErrorOfTheLeaderIsQuotedInsteadOfARedirect(t *testing.T) {
 	redirect := &histories.NotLeader{Answer: "307"}
-	var errs startErrors
-	errs.set("n1", redirect)
-	if err := errs.insteadOfRedirect(redirect); err != error(redirect) {
+	s := newStarter(probe.System{})
+	s.lastErrors.Store("n1", redirect)
+	if err := s.insteadOfRedirect(redirect); err != error(redirect) {
 		t.Errorf("with redirects only: %v", err)
 	}
-	errs.set("n2", errors.New("the answer has no val"))
-	if err := errs.insteadOfRedirect(redirect); !strings.Contains(err.Error(), "n2 does not serve requests: the answer has no val") {
+	s.lastErrors.Store("n2", errors.New("the answer has no val"))
+	if err := s.insteadOfRedirect(redirect); !strings.Contains(err.Error(), "n2 does not serve requests: the answer has no val") {
 		t.Errorf("with an error of the leader: %v", err)
 	}
 }

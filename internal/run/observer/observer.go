@@ -49,12 +49,12 @@ type Observer struct {
 	Snapshots *Snapshots
 
 	history       History
-	lastFaultTime atomic.Pointer[time.Duration]
+	lastFaultTime atomic.Int64
 	emptyNodes    sync.Map
+	notify        atomic.Pointer[func(schedule.Event)]
+	polled        atomic.Bool
 
 	mu      sync.Mutex
-	notify  func(schedule.Event)
-	polled  bool
 	changes map[string]*histories.StatusChanges
 	// last holds the latest status that each node gave while it was up. Its field Up is cleared when the node goes down.
 	last map[string]histories.Status
@@ -67,9 +67,10 @@ func New(history History, main string) *Observer {
 		Leaders: schedule.Leadership{Main: main}, history: history, Snapshots: newSnapshots(history),
 		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
 	}
+	o.lastFaultTime.Store(int64(histories.Forever))
 	o.Inferred.Groups = &o.Leaders
 	o.Inferred.Event = func(e schedule.Event) {
-		if !o.isPolled() {
+		if !o.polled.Load() {
 			o.pass(e)
 		}
 	}
@@ -78,10 +79,8 @@ func New(history History, main string) *Observer {
 
 // Connect begins to pass events to the nemesis. If the nodes are polled, their statuses alone say who leads.
 func (o *Observer) Connect(notify func(schedule.Event), polled bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.notify = notify
-	o.polled = polled
+	o.polled.Store(polled)
+	o.notify.Store(&notify)
 }
 
 // Report records the status of a node if its role, leader or term has changed, and tells the nemesis.
@@ -120,11 +119,8 @@ func (o *Observer) changeOf(node string, polled histories.Status) (status histor
 
 // pass passes an event to the nemesis, once the test has begun.
 func (o *Observer) pass(e schedule.Event) {
-	o.mu.Lock()
-	notify := o.notify
-	o.mu.Unlock()
-	if notify != nil {
-		notify(e)
+	if notify := o.notify.Load(); notify != nil {
+		(*notify)(e)
 	}
 }
 
@@ -133,18 +129,13 @@ func (o *Observer) Record(e histories.Event) histories.Event {
 	o.NoteFault(e.Fault)
 	e = o.history.Record(e)
 	if e.Fault != nil && (e.Fault.Phase == histories.TookEffect || e.Fault.Phase == histories.Heal) {
-		o.lastFaultTime.Store(new(e.Time))
+		o.lastFaultTime.Store(int64(e.Time))
 	}
 	return e
 }
 
 // LastFault returns when a recorded fault last began or ended, or [histories.Forever] if there has been no fault.
-func (o *Observer) LastFault() time.Duration {
-	if at := o.lastFaultTime.Load(); at != nil {
-		return *at
-	}
-	return histories.Forever
-}
+func (o *Observer) LastFault() time.Duration { return time.Duration(o.lastFaultTime.Load()) }
 
 // NoteFault takes note of an event of the nemesis without recording it. It counts the crashes, and remembers which
 // nodes have lost their data.
@@ -195,16 +186,10 @@ func (o *Observer) Latest(node string) histories.Status {
 	return o.last[node]
 }
 
-func (o *Observer) isPolled() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.polled
-}
-
 // Leader returns the node that has most recently claimed to lead the main group in the highest term, or "" if there is
 // none.
 func (o *Observer) Leader() (node string, term uint64) {
-	if node, term, known := o.Inferred.Get(); known && !o.isPolled() {
+	if node, term, known := o.Inferred.Get(); known && !o.polled.Load() {
 		return node, term
 	}
 	return o.Leaders.Leader("")
@@ -213,7 +198,7 @@ func (o *Observer) Leader() (node string, term uint64) {
 // IsBlind reports whether the adapter has no status, and neither a log nor an answer has revealed a leader so far.
 func (o *Observer) IsBlind() bool {
 	_, _, known := o.Inferred.Get()
-	return !known && !o.isPolled()
+	return !known && !o.polled.Load()
 }
 
 // GroupNames returns the names of the Raft groups that the nodes have now.

@@ -2,8 +2,8 @@ package phases
 
 import (
 	"context"
-	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/checks/absences"
 	"github.com/capsize-raft/capsize/internal/run/checks/failovers"
 	"github.com/capsize-raft/capsize/internal/run/checks/fewvoters"
@@ -83,7 +83,7 @@ func (r *Run) checks() []check {
 
 // runInOrder runs checks until one reports false, and reports whether none did.
 func runInOrder(ctx context.Context, checks []check) bool {
-	return !slices.ContainsFunc(checks, func(c check) bool { return !c(ctx) })
+	return lists.All(checks, func(c check) bool { return c(ctx) })
 }
 
 // step returns a check that never keeps the later checks from running.

@@ -52,23 +52,17 @@ func (r *Run) Logged(node, line string, old bool, age time.Duration) {
 // the others.
 func (r *Run) startPolling(ctx context.Context) (stop func()) {
 	pollers := clock.NewGroup(context.WithoutCancel(ctx), r.Env.Clock)
-	start := func(poll func(context.Context)) {
-		pollers.Go(func(ctx context.Context) error {
-			poll(ctx)
-			return nil
-		})
-	}
 	var lastError atomic.Pointer[error]
 	for _, node := range r.Env.Nodes {
 		if r.Env.Statuses.Ask != nil {
-			start(func(ctx context.Context) { r.watchStatus(ctx, node, &lastError) })
+			pollers.Do(func(ctx context.Context) { r.watchStatus(ctx, node, &lastError) })
 		}
 		if r.Env.Can.Clock != nil {
-			start(func(ctx context.Context) { r.watchClock(ctx, node) })
+			pollers.Do(func(ctx context.Context) { r.watchClock(ctx, node) })
 		}
 	}
 	if r.Env.Traits.IsSelfManaged() && r.Env.Can.Membership != nil {
-		start(r.statuses.WatchVoters)
+		pollers.Do(r.statuses.WatchVoters)
 	}
 	return func() {
 		pollers.Stop()

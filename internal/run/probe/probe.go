@@ -81,7 +81,8 @@ type Env struct {
 	InitialLearners []string
 	// Generation counts how often the cluster has been restored or rebuilt.
 	Generation atomic.Uint64
-	// RevisionsRestarted is set once a new generation may have begun to count its revisions again.
+	// RevisionsRestarted is set once a new generation may have begun to count its revisions again. They are no longer
+	// recorded then, because the checkers compare the revisions of the whole run.
 	RevisionsRestarted atomic.Bool
 
 	Recovery Recovery

@@ -7,13 +7,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -94,12 +97,12 @@ func (r Requests) StartClients(ctx context.Context, n int, use func(context.Cont
 
 // NewClient returns a client, which the caller must close.
 func (r Requests) NewClient() *Client {
-	open := clients.Clients{System: r.env.Timeouts.Adapter(r.env.Timeouts.Starts.Begin), Cluster: r.env.Hosts, Pinned: true}
+	open := r.env.Timeouts.Clients(r.env.Timeouts.Starts.Begin, "", true)
 	return &Client{env: r.env, Clients: open, Timeout: r.env.AnswerTimeout}
 }
 
-// Client sends requests to the nodes that its caller chooses, and keeps its connections between them. It never fails
-// over by itself, so no node can answer for another. It is for one goroutine.
+// Client sends requests to the nodes that its caller chooses, and keeps its connections between them. It is pinned at
+// first, so that no node can answer for another. It is for one goroutine.
 type Client struct {
 	clients.Clients
 	// Timeout limits the next request.
@@ -107,13 +110,31 @@ type Client struct {
 	env     *Env
 }
 
-// Ask sends a request to a node once.
+// ErrNoAnswer means that a request has timed out.
+var ErrNoAnswer = errors.New("no answer")
+
+// Try sends a request once. If no answer arrives in time, Try doubles the timeout for the next call. The timeout begins
+// short because some nodes never answer a request that came too early, and it grows because others are just slow.
+func (c *Client) Try(ctx context.Context, client systems.KV, request Request) error {
+	limited, cancel := c.env.Timeouts.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	err := request(limited, client)
+	hasExpired := limited.Err() != nil || errors.Is(err, context.DeadlineExceeded)
+	if err == nil || !hasExpired || errors.Is(err, startup.ErrUnfinished) {
+		return err
+	}
+	err = fmt.Errorf("%w within %s", ErrNoAnswer, c.Timeout)
+	c.Timeout = max(c.Timeout, min(2*c.Timeout, MaxAnswerTimeout))
+	return err
+}
+
+// Ask sends a request to a node once. An error that is no evidence against the node becomes [ErrUndecided].
 func (c *Client) Ask(ctx context.Context, node string, request Request) error {
 	client, err := c.Of(node)
 	if err != nil {
 		return ErrNoClient
 	}
-	err = c.env.Timeouts.Try(ctx, &c.Timeout, func(ctx context.Context) error { return request(ctx, client.KV) })
+	err = c.Try(ctx, client.KV, request)
 	switch {
 	case err == nil:
 		return nil
@@ -187,3 +208,104 @@ func (c *Client) Demand(ctx context.Context, nodes []string, limit time.Duration
 }
 
 var errAccepted = errors.New("a node has accepted the write")
+
+// Value is a value that a check has written. Its key is written only once, so it is known what a read must return.
+type Value struct {
+	Key    string
+	Number int64
+	// Size is the length to which the number is padded. If it is 0, the value is a plain integer.
+	Size int
+	// IsDeleted is true if a read must no longer find the value.
+	IsDeleted bool
+}
+
+type wrongAnswer struct{ error }
+
+// Wrong returns the error for an answer that no correct system gives. Unlike a missing answer, it is not undone by a
+// later success.
+func Wrong(format string, args ...any) error { return wrongAnswer{fmt.Errorf(format, args...)} }
+
+// IsWrong reports whether an error comes from [Wrong].
+func IsWrong(err error) bool { return errors.As(err, new(wrongAnswer)) }
+
+// CatchWrong returns a request that treats a wrong answer to read as a success, so that a demand does not go on to
+// another node, whose right answer would hide it. The function caught returns the first wrong answer, or nil.
+func CatchWrong(read Request) (request Request, caught func() error) {
+	var first atomic.Value
+	request = func(ctx context.Context, client systems.KV) error {
+		err := read(ctx, client)
+		if !IsWrong(err) {
+			return err
+		}
+		first.CompareAndSwap(nil, wrongAnswer{err})
+		return nil
+	}
+	return request, func() error {
+		err, _ := first.Load().(error)
+		return err
+	}
+}
+
+// Store returns a request that writes a value.
+func (r Requests) Store(v Value) Request {
+	return func(ctx context.Context, client systems.KV) error {
+		_, err := r.env.Marks.Write(payload.WithExactSize(ctx, v.Size), client, v.Key, v.Number)
+		return err
+	}
+}
+
+// verify returns a request that reads a value, and fails with [Wrong] if the key is not as it should be.
+func (r Requests) verify(v Value) Request {
+	return func(ctx context.Context, client systems.KV) error {
+		found, answer, err := r.env.Marks.Find(payload.WithExactSize(ctx, v.Size), client, v.Key, v.Number)
+		switch {
+		case errors.Is(err, marks.ErrUnknown):
+			return fmt.Errorf("%w: %w", ErrUndecided, err)
+		case err != nil || found != v.IsDeleted:
+			return err
+		case found:
+			return Wrong("the key %s still has the value %d", v.Key, v.Number)
+		case answer.IsNil():
+			return Wrong("the key %s has no value, although its write was acknowledged", v.Key)
+		case answer.Equal(histories.Int(-v.Number)):
+			return Wrong("the value of the key %s is damaged", v.Key)
+		}
+		return Wrong("the key %s has the value %s instead of %d", v.Key, answer, v.Number)
+	}
+}
+
+// ReadBack reads each value from the first of the nodes that answers, and returns how many were right. It stops at the
+// first wrong or missing answer. A slow system gets fewer reads instead of more time.
+func (r Requests) ReadBack(ctx context.Context, nodes []string, values []Value, limit time.Duration) (int, error) {
+	end := r.env.Clock.Now() + limit
+	var right atomic.Int64
+	err := r.WithClient(ctx, 3*r.env.Timeouts.LongestDemand(limit), func(ctx context.Context, c *Client) error {
+		for i := 0; i < len(values) && r.env.Clock.Now() < end; i++ {
+			if err := c.demandRight(ctx, nodes, limit, r.verify(values[i])); err != nil {
+				return err
+			}
+			right.Add(1)
+			r.env.Activity.Note()
+		}
+		return nil
+	})
+	return int(right.Load()), err
+}
+
+// demandRight is like [Client.Demand], but no other node can make up for a wrong answer. If the system allows stale
+// reads, a wrong answer counts only when it has lasted until the limit.
+func (c *Client) demandRight(ctx context.Context, nodes []string, limit time.Duration, read Request) error {
+	end := c.env.Clock.Now() + max(limit, c.env.Convergence)
+	for {
+		request, caught := CatchWrong(read)
+		err := c.Demand(ctx, nodes, limit, request)
+		switch {
+		case caught() == nil:
+			return err
+		case c.env.ReadsAreLatest() || c.env.Clock.Now() >= end:
+			return caught()
+		case !c.env.Sleep(ctx, RetryPause):
+			return ErrUndecided
+		}
+	}
+}

@@ -2,13 +2,12 @@ package probe
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
+	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -98,30 +97,13 @@ func (t *Timeouts) LongestDemand(limit time.Duration) time.Duration {
 	return t.Longest(limit) + 2*max(t.env.AnswerTimeout, MaxAnswerTimeout) + ReturnLimit
 }
 
-// ErrNoAnswer means that a request has timed out.
-var ErrNoAnswer = errors.New("no answer")
-
-// Try sends a request once. If no answer arrives in time, Try doubles the timeout for the next call. The timeout begins
-// short because some nodes never answer a request that came too early, and it grows because others are just slow.
-func (t *Timeouts) Try(ctx context.Context, timeout *time.Duration, request func(context.Context) error) error {
-	limited, cancel := t.WithTimeout(ctx, *timeout)
-	defer cancel()
-	err := request(limited)
-	hasExpired := limited.Err() != nil || errors.Is(err, context.DeadlineExceeded)
-	if err == nil || !hasExpired || errors.Is(err, startup.ErrUnfinished) {
-		return err
-	}
-	err = fmt.Errorf("%w within %s", ErrNoAnswer, *timeout)
-	*timeout = max(*timeout, min(2**timeout, MaxAnswerTimeout))
-	return err
-}
-
-// Adapter returns an adapter that reports the starts of its clients to an observer.
-func (t *Timeouts) Adapter(observer startup.Observer) systems.System {
+// Clients returns the system's clients, which report to an observer when they start a program.
+func (t *Timeouts) Clients(observer startup.Observer, home string, pinned bool) clients.Clients {
+	open := clients.Clients{System: t.env.Adapter, Cluster: t.env.Hosts, Home: home, Pinned: pinned}
 	if t.env.Can.ClientPrograms {
-		return observedAdapter{t.env.Adapter, observer}
+		open.System = observedAdapter{open.System, observer}
 	}
-	return t.env.Adapter
+	return open
 }
 
 // observedAdapter reports each Open as the start of a program.

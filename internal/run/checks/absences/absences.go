@@ -78,37 +78,37 @@ func round(ctx context.Context, s *disturb.Session, lastValue *int64) bool {
 	if !s.TakeAway(ctx, how, node) {
 		return false
 	}
-	story := node + " was " + how.State
+	situation := node + " was " + how.State
 	if event == missesTransfer {
 		// This transfer cannot succeed, and the leader must give it up.
 		_ = s.Transfer(ctx, node, absentTransferTime)
-		story += ", and was asked to take over as the leader"
+		situation += ", and was asked to take over as the leader"
 	}
-	if !s.DemandWrite(ctx, histories.WriteAbsent, node, story) {
+	if !s.DemandWrite(ctx, histories.WriteAbsent, node, situation) {
 		return false
 	}
-	story += fmt.Sprintf(", and missed up to %d writes", 1+writeBacklog(ctx, s, lastValue))
+	situation += fmt.Sprintf(", and missed up to %d writes", 1+writeBacklog(ctx, s, lastValue))
 	switch event {
 	case missesElection:
 		// The round is useful even if the transfer fails.
 		_ = s.Transfer(ctx, disturb.Pick(s.Random, s.Present()), probe.TransferTimeout)
-		story += " and a transfer to another node"
+		situation += " and a transfer to another node"
 	case missesPromotion:
 		if !s.ChangeVote(ctx, clusters.PromoteMember, node) {
 			return false
 		}
-		story += " and its promotion"
+		situation += " and its promotion"
 		// A learner does not campaign, so it has to learn of a new term in another way.
 		if s.CanTransfer() && s.Random.IntN(2) == 0 {
 			leader := s.AwaitLeader(ctx)
 			_ = s.Transfer(ctx, disturb.Pick(s.Random, probe.Except(s.Present(), leader)), probe.TransferTimeout)
-			story += " and a transfer to another node"
+			situation += " and a transfer to another node"
 		}
 	}
 	if isNeeded {
-		return returnToBareQuorum(ctx, s, node, story)
+		return returnToBareQuorum(ctx, s, node, situation)
 	}
-	return s.BringBack(ctx, node) && s.DemandIdleCatchUp(ctx, story, node)
+	return s.BringBack(ctx, node) && s.DemandIdleCatchUp(ctx, situation, node)
 }
 
 func missable(s *disturb.Session) []missed {
@@ -124,7 +124,7 @@ func missable(s *disturb.Session) []missed {
 
 // returnToBareQuorum takes the leader and all other spare nodes away before a node returns, so that nobody can tell the
 // node what it has missed before its vote is needed.
-func returnToBareQuorum(ctx context.Context, s *disturb.Session, node, story string) bool {
+func returnToBareQuorum(ctx context.Context, s *disturb.Session, node, situation string) bool {
 	others := s.Present()
 	s.Random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	leaving := s.LeaderFirst(others)[:s.Spare()]
@@ -132,11 +132,11 @@ func returnToBareQuorum(ctx context.Context, s *disturb.Session, node, story str
 	if !s.TakeAway(ctx, how, leaving...) || !s.BringBack(ctx, node) {
 		return false
 	}
-	story += fmt.Sprintf("; it returned when %s had been %s", lists.And(leaving), how.State)
-	if !s.DemandWrite(ctx, histories.WriteNeeding, node, story) || !s.BringBack(ctx, leaving...) {
+	situation += fmt.Sprintf("; it returned when %s had been %s", lists.And(leaving), how.State)
+	if !s.DemandWrite(ctx, histories.WriteNeeding, node, situation) || !s.BringBack(ctx, leaving...) {
 		return false
 	}
-	return s.DemandIdleCatchUp(ctx, story+", and then all nodes were back", append(leaving, node)...)
+	return s.DemandIdleCatchUp(ctx, situation+", and then all nodes were back", append(leaving, node)...)
 }
 
 // writeBacklog writes a random number of values that follow lastValue, and returns how many it has sent. Their results
@@ -151,9 +151,9 @@ func writeBacklog(ctx context.Context, s *disturb.Session, lastValue *int64) int
 	ctx, cancel := s.Clock.WithTimeout(ctx, s.Timeouts.LongestDemand(backlogTime))
 	defer cancel()
 	count := int(min(backlogWriters, last-first))
-	writers := s.Requests.StartClients(ctx, count, func(ctx context.Context, _ int, w *probe.Client) error {
+	writers := s.Requests.StartClients(ctx, count, func(ctx context.Context, _ int, sender *probe.Client) error {
 		for value.Load() < last && s.Clock.Now() < end && ctx.Err() == nil {
-			if w.Ask(ctx, node, s.Requests.Write(1+value.Add(1))) != nil {
+			if sender.Ask(ctx, node, s.Requests.Write(1+value.Add(1))) != nil {
 				s.Sleep(ctx, probe.RetryPause)
 			}
 		}
@@ -170,8 +170,8 @@ func CheckStableLeader(ctx context.Context, s *disturb.Session) bool {
 		return true
 	}
 	wait := min(s.ServeWithin/2, longestIsolation)
-	story := fmt.Sprintf("%d times a follower was isolated for %s without an election", stableTries, wait)
-	return s.Demand(ctx, histories.LeaderStays, "", story, func() error {
+	situation := fmt.Sprintf("%d times a follower was isolated for %s without an election", stableTries, wait)
+	return s.Demand(ctx, histories.LeaderStays, "", situation, func() error {
 		var elections []string
 		for range stableTries {
 			leader := s.AwaitLeader(ctx)

@@ -201,14 +201,6 @@ func (e *emergency) startAs(ctx context.Context, node string, process clusters.P
 	return e.nodes.Start(ctx, node)
 }
 
-// continueRevisions notes whether the next generation continues the revisions. If not, they are no longer recorded,
-// since the checkers compare the revisions of the whole run.
-func (e *emergency) continueRevisions(continues bool) {
-	if !continues {
-		e.RevisionsRestarted.Store(true)
-	}
-}
-
 // rebuild is the [procedure] that makes the source the only member, and lets the other nodes join it.
 type rebuild struct{ *emergency }
 
@@ -220,7 +212,7 @@ func (b rebuild) saveSourceData(_ context.Context, source string) (lost []string
 
 func (b rebuild) start(ctx context.Context, source string) (started []string, err error) {
 	can := b.Can.Rebuild
-	b.continueRevisions(can.KeepsRevisions)
+	b.RevisionsRestarted.CompareAndSwap(false, !can.KeepsRevisions)
 	b.nodes.Found(source)
 	for _, node := range probe.Except(b.Nodes, source) {
 		b.Members.Requested.Note(clusters.MemberChange{Op: clusters.RemoveMember, Node: node}, nil, false)

@@ -40,6 +40,34 @@ type host struct{ clusters.Host }
 
 func (host) Dir() string { return "" }
 
+// unjoinable keeps the lost nodes from joining, which happens only after the demands.
+type unjoinable struct{ processes }
+
+func (unjoinable) AwaitServing(context.Context, string) error {
+	return errors.New("the test ends here")
+}
+
+func TestARebuiltClusterMustServeAndHaveTheLastWrite(t *testing.T) {
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.Env.Can.Rebuild = &systems.Rebuild{Prepare: func(context.Context, clusters.Cluster, string) error {
+			c.Update(func() { c.Nodes = map[string]*probetest.Node{"n1": c.Nodes["n1"]} })
+			return nil
+		}}
+		stop := func(ctx context.Context, node string, _ int) error { return c.SetKilled(ctx, node, true) }
+		operators := membership.New(nil, c.Env.Nodes, unjoinable{processes{fake: c}}, nil).Operators(stop)
+		rebuild := (&Check{Env: c.Env, Members: members.New(c.Env)}).Procedures(operators)["rebuild"]
+		if _, err := rebuild.Inject(ctx, schedule.Planned{ID: 1}); err != nil {
+			t.Error(err)
+		}
+		_, _ = rebuild.Heal(ctx, schedule.Planned{ID: 1})
+	}, map[string]probetest.Case{
+		"a correct cluster": {Want: "valid .*each rebuild kept the last write"},
+		"the survivor forgets": {Want: "invalid the rebuild from n1 lost a write", Setup: func(c *probetest.Cluster) {
+			c.OnEvent = func() { clear(c.Values) }
+		}},
+	})
+}
+
 func TestARestoredClusterMustServeAndHaveTheLastWrite(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Hosts = hosts{}

@@ -64,7 +64,7 @@ func (s *restore) backUp(ctx context.Context, source string) (err error) {
 
 func (s *restore) start(ctx context.Context, _ string) (started []string, err error) {
 	can := s.Can.Restore
-	s.continueRevisions(can.KeepsRevisions)
+	s.RevisionsRestarted.CompareAndSwap(false, !can.KeepsRevisions)
 	defer func() { s.content = nil }()
 	s.nodes.Found(s.Nodes...)
 	if can.Prepare == nil {
@@ -125,7 +125,6 @@ func (s *restore) load(ctx context.Context) error {
 }
 
 func (s *restore) complete(ctx context.Context, source string) (proof []string, err error) {
-	nodes := s.Nodes
-	line := fmt.Sprintf("%s: restored from the backup of %s, and serving", strings.Join(nodes, " "), source)
-	return []string{line}, s.onEach(ctx, nodes, s.nodes.AwaitServing)
+	line := fmt.Sprintf("%s: restored from the backup of %s, and serving", strings.Join(s.Nodes, " "), source)
+	return []string{line}, s.onEach(ctx, s.Nodes, s.nodes.AwaitServing)
 }

@@ -25,14 +25,14 @@ const markGrace = 2 * time.Second
 // chooseSource writes the mark, and returns a node that has applied it, with the evidence for that.
 func (e *emergency) chooseSource(ctx context.Context) (source, proof string, err error) {
 	err = e.act(ctx, func(ctx context.Context) error {
-		w := e.Requests.NewClient()
-		defer w.Close()
-		if err := w.Offer(ctx, e.LeaderFirst(e.Nodes), e.ReadyLimit, e.writeMark); err != nil {
+		sender := e.Requests.NewClient()
+		defer sender.Close()
+		if err := sender.Offer(ctx, e.LeaderFirst(e.Nodes), e.ReadyLimit, e.writeMark); err != nil {
 			return fmt.Errorf("the cluster accepts no write before it: %w", err)
 		}
 		for {
-			source = e.candidate(ctx, w)
-			proof, err = e.proveCurrent(ctx, w, source)
+			source = e.candidate(ctx, sender)
+			proof, err = e.proveCurrent(ctx, sender, source)
 			if err == nil {
 				return nil
 			}
@@ -53,10 +53,10 @@ func (e *emergency) writeMark(ctx context.Context, client systems.KV) error {
 }
 
 // candidate returns the node that the step asks for as its source.
-func (e *emergency) candidate(ctx context.Context, w *probe.Client) string {
+func (e *emergency) candidate(ctx context.Context, sender *probe.Client) string {
 	nodes := e.LeaderFirst(e.Nodes)
 	leader := nodes[max(0, slices.IndexFunc(nodes, func(node string) bool {
-		_, err := e.leadingTerm(ctx, w, node)
+		_, err := e.leadingTerm(ctx, sender, node)
 		return err == nil
 	}))]
 	if !e.planned.Params.Is("from", schedule.Follower) {
@@ -67,19 +67,19 @@ func (e *emergency) candidate(ctx context.Context, w *probe.Client) string {
 }
 
 // proveCurrent returns the evidence that a node has applied the mark.
-func (e *emergency) proveCurrent(ctx context.Context, w *probe.Client, node string) (string, error) {
+func (e *emergency) proveCurrent(ctx context.Context, sender *probe.Client, node string) (string, error) {
 	if e.Can.State != nil {
 		return e.proveByState(ctx, node)
 	}
 	// A follower may forward requests and lag. A leader has all committed entries, and applies them before it reads.
-	before, err := e.leadingTerm(ctx, w, node)
+	before, err := e.leadingTerm(ctx, sender, node)
 	if err != nil {
 		return "", err
 	}
-	if err := w.Ask(ctx, node, e.Requests.WriteAndRead); err != nil {
+	if err := sender.Ask(ctx, node, e.Requests.WriteAndRead); err != nil {
 		return "", fmt.Errorf("%s does not serve: %w", node, err)
 	}
-	after, err := e.leadingTerm(ctx, w, node)
+	after, err := e.leadingTerm(ctx, sender, node)
 	if err == nil && after != before {
 		err = fmt.Errorf("%s has changed its term", node)
 	}
@@ -112,13 +112,13 @@ func (e *emergency) proveByState(ctx context.Context, node string) (string, erro
 }
 
 // leadingTerm asks a node for its status, and returns its term if it leads.
-func (e *emergency) leadingTerm(ctx context.Context, w *probe.Client, node string) (uint64, error) {
+func (e *emergency) leadingTerm(ctx context.Context, sender *probe.Client, node string) (uint64, error) {
 	if e.Statuses.Ask == nil {
 		return 0, errors.New("the nodes report no status")
 	}
 	ctx, cancel := e.Clock.WithTimeout(ctx, probe.StateTimeout)
 	defer cancel()
-	status, err := e.Statuses.AskWith(ctx, w, node)
+	status, err := e.Statuses.AskWith(ctx, sender, node)
 	if err == nil && status.Role != "leader" {
 		err = fmt.Errorf("%s does not lead", node)
 	}
@@ -127,15 +127,15 @@ func (e *emergency) leadingTerm(ctx context.Context, w *probe.Client, node strin
 
 // demandMark returns nil if one of the nodes has the mark. Without an answer the result is undecided.
 func (e *emergency) demandMark(ctx context.Context, nodes []string) error {
-	w := e.Requests.NewClient()
-	defer w.Close()
+	sender := e.Requests.NewClient()
+	defer sender.Close()
 	mark := int64(e.planned.ID)
 	end := e.Clock.Now() + markGrace + e.Convergence
 	for {
 		last := e.Clock.Now() >= end
 		var isKept bool
 		var found histories.Value
-		err := w.Offer(ctx, nodes, e.DemandLimit(), func(ctx context.Context, client systems.KV) (err error) {
+		err := sender.Offer(ctx, nodes, e.DemandLimit(), func(ctx context.Context, client systems.KV) (err error) {
 			isKept, found, err = e.Marks.Find(ctx, client, markKey, mark)
 			if errors.Is(err, marks.ErrUnknown) {
 				return probe.ErrUndecided

@@ -52,6 +52,6 @@ func Check(ctx context.Context, s *disturb.Session) bool {
 
 // demandWithVoters demands a write after the vote of a node was changed, and that the node gets it.
 func demandWithVoters(ctx context.Context, s *disturb.Session, node string, voters int) bool {
-	story := fmt.Sprintf("after a change of %s, %d of the %d nodes voted", node, voters, len(s.Nodes))
-	return s.DemandWrite(ctx, histories.WriteChanged, node, story) && s.DemandIdleCatchUp(ctx, story, node)
+	situation := fmt.Sprintf("after a change of %s, %d of the %d nodes voted", node, voters, len(s.Nodes))
+	return s.DemandWrite(ctx, histories.WriteChanged, node, situation) && s.DemandIdleCatchUp(ctx, situation, node)
 }

@@ -99,7 +99,8 @@ func (c *Check) RereadOutdated(ctx context.Context, reads []workloads.Op, limit 
 	}
 	c.Say("final reads have missed a write; reading again for up to %s", consistency.Convergence)
 	limit += consistency.Convergence
-	reading, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, c.Timeouts.Longest(limit)+c.OpTimeout+probe.ReturnLimit)
+	allowed := c.Timeouts.Longest(limit) + c.OpTimeout + probe.ReturnLimit
+	reading, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, allowed)
 	defer cancel()
 	limited, stop := c.Timeouts.WithLimit(reading, limit)
 	defer stop()

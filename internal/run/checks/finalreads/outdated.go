@@ -1,7 +1,7 @@
 package finalreads
 
 import (
-	"maps"
+	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -17,7 +17,7 @@ type Outdated struct {
 	// When recent is full, it replaces older. That bounds the memory and loses little, because most final reads concern
 	// keys that were used recently.
 	recent, older map[string]*trackedKey
-	found         map[string]bool
+	found         []string
 }
 
 const maxTrackedKeys = 1 << 14
@@ -61,19 +61,16 @@ func (o *Outdated) Observe(op histories.Operation) {
 	defer o.mu.Unlock()
 	k := o.track(op.Key)
 	if op.Final && op.F == "read" && op.Type == histories.OK && k.isMissedBy(&op) {
-		if o.found == nil {
-			o.found = make(map[string]bool)
-		}
-		o.found[op.Key] = true
+		o.found = append(o.found, op.Key)
 	}
 	k.apply(&op)
 }
 
-// Take returns the keys that were found since its last call.
+// Take returns the keys that were found since its last call. A key may appear more than once.
 func (o *Outdated) Take() []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	keys := slices.Collect(maps.Keys(o.found))
+	keys := o.found
 	o.found = nil
 	return keys
 }
@@ -83,10 +80,7 @@ func (o *Outdated) track(key string) *trackedKey {
 	if k != nil {
 		return k
 	}
-	k = o.older[key]
-	if k == nil {
-		k = new(trackedKey)
-	}
+	k = cmp.Or(o.older[key], new(trackedKey))
 	if o.recent == nil || len(o.recent) == maxTrackedKeys {
 		o.older = o.recent
 		o.recent = make(map[string]*trackedKey)

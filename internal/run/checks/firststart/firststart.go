@@ -73,8 +73,8 @@ func (c *Check) Start(ctx context.Context, launcher launch.Launcher, steps []sch
 
 // form starts the cluster while the nemesis runs. Each node is offered a write meanwhile, which reveals a second
 // cluster even if its nodes join the first one later.
-func (c *Check) form(ctx context.Context, launcher lateLauncher, steps []schedule.Step, writes *onecluster.Writes) error {
-	injecting := c.injectFirst(ctx, launcher.nemesis, steps)
+func (c *Check) form(ctx context.Context, late lateLauncher, steps []schedule.Step, writes *onecluster.Writes) error {
+	injecting := c.injectFirst(ctx, late.nemesis, steps)
 	defer func() {
 		injecting.Stop()
 		// This wait ends, because each command of the nemesis has a timeout.
@@ -82,10 +82,10 @@ func (c *Check) form(ctx context.Context, launcher lateLauncher, steps []schedul
 	}()
 	stopOffering := writes.OfferWhile(ctx, c.acceptsRequests)
 	defer stopOffering()
-	if err := c.Starter.LaunchAll(ctx, launcher); err != nil {
+	if err := c.Starter.LaunchAll(ctx, late); err != nil {
 		return err
 	}
-	return c.Starter.AwaitCluster(ctx, launcher, func(ctx context.Context) error {
+	return c.Starter.AwaitCluster(ctx, late, func(ctx context.Context) error {
 		if err := c.Starter.Form(ctx); err != nil {
 			return err
 		}

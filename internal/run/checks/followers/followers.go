@@ -9,6 +9,7 @@ package followers
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
@@ -27,7 +28,7 @@ type Check struct {
 
 	mu sync.Mutex
 	// served is true once any node has served a write and a read.
-	served bool
+	served atomic.Bool
 	// servers and refusers are the nodes that have served or refused a write during the start, with the latest one last.
 	servers, refusers []string
 	startHasEnded     bool
@@ -46,7 +47,7 @@ func (c *Check) Grace(err error) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case !c.served:
+	case !c.served.Load():
 		return 0
 	case leaders.IsRedirect(err), leaders.IsAnswer(err) && c.Followers.Get().Ambiguous:
 		return refusalGrace
@@ -57,11 +58,7 @@ func (c *Check) Grace(err error) time.Duration {
 }
 
 // AnyServed reports whether any node has served a write and a read.
-func (c *Check) AnyServed() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.served
-}
+func (c *Check) AnyServed() bool { return c.served.Load() }
 
 // NoteReady records that a node is ready. err is its last answer, which is nil unless it is a follower that refuses.
 func (c *Check) NoteReady(ctx context.Context, node string, client systems.KV, err error) {
@@ -81,7 +78,7 @@ func (c *Check) NoteReady(ctx context.Context, node string, client systems.KV, e
 func (c *Check) add(node string, err error) (firstAmbiguous bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.served = true
+	c.served.Store(true)
 	if c.startHasEnded {
 		return false
 	}
@@ -163,7 +160,7 @@ func (c *Check) isFollowerHealthier(ctx context.Context, limit time.Duration) bo
 func (c *Check) readFromEach(ctx context.Context) (served, redirected int, failures map[uint16]bool) {
 	failures = make(map[uint16]bool)
 	for _, node := range c.Nodes {
-		read := func(ctx context.Context, w *probe.Client) error { return w.Ask(ctx, node, c.Requests.Read) }
+		read := func(ctx context.Context, sender *probe.Client) error { return sender.Ask(ctx, node, c.Requests.Read) }
 		err := c.Requests.WithClient(ctx, c.AnswerTimeout+probe.ReturnLimit, read)
 		switch {
 		case err == nil:

@@ -33,9 +33,9 @@ var errMissingValue = errors.New("it answers that the key does not exist")
 
 // Prepare makes the first writes. If a group does not accept its first write, only the second one is demanded of it.
 func (c *Check) Prepare(ctx context.Context) {
-	writers := c.startWriters(ctx, func(ctx context.Context, w *probe.Client, group string, nodes []string) bool {
+	writers := c.startWriters(ctx, func(ctx context.Context, sender *probe.Client, group string, nodes []string) bool {
 		var value int64
-		err := w.Offer(ctx, nodes, c.ReadyLimit, func(ctx context.Context, client systems.KV) error {
+		err := sender.Offer(ctx, nodes, c.ReadyLimit, func(ctx context.Context, client systems.KV) error {
 			value = c.Marks.Unused(1)
 			_, err := c.Marks.Write(ctx, client, c.Groups.Keys[group], value)
 			return err
@@ -51,11 +51,11 @@ func (c *Check) Prepare(ctx context.Context) {
 // DemandWrites makes the second writes, and records their results.
 func (c *Check) DemandWrites(ctx context.Context) {
 	var undecided sync.Once
-	writers := c.startWriters(ctx, func(ctx context.Context, w *probe.Client, group string, nodes []string) bool {
+	writers := c.startWriters(ctx, func(ctx context.Context, sender *probe.Client, group string, nodes []string) bool {
 		demand := histories.Event{Key: histories.WriteHealed, Group: group, Since: c.History.Elapsed()}
 		// Only the last answer decides whether the value is missing, because an earlier one may have been stale.
 		var missing atomic.Bool
-		err := w.Demand(ctx, nodes, c.DemandLimit(), func(ctx context.Context, client systems.KV) error {
+		err := sender.Demand(ctx, nodes, c.DemandLimit(), func(ctx context.Context, client systems.KV) error {
 			return c.readAndWrite(ctx, client, group, &missing)
 		})
 		if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
@@ -89,18 +89,14 @@ func (c *Check) readAndWrite(ctx context.Context, client systems.KV, group strin
 // startWriters calls do for the groups until one call returns false. do gets the nodes in an order that spreads the
 // groups over them. Every group has its whole limit, so that it is not accused of the time that the others took.
 func (c *Check) startWriters(
-	ctx context.Context, do func(ctx context.Context, w *probe.Client, group string, nodes []string) bool,
+	ctx context.Context, do func(ctx context.Context, sender *probe.Client, group string, nodes []string) bool,
 ) *clock.Group {
 	names := slices.SortedFunc(maps.Keys(c.Groups.Keys), histories.CompareGroups)
 	var taken atomic.Int64
 	writers := min(c.GroupWriters, len(names))
-	return c.Requests.StartClients(ctx, writers, func(ctx context.Context, _ int, w *probe.Client) error {
-		for ctx.Err() == nil {
-			i := int(taken.Add(1)) - 1
-			if i >= len(names) {
-				break
-			}
-			if !do(ctx, w, names[i], c.NodesFrom(i)) {
+	return c.Requests.StartClients(ctx, writers, func(ctx context.Context, _ int, sender *probe.Client) error {
+		for i := int(taken.Add(1)) - 1; i < len(names) && ctx.Err() == nil; i = int(taken.Add(1)) - 1 {
+			if !do(ctx, sender, names[i], c.NodesFrom(i)) {
 				taken.Store(int64(len(names)))
 			}
 		}

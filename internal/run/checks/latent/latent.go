@@ -54,17 +54,13 @@ func ReadFromEachLeader(ctx context.Context, s *disturb.Session) bool {
 			continue
 		}
 		left = probe.Except(left, leader)
-		story := leader + " had become the leader"
-		if !demandReads(ctx, s, leader, story) || !s.DemandWrite(ctx, histories.WriteLeading, leader, story) {
+		situation := leader + " had become the leader"
+		if !demandReads(ctx, s, leader, situation) || !s.DemandWrite(ctx, histories.WriteLeading, leader, situation) {
 			return false
 		}
 	}
-	for _, node := range left {
-		if !demandReads(ctx, s, node, "the probes could not make it the leader") {
-			return false
-		}
-	}
-	return true
+	const situation = "the probes could not make it the leader"
+	return lists.All(left, func(node string) bool { return demandReads(ctx, s, node, situation) })
 }
 
 // ReadAfterRestart kills all nodes, so that they have only what is on their disks, and reads from each leader again.
@@ -95,13 +91,13 @@ func changeLeader(ctx context.Context, s *disturb.Session, leader, next string, 
 
 // demandReads repeats the final reads on a node, for the checkers of the workload. The node is accused only if it
 // answers none for a whole limit.
-func demandReads(ctx context.Context, s *disturb.Session, node, story string) bool {
+func demandReads(ctx context.Context, s *disturb.Session, node, situation string) bool {
 	if !s.ReadsAreLatest() {
 		return true
 	}
 	// A watch of changes that were compacted is refused, which is an answer too.
 	answers := func() int { return int(s.Outcomes.OK.Load() + s.Outcomes.Refused.Load()) }
-	return s.Demand(ctx, histories.ReadsAgain, node, story, func() error {
+	return s.Demand(ctx, histories.ReadsAgain, node, situation, func() error {
 		for ops := s.Loop.FinalReads(); len(ops) > 0; {
 			before := answers()
 			limited, cancel := s.Clock.WithTimeout(ctx, s.Patience())

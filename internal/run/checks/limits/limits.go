@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
@@ -45,9 +46,9 @@ func Check(ctx context.Context, s *disturb.Session) bool {
 	if !s.May(faultspec.ProbeLimits) || !s.ReadsAreLatest() || s.Can.Limits == (systems.Limits{}) {
 		return true
 	}
-	w := s.Requests.NewClient()
-	defer w.Close()
-	client, err := w.Of(s.Nodes[0])
+	sender := s.Requests.NewClient()
+	defer sender.Close()
+	client, err := sender.Of(s.Nodes[0])
 	if err != nil {
 		return s.Continues(ctx, probe.ErrNoClient)
 	}
@@ -79,12 +80,8 @@ func (l *prober) sendAll(ctx context.Context) bool {
 		steps = append(steps, l.probeTransactions, l.probeConditions, l.probeFormerOwner)
 		costly = append(costly, l.probeSessions, l.probeGrowth, l.probeRange)
 	}
-	for _, step := range append(steps, disturb.Pick(l.Random, costly)) {
-		if !step(ctx) {
-			return false
-		}
-	}
-	return true
+	steps = append(steps, disturb.Pick(l.Random, costly))
+	return lists.All(steps, func(step func(context.Context) bool) bool { return step(ctx) })
 }
 
 func (l *prober) newKey() string {
@@ -92,12 +89,10 @@ func (l *prober) newKey() string {
 	return fmt.Sprint("capsize-limit-", l.keys)
 }
 
-// around returns the sizes to try for a limit. There are none if the limit is not declared.
-func around(limit int) []int {
-	if limit == 0 {
-		return nil
-	}
-	return []int{limit - 1, limit, limit + 1, 2 * limit}
+// around calls try with sizes below, at and above a limit, until it reports false. It does nothing if the limit is not
+// declared.
+func around(limit int, try func(size int) bool) bool {
+	return limit == 0 || lists.All([]int{limit - 1, limit, limit + 1, 2 * limit}, try)
 }
 
 // send sends an idempotent request, and returns its outcome. A request within the limit must be accepted. After any
@@ -128,9 +123,10 @@ func (l *prober) sendEach(
 	end := l.Clock.Now() + l.Patience()
 	ctx, cancel := l.Clock.WithTimeout(ctx, l.Timeouts.LongestDemand(l.Patience()))
 	defer cancel()
-	senders := l.Requests.StartClients(ctx, min(clients, count), func(ctx context.Context, n int, w *probe.Client) error {
+	clients = min(clients, count)
+	senders := l.Requests.StartClients(ctx, clients, func(ctx context.Context, n int, sender *probe.Client) error {
 		for i := n; i < count && l.Clock.Now() < end && ctx.Err() == nil; i += clients {
-			outcomes[i] = histories.Outcome(w.Ask(ctx, node, request(i)))
+			outcomes[i] = histories.Outcome(sender.Ask(ctx, node, request(i)))
 		}
 		return nil
 	})
@@ -139,8 +135,9 @@ func (l *prober) sendEach(
 }
 
 // askOnce sends one request with a given client, so that the request belongs to that client's session.
-func (l *prober) askOnce(ctx context.Context, w *probe.Client, node string, request probe.Request) error {
-	return l.Await(ctx, l.Timeouts.LongestDemand(0), func(ctx context.Context) error { return w.Ask(ctx, node, request) })
+func (l *prober) askOnce(ctx context.Context, sender *probe.Client, node string, request probe.Request) error {
+	ask := func(ctx context.Context) error { return sender.Ask(ctx, node, request) }
+	return l.Await(ctx, l.Timeouts.LongestDemand(0), ask)
 }
 
 func (l *prober) expect(e expectation, check probe.Request) {
@@ -165,12 +162,12 @@ func (l *prober) verifyAll(ctx context.Context, since string) bool {
 }
 
 // verify demands that one of the nodes answers the reads of an expectation, and that the answer is right.
-func (l *prober) verify(ctx context.Context, e expectation, nodes []string, story string) bool {
+func (l *prober) verify(ctx context.Context, e expectation, nodes []string, situation string) bool {
 	read, caught := probe.CatchWrong(e.check)
-	answered := l.Demand(ctx, histories.LimitServes, e.limit, story, func() error {
+	answered := l.Demand(ctx, histories.LimitServes, e.limit, situation, func() error {
 		return l.Requests.Demand(ctx, nodes, l.Patience(), read)
 	})
-	return answered && l.Demand(ctx, histories.LimitKept, e.limit, story, caught)
+	return answered && l.Demand(ctx, histories.LimitKept, e.limit, situation, caught)
 }
 
 // checkWhole returns an error unless all parts of a request have taken effect or none has, as its outcome allows.

@@ -32,35 +32,29 @@ const (
 // probeKeys writes long keys. They begin alike, so a system that shortens one overwrites another.
 func (l *prober) probeKeys(ctx context.Context) bool {
 	prefix := l.newKey()
-	for _, size := range around(l.KeyBytes) {
+	return around(l.KeyBytes, func(size int) bool {
 		if size < len(prefix) {
-			continue
+			return true
 		}
 		key := prefix + strings.Repeat("k", size-len(prefix))
 		e := expectation{limit: "keys", request: fmt.Sprintf("a write of a key of %d bytes", size)}
 		outcome, continues := l.send(ctx, e, size <= l.KeyBytes, putOf(key, int64(size), 0))
-		if !continues {
-			return false
-		}
 		// A system that has refused the key may refuse to read it too.
 		if outcome == histories.OK {
 			l.expect(e, checkPut(key, int64(size), 0, outcome))
 		}
-	}
-	return true
+		return continues
+	})
 }
 
 func (l *prober) probeValues(ctx context.Context) bool {
-	for _, size := range around(l.ValueBytes) {
+	return around(l.ValueBytes, func(size int) bool {
 		key := l.newKey()
 		e := expectation{limit: "values", request: fmt.Sprintf("a write of a value of %d bytes", size)}
 		outcome, continues := l.send(ctx, e, size <= l.ValueBytes, putOf(key, 1, size))
-		if !continues {
-			return false
-		}
 		l.expect(e, checkPut(key, 1, size, outcome))
-	}
-	return true
+		return continues
+	})
 }
 
 // newWrites returns writes of the value 1 to new keys.
@@ -102,19 +96,16 @@ func (l *prober) probeTransactions(ctx context.Context) bool {
 	if _, can := l.client.(bank.Store); !can {
 		return true
 	}
-	for _, size := range around(l.Operations) {
+	return around(l.Operations, func(size int) bool {
 		writes := l.newWrites(max(size, 1))
 		e := expectation{limit: "transactions", request: fmt.Sprintf("a transaction of %d writes", len(writes))}
 		outcome, continues := l.send(ctx, e, size <= l.Operations, func(ctx context.Context, client systems.KV) error {
 			_, err := client.(bank.Store).SwapAll(ctx, nil, writes)
 			return err
 		})
-		if !continues {
-			return false
-		}
 		l.expect(e, l.checkWrites(writes, outcome))
-	}
-	return true
+		return continues
+	})
 }
 
 // probeConditions sends transactions of which only the last condition is false. None may take effect.
@@ -122,7 +113,7 @@ func (l *prober) probeConditions(ctx context.Context) bool {
 	if _, can := l.client.(bank.Store); !can {
 		return true
 	}
-	for _, size := range around(l.Operations) {
+	return around(l.Operations, func(size int) bool {
 		conditions := l.newWrites(max(size, 1))
 		for i := range len(conditions) - 1 {
 			conditions[i].Value = histories.Nil
@@ -137,9 +128,6 @@ func (l *prober) probeConditions(ctx context.Context) bool {
 			}
 			return err
 		})
-		if !continues {
-			return false
-		}
 		l.expect(e, func(ctx context.Context, client systems.KV) error {
 			reply, err := client.Get(ctx, writes[0].Key)
 			if err == nil && !reply.Value.IsNil() {
@@ -147,8 +135,8 @@ func (l *prober) probeConditions(ctx context.Context) bool {
 			}
 			return err
 		})
-	}
-	return true
+		return continues
+	})
 }
 
 // probeGrowth appends to a list until it is larger than a value may be. Each transaction first appends to a second
@@ -284,10 +272,10 @@ func (l *prober) probeSessions(ctx context.Context) bool {
 }
 
 // retryAfter retries a write after a number of other sessions have written the same key. It must not take effect again.
-func (l *prober) retryAfter(ctx context.Context, w *probe.Client, others int) bool {
+func (l *prober) retryAfter(ctx context.Context, sender *probe.Client, others int) bool {
 	key := l.newKey()
 	node := l.LeaderFirst(l.Present())[0]
-	if l.askOnce(ctx, w, node, putOf(key, 1, 0)) != nil {
+	if l.askOnce(ctx, sender, node, putOf(key, 1, 0)) != nil {
 		return l.MayProbe(ctx)
 	}
 	outcomes, returned := l.sendEach(ctx, others, limitClients, func(int) probe.Request {
@@ -303,7 +291,7 @@ func (l *prober) retryAfter(ctx context.Context, w *probe.Client, others int) bo
 	if countOf(outcomes, histories.OK) == 0 {
 		return true
 	}
-	err := l.askOnce(ctx, w, node, func(ctx context.Context, client systems.KV) error {
+	err := l.askOnce(ctx, sender, node, func(ctx context.Context, client systems.KV) error {
 		systems.ClientCapabilitiesOf(client).Rewind()
 		return putOf(key, 1, 0)(ctx, client)
 	})
@@ -339,8 +327,8 @@ func (l *prober) formerOwnerFrees(ctx context.Context) bool {
 	defer former.Close()
 	defer owner.Close()
 	defer third.Close()
-	succeeds := func(w *probe.Client, request func(locks.Locks, context.Context, string) (histories.Reply, error)) bool {
-		return nil == l.askOnce(ctx, w, node, func(ctx context.Context, client systems.KV) error {
+	succeeds := func(by *probe.Client, request func(locks.Locks, context.Context, string) (histories.Reply, error)) bool {
+		return nil == l.askOnce(ctx, by, node, func(ctx context.Context, client systems.KV) error {
 			_, err := request(client.(locks.Locks), ctx, lock)
 			return err
 		})

@@ -91,13 +91,12 @@ func (c *Check) demandChange(ctx context.Context, changes []clusters.MemberChang
 // learners of a schedule are usually too short-lived to catch up, so it then demotes a node for a while. It reports
 // whether all demands were met and no fault is left.
 func (c *Check) AfterHealing(ctx context.Context) bool {
-	for _, learner := range c.Requested.Learners() {
-		if !c.DemandCatchUp(ctx, learner) {
-			return false
-		}
+	catchesUp := func(learner string) bool { return c.DemandCatchUp(ctx, learner) }
+	if !lists.All(c.Requested.Learners(), catchesUp) || !c.Recovery.Healed {
+		return false
 	}
-	if !c.Recovery.Healed || c.Traits.IsSelfManaged() {
-		return c.Recovery.Healed
+	if c.Traits.IsSelfManaged() {
+		return true
 	}
 	nodes := c.Nodes
 	changed := c.Requested.Changed()
@@ -160,11 +159,7 @@ func (c *Check) DemandUnder(ctx context.Context, leader string, followers []stri
 // but makes progress is not accused.
 func (c *Check) DemandCatchUp(ctx context.Context, learner string) bool {
 	for _, applied := range []probe.IndexSource{c.Progress.AppliedByStatus, c.Progress.AppliedByState} {
-		var goal uint64
-		for _, node := range c.Nodes {
-			index, _ := applied(ctx, node)
-			goal = max(goal, index)
-		}
+		goal := slices.Max(applied.OfEach(ctx, c.Nodes))
 		if goal > 0 {
 			hasReached := c.Progress.Toward(ctx, learner, goal, applied)
 			return c.Demands.Eventually(ctx, histories.LearnerCatchUp, learner, c.DemandLimit(), hasReached)

@@ -38,8 +38,7 @@ const membersLag = 3 * time.Second
 // add records an [evidence.MembersDiffer] if a node's list has long differed from another node's list.
 func (m *listComparison) add(history observer.History, node string, members []clusters.Member) {
 	now := history.Elapsed()
-	own := memberList{text: Describe(members), since: now, until: now}
-	own.nodes = lists.Map(members, func(member clusters.Member) string { return member.Node })
+	own := memberList{text: Describe(members), nodes: Names(members), since: now, until: now}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if before := m.latest[node]; before.text == own.text && now-before.until < membersLag {
@@ -79,14 +78,14 @@ func StateIn(list []clusters.Member, node string) faultspec.State {
 	return faultspec.Learner
 }
 
+// Names returns the names of all members in a list.
+func Names(list []clusters.Member) []string {
+	return lists.Map(list, func(m clusters.Member) string { return m.Node })
+}
+
 // Voters returns the names of the voters in a list.
-func Voters(list []clusters.Member) (voters []string) {
-	for _, m := range list {
-		if m.Voter {
-			voters = append(voters, m.Node)
-		}
-	}
-	return voters
+func Voters(list []clusters.Member) []string {
+	return Names(lists.Filter(list, func(m clusters.Member) bool { return m.Voter }))
 }
 
 // IsJoint reports whether a list shows a joint configuration, in which a change is still under way.

@@ -140,13 +140,8 @@ func (k *Keys) Unwritable() []Key {
 	return keys
 }
 
-func (k *Keys) where(matches func(*Key) bool) (keys []Key) {
+func (k *Keys) where(matches func(*Key) bool) []Key {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, key := range k.all {
-		if matches(key) {
-			keys = append(keys, *key)
-		}
-	}
-	return keys
+	return lists.Map(lists.Filter(k.all, matches), func(key *Key) Key { return *key })
 }

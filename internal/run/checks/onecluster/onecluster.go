@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,7 +52,7 @@ func (c Check) Run(ctx context.Context) bool {
 			return false
 		}
 	}
-	return !c.CanSpareNode() || !slices.ContainsFunc(nodes, func(node string) bool { return !c.demandVote(ctx, node) })
+	return !c.CanSpareNode() || lists.All(nodes, func(node string) bool { return c.demandVote(ctx, node) })
 }
 
 // demandJoined demands that a node applies what all other nodes have applied now. It keeps writing, because some
@@ -62,16 +61,12 @@ func (c Check) demandJoined(ctx context.Context, node string) bool {
 	others := c.Traits.MayLead(probe.Except(c.Nodes, node))
 	sources := []probe.IndexSource{c.Progress.AppliedByState, c.Progress.AppliedByStatus, c.Progress.CommitByStatus}
 	for _, indexOf := range sources {
-		goal := uint64(math.MaxUint64)
-		for _, other := range others {
-			index, _ := indexOf(ctx, other)
-			goal = min(goal, index)
-		}
+		indexes := indexOf.OfEach(ctx, others)
 		// Nodes with several Raft groups cannot be compared, because they may have different groups.
-		if goal == 0 || len(others) == 0 || c.Groups.Count > 1 {
+		if len(others) == 0 || slices.Min(indexes) == 0 || c.Groups.Count > 1 {
 			continue
 		}
-		hasReached := c.Progress.Toward(ctx, node, goal, indexOf)
+		hasReached := c.Progress.Toward(ctx, node, slices.Min(indexes), indexOf)
 		return c.Demands.Eventually(ctx, histories.NodeJoined, node, c.DemandLimit(), func() error {
 			err := hasReached()
 			if err != nil {
@@ -109,12 +104,12 @@ const offerPause = 200 * time.Millisecond
 // OfferWhile sends each node its write whenever a condition holds for the node, until the write succeeds or stop is
 // called.
 func (s *Writes) OfferWhile(ctx context.Context, holds func(node string) bool) (stop func()) {
-	writers := s.Requests.StartClients(ctx, len(s.Nodes), func(ctx context.Context, i int, w *probe.Client) error {
+	writers := s.Requests.StartClients(ctx, len(s.Nodes), func(ctx context.Context, i int, sender *probe.Client) error {
 		node := s.Nodes[i]
 		for s.lacksWrite(node) && s.Sleep(ctx, offerPause) {
 			if holds(node) {
 				// No node has to accept the write yet.
-				_ = w.Ask(ctx, node, s.writeAt(node))
+				_ = sender.Ask(ctx, node, s.writeAt(node))
 			}
 		}
 		return nil

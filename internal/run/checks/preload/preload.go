@@ -45,14 +45,14 @@ func (c Check) Write(ctx context.Context) error {
 	limited, cancel := c.Clock.WithTimeout(ctx, p.Limit)
 	defer cancel()
 	var taken, written atomic.Int64
-	writers := c.Requests.StartClients(limited, writerCount, func(ctx context.Context, position int, w *probe.Client) error {
-		nodes := c.NodesFrom(position)
+	writers := c.Requests.StartClients(limited, writerCount, func(ctx context.Context, n int, sender *probe.Client) error {
+		nodes := c.NodesFrom(n)
 		// If only the leader accepts writes, asking the others first would waste time.
 		if leader := c.Answers.OnlyServer(); leader != "" {
 			nodes = c.NodesFrom(slices.Index(c.Nodes, leader))
 		}
 		for i := taken.Add(1) - 1; i < p.Keys; i = taken.Add(1) - 1 {
-			if err := w.Offer(ctx, nodes, c.ReadyLimit, c.Requests.Store(c.at(i))); err != nil {
+			if err := sender.Offer(ctx, nodes, c.ReadyLimit, c.Requests.Store(c.at(i))); err != nil {
 				return err
 			}
 			written.Add(1)

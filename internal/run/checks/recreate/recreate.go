@@ -105,8 +105,8 @@ func (c *Check) callAny(ctx context.Context, call systems.GroupCall, nodes []str
 // fill creates the group unless it is known to exist, and returns the values that it has then accepted. A write
 // is never repeated, because its first request could arrive in the next incarnation.
 func (c *Check) fill(ctx context.Context, nodes []string) (written []probe.Value, err error) {
-	w := c.Requests.NewClient()
-	defer w.Close()
+	sender := c.Requests.NewClient()
+	defer sender.Close()
 	err = c.Retry(ctx, func() error {
 		if !c.exists || c.isUnsure {
 			if _, err := c.callAny(ctx, c.Can.GroupChanges.Create, nodes); err != nil {
@@ -117,7 +117,7 @@ func (c *Check) fill(ctx context.Context, nodes []string) (written []probe.Value
 		for len(written) < scratchWrites {
 			c.keys++
 			value := probe.Value{Key: fmt.Sprint(systems.ScratchPrefix, c.keys), Number: c.keys}
-			if err := w.Ask(ctx, nodes[0], c.Requests.Store(value)); err != nil {
+			if err := sender.Ask(ctx, nodes[0], c.Requests.Store(value)); err != nil {
 				nodes = slices.Concat(nodes[1:], nodes[:1])
 				return err
 			}

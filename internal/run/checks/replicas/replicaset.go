@@ -77,7 +77,7 @@ func (s *replicaSet) begin(ctx context.Context) error {
 		}
 		if s.original == nil {
 			s.original = s.voters
-			s.learners = schedule.Without(nodesIn(list), s.original)
+			s.learners = schedule.Without(members.Names(list), s.original)
 			s.size = len(s.original)
 		}
 		return nil
@@ -160,7 +160,7 @@ func (s *replicaSet) next(list []clusters.Member, goal replicaGoal) (systems.Gro
 	can := s.Can.GroupChanges
 	about := func(node string) systems.GroupRequest {
 		request := systems.GroupRequest{Node: node, RemoveFirst: goal.removeFirst}
-		if at := slices.Index(nodesIn(list), node); at >= 0 {
+		if at := slices.Index(members.Names(list), node); at >= 0 {
 			request.Listed = list[at]
 		}
 		return request
@@ -175,7 +175,7 @@ func (s *replicaSet) next(list []clusters.Member, goal replicaGoal) (systems.Gro
 		return nil, systems.GroupRequest{}
 	}
 	missing := schedule.Without(goal.voters, s.voters)
-	surplus := schedule.Without(nodesIn(list), slices.Concat(goal.voters, s.learners))
+	surplus := schedule.Without(members.Names(list), slices.Concat(goal.voters, s.learners))
 	unpromoted := schedule.Without(surplus, s.voters)
 	switch {
 	case len(unpromoted) > 0:
@@ -270,8 +270,4 @@ func (s *replicaSet) recordUnasked(demand histories.Event, listed []string) {
 
 func (s *replicaSet) describe() string {
 	return fmt.Sprintf("in group %s a majority of the voters lists %s", s.group, lists.And(s.voters))
-}
-
-func nodesIn(list []clusters.Member) []string {
-	return lists.Map(list, func(m clusters.Member) string { return m.Node })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // Checker reports the suspicion that a run has confirmed, as a violation of one of Raft's invariants.
@@ -68,7 +69,7 @@ var checks = []struct {
 
 // withoutSuspicion says what a number of statuses have shown, and what they could not show.
 func withoutSuspicion(events []histories.Event, count int64) checkers.Result {
-	unjudged := lists.Map(findAll(events, unjudgedEvent), func(e *histories.Event) string { return e.Key })
+	unjudged := lists.Map(evidence.Observations(events, unjudgedEvent), func(e *histories.Event) string { return e.Key })
 	var held, omitted []string
 	for _, check := range checks {
 		if slices.Contains(unjudged, check.invariant.String()) {
@@ -101,10 +102,10 @@ func (c Checker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
 	if watch.Key == indexesUnchecked {
 		add(doubts.UncheckedIndexes, "the run could not test what the indexes mean, so repeat it")
 	}
-	witnesses := lists.Map(findAll(run.History, witnessEvent), func(e *histories.Event) string { return e.Node })
+	witnesses := lists.Map(evidence.Observations(run.History, witnessEvent), func(e *histories.Event) string { return e.Node })
 	// The history of an older release names no witnesses, so any node may be one.
 	isWitness := func(node string) bool { return len(witnesses) == 0 || slices.Contains(witnesses, node) }
-	for _, e := range findAll(run.History, histories.Exited) {
+	for _, e := range evidence.Observations(run.History, histories.Exited) {
 		if isWitness(e.Node) && e.Time >= confirmed.Since && e.Time <= confirmed.Time+exitDelay {
 			add(doubts.DisturbedWitness, e.Node+" has exited meanwhile")
 		}
@@ -214,13 +215,4 @@ func find(events []histories.Event, f string) *histories.Event {
 		}
 	}
 	return nil
-}
-
-func findAll(events []histories.Event, f string) (found []*histories.Event) {
-	for i := range events {
-		if e := &events[i]; e.Process == histories.Observer && e.F == f {
-			found = append(found, e)
-		}
-	}
-	return found
 }

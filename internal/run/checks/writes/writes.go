@@ -73,12 +73,9 @@ func (c *Check) withoutEach(ctx context.Context) bool {
 
 // underEach demands a write while each node in turn leads.
 func (c *Check) underEach(ctx context.Context) bool {
-	for _, node := range c.Traits.MayLead(c.Nodes) {
-		if c.transfer(ctx, node) && !c.Demands.Write(ctx, histories.WriteLeading, node, c.Nodes) {
-			return false
-		}
-	}
-	return true
+	return lists.All(c.Traits.MayLead(c.Nodes), func(node string) bool {
+		return !c.transfer(ctx, node) || c.Demands.Write(ctx, histories.WriteLeading, node, c.Nodes)
+	})
 }
 
 // transfer makes a node the leader, if the system can. A system may refuse that, so a failure is no violation.
