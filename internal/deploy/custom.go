@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
-// deposit is the [customfault.Deposit] of real hosts. It outlasts ctx, because a fault that was healed at the last moment
-// must be withdrawn too.
+// deposit is the [customfault.Deposit] of real hosts. It outlasts ctx, because a fault that was healed at the last
+// moment must be withdrawn too.
 func (d *Deployment) deposit(ctx context.Context, node, fault string, actions []clusters.Action) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()

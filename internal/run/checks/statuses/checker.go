@@ -102,7 +102,8 @@ func (c Checker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
 	if watch.Key == indexesUnchecked {
 		add(doubts.UncheckedIndexes, "the run could not test what the indexes mean, so repeat it")
 	}
-	witnesses := lists.Map(evidence.Observations(run.History, witnessEvent), func(e *histories.Event) string { return e.Node })
+	named := evidence.Observations(run.History, witnessEvent)
+	witnesses := lists.Map(named, func(e *histories.Event) string { return e.Node })
 	// The history of an older release names no witnesses, so any node may be one.
 	isWitness := func(node string) bool { return len(witnesses) == 0 || slices.Contains(witnesses, node) }
 	for _, e := range evidence.Observations(run.History, histories.Exited) {
