@@ -64,7 +64,7 @@ var bugs = []struct {
 	{"bug-swap+no-reads", violation, "Author is"},
 	{"bug-swap+gob+no-reads", violation, "Author is"},
 	{"bug-order+no-reads", violation, "the order of Book.Waiting"},
-	{"bug-keeps-old-data+no-results+no-reads", warning, "Restore, which must replace"},
+	{"bug-keeps-old-data+no-results+no-reads", warning, "after machine.Restore"},
 	{"bug-keeps-old-data+no-results", violation, "Restore"},
 	{"bug-omits-table+no-reads", warning, "Notes"},
 	{"bug-omits-table", violation, "note"},
@@ -85,7 +85,7 @@ func TestNoHabitIsAccused(t *testing.T) {
 }
 
 func TestEachBugIsAViolationOrAWarningThatNamesIt(t *testing.T) {
-	testsByStatus := map[int]int{warning: 8, violation: 60}
+	testsByStatus := map[int]int{warning: 30, violation: 60}
 	for _, bug := range bugs {
 		t.Run(bug.traits, func(t *testing.T) { search(t, bug.traits, testsByStatus[bug.status], bug.status, bug.says) })
 	}

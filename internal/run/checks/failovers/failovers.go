@@ -85,6 +85,8 @@ type steps struct {
 	untested []string
 	// hasRestored is true if all nodes have restarted from snapshots.
 	hasRestored bool
+	// hasInstalled is true once an absent node was seen to be sent a snapshot.
+	hasInstalled bool
 }
 
 // These are the findings for an answer that has changed, by the step that has changed it.
@@ -111,7 +113,7 @@ func (f *steps) round(ctx context.Context) bool {
 	if len(f.Faults) == 0 {
 		return true
 	}
-	return f.underEach(ctx, f.Nodes, underLeader, "") && f.catchUp(ctx) && f.restart(ctx)
+	return f.underEach(ctx, f.Nodes, underLeader, "") && f.catchUp(ctx) && f.restart(ctx) && f.catchUpRunning(ctx)
 }
 
 func (f *steps) compare(ctx context.Context, finding evidence.ApplicationFinding, after string) bool {
@@ -222,9 +224,26 @@ func (f *steps) catchUp(ctx context.Context) bool {
 	if f.May(faultspec.ProbeKill) {
 		how = disturb.Killed
 	}
+	return f.compareAfterAbsence(ctx, how, node)
+}
+
+// catchUpRunning lets a follower get a snapshot while it still has its old state in memory. Only that shows a Restore
+// which keeps old data or a cache, because a restarted process has neither.
+func (f *steps) catchUpRunning(ctx context.Context) bool {
+	if !f.hasInstalled || !f.May(faultspec.ProbeKill) {
+		return true
+	}
+	node := disturb.Pick(f.Random, probe.Except(f.Nodes, f.AwaitLeader(ctx)))
+	return f.compareAfterAbsence(ctx, f.Absences()[0], node)
+}
+
+func (f *steps) compareAfterAbsence(ctx context.Context, how disturb.Absence, node string) bool {
 	began := f.Now()
 	if !f.TakeAway(ctx, how, node) || !f.DemandWrite(ctx, histories.WriteAbsent, node, f.DescribeAbsent()) {
 		return false
+	}
+	if how != disturb.Killed {
+		f.answers.ChangeAgain(ctx)
 	}
 	if !f.prepareSnapshots(ctx) || !f.BringBack(ctx, node) {
 		return false
@@ -241,7 +260,8 @@ func (f *steps) catchUp(ctx context.Context) bool {
 		return false
 	}
 	isSame := f.underEach(ctx, []string{node}, afterAbsence, describe())
-	if !isInstalled() {
+	f.hasInstalled = f.hasInstalled || isInstalled()
+	if !f.hasInstalled {
 		f.untested = append(f.untested, "no node was seen to be sent a snapshot while the answers were compared; let "+
 			"the system keep fewer entries of its log")
 	}
