@@ -130,8 +130,8 @@ type Result struct {
 	Verdict Verdict       `json:"verdict"`
 	Summary string        `json:"summary"` // one sentence, the answer first
 	Took    time.Duration `json:"took"`
-	// Title names a violation in a few words, without text of the system: "Diverged replica on n2". Reports derive it from
-	// the evidence of the built-in types, so only a checker with a [Table] or a type of its own needs to set it.
+	// Title names a violation in a few words, without text of the system: "Diverged replica on n2". The built-in types of
+	// evidence name their findings, so only a checker with a [Table] or a type of its own needs to set it.
 	Title string `json:"title,omitempty"`
 	// Group is the Raft group that the summary and the evidence are about, if the system has several.
 	Group string `json:"group,omitempty"`

@@ -19,13 +19,16 @@ const (
 // Finding is one violation. A checker reports it with [Result.WithFindings], and leaves the question whether a fault
 // explains it to [ApplyExcuses].
 type Finding struct {
-	Class Class    `json:"class" mask:"-"`
-	Nodes []string `json:"nodes,omitempty" mask:"-"` // at which it was seen; none: the cluster as a whole
-	Group string   `json:"group,omitempty"`          // the Raft group, if the system has several
+	Class Class `json:"class" mask:"-"`
+	// Nodes has the nodes at which it was seen. It is empty for a finding about the whole cluster.
+	Nodes []string `json:"nodes,omitempty" mask:"-"`
+	// Group names the Raft group, if the system has several.
+	Group string `json:"group,omitempty"`
 	// It happened between From and To, which are the ends of the run if its time is unknown.
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
-	Text string        `json:"text"` // one sentence
+	// Text describes the finding in one sentence.
+	Text string `json:"text"`
 	// Title names the finding in a few words, and Kind is what an entry of known calls it. If a checker leaves them empty,
 	// [JudgeAll] takes them from its evidence, or else from the title of its result and from its name.
 	Title string `json:"title,omitempty"`
@@ -38,19 +41,25 @@ type Finding struct {
 	Assumes Premise `json:"assumes,omitempty" mask:"-"`
 	// Signature is a part of Text that tells the finding from others of its checker in every run, such as the message of
 	// an assertion. It may be empty.
-	Signature string  `json:"signature,omitempty"`
-	Excuse    *Excuse `json:"excuse,omitempty"` // nil: the finding counts
+	Signature string `json:"signature,omitempty"`
+	// Excuse is nil if the finding counts against the system.
+	Excuse *Excuse `json:"excuse,omitempty"`
 
 	// The symptom is not saved, because [Reported] can derive it from the evidence again.
 	Symptom `json:"-"`
 
-	position      int         // of the event at To in the history, which orders events with the same time; 0: none
-	stop          *stop       // of a crash
-	damage        damageScope // which damage can lead a correct system to it
-	demand        demandScope // of ClassLiveness
-	evidence      Evidence    // of the result that reported it first
-	index         int         // among the violations of that evidence
-	mayHideOthers bool        // its checker does not look past it
+	// position is the index of the event at To in the history, or 0. It orders events that have the same time.
+	position int
+	// stop, damage and demand tell the table of excuses how a process has ended, which damage can lead a correct system to
+	// this finding, and what a timeout has demanded.
+	stop   *stop
+	damage damageScope
+	demand demandScope
+	// evidence lists this finding as its violation at index, so that [Result.About] can narrow it down.
+	evidence Evidence
+	index    int
+	// mayHideOthers is true if the checker does not look past this finding, so that excusing it proves nothing.
+	mayHideOthers bool
 }
 
 // Excuse says why a finding is no evidence against the system.

@@ -67,7 +67,7 @@ func observesState(op histories.Operation) bool {
 	return op.Refused || op.Type == histories.OK && !slices.Contains(blindUpdates, op.F)
 }
 
-// NodesOf returns the sorted nodes of operations; none if one of them is unknown.
+// NodesOf returns the sorted nodes of some operations, or nil if one of them is unknown.
 func NodesOf(operations []histories.Operation) (nodes []string) {
 	for _, op := range operations {
 		if op.Node == "" {

@@ -159,7 +159,7 @@ func (e *AgreementEvidence) only(indexes []int) Evidence {
 	return &part
 }
 
-// findings end when the limit was exceeded, because a fault during the rest of a silence has not caused it.
+// findings lets each finding end when the limit was exceeded, because a later fault has not caused the silence.
 func (e *ServingEvidence) findings(run *Run) []Finding {
 	return lists.Map(e.Silent, func(s Silence) Finding {
 		alone := ServingEvidence{Bound: e.Bound, Silent: []Silence{s}}

@@ -24,7 +24,7 @@ func (r *Run) WallClock() *WallClock {
 // wallMargin is how far outside of the recording a time may be: nodes start before it and end after it.
 const wallMargin = time.Minute
 
-// At converts a time of a node's clock. The result is unknown where the start of the run is, or where it would be far
+// At converts a time of a node's clock. It returns false if the start of the run is unknown, or if the time is far
 // outside of the run.
 func (w *WallClock) At(node string, shown time.Time) (time.Duration, bool) {
 	if w.started.IsZero() || shown.IsZero() {

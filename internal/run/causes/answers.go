@@ -55,7 +55,7 @@ func written(op histories.Operation) (int64, bool) {
 	return effect.Value, effect.Kind == timeline.Sets && effect.Key == op.Key || op.F == "enqueue"
 }
 
-// failedWrite: an operation took effect although its answer was a definite failure.
+// failedWrite returns a cause if an operation took effect although its answer was a definite failure.
 func (r *Run) failedWrite() Cause {
 	if len(r.Violations) == 0 {
 		return Cause{}
@@ -123,7 +123,7 @@ func (r *Run) redirectsOf(op histories.Operation) []histories.Attempt {
 
 const retries = "how the state machine recognises a request that it has already executed"
 
-// writtenTwice: the checker has proven that a write took effect twice.
+// writtenTwice returns a cause if the checker has proven that a write took effect twice.
 func (r *Run) writtenTwice() Cause {
 	if len(r.Violations) == 0 || r.Violations[0].Anomaly != checkers.AppliedTwice {
 		return Cause{}
@@ -139,8 +139,9 @@ func needsQuorum(op histories.Operation) bool {
 	return histories.IsUpdate(op.F, op.Input) && op.F != "broadcast"
 }
 
-// minorityWrite: a node acknowledged a write while a partition kept it from every majority. A client may have
-// followed the redirect of a follower, so a follower counts only if it has also given the wrong answer in its minority.
+// minorityWrite returns a cause if a node acknowledged a write while a partition kept it from every majority. A client
+// may have followed the redirect of a follower, so a follower counts only if it has also given the wrong answer in its
+// minority.
 func (r *Run) minorityWrite() Cause {
 	if len(r.Violations) == 0 {
 		return Cause{}
@@ -187,8 +188,8 @@ func (r *Run) staleRead() (op histories.Operation, is bool) {
 	return op, is && v.Anomaly == checkers.StaleRead
 }
 
-// deposedLeader: a node answered a read although it was cut off, or although a later term had another leader. Raft
-// allows the two leaders, not the answer.
+// deposedLeader returns a cause if a node answered a read although it was cut off, or although a later term had
+// another leader. Raft allows the two leaders, not the answer.
 func (r *Run) deposedLeader() Cause {
 	if _, stale := r.staleRead(); !stale {
 		return Cause{}
@@ -336,7 +337,8 @@ func (r *Run) catchesUp(stale histories.Operation) bool {
 	})
 }
 
-// wrongResult: results that no lag explains are the fault of the state machine, if the replicated log is correct.
+// wrongResult concludes that results that no lag explains are the fault of the state machine, if the replicated log is
+// correct.
 func (r *Run) wrongResult() Cause {
 	if _, stale := r.staleRead(); len(r.Violations) == 0 || stale && !r.retried() {
 		return Cause{}

@@ -21,27 +21,33 @@ import (
 
 // Cause is the likely cause of a run's violations.
 type Cause struct {
-	Text      string // empty: no cause was found
-	Certainty string // "proven", "likely" or "possible", with the reason
-	LookAt    string // the part of an implementation; empty: unknown
+	// Text is empty if no cause was found.
+	Text string
+	// Certainty begins with "proven", "likely" or "possible", and gives the reason.
+	Certainty string
+	// LookAt names a part of the implementation. It is empty if the evidence points to none.
+	LookAt string
 	// Layers are the one or two layers in which the bug most likely is. If the evidence fits more, both are empty.
-	Layers  [2]string
-	Checker string // whose evidence shows the cause; empty: the first violation does
+	Layers [2]string
+	// Checker names the checker whose finding is the cause. It is empty if the cause follows from the answers.
+	Checker string
 	At      time.Duration
-	Finding string // the part of Text that is a checker's own explanation; empty: Text has none
-	// Mechanism is the same for all failures of one bug; empty: the evidence fits several.
+	// Finding repeats the part of Text that a checker has written, if there is one.
+	Finding string
+	// Mechanism is the same for all failures of one bug. It is empty if the evidence fits several.
 	Mechanism evidence.Mechanism
-	// Node is the node that went wrong in the failure of the title; empty: the evidence singles out none.
+	// Node is the node that went wrong in the failure of the title. It is empty if the evidence singles out none.
 	Node string
 	// Affected is Node, or else the only node at which the failure was seen, or the leader of a cluster that has
 	// stopped serving. It may be innocent, and it can be empty.
 	Affected string
-	// Origin is the change of a node's state on which the cause rests; nil: there is none.
+	// Origin is the change of a node's state on which the cause rests, or nil.
 	Origin *timeline.Origin
 	// Began is when the violation began, or the latest time at which it can have.
 	Began time.Duration
 
-	suspect string // the node that a pattern suggests, although another one may have gone wrong
+	// suspect is the node that a pattern suggests, although another one may have gone wrong.
+	suspect string
 }
 
 // The layers of an implementation, as mutants declare them.
@@ -76,15 +82,17 @@ const Untimed = histories.Forever
 
 // Run is what a cause is concluded from.
 type Run struct {
-	Results    []checkers.Result
-	Violations []checkers.Violation // of all results, that of the headline first
+	Results []checkers.Result
+	// Violations has the conflicts of all results, beginning with the one in the headline.
+	Violations []checkers.Violation
 	History    []histories.Event
 	Nodes      []string
 	Faults     histories.FaultEffects
 	// TimeOf returns when an invariant was violated, or Untimed.
 	TimeOf func(invariants.Violation) time.Duration
-	Keys   *follow.Record // where the keys of a script were stored; may be nil
-	// Timeline is that of the history; nil: [Run.Likely] builds it.
+	// Keys says where the keys of a script were stored. It may be nil.
+	Keys *follow.Record
+	// Timeline may be nil, in which case [Run.Likely] builds it from the history.
 	Timeline *timeline.Timeline
 	// Shared is what the tests that failed in this way have in common. Only a search knows any.
 	Shared []evidence.SharedEvent
@@ -247,7 +255,7 @@ func (r *Run) scriptViolation(f checkers.Finding) (evidence.Move, bool) {
 	return r.Timeline.ScriptViolation()
 }
 
-// twoLeaders has the time at which a second node reported that it leads the term.
+// twoLeaders returns the cause for two leaders of one term, dated to the first report of the second leader.
 func (r *Run) twoLeaders(f checkers.Finding) Cause {
 	conflict := f.Leaders
 	text := fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(f.Nodes, " and "), conflict.Term)
@@ -269,7 +277,7 @@ func (r *Run) twoLeaders(f checkers.Finding) Cause {
 	return r.withVotes(c, claims[0].At, claims[1].At)
 }
 
-// secondLeader: before the first wrong answer, a term had a second leader that no poll shows.
+// secondLeader returns a cause if, before the first wrong answer, a term had a second leader that no poll shows.
 func (r *Run) secondLeader() Cause {
 	if len(r.Violations) == 0 {
 		return Cause{}

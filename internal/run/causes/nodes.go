@@ -21,7 +21,8 @@ func (r *Run) isolated(op histories.Operation) bool {
 	return op.Attempts <= 1 && r.Timeline.IsIsolated(op.Node, op.Call, op.Return)
 }
 
-// differentStatesOfOneLog: nodes differ although their logs cannot, so the bug is in what they make of the entries.
+// differentStatesOfOneLog returns a cause if nodes differ although their logs cannot, so the bug is in what they make
+// of the entries.
 func (r *Run) differentStatesOfOneLog() Cause {
 	c := r.differentStates()
 	if c.Text == "" || !r.logsAgree() {
@@ -40,8 +41,8 @@ func (r *Run) logsAgree() bool {
 	return len(leaders) == 1 || r.tracesAreCorrect()
 }
 
-// differentStates: nodes that have applied the same number of changes differ. It gives no advice, because after an
-// election a bug in any layer can have given them different entries.
+// differentStates returns a cause if nodes that have applied the same number of changes differ. It gives no advice,
+// because after an election a bug in any layer can have given them different entries.
 func (r *Run) differentStates() Cause {
 	f, found := r.find(func(f checkers.Finding) bool { return f.Difference != nil })
 	if !found {

@@ -139,7 +139,7 @@ func describeElection(e timeline.Election) string {
 	return e.Node + " was elected" + histories.InTerm(" in term %d", e.Term)
 }
 
-// prematureAnswer: the write was not committed when a node acknowledged or returned it.
+// prematureAnswer returns a cause if the write was not committed when a node acknowledged or returned it.
 func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 	answer := r.describeAnswer(w)
 	hadMajority := w.IsFollowed && r.Timeline.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
@@ -364,8 +364,8 @@ func describeLoss(loss timeline.Copy) Cause {
 	return c
 }
 
-// notApplied: the node that missed a write has it in its files. It may have skipped the entry, or have replaced it in a
-// log that is only appended to.
+// notApplied returns a cause if the node that missed a write has it in its files. It may have skipped the entry, or
+// have replaced it in a log that is only appended to.
 func (r *Run) notApplied(w *timeline.Write) Cause {
 	node := w.Missed.Node
 	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}

@@ -14,13 +14,18 @@ import (
 
 // symptom is the failure that gives a run its title.
 type symptom struct {
-	kind    symptomKind
-	checker string // empty for a conflict between operations
-	node    string // that has gone wrong; empty unless the evidence excludes the others
-	seenAt  string // see [Cause].Affected
-	began   time.Duration
-	lasted  time.Duration   // of a stall
-	write   *timeline.Write // that an answer has missed; may be nil
+	kind symptomKind
+	// checker is empty for a conflict between operations.
+	checker string
+	// node is the node that has gone wrong. It is empty unless the evidence excludes the others.
+	node string
+	// seenAt is where the failure showed, which may be an innocent node.
+	seenAt string
+	began  time.Duration
+	// lasted is the length of a stall.
+	lasted time.Duration
+	// write is the write that an answer has missed, or nil.
+	write *timeline.Write
 }
 
 type symptomKind int

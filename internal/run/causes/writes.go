@@ -31,8 +31,8 @@ func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
 	return writes
 }
 
-// deposedWriter: a leader acknowledged a write that it had received after a later term had another leader, so no
-// majority can have accepted it.
+// deposedWriter returns a cause if a leader acknowledged a write that it had received after a later term had another
+// leader, so no majority can have accepted it.
 func (r *Run) deposedWriter() Cause {
 	for _, write := range r.acknowledgedWrites() {
 		own, nodes := r.Timeline.ReportsUntil(write.Return)[write.Node], r.Timeline.ReportsUntil(write.Call)
@@ -54,9 +54,9 @@ func (r *Run) deposedWriter() Cause {
 	return Cause{}
 }
 
-// lostInElection: the answer of a new leader contradicts a write that an earlier leader had acknowledged. The new
-// leader may be right, because a write that no majority has can be replaced. It gives no advice, because the rules for
-// commits, votes, the repair of logs and restarts can each lose such a write.
+// lostInElection returns a cause if the answer of a new leader contradicts a write that an earlier leader had
+// acknowledged. The new leader may be right, because a write that no majority has can be replaced. It gives no advice,
+// because the rules for commits, votes, the repair of logs and restarts can each lose such a write.
 func (r *Run) lostInElection() Cause {
 	for _, write := range r.acknowledgedWrites() {
 		wrong := r.lastAnswer()
@@ -108,7 +108,7 @@ func (r *Run) powerFailures(from, to time.Duration) []timeline.Fault {
 	})
 }
 
-// unsynced: what was acknowledged before a power failure is missing after it.
+// unsynced returns a cause if what was acknowledged before a power failure is missing after it.
 func (r *Run) unsynced() Cause {
 	failures := r.lossesOfData()
 	if len(failures) == 0 || r.tracesAreCorrect() { // traces show what a restart has lost

@@ -58,11 +58,16 @@ type Failure struct {
 	Finding   checkers.Finding
 	Title     string
 	Mechanism evidence.Mechanism
-	At        time.Duration          // at which it began
-	Node      string                 // that went wrong; empty: unknown
-	Origin    *timeline.Origin       // the change on which its cause rests; nil: none
-	Shared    []evidence.SharedEvent // with the other failed tests of a search
-	Denied    histories.Operation    // a write that has failed and yet took effect; zero: none
+	// At is when the failure began.
+	At time.Duration
+	// Node is the node that went wrong, if that is known.
+	Node string
+	// Origin is the change on which the cause rests, or nil.
+	Origin *timeline.Origin
+	// Shared has the events that the other failed tests of a search have too.
+	Shared []evidence.SharedEvent
+	// Denied is a write that has failed and yet took effect, if there is one.
+	Denied histories.Operation
 }
 
 // teller words the events of a timeline.

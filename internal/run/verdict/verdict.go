@@ -1,6 +1,9 @@
 // Package verdict decides what a run has shown. [Checkers] is the one list of checkers, and [Judge] combines their
 // results with the problems of the harness. Real runs, both simulators and checker check all use it, so the verdict of
 // a saved run is the one that was printed.
+//
+// The package reads only findings and measurements, and never the evidence of a checker, so a new checker needs nothing
+// here but its registration. If it learns of something that may explain a finding, it tells the table of excuses.
 package verdict
 
 import (
