@@ -139,12 +139,14 @@ func TestProposedEntriesAcceptTheWholeRunUnderOtherFaultsButNoOtherKind(t *testi
 func TestAKnownStaleReadExplainsALostWriteOnlyIfTheWritesOverlap(t *testing.T) {
 	for name, c := range map[string]struct {
 		overlaps bool
+		lastOnN2 int64
 		kind     string
 		want     checkers.Verdict
 	}{
-		"either write can be last":  {true, "stale-read", checkers.Valid},
-		"the lost write was last":   {false, "stale-read", checkers.Invalid},
-		"stale reads are not known": {true, "g0", checkers.Invalid},
+		"either write can be last":  {true, 4, "stale-read", checkers.Valid},
+		"the lost write was last":   {false, 4, "stale-read", checkers.Invalid},
+		"stale reads are not known": {true, 4, "g0", checkers.Invalid},
+		"n2 has diverged":           {true, 5, "stale-read", checkers.Invalid},
 	} {
 		s := new(script)
 		write := histories.Event{Process: 1, Type: histories.Invoke, F: "write", Key: "k", Node: "n1", Value: histories.Int(5)}
@@ -159,12 +161,12 @@ func TestAKnownStaleReadExplainsALostWriteOnlyIfTheWritesOverlap(t *testing.T) {
 		s.add(write)
 		s.do("read", "n2", 5)
 		for _, node := range []string{"n1", "n2", "n3", "n1", "n2", "n3"} {
-			s.do("read", node, 4)
+			s.do("read", node, map[string]int64{"n1": 4, "n2": c.lastOnN2, "n3": 4}[node])
 			s.History[len(s.History)-2].Final = true
 			s.History[len(s.History)-1].Final = true
 		}
 		got, kind, _ := s.judge(t, known.List{{Kind: c.kind}})
-		if got != c.want || got == checkers.Invalid && kind != "lost-write" {
+		if got != c.want || kind == "stale-read" {
 			t.Errorf("%s: %s, %s", name, got, kind)
 		}
 	}

@@ -111,7 +111,7 @@ func asKnownStaleRead(f checkers.Finding, run *judged) checkers.Finding {
 	}
 	core := f.Conflict.Core
 	for i, read := range core {
-		if read.F == "read" && !read.Final && mayHaveBeenOverwritten(read, core) {
+		if read.F == "read" && mayHaveBeenOverwritten(read, core) && catchesUpAfter(read, run.History) {
 			stale := *f.Conflict
 			stale.Subject = &i
 			f.Conflict = &stale
@@ -121,6 +121,14 @@ func asKnownStaleRead(f checkers.Finding, run *judged) checkers.Finding {
 		}
 	}
 	return f
+}
+
+// catchesUpAfter reports whether the node of a read has later returned another value. Otherwise it may have diverged.
+func catchesUpAfter(read histories.Operation, events []histories.Event) bool {
+	return slices.ContainsFunc(events, func(e histories.Event) bool {
+		isLaterRead := e.Type == histories.OK && e.F == "read" && e.Time > read.Return
+		return isLaterRead && e.Node == read.Node && e.Key == read.Key && !e.Value.Equal(read.Output)
+	})
 }
 
 // mayHaveBeenOverwritten reports whether the write that a read has returned overlaps another write, which had also
