@@ -24,7 +24,7 @@ type Declared struct {
 	// early-crash during its first start, unresolved-names, and empty-node. A search draws only those that are listed.
 	Survives []string `yaml:"survives,omitempty"`
 	// LocalFields names the fields of a state machine's results and snapshots that may differ between the nodes, such as
-	// AppliedAt or Stats.*.Hits. The comparison of state machines in virtual time ignores them.
+	// "time" or "stats.*.hits". The comparison of state machines in virtual time ignores them.
 	LocalFields []string `yaml:"local-fields,omitempty"`
 }
 
