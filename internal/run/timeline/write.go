@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -132,6 +133,19 @@ func (w *Write) IsSkipped() bool {
 	})) > 0
 }
 
+// isSeenInSameRound reports whether a final read has missed the write, while the last answer of another node in the
+// same round of final reads has it. Which of the two nodes was asked first says nothing about a loss.
+func (w *Write) isSeenInSameRound() bool {
+	const roundLength = 500 * time.Millisecond
+	hasWrite := make(map[string]bool)
+	for _, op := range w.t.Completed(func(op histories.Operation) bool {
+		return op.Final && op.Type == histories.OK && keyOf(op) == keyOf(w.Op) && op.Return >= w.Missed.Call-roundLength
+	}) {
+		hasWrite[op.Node] = w.Effect.IsSeenBy(op)
+	}
+	return w.Missed.Final && slices.Contains(slices.Collect(maps.Values(hasWrite)), true)
+}
+
 // IsLost reports whether the evidence shows that the write was lost, and not only missed. Nothing has overwritten it,
 // the node that missed it never returned it again, and two of these hold: no other node did either, a final read missed
 // it too, and the node had skipped it.
@@ -143,7 +157,7 @@ func (w *Write) IsLost() bool {
 	isMissedAtEnd := len(w.t.Completed(func(op histories.Operation) bool {
 		return op.Final && op.Type == histories.OK && keyOf(op) == keyOf(w.Op) && !w.Effect.IsSeenBy(op)
 	})) > 0
-	if len(later) == 0 {
+	if len(later) == 0 && !w.isSeenInSameRound() {
 		return isMissedAtEnd || w.IsSkipped()
 	}
 	return isMissedAtEnd && w.IsSkipped()

@@ -171,3 +171,20 @@ func TestAKnownStaleReadExplainsALostWriteOnlyIfTheWritesOverlap(t *testing.T) {
 		}
 	}
 }
+
+func TestAWriteIsNotLostIfAnotherNodeHasItInTheSameRoundOfFinalReads(t *testing.T) {
+	for gap, want := range map[time.Duration]string{time.Millisecond: "Stale read", time.Second: "Lost write"} {
+		s := new(script)
+		s.do("write", "n1", 1)
+		s.do("write", "n1", 2)
+		s.do("read", "n1", 2)
+		s.do("read", "n2", 1)
+		for i := 4; i < len(s.History); i++ {
+			s.History[i].Final = true
+			s.History[i].Time = s.History[i-1].Time + gap
+		}
+		if got := s.hint(t, &linearizability.Checker{Object: linearizability.Register}); !strings.HasPrefix(got, want) {
+			t.Errorf("with reads %s apart: %s", gap, got)
+		}
+	}
+}
