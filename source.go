@@ -70,5 +70,6 @@ import "embed"
 //go:embed workloads/*[^_]????.go workloads/*[^e]??.go workloads/*[^s]?.go
 //go:embed workloads/*[^a]/*[^_]????.go workloads/*[^a]/*[^e]??.go workloads/*[^a]/*[^s]?.go
 //go:embed workloads/kafka/*[^_]????.go workloads/kafka/*[^e]??.go workloads/kafka/*[^s]?.go
-//go:embed internal/instrument/overlay/_std/*/*.go internal/instrument/overlay/_std/*/*/*.go internal/instrument/overlay/_std/*/*/*/*.go
+//go:embed internal/instrument/overlay/_std/*/*.go internal/instrument/overlay/_std/*/*/*.go
+//go:embed internal/instrument/overlay/_std/*/*/*/*.go
 var Source embed.FS

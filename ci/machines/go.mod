@@ -1,4 +1,4 @@
-module example.com/machines
+module github.com/capsize-raft/capsize/ci/machines
 
 go 1.25
 

@@ -61,7 +61,7 @@ func (c *converter) useMappedField(f *field, meaning string) {
 }
 
 // foundByRefusal returns the value that a failed compare-and-swap has found, which is a read of its register. It
-// returns nil if the completion does not state one. Without a mapping, a field such as :old may also repeat the request.
+// returns nil if the completion does not state one. Without a mapping, a field such as :old may repeat the request.
 func (c *converter) foundByRefusal(o *op, value *edn.Value, begun *invocation) *edn.Value {
 	request, _ := begun.value.Ints()
 	if begun.f != "cas" || o.Type != histories.Fail || len(request) != 2 {

@@ -10,7 +10,7 @@ import (
 	"io"
 	"time"
 
-	"example.com/machines/shelf"
+	"github.com/capsize-raft/capsize/ci/machines/shelf"
 
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"
@@ -65,7 +65,9 @@ func main() {
 
 type logFactory struct{ config.LogDBFactory }
 
-func (f logFactory) Create(c config.NodeHostConfig, busy config.LogDBCallback, dirs, wals []string) (raftio.ILogDB, error) {
+func (f logFactory) Create(
+	c config.NodeHostConfig, busy config.LogDBCallback, dirs, wals []string,
+) (raftio.ILogDB, error) {
 	db, err := f.LogDBFactory.Create(c, busy, dirs, wals)
 	return logStore{db}, err
 }

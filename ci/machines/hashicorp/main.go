@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"example.com/machines/shelf"
+	"github.com/capsize-raft/capsize/ci/machines/shelf"
 
 	"github.com/hashicorp/raft"
 	boltdb "github.com/hashicorp/raft-boltdb/v2"

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// These flags are the same on both libraries. The arguments are the addresses of all members, in the order of their IDs.
+// These flags are the same on both libraries. The arguments are the addresses of all members, ordered by ID.
 var (
 	ID     = flag.Uint64("id", 0, "the number of this node, beginning with 1")
 	client = flag.String("client", "", "the address for clients")
