@@ -31,7 +31,7 @@ func (b *buffer) content() []byte {
 	}
 	data := b.data
 	if compressed, err := decompressorOf(data); err == nil {
-		defer compressed.Close()
+		defer func() { _ = compressed.Close() }() // it only repeats the error of the read
 		plain, err := io.ReadAll(io.LimitReader(compressed, maxStateBytes+1))
 		if err == nil || errors.Is(err, io.ErrUnexpectedEOF) && len(plain) > 0 { // a writer may flush without closing
 			data = plain
