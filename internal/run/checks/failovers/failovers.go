@@ -234,7 +234,12 @@ func (f *steps) catchUpRunning(ctx context.Context) bool {
 		return true
 	}
 	node := disturb.Pick(f.Random, probe.Except(f.Nodes, f.AwaitLeader(ctx)))
-	return f.compareAfterAbsence(ctx, f.Absences()[0], node)
+	how := f.Absences()[0]
+	// A paused node finds several snapshots in its connections, which often leads to an open bug of hashicorp/raft.
+	if f.May(faultspec.ProbePartition) {
+		how = disturb.Isolated
+	}
+	return f.compareAfterAbsence(ctx, how, node)
 }
 
 func (f *steps) compareAfterAbsence(ctx context.Context, how disturb.Absence, node string) bool {
