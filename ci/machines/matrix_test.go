@@ -38,7 +38,7 @@ var habits = []string{
 	"hides-after-70",
 	"disk",
 	"answer-header",
-	"node-name+result-keys+no-reads",
+	"node-name+lists-keys+no-reads",
 	"dragonboat+disk",
 	"dragonboat+result-time+saves-time+saves-reads+batches+saves-batches+cache+saves-cache+gob+zlib",
 }

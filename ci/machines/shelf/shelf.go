@@ -48,6 +48,7 @@ type local struct {
 	Saved          int64
 	Reads, Batches int
 	Cache          map[string]book
+	Keys           []string
 }
 
 // Result is what an entry returns.
@@ -165,7 +166,7 @@ func (s *Shelf) addLocalFields(r *Result, batchSize int) {
 	if Has("expiry") {
 		r.Loans = len(s.runningLoans())
 	}
-	if Has("result-keys") {
+	if Has("lists-keys") {
 		r.Keys = slices.Collect(maps.Keys(s.state.Books))
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"encoding/gob"
 	"encoding/json"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -62,6 +64,9 @@ func (s *Shelf) savedState() state {
 	}
 	if Has("node-name") {
 		saved.Local.Node = s.local.Node
+	}
+	if Has("lists-keys") {
+		saved.Local.Keys = slices.Collect(maps.Keys(s.state.Books))
 	}
 	if Has("saves-reads") {
 		saved.Local.Reads = s.local.Reads

@@ -148,8 +148,10 @@ func (visit visitor) compareArrays(path Path, a, b []any) {
 // same values in both arrays. It returns nil if the elements have that order already, or are other ones.
 func inOrderOf(a, b []any) []any {
 	identify := unorderedText
-	if first, isObject := a[0].(map[string]any); isObject {
-		stable := lists.Filter(slices.Sorted(maps.Keys(first)), func(name string) bool {
+	if first, isObject := a[0].(map[string]any); isObject && unorderedText(a) != unorderedText(b) {
+		middle, _ := a[len(a)/2].(map[string]any) // the first element may be a header
+		names := lists.Union(slices.Collect(maps.Keys(first)), slices.Collect(maps.Keys(middle)))
+		stable := lists.Filter(names, func(name string) bool {
 			return unorderedText(column(a, name)) == unorderedText(column(b, name))
 		})
 		identify = func(element any) string {

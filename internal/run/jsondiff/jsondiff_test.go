@@ -77,3 +77,16 @@ func TestDeeplyNestedListsAreCompared(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordsAfterAHeaderAreRecognizedInAnyOrder(t *testing.T) {
+	const records = `{"version":1} {"id":"a","n":1} {"id":"b","n":2}`
+	for other, want := range map[string]string{
+		`{"version":1} {"id":"b","n":2} {"id":"a","n":1}`: "the order of all",
+		`{"version":1} {"id":"b","n":3} {"id":"a","n":1}`: "the order of all, 2.n",
+	} {
+		got := lists.Join(differences(records, other), ", ", func(d Difference) string { return d.Place("all") })
+		if got != want {
+			t.Errorf("%s: %s, want %s", other, got, want)
+		}
+	}
+}

@@ -40,6 +40,10 @@ func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) str
 	case entry.Kind == evidence.AnswersEvent:
 		purpose = "If this field may change, list it under ignore in its read in the system file, as in ignore: [NAME].\n" +
 			"If the order of a list may change, set unordered: true there.\n" + purpose
+	case entry.Kind == evidence.MachinesEvent &&
+		len(evidence.Observations(run.History, evidence.MachinesEvent, evidence.MachinesDiverged)) > 0:
+		purpose = "If this field differs between the nodes on purpose, add local-fields: [NAME] to the system file.\n" +
+			purpose
 	case len(entries) == 1 && entry.Kind == string(checkers.StaleRead) && isNothingLost(j.Results, run):
 		// Every weaker consistency model would give up more than reads.
 		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else.\nTo do so"

@@ -35,7 +35,11 @@ func warningsOf(j *rundir.Judgement, run *judged, rule string) (warnings []rundi
 	}
 	for _, e := range machines.Warnings(run.History) {
 		found := evidence.ApplicationFindingOf(e)
-		add(e.Key, e.Error+". Unless that belongs in `local-fields`, look at "+found.LookAt)
+		advice := ". Look at " + found.LookAt
+		if found.Fields != "" {
+			advice += "; or add it to `local-fields`"
+		}
+		add(e.Key, e.Error+advice)
 		warnings[len(warnings)-1].Fields = found.Fields
 	}
 	if e := differentMembers(run); e != nil {

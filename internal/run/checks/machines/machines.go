@@ -298,6 +298,8 @@ func (m *Machine) sample() {
 	if pauses {
 		time.Sleep(repeatPause)
 	}
+	// In virtual time a map keeps its order until the goroutine waits, so that order would seem to be part of the state.
+	time.Sleep(time.Nanosecond)
 	if again := m.state(); again != nil {
 		m.add(record{kind: repeated, index: m.index, data: state, later: again})
 		r.locked(func() {

@@ -45,7 +45,7 @@ func (o *observations) isFirst(key string, d difference) bool {
 		o.fields = make(map[string][]string)
 	}
 	field := words.SafeLine(secrets.Hide(d.field()), mostCharacters)
-	if len(o.fields[key]) < mostFields && !slices.Contains(o.fields[key], field) {
+	if len(o.fields[key]) < mostFields && !slices.Contains(o.fields[key], field) && !d.isOfBytes() {
 		o.fields[key] = append(o.fields[key], field)
 	}
 	return o.find(key) == nil
@@ -98,6 +98,8 @@ func describeRecords(d difference, a, b *record) string {
 func (c *comparison) lookAt(d difference, a, b *record) string {
 	f := a.machine.functions
 	switch {
+	case d.isOfBytes() && c.differsUnrestored[a.kind][d.field()]:
+		return fmt.Sprintf("whether %s has stored these bytes, or %s only writes them in another way", f.Apply, f.Persist)
 	case !c.differsUnrestored[a.kind][d.field()] && (a.isRestored || b.isRestored):
 		return fmt.Sprintf("%s, which must cover all that %s depends on, because the nodes agreed until one had loaded a "+
 			"snapshot", f.ofSnapshots(), f.Apply)
