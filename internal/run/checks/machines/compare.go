@@ -36,6 +36,10 @@ type comparison struct {
 	links   *links
 }
 
+// minReproductions is how often a second snapshot must have the order of the first to prove that this order is stored,
+// because Go often lists a small map in the same order twice. Half as many are enough for a warning.
+const minReproductions = 12
+
 type sampleID struct {
 	machine *Machine
 	index   uint64
@@ -182,12 +186,14 @@ func (c *comparison) compareStates(samples []*record) {
 			if c.varying[d.field()] {
 				continue
 			}
-			c.noteDifference(evidence.StatesDiffer, d, samples[0], own.sample)
 			if c.reproduced[d.field()] == nil {
 				c.reproduced[d.field()] = make(map[uint64]bool)
 			}
 			if c.repeated[sampleID{own.sample.machine, own.sample.index}] {
 				c.reproduced[d.field()][own.sample.index] = true
+			}
+			if !d.isOrder() || len(c.reproduced[d.field()]) >= minReproductions/2 {
+				c.noteDifference(evidence.StatesDiffer, d, samples[0], own.sample)
 			}
 		}
 		a, b := c.windowOf(samples[0].machine), c.windowOf(own.sample.machine)
@@ -253,8 +259,6 @@ func (c *comparison) noteLinkedFields() {
 
 // isOfState reports whether the value of a link belongs to the state, and not to the way in which it was written.
 func (c *comparison) isOfState(l *link) bool {
-	// Go often lists a small map in the same order twice, so one equal snapshot does not show that an order is stored.
-	const minReproductions = 12
 	switch d := l.state.of; {
 	case len(c.repeated) == 0:
 		return false
