@@ -21,6 +21,8 @@ const (
 	ruleDamage         = "damage"
 	ruleDetectedDamage = "detected-damage"
 	ruleMachine        = "machine"
+	ruleKeylessGroup   = "keyless-group"
+	ruleUnaskedNode    = "unasked-node"
 )
 
 // excuseRule is a row of the table of excuses.
@@ -47,6 +49,14 @@ var (
 // excuseRules is the table of excuses. The first row that covers a finding applies, and a finding that no row covers
 // counts against the system.
 var excuseRules = []excuseRule{
+	{
+		name: ruleKeylessGroup, classes: onlyLiveness, verdict: Unknown, reason: (*excuser).keylessGroup,
+		what: "A Raft group has no leader after healing, but it got no request, because none of its keys is known.",
+	},
+	{
+		name: ruleUnaskedNode, classes: onlySafety, verdict: Unknown, reason: (*excuser).unaskedNode,
+		what: "No node lists the members that a change has requested, but the harness has lost a host and could not ask it.",
+	},
 	{
 		name: "log-ignore", classes: []Class{ClassSafety, ClassCrash}, verdict: Valid, reason: (*excuser).ignoredLine,
 		what: "`--log-ignore` matches the forbidden line of a log. An exit still counts.",

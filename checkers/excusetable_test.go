@@ -49,6 +49,7 @@ type excusingCase struct {
 	damage  []BrokenAssumption
 	crash   stop
 	assumes Premise
+	demand  demandScope
 	setup   func(*Run) // may be nil
 	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
 	ofSafety, ofLiveness, ofCrash string
@@ -97,6 +98,9 @@ func excusingCases() []excusingCase {
 	cut := stepOf("partition")
 	cut[0].Fault.Cut = []string{"n1>n2"}
 	return []excusingCase{
+		{rule: ruleKeylessGroup, demand: demandScope{sendsNoRequest: true}, ofLiveness: always},
+		{rule: ruleKeylessGroup},
+		{rule: ruleUnaskedNode, demand: demandScope{metByAnyNode: true}},
 		{rule: "log-ignore", crash: stop{ignored: true}, ofSafety: always, ofCrash: always},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: EIO"), ofCrash: ownDuring},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: two leaders")},
@@ -175,7 +179,7 @@ func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 		for class, want := range map[Class]string{ClassSafety: c.ofSafety, ClassLiveness: c.ofLiveness, ClassCrash: c.ofCrash} {
 			got := lists.Join([]string{"n1", "n2"}, " ", func(node string) string {
 				return lists.Join([]float64{5, 15, 25}, "", func(at float64) string {
-					f := Finding{Class: class, Nodes: []string{node}, From: second(at), To: second(at), Kind: "any", stop: &c.crash, Assumes: c.assumes}
+					f := Finding{Class: class, Nodes: []string{node}, From: second(at), To: second(at), Kind: "any", stop: &c.crash, Assumes: c.assumes, demand: c.demand}
 					result := ApplyExcuses(run, Result{Verdict: Invalid}.WithFindings(f))
 					switch f = result.Findings()[0]; {
 					case result.EffectiveVerdict() != f.verdict():
@@ -195,6 +199,33 @@ func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 
 func failedProbe(seconds float64, key string) histories.Event {
 	return observedEvent(seconds, histories.Event{F: histories.Probed, Key: key, Since: second(seconds - 0.1), Error: "no"})
+}
+
+func TestADemandThatCouldNotBeMadeInFullShowsNoViolation(t *testing.T) {
+	type events = []histories.Event
+	lost := observedEvent(10, histories.Event{F: histories.Lost})
+	leaderless := failedProbe(15, histories.GroupLed)
+	for name, c := range map[string]struct {
+		events events
+		want   Verdict
+		rule   string // It excuses the first finding.
+	}{
+		"a group without a key":       {events{leaderless}, Unknown, ruleKeylessGroup},
+		"a lost write beside it":      {events{leaderless, failedProbe(16, histories.WriteKept)}, Invalid, ruleKeylessGroup},
+		"a change after a loss":       {events{lost, failedProbe(15, histories.MembersChanged)}, Unknown, ruleUnaskedNode},
+		"a change before a loss":      {events{lost, failedProbe(5, histories.MembersChanged)}, Invalid, ""},
+		"another demand after a loss": {events{lost, failedProbe(15, histories.ReplicasKept)}, Invalid, ""},
+	} {
+		run := runWith(nil, c.events...)
+		result := Probes(run.History)[0].Check(t.Context(), run)
+		rule := cmp.Or(result.Findings()[0].Excuse, &Excuse{}).Rule
+		if result.Verdict != c.want || rule != c.rule || result.HasUndecidedFinding() {
+			t.Errorf("%s: %s with the excuse %q: %s", name, result.Verdict, rule, result.Summary)
+		}
+		if c.want == Invalid && strings.Contains(result.Title+result.Summary, "leader") {
+			t.Errorf("%s: the result is about the excused finding: %s", name, result.Summary)
+		}
+	}
 }
 
 func TestARemovalThatStallsLaterExcusesNoQuorumThatWasChosenBesideIt(t *testing.T) {

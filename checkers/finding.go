@@ -91,7 +91,13 @@ func (r Result) WithFindings(findings ...Finding) Result {
 
 // HasUndecidedFinding reports whether the checker has found a violation that may, or may not, be the system's fault.
 func (r Result) HasUndecidedFinding() bool {
-	return r.Beyond != "" || slices.ContainsFunc(r.Findings(), func(f Finding) bool { return f.verdict() == Unknown })
+	return r.Beyond != "" || slices.ContainsFunc(r.Findings(), Finding.isUndecided)
+}
+
+// isUndecided reports whether the finding is a violation whose cause is unknown. A demand that the harness could not
+// make in full leaves its result unknown too, but it has shown no violation.
+func (f Finding) isUndecided() bool {
+	return f.verdict() == Unknown && !f.IsExcusedBy(ruleKeylessGroup) && !f.IsExcusedBy(ruleUnaskedNode)
 }
 
 // About returns the result with the title, the summary, the group and the evidence of only some of its findings.

@@ -17,6 +17,22 @@ type demandScope struct {
 	ofMembers      bool // it is about the change of the members for which healing waits
 	mayCut         bool // it may cut links, which the history does not record
 	choosesNodes   bool // it asks only nodes that the active faults have left as a quorum
+	sendsNoRequest bool // it only waits for a leader, because no key of the group is known
+	metByAnyNode   bool // one node with the right answer is enough, so all of them must have been asked
+}
+
+func (*excuser) keylessGroup(f *Finding) string {
+	if !f.demand.sendsNoRequest {
+		return ""
+	}
+	return "it may elect one only for a request, and no key of it is known"
+}
+
+func (x *excuser) unaskedNode(f *Finding) string {
+	if f.demand.metByAnyNode && len(x.losses) > 0 && x.losses[0].Since <= f.To {
+		return "the harness has lost " + x.losses[0].String()
+	}
+	return ""
 }
 
 func (x *excuser) lostHost(f *Finding) string {

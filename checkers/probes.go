@@ -154,21 +154,13 @@ func (p probes) eventsIn(events []histories.Event) (own []*histories.Event) {
 // Check reports the demands that were not met.
 func (p probes) Check(_ context.Context, run *Run) Result {
 	events := p.eventsIn(run.History)
-	result := Result{Verdict: Valid, Summary: describeProbes(events)}
-	var findings []Finding
-	for _, e := range lists.Filter(events, func(e *histories.Event) bool { return e.Error != "" }) {
-		f := probeFinding(run, e)
-		if why := whyInconclusive(run, e); why == "" {
-			findings = append(findings, f)
-		} else if result.Verdict == Valid {
-			result = Result{Verdict: Unknown, Summary: f.Text + "; but " + why, Group: f.Group}
-		}
+	unmet := lists.Filter(events, func(e *histories.Event) bool { return e.Error != "" })
+	if len(unmet) == 0 {
+		return Result{Verdict: Valid, Summary: describeProbes(events)}
 	}
-	if len(findings) == 0 {
-		return result
-	}
+	findings := lists.Map(unmet, func(e *histories.Event) Finding { return probeFinding(run, e) })
 	first := findings[0]
-	result = Result{Verdict: Invalid, Title: first.Title, Summary: first.Text, Group: first.Group}
+	result := Result{Verdict: Invalid, Title: first.Title, Summary: first.Text, Group: first.Group}
 	if first.Group != "" {
 		groups := lists.Set(lists.Map(findings, func(f Finding) string { return f.Group }))
 		result.Summary += andMore(len(groups)-1, "group")
@@ -196,22 +188,11 @@ func probeFinding(run *Run, e *histories.Event) Finding {
 			ofMembers:      e.Key == histories.LearnerCatchUp,
 			mayCut:         e.Key == histories.WriteAbsent || e.Key == histories.WriteNeeding,
 			choosesNodes:   e.Key == histories.WriteNeeding || e.Key == histories.MembersLed,
+			sendsNoRequest: e.Key == histories.GroupLed,
+			metByAnyNode:   e.Key == histories.MembersChanged,
 		},
 		mayHideOthers: true,
 	}
-}
-
-// whyInconclusive returns why a demand that was not met shows no violation; "" if it shows one.
-func whyInconclusive(run *Run, e *histories.Event) string {
-	switch e.Key {
-	case histories.GroupLed:
-		return "it may elect one only for a request, and no key of it is known"
-	case histories.MembersChanged: // one node with the right list is enough, so all of them must have been asked
-		if losses := Losses(run.History); len(losses) > 0 && losses[0].Since <= e.Time {
-			return "the harness has lost " + losses[0].String()
-		}
-	}
-	return ""
 }
 
 // describeProbes lists the demands that were met, each with its nodes.

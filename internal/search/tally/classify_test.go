@@ -35,6 +35,8 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		"an excused violation":       {with(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"}), Undecided, rundir.StatusUnknown},
 		"an unclear crash":           {excused("unclear-stop"), Undecided, rundir.StatusUnknown},
 		"a timeout under load":       {excused(checkers.RuleOverload), Undecided, rundir.StatusValid},
+		"a group without a key":      {excused("keyless-group"), Undecided, rundir.StatusValid},
+		"a node that was not asked":  {excused("unasked-node"), Undecided, rundir.StatusValid},
 		"a step that did not begin":  {unknown(rundir.NeedFaults, new(checkers.FaultsEvidence)), Passed, rundir.StatusValid},
 		"a killed node that answers": {unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1}), Undecided, rundir.StatusUnknown},
 		"a wrong setup":              {mistaken, Undecided, rundir.StatusUnknown},
