@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/internal/tunnel"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // Options configure a cluster.
@@ -245,18 +247,9 @@ func (c *Cluster) Links(to string) []clusters.Link { return c.links[to] }
 
 // Close ends the attached programs and removes the hosts' directories, unless they are to be kept.
 func (c *Cluster) Close(ctx context.Context) error {
-	var mu sync.Mutex
-	var problems []error
-	var hosts sync.WaitGroup
-	for _, h := range c.hosts {
-		hosts.Go(func() {
-			err := h.sessions.Close()
-			mu.Lock()
-			defer mu.Unlock()
-			problems = append(problems, err)
-		})
-	}
-	hosts.Wait()
+	hosts := slices.Collect(maps.Values(c.hosts))
+	closeErr := each.Do(hosts, func(h *host) error { return h.sessions.Close() })
+	problems := []error{closeErr}
 	ctx, cancel := clusters.WithGrace(ctx, removeInterruptedLimit, removeLimit)
 	defer cancel()
 	problems = append(problems, withTimeout(ctx, removeLimit, func(context.Context) error { return c.releaseNetwork() }))

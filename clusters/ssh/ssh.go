@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/internal/tunnel"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // root is the default directory for all runs on a host.
@@ -154,13 +155,7 @@ func (c *Cluster) Reconnect(ctx context.Context, machine Machine) error {
 
 // everyHost runs a function for all hosts in parallel, and returns all errors.
 func (c *Cluster) everyHost(do func(*host) error) error {
-	problems := make([]error, len(c.nodes))
-	var hosts sync.WaitGroup
-	for i, node := range c.nodes {
-		hosts.Go(func() { problems[i] = do(c.host(node)) })
-	}
-	hosts.Wait()
-	return errors.Join(problems...)
+	return each.Do(c.nodes, func(node string) error { return do(c.host(node)) })
 }
 
 // Kind returns "ssh", or the kind from the options.

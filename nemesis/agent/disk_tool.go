@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/userns"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
@@ -553,15 +554,9 @@ func (t *diskTool) each(do func(*covered) error) error {
 	t.mu.Lock()
 	disks := slices.Collect(maps.Values(t.disks))
 	t.mu.Unlock()
-	problems := make([]error, len(disks))
-	var work sync.WaitGroup
-	for i, c := range disks {
-		work.Go(func() {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			problems[i] = do(c)
-		})
-	}
-	work.Wait()
-	return errors.Join(problems...)
+	return each.Do(disks, func(c *covered) error {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return do(c)
+	})
 }

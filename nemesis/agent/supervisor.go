@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
@@ -554,13 +555,7 @@ func (s *supervisor) heal(ctx context.Context, end bool) error {
 	s.closed = true
 	names := slices.Sorted(maps.Keys(s.processes))
 	s.mu.Unlock()
-	problems := make([]error, len(names))
-	var work sync.WaitGroup
-	for i, name := range names {
-		work.Go(func() { problems[i] = s.healOne(ctx, name, end || s.leash) })
-	}
-	work.Wait()
-	return errors.Join(problems...)
+	return each.Do(names, func(name string) error { return s.healOne(ctx, name, end || s.leash) })
 }
 
 func (s *supervisor) healOne(ctx context.Context, name string, end bool) error {

@@ -23,9 +23,9 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
-	"github.com/capsize-raft/capsize/nemesis/internal/each"
 )
 
 // Controller has a session with the agent of each node. When it ends, by Close or because this program dies, the agents

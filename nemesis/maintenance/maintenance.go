@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/mistakes"
-	"github.com/capsize-raft/capsize/nemesis/internal/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
-	"github.com/capsize-raft/capsize/nemesis/internal/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/nemesis/internal/each"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 func memberOf(list []clusters.Member, node string) (clusters.Member, bool) {

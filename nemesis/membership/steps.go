@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
-	"github.com/capsize-raft/capsize/nemesis/internal/each"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // This file has what the faults call. Each function returns the evidence that the node is what the step wants.
