@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -112,15 +111,10 @@ func showExploration(cmd *cobra.Command, result *reports.Exploration) error {
 	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the result", result)
 	}
-	write := result.WriteText
 	if isQuiet(cmd) {
-		write = result.WriteBrief
+		return printReport(cmd, result.WriteBrief)
 	}
-	var text strings.Builder
-	if err := write(&text, coloured(cmd.OutOrStdout())); err != nil {
-		return err
-	}
-	return printResult(cmd.OutOrStdout(), text.String())
+	return printReport(cmd, result.WriteText)
 }
 
 // runExploration runs a search here or on workers. With --dry-run it returns nil.

@@ -165,11 +165,8 @@ func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *h
 	if isQuiet(cmd) {
 		write = reports.WriteNightBrief
 	}
-	var text strings.Builder
-	if err := write(&text, night, filepath.Join(dir, "index.html"), coloured(cmd.OutOrStdout())); err != nil {
-		return err
-	}
-	return printResult(cmd.OutOrStdout(), text.String())
+	page := filepath.Join(dir, "index.html")
+	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, night, page, colour) })
 }
 
 // readMatrix reads the matrix of the argument, makes one for a system, or reads that of the source tree.

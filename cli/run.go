@@ -267,16 +267,21 @@ func latestRun(runs string) string {
 
 // show prints the result of a run.
 func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run) error {
-	out := cmd.OutOrStdout()
 	if wantsJSON(cmd) {
-		return printJSON(out, "the verdict", judgement)
+		return printJSON(cmd.OutOrStdout(), "the verdict", judgement)
 	}
 	write := reports.WriteText
 	if isQuiet(cmd) {
 		write = reports.WriteBrief
 	}
+	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, report, colour) })
+}
+
+// printReport prints what write produces as the result of a command.
+func printReport(cmd *cobra.Command, write func(w io.Writer, colour bool) error) error {
+	out := cmd.OutOrStdout()
 	var text strings.Builder
-	if err := write(&text, report, coloured(out)); err != nil {
+	if err := write(&text, coloured(out)); err != nil {
 		return err
 	}
 	return printResult(out, text.String())

@@ -2,7 +2,6 @@ package nightly
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -39,12 +38,9 @@ func load(root string) ([]storedNight, error) {
 	}
 	var nights []storedNight
 	for _, entry := range entries {
-		data, err := os.ReadFile(filepath.Join(root, nightsDir, entry.Name(), recordFile))
-		if err != nil {
-			continue
-		}
 		night := new(reports.Night)
-		if json.Unmarshal(data, night) == nil {
+		err := rundir.ReadJSON(filepath.Join(root, nightsDir, entry.Name(), recordFile), night)
+		if err == nil {
 			findRuns(root, night)
 			nights = append(nights, storedNight{entry.Name(), night})
 		}

@@ -1,8 +1,6 @@
 package publish
 
 import (
-	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -45,14 +43,9 @@ func SearchPage(e *reports.Exploration) error {
 
 // LoadSearch reads the record in the directory of a search.
 func LoadSearch(dir string) (*reports.Exploration, error) {
-	path := filepath.Join(dir, rundir.SearchRecord)
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
 	e := new(reports.Exploration)
-	if err := json.Unmarshal(data, e); err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
+	if err := rundir.ReadJSON(filepath.Join(dir, rundir.SearchRecord), e); err != nil {
+		return nil, err
 	}
 	return e, nil
 }

@@ -88,7 +88,9 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 			continue
 		}
 		all.Error = cmp.Or(all.Error, reports.Lines(one.Error))
-		addCounts(all.Judged, one.Judged)
+		for status, seeds := range one.Judged {
+			all.Judged[status] += seeds
+		}
 		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, reports.Lines)...)
 		all.Virtual += one.Virtual
 		all.Replaced += one.Replaced
@@ -105,12 +107,6 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 
 // IsFinding reports whether a seed stops the other workers. An undecided one does not.
 func IsFinding(f harness.Finding) bool { return f.Status != harness.StatusUnknown }
-
-func addCounts[K comparable, N int | uint64](sum, counts map[K]N) {
-	for key, count := range counts {
-		sum[key] += count
-	}
-}
 
 // Night joins the results of checker nightly, as checker nightly merge does. The command repeats the whole of it.
 func (r *Results) Night(command string) (*reports.Night, string, error) {

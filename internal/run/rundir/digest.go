@@ -82,6 +82,6 @@ func SaveDigest(dir Directory, digest Digest) error { return WriteJSON(dir.Diges
 
 // LoadDigest reads the file that SaveDigest wrote.
 func LoadDigest(dir Directory) (digest Digest, err error) {
-	err = readJSON(dir.Digest(), &digest)
+	err = ReadJSON(dir.Digest(), &digest)
 	return digest, err
 }

@@ -145,7 +145,7 @@ func (f Facts) Save(d Directory) error { return WriteJSON(d.Facts(), f) }
 // LoadFacts reads the facts of a run directory.
 func LoadFacts(d Directory) (Facts, error) {
 	var f Facts
-	err := readJSON(d.Facts(), &f)
+	err := ReadJSON(d.Facts(), &f)
 	if errors.Is(err, fs.ErrNotExist) {
 		return f, fmt.Errorf("%s is not a run directory: it has no run.json", d)
 	}

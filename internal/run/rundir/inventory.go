@@ -83,7 +83,7 @@ func (r *Run) SaveInventory() error {
 // findDamage compares the files with the inventory, if there is one. Lines that were appended are no damage.
 func (r *Run) findDamage() error {
 	var all inventory
-	if err := readJSON(filepath.Join(string(r.Dir), inventoryFile), &all); errors.Is(err, fs.ErrNotExist) {
+	if err := ReadJSON(filepath.Join(string(r.Dir), inventoryFile), &all); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err

@@ -120,7 +120,7 @@ func SaveJudgement(dir Directory, j *Judgement) error { return WriteJSON(dir.Ver
 // LoadJudgement reads verdict.json.
 func LoadJudgement(dir Directory) (*Judgement, error) {
 	j := new(Judgement)
-	err := readJSON(dir.Verdict(), j)
+	err := ReadJSON(dir.Verdict(), j)
 	j.upgrade()
 	return j, err
 }

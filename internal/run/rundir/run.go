@@ -134,7 +134,7 @@ func SaveKeys(dir Directory, record *follow.Record) error {
 // loadKeys reads the record of the keys of a script. No verdict depends on it, so a missing or damaged one is nil.
 func loadKeys(dir Directory) *follow.Record {
 	record := new(follow.Record)
-	if err := readJSON(filepath.Join(string(dir), keysFile), record); err != nil {
+	if err := ReadJSON(filepath.Join(string(dir), keysFile), record); err != nil {
 		return nil
 	}
 	return record

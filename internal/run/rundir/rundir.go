@@ -164,8 +164,8 @@ func WriteJSON(path string, result any) error {
 	return WriteFile(path, append(data, '\n'))
 }
 
-// readJSON decodes a file into value.
-func readJSON(path string, value any) error {
+// ReadJSON decodes a file into value.
+func ReadJSON(path string, value any) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
