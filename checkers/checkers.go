@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
@@ -180,13 +181,8 @@ func andMore(others int, noun string) string {
 	return " (and " + plural(others, "more "+noun) + ")"
 }
 
-// plural writes a count with its noun: 1 fault, 2 faults.
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+// plural has a short name because nearly every summary uses it.
+var plural = words.Plural
 
 // Clock writes a time of a run in seconds since its start.
 func Clock(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
@@ -156,10 +157,7 @@ func (t *Transactions) result(
 		if !model.Implies(a.RulesOut) {
 			continue // it only violates models that are not required
 		}
-		var core []histories.Operation
-		for _, at := range a.Txns {
-			core = append(core, operations[at])
-		}
+		core := lists.Map(a.Txns, func(at int) histories.Operation { return operations[at] })
 		found.AddOrder(string(a.Kind), core, orderOf(a),
 			fmt.Sprintf("%s, which %s forbids: %s", a.Kind, forbidder(a, model),
 				strings.TrimPrefix(a.Text, string(a.Kind)+": ")))

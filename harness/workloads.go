@@ -3,9 +3,9 @@ package harness
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -99,12 +99,9 @@ func (p *resolvedPlan) unsupported(client systems.KV, err error) string {
 	if p.SystemFile == "" {
 		return fmt.Sprintf("the system %s does not support it: %v", p.System, err)
 	}
-	var supported []string
-	for _, w := range p.fitting(func(w workloads.Workload) bool { return workloads.Fits(w, client) == nil }) {
-		supported = append(supported, w.Name())
-	}
+	supported := p.fitting(func(w workloads.Workload) bool { return workloads.Fits(w, client) == nil })
 	return fmt.Sprintf("%s does not describe its operations (docs/system-file.md); it supports the workloads %s",
-		p.SystemFile, strings.Join(supported, ", "))
+		p.SystemFile, lists.Join(supported, ", ", workloads.Workload.Name))
 }
 
 // describedWorkloads returns the workloads whose operations the system file describes.

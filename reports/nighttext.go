@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -145,10 +146,7 @@ func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 }
 
 func titles(tests []*NightTest, most int) string {
-	var names []string
-	for _, t := range tests[:min(most, len(tests))] {
-		names = append(names, t.Title())
-	}
+	names := lists.Map(tests[:min(most, len(tests))], func(t *NightTest) string { return t.Title() })
 	if more := len(tests) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}

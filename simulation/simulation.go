@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/search/explore"
 	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -214,13 +215,7 @@ func (p *Plan) injects(cluster faults.Cluster) bool {
 	return len(random) == 0
 }
 
-func (p *Plan) nodeNames() []string {
-	names := make([]string, p.Nodes)
-	for i := range names {
-		names[i] = fmt.Sprintf("n%d", i+1)
-	}
-	return names
-}
+func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }
 
 // Test tries the plan with many seeds, on all cores, and fails at the first violation. start starts a node from its
 // disk; it is called again after a kill. The test also fails unless more than half of its seeds are decided.

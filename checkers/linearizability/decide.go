@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Method names the algorithm that decided a key.
@@ -89,10 +90,7 @@ func decideRegister(b *budget, ops []registers.Op, at []int) decision {
 	case registers.Linearizable:
 		return decision{outcome: search.Linearizable, method: ByValues}
 	case registers.Violation:
-		var core []int
-		for _, position := range verdict.Core {
-			core = append(core, at[position])
-		}
+		core := lists.Map(verdict.Core, func(position int) int { return at[position] })
 		return decision{outcome: search.Illegal, method: ByValues, core: core}
 	}
 	ctx, done := b.begin()

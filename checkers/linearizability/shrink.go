@@ -83,11 +83,7 @@ func lastEnded(ops []histories.Operation) histories.Operation {
 
 // at returns the operations at some positions.
 func at(operations []histories.Operation, positions []int) []histories.Operation {
-	list := make([]histories.Operation, len(positions))
-	for i, position := range positions {
-		list[i] = operations[position]
-	}
-	return list
+	return lists.Map(positions, func(position int) histories.Operation { return operations[position] })
 }
 
 // prefixUntil returns a key's history as it was after an event: without operations that were invoked

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"runtime"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // addOrders completes the graph with the order within processes and that of real time, and notes its size.
@@ -282,10 +284,7 @@ func (c *check) txnOf(v int32) int32 {
 
 // placesToNodes returns the nodes of places.
 func placesToNodes(places []int32) []int32 {
-	nodes := make([]int32, len(places))
-	for i, p := range places {
-		nodes[i] = p / 2
-	}
+	nodes := lists.Map(places, func(p int32) int32 { return p / 2 })
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
 }

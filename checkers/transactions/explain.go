@@ -8,12 +8,7 @@ import (
 )
 
 // step is an edge between two transactions, without auxiliary nodes.
-type step struct {
-	from, to int32 // transactions
-	kind     kind
-	key      int32
-	why      int32
-}
+type step edge
 
 // stepsOf returns the steps of a cycle of edges that starts at a transaction.
 func (c *check) stepsOf(g *csr, cycle []int32) []step {

@@ -3,6 +3,8 @@ package transactions
 import (
 	"fmt"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // listOrder is the order of a list's elements according to its reads. All correct reads must be prefixes
@@ -91,10 +93,7 @@ type sizedRead struct{ at, length int32 }
 
 // longestFirst returns the reads of a list by descending length. Those of the same length keep their order.
 func (c *check) longestFirst(k int32) []sizedRead {
-	reads := make([]sizedRead, len(c.keys[k].reads))
-	for i, at := range c.keys[k].reads {
-		reads[i] = sizedRead{at, int32(len(c.list(at)))}
-	}
+	reads := lists.Map(c.keys[k].reads, func(at int32) sizedRead { return sizedRead{at, int32(len(c.list(at)))} })
 	slices.SortStableFunc(reads, func(a, b sizedRead) int { return int(b.length - a.length) })
 	return reads
 }

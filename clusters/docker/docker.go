@@ -23,6 +23,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	hosts "github.com/capsize-raft/capsize/clusters/ssh"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/owner"
 )
 
@@ -89,10 +90,7 @@ type Cluster struct {
 // Machines returns the addresses of the nodes' SSH servers, in order, and the key, for additional
 // connections.
 func (c *Cluster) Machines() ([]hosts.Machine, ssh.Signer) {
-	machines := make([]hosts.Machine, len(c.nodes))
-	for i, n := range c.nodes {
-		machines[i] = c.machine(n)
-	}
+	machines := lists.Map(c.nodes, c.machine)
 	return machines, c.key
 }
 

@@ -22,6 +22,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/store"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -177,11 +178,9 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 // pages lists the latest nightly runs, comparisons or measurements.
 func (s *Server) pages(name, main string) []site.Directory {
 	const maxPages = 7
-	var list []site.Directory
-	for _, page := range s.store.Pages(name, main, maxPages) {
-		list = append(list, site.Directory{Path: page.Path, Main: main, Made: page.Made})
-	}
-	return list
+	return lists.Map(s.store.Pages(name, main, maxPages), func(page store.Page) site.Directory {
+		return site.Directory{Path: page.Path, Main: main, Made: page.Made}
+	})
 }
 
 // searches lists the latest searches with their verdicts.

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
@@ -69,11 +70,9 @@ func newLimitTool(hello *Hello, journal *journal) *limitTool {
 }
 
 func (l *limitTool) survey(context.Context) []Ability {
-	var abilities []Ability
-	for _, a := range limits.Survey(l.hello.Dir) {
-		abilities = append(abilities, Ability{Name: limitAbilities[a.Resource], How: a.How, Why: a.Why})
-	}
-	return abilities
+	return lists.Map(limits.Survey(l.hello.Dir), func(a limits.Ability) Ability {
+		return Ability{Name: limitAbilities[a.Resource], How: a.How, Why: a.Why}
+	})
 }
 
 // started applies the limits to a process that was restarted.

@@ -50,10 +50,7 @@ func (p Planned) LeaderSide(nodes []string) string {
 	if len(p.Pairs) == 0 || !slices.Contains(nodes, p.Leader) {
 		return ""
 	}
-	cut := make(map[faultspec.Pair]bool)
-	for _, pair := range p.Pairs {
-		cut[pair] = true
-	}
+	cut := lists.Set(p.Pairs)
 	if len(reached(p.Leader, nodes, cut, nil)) > len(nodes)/2 {
 		return InMajority
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 	"text/template"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 //go:embed reference.md.tmpl
@@ -240,6 +240,5 @@ func sentence(meaning string) string {
 	if meaning == "" {
 		return ""
 	}
-	first, size := utf8.DecodeRuneInString(meaning)
-	return string(unicode.ToUpper(first)) + meaning[size:] + "."
+	return words.Capitalized(meaning) + "."
 }

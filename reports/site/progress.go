@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/live"
 )
 
@@ -105,11 +106,9 @@ type nodeView struct {
 
 // Nodes returns the last status of each node, by name.
 func (p *Progress) Nodes() []nodeView {
-	var list []nodeView
-	for _, name := range slices.Sorted(maps.Keys(p.State.Nodes)) {
-		list = append(list, nodeView{name, p.State.Nodes[name], p.State.GroupsLedBy(name)})
-	}
-	return list
+	return lists.Map(slices.Sorted(maps.Keys(p.State.Nodes)), func(name string) nodeView {
+		return nodeView{name, p.State.Nodes[name], p.State.GroupsLedBy(name)}
+	})
 }
 
 // shown returns the last seconds since the first completed operation.

@@ -31,10 +31,9 @@ func (s *System) Members(ctx context.Context, c clusters.Cluster, node string) (
 	if err != nil {
 		return nil, fmt.Errorf("members according to %s: %w", node, err)
 	}
-	var members []systems.Member
-	for _, m := range list {
-		members = append(members, systems.Member{Node: nodeOf(c, m), ID: m.ID, Voter: !m.Learner})
-	}
+	members := lists.Map(list, func(m member) systems.Member {
+		return systems.Member{Node: nodeOf(c, m), ID: m.ID, Voter: !m.Learner}
+	})
 	slices.SortFunc(members, func(a, b systems.Member) int { return strings.Compare(a.Node, b.Node) })
 	s.mu.Lock()
 	defer s.mu.Unlock()

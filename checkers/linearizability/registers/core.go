@@ -3,6 +3,8 @@ package registers
 import (
 	"math"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // A violation is a contradiction in one or two blocks, or in the chains that start with them.
@@ -183,10 +185,7 @@ const maxTrials = 64
 // only leaves out operations on which no other of the core depends: without a write, the reads of its
 // value would be illegal for that reason.
 func (h *history) minimize(core []int32, reason Reason) ([]int32, violation) {
-	kept := make([]Op, len(core))
-	for i, index := range core {
-		kept[i] = h.ops[index]
-	}
+	kept := lists.Map(core, func(index int32) Op { return h.ops[index] })
 	examine := func(ops []Op) *history {
 		part, _ := analyse(ops)
 		if reason == Unreplaced && len(part.found) == 0 {

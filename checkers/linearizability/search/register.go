@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // CheckRegister searches for a legal order of the operations of one register, whose values may repeat.
@@ -21,10 +22,7 @@ import (
 // The order of a linearizable history has no unfinished operations without an effect.
 func CheckRegister(ctx context.Context, operations []registers.Op, limits Limits) Result {
 	r := newRegisterStates(operations)
-	times := make([]interval, len(r.kept))
-	for i, at := range r.kept {
-		times[i] = interval{operations[at].Call, operations[at].Return}
-	}
+	times := lists.Map(r.kept, func(at int) interval { return interval{operations[at].Call, operations[at].Return} })
 	result, _ := newEngine(times, r, limits).run(ctx)
 	for i, at := range result.Order {
 		result.Order[i] = r.kept[at]

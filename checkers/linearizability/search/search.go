@@ -26,6 +26,8 @@ import (
 	"runtime/debug"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Outcome is the result of a search.
@@ -92,10 +94,7 @@ func Check(ctx context.Context, model Model, operations []porcupine.Operation, l
 		}
 	}()
 	m.begin(model.Model)
-	times := make([]interval, len(operations))
-	for i, op := range operations {
-		times[i] = interval{op.Call, op.Return}
-	}
+	times := lists.Map(operations, func(op porcupine.Operation) interval { return interval{op.Call, op.Return} })
 	var all states = m
 	if model.Optional {
 		all = optional{m}

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Case describes what a program does in its data directory, and which files remain after a power failure that discards
@@ -102,9 +104,5 @@ func (c Case) Want(strictNames bool) string {
 
 // Describe formats a map from paths to contents as a sorted list, such as "a=1 b=2".
 func Describe(files map[string]string) string {
-	var words []string
-	for _, path := range slices.Sorted(maps.Keys(files)) {
-		words = append(words, path+"="+files[path])
-	}
-	return strings.Join(words, " ")
+	return lists.Join(slices.Sorted(maps.Keys(files)), " ", func(path string) string { return path + "=" + files[path] })
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"path"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -202,11 +203,7 @@ var Errnos = map[string]syscall.Errno{
 }
 
 func validateRule(r Rule) error {
-	known := false
-	for _, on := range effectOn[r.Effect] {
-		known = known || on == r.On
-	}
-	if !known {
+	if !slices.Contains(effectOn[r.Effect], r.On) {
 		return fmt.Errorf("effect %q on %q: there is none", r.Effect, r.On)
 	}
 	if _, err := path.Match(r.Files, ""); err != nil {

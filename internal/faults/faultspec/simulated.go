@@ -1,5 +1,7 @@
 package faultspec
 
+import "github.com/capsize-raft/capsize/internal/base/lists"
+
 // VirtualNode stands for all nodes in the survey of a simulated cluster, because they all have the same abilities.
 const VirtualNode = "virtual time"
 
@@ -31,9 +33,5 @@ var PacketShapes = []string{PacketDelay, PacketLoss, PacketDuplicate, PacketReor
 
 // Simulated returns an available [Ability] for each name, with "simulation" as its mechanism.
 func Simulated(names ...string) []Ability {
-	abilities := make([]Ability, len(names))
-	for i, name := range names {
-		abilities[i] = Ability{Name: name, How: "simulation"}
-	}
-	return abilities
+	return lists.Map(names, func(name string) Ability { return Ability{Name: name, How: "simulation"} })
 }

@@ -19,16 +19,13 @@ const majorityFirst = "whether a write waits for a majority before it is acknowl
 const syncFirst = "whether the log, and the directory of a new file, are synced before a node acknowledges an entry"
 
 // acknowledgedWrites returns the updates of the first proof that have succeeded.
-func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
+func (r *Run) acknowledgedWrites() []histories.Operation {
 	if len(r.Violations) == 0 {
 		return nil
 	}
-	for _, op := range r.Violations[0].Core {
-		if op.Type == histories.OK && needsQuorum(op) {
-			writes = append(writes, op)
-		}
-	}
-	return writes
+	return lists.Filter(r.Violations[0].Core, func(op histories.Operation) bool {
+		return op.Type == histories.OK && needsQuorum(op)
+	})
 }
 
 // deposedWriter returns a cause if a leader acknowledged a write that it had received after a later term had another

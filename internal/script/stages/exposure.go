@@ -104,10 +104,7 @@ const electionTries = 3
 func (sc *scene) elect(node, leader string, quorum []string, crash *moves.Fault) []string {
 	for range electionTries {
 		quorum = sc.quorumOf(node, append(sc.voters(quorum...), sc.voters(leader)...))
-		var links [][]string
-		for _, voter := range quorum[1:] {
-			links = append(links, []string{node, voter})
-		}
+		links := lists.Map(quorum[1:], func(voter string) []string { return []string{node, voter} })
 		sc.Split(links...)
 		sc.End(crash)
 		sc.Ask(node)

@@ -29,10 +29,7 @@ func (s Setting) lowEntry() string { return s.Name + "=" + s.Low }
 // eventsUnder returns the events that some steps can cause. Those that wait themselves may never begin, so they do not
 // count.
 func (f *faults) eventsUnder(steps []schedule.Step) []Event {
-	present := make(map[string]bool)
-	for _, setting := range f.lowSettings {
-		present[setting] = true
-	}
+	present := lists.Set(f.lowSettings)
 	for _, step := range steps {
 		present[step.Fault] = present[step.Fault] || step.When == nil
 	}

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // source is a file that is being rewritten. Edits replace bytes within a line, so that lines keep their numbers.
@@ -134,10 +136,7 @@ func (s *source) edited(from, to token.Pos, edits []edit) []byte {
 
 // addInitializer adds a function that assigns the initial values to the process's own variables.
 func (s *source) addInitializer(name string, initializer *types.Initializer) {
-	var targets []string
-	for _, v := range initializer.Lhs {
-		targets = append(targets, cmp.Or(s.own(v, v.Name()), v.Name()))
-	}
+	targets := lists.Map(initializer.Lhs, func(v *types.Var) string { return cmp.Or(s.own(v, v.Name()), v.Name()) })
 	left := strings.Join(targets, ", ")
 	value := initializer.Rhs
 	if left == "_" { // the value may need the declared type, as nil does

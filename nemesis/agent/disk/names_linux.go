@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // trashName is a directory in the backing one, which the layer hides. It has the files whose removal or replacement is
@@ -279,10 +281,7 @@ func (l *undoLog) replaceDirectory(c *nameChange, move func(flags uint) error) e
 
 // keepNames makes left all that remains of the changes of names.
 func (l *undoLog) keepNames(left []*nameChange) {
-	stay := map[*nameChange]bool{}
-	for _, c := range left {
-		stay[c] = true
-	}
+	stay := lists.Set(left)
 	for _, c := range l.names {
 		if stay[c] {
 			continue

@@ -16,6 +16,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 const (
@@ -131,10 +133,8 @@ func deviceOf(path string) (uint64, error) {
 
 // unmount uncovers the directory. There may be other mounts below and above the layer: only the layer is unmounted.
 func (s *server) unmount() error {
-	select {
-	case <-s.gone:
+	if wait.Closed(s.gone) {
 		return nil
-	default:
 	}
 	device, err := deviceOf(s.point)
 	if err == nil && device != s.device {

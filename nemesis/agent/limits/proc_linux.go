@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
@@ -24,11 +25,8 @@ func lifeOf(pid int) (Life, error) {
 func (l Life) runs() bool { return tree.Process(l).Runs() }
 
 // family returns the processes of a program, each parent before its children.
-func family(leader Life) (members []Life) {
-	for _, member := range tree.Process(leader).Members() {
-		members = append(members, Life(member))
-	}
-	return members
+func family(leader Life) []Life {
+	return lists.Map(tree.Process(leader).Members(), func(member tree.Process) Life { return Life(member) })
 }
 
 const maxAncestors = 1000

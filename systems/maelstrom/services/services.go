@@ -25,7 +25,6 @@ const (
 // Services have the state of all services of a run. They can be used concurrently.
 type Services struct {
 	mu      sync.Mutex
-	random  *rand.Rand
 	linear  linear
 	ordered *sequential
 	lww     *lastWriteWins
@@ -35,7 +34,7 @@ type Services struct {
 // New returns empty services. The seed selects which stale states seq-kv and lww-kv return.
 func New(seed uint64) *Services {
 	random := rand.New(rand.NewPCG(seed, 0))
-	return &Services{random: random, linear: make(linear), ordered: newSequential(random), lww: newLastWriteWins(random)}
+	return &Services{linear: make(linear), ordered: newSequential(random), lww: newLastWriteWins(random)}
 }
 
 // request is the body of a request to a service.
