@@ -49,8 +49,16 @@ type sampleID struct {
 type window struct {
 	sample  *record
 	state   *content
-	results []*record
+	results []result
 }
+
+type result struct {
+	*record
+	content *content
+}
+
+// maxWindowResults bounds the memory of a window if states are taken rarely or never.
+const maxWindowResults = 256
 
 // Compare ends the recording, and returns what has differed before a time. A zero time means the whole test. It ignores
 // the fields that the system file calls local.
@@ -94,7 +102,16 @@ func (c *comparison) isLocal(path jsondiff.Path) bool {
 
 // differences leaves out the local fields.
 func (c *comparison) differences(a, b *content) []difference {
-	return slices.DeleteFunc(allDifferences(a, b), func(d difference) bool { return c.isLocal(d.Path) })
+	found, isKnown := b.compared[a]
+	if isKnown || bytes.Equal(a.data, b.data) {
+		return found
+	}
+	found = slices.DeleteFunc(allDifferences(a, b), func(d difference) bool { return c.isLocal(d.Path) })
+	if b.compared == nil {
+		b.compared = make(map[*content][]difference)
+	}
+	b.compared[a] = found
+	return found
 }
 
 func (c *comparison) partsOf(d difference) []part {
@@ -167,11 +184,11 @@ func (c *comparison) compareResults(results []*record) {
 		return
 	}
 	c.comparedResults += len(results) - 1
-	first := &content{data: results[0].data}
-	for _, one := range results {
+	contents := lists.Map(results, func(one *record) *content { return &content{data: one.data} })
+	for i, one := range results {
 		w := c.windowOf(one.machine)
-		w.results = append(w.results, one)
-		for _, d := range c.differences(first, &content{data: one.data}) {
+		w.results = append(w.results[max(0, len(w.results)-maxWindowResults):], result{one, contents[i]})
+		for _, d := range c.differences(contents[0], contents[i]) {
 			c.noteDifference(evidence.ResultsDiffer, d, results[0], one)
 		}
 	}
@@ -222,17 +239,17 @@ func (c *comparison) pairOf(a, b *window) *statePair {
 
 // differentResults returns what differs in the last entries of two machines. A large state is taken rarely, so the
 // limit keeps the work of matching it in proportion to its size.
-func (c *comparison) differentResults(ofA, ofB []*record) (found []resultPart) {
+func (c *comparison) differentResults(ofA, ofB []result) (found []resultPart) {
 	const mostParts = 1000
-	byIndex := func(one *record, index uint64) int { return cmp.Compare(one.index, index) }
+	byIndex := func(one result, index uint64) int { return cmp.Compare(one.index, index) }
 	for _, b := range ofB {
 		at, isShared := slices.BinarySearchFunc(ofA, b.index, byIndex)
 		if !isShared {
 			continue
 		}
-		for _, d := range c.differences(&content{data: ofA[at].data}, &content{data: b.data}) {
+		for _, d := range c.differences(ofA[at].content, b.content) {
 			for _, p := range c.partsOf(d) {
-				found = append(found, resultPart{p, [2]*record{ofA[at], b}})
+				found = append(found, resultPart{p, [2]*record{ofA[at].record, b.record}})
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package machines
 
 import (
-	"bytes"
 	"fmt"
 	"strconv"
 
@@ -16,6 +15,8 @@ type content struct {
 	document            any
 	isParsed, hasFields bool
 	values              map[string]bool
+	// compared has the differences from other contents, because each pair is needed several times.
+	compared map[*content][]difference
 }
 
 // decode reports whether the content is JSON or gob. Any other format is compared by its bytes.
@@ -60,10 +61,8 @@ func (d difference) isOrder() bool { return d.Kind == jsondiff.Order || d.Kind =
 
 func (d difference) field() string { return d.Field("the value") }
 
+// allDifferences compares two contents whose bytes differ.
 func allDifferences(a, b *content) (found []difference) {
-	if bytes.Equal(a.data, b.data) {
-		return nil
-	}
 	if !a.decode() || !b.decode() {
 		d := difference{jsondiff.Difference{Kind: otherBytes}, a.data, b.data}
 		if countBytes(a.data) == countBytes(b.data) {
