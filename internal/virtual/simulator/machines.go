@@ -18,7 +18,8 @@ func (t *test) recordMachines() {
 	if changed := t.circumstances().DataChanged; changed != 0 {
 		until = time.Unix(0, changed)
 	}
-	observations := t.machines.Compare(until, t.Traits.LocalFields)
+	// The comparison takes no virtual time, which the watchdog must not take for a node that never waits.
+	observations := t.machines.Compare(until, t.Traits.LocalFields, t.watchdog.Beat)
 	t.result.HasMachines = t.machines.IsLinked()
 	if t.machines.IsLowered() {
 		t.note("Capsize lowered the settings of the Raft library, so that it takes a snapshot after %d entries and keeps "+

@@ -75,7 +75,7 @@ func Main(variables int, run func()) {
 		if broken != nil {
 			p.report(virtual.Result{Problem: broken.Error(), Last: true})
 		}
-		t := &test{Job: job, variables: variables, main: run}
+		t := &test{Job: job, variables: variables, main: run, watchdog: &p.watchdog}
 		if err := p.perform(t); err != nil {
 			t.result.Problem = secrets.Hide(err.Error())
 		}

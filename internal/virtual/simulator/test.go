@@ -57,6 +57,7 @@ type test struct {
 	phases    *phases.Run
 	recording *observed.Recording // nil if the Raft libraries are not observed
 	machines  *machines.Recording
+	watchdog  *hooks.Watchdog
 	abort     context.CancelCauseFunc // ends the start of the cluster
 	processes *processes
 	members   *membership.Members

@@ -61,8 +61,8 @@ type result struct {
 const maxWindowResults = 256
 
 // Compare ends the recording, and returns what has differed before a time. A zero time means the whole test. It ignores
-// the fields that the system file calls local.
-func (r *Recording) Compare(until time.Time, localFields []string) []Observation {
+// the fields that the system file calls local. A long comparison calls progress regularly.
+func (r *Recording) Compare(until time.Time, localFields []string, progress func()) []Observation {
 	current = nil
 	if len(r.records) == 0 {
 		return nil
@@ -84,7 +84,7 @@ func (r *Recording) Compare(until time.Time, localFields []string) []Observation
 		}
 	}
 	c.compareRepeated(byKind[repeated])
-	c.compareEntries(slices.Concat(byKind[applied], byKind[sampled]))
+	c.compareEntries(slices.Concat(byKind[applied], byKind[sampled]), progress)
 	c.compareSnapshots(byKind[persisted], byKind[restored])
 	c.noteConstantSnapshots(byKind[sampled])
 	c.noteLinkedFields()
@@ -137,12 +137,13 @@ func (c *comparison) compareRepeated(records []*record) {
 }
 
 // compareEntries ends where the nodes have applied different commands, because that explains all later differences.
-func (c *comparison) compareEntries(records []*record) {
+func (c *comparison) compareEntries(records []*record, progress func()) {
 	order := func(a, b *record) int {
 		return cmp.Or(cmp.Compare(a.machine.group, b.machine.group), cmp.Compare(a.index, b.index), int(a.kind-b.kind))
 	}
 	slices.SortStableFunc(records, order)
 	for len(records) > 0 {
+		progress()
 		count := 1
 		for count < len(records) && order(records[0], records[count]) == 0 {
 			count++

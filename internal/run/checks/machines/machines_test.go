@@ -171,7 +171,7 @@ func compared(t *testing.T, has string, localFields ...string) []Observation {
 			t.Fatal(err)
 		}
 	}
-	return recording.Compare(time.Time{}, localFields)
+	return recording.Compare(time.Time{}, localFields, func() {})
 }
 
 // judged returns "valid", "warning", or what to look at for a violation. It also returns all that was observed.

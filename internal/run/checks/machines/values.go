@@ -141,10 +141,18 @@ func formsOfText(text string) []string {
 // wordsOf returns nothing for a single word, and for a time, whose seconds would match any small number.
 func wordsOf(text string) []string {
 	words := strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
-	if _, err := time.Parse(time.RFC3339, text); err == nil || len(words) < 2 {
+	if len(words) < 2 || isTime(text) {
 		return nil
 	}
 	return words
+}
+
+func isTime(text string) bool {
+	if len(text) < len(time.DateTime) || text[len(time.DateOnly)] != 'T' { // the parser's errors are slow
+		return false
+	}
+	_, err := time.Parse(time.RFC3339, text)
+	return err == nil
 }
 
 // isDistinctive reports whether a value is so long that two unrelated fields do not have it by chance.
