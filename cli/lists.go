@@ -44,6 +44,7 @@ var aboutWorkloads = map[string]string{
 	"list-transactions":     "append to lists and read them in transactions",
 	"local-reads":           "as register, with reads of a node's local state",
 	"application":           "send an application's own requests, and compare the answers",
+	"pairs":                 "send an application's changes to new keys, and read them back",
 	"plain-lock":            "acquire, renew and release locks",
 	"lock":                  "acquire a lock and write what it protects",
 	"members-register":      "as register, and move on from nodes that were removed",

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -220,6 +221,7 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 		Start: p.system.file.VirtualStart(), LibrarySnapshots: p.LibrarySnapshots,
 	}
 	job.Failovers = r.failovers()
+	job.LateValueTime = time.Minute // which would delay every such finding of a real run
 	if p.hasSystemFile() {
 		job.System = r.Dir.System()
 	}

@@ -138,7 +138,7 @@ func TestThePageOnClientProgramsHasEveryOperationAsAProgramGetsIt(t *testing.T) 
 		if _, is := w.(*register.Workload); is {
 			name = register.Usual
 		}
-		if !slices.Contains([]string{"watch", "application", "plain-lock"}, name) { // they have pages of their own
+		if !slices.Contains([]string{"watch", "application", "pairs", "plain-lock"}, name) { // they have pages of their own
 			requireAllOperations(t, w, shown[name])
 		}
 	}

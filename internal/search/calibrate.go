@@ -94,6 +94,9 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 		// The real time of a simulation says nothing about its timers.
 		measured.Start = max(0, calm.took-lengthOf(calm.run.History))
 	}
+	if err := s.findPairs(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	serves(measured.Start)
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
 	if !s.set[plankey.Rate] {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -15,6 +16,9 @@ import (
 func (s *search) supportOfRule(rule rules.Rule) schedule.Support {
 	if support := s.supportOfSize(rule, s.sizeFor(rule)); !support.Works {
 		return support
+	}
+	if s.scriptWorkload() == "" {
+		return schedule.Support{Lack: faultspec.SystemLacks, Why: "it needs a pair: " + pairs.WhatToAdd}
 	}
 	if rule.Reads && !s.described.LatestReads {
 		return schedule.Support{Lack: faultspec.SystemLacks, Why: "the system does not promise linearizable reads"}

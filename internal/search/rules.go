@@ -415,7 +415,7 @@ func (s *search) resultOf(o *outcome, reach rules.Reach) (result reports.RuleRes
 	if !o.decided() {
 		undecided = cmp.Or(o.judgement.Headline, "its run is undecided")
 	}
-	line := checklist.LineOf(reach, undecided, o.lowersSnapshots())
+	line := withUnjudgedPairs(checklist.LineOf(reach, undecided, o.lowersSnapshots()), o)
 	switch {
 	case reach.NoSnapshot && o.lowersSnapshots():
 		line.Why += ", although the test had " + lists.And(lists.Filter(o.plan.Settings, snapshotSetting.MatchString)) +

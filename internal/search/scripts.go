@@ -42,6 +42,7 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	settings, election := scriptSettings(rule, s.system)
 	plan := s.Plan
 	plan.Seed = seed
+	plan.Workload = s.scriptWorkload()
 	plan.Nodes = s.sizeFor(rule)
 	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
 	plan.Settings = slices.Concat(plan.Settings, settings)

@@ -10,10 +10,11 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/mistakes"
 )
 
 // OwnRequest is a request of an application, whose meaning Capsize does not know. Its templates are those of a node,
-// with .Key, which is one of a few names, and .Value, which is a unique number. Later requests with the same key can
+// with a name in .Key, its Raft group in .Group, and a unique number in .Value. Later requests with the same key can
 // use the values that it keeps.
 type OwnRequest struct {
 	SequenceStep `yaml:",inline"`
@@ -21,15 +22,22 @@ type OwnRequest struct {
 	Ignore []string `yaml:"ignore,omitempty"`
 	// Unordered is true if the arrays in a read's answer have no defined order.
 	Unordered bool `yaml:"unordered,omitempty"`
+	// ShownBy names the read that must keep showing the value of a change, or is "none" if the value need not stay. By
+	// default, Capsize finds that out.
+	ShownBy string `yaml:"shown-by,omitempty"`
+	// Fresh says whether a read must show every change that was acknowledged before it began. By default it must only if
+	// the file has "consistency: linearizable".
+	Fresh *bool `yaml:"fresh,omitempty"`
 
-	about requests.Request
-	step  SequenceStep // with the default rules
+	about     requests.Request
+	step      SequenceStep // with the default rules
+	usesGroup bool
 }
 
 // ownView is the data of the templates of an [OwnRequest].
 type ownView struct {
 	*nodeView
-	Key            string
+	Key, Group     string
 	Value, Request int64
 }
 
@@ -84,6 +92,7 @@ func (r *OwnRequest) compile(spec *Spec) error {
 	if !r.about.IsRead && (len(r.Ignore) > 0 || r.Unordered) {
 		return fmt.Errorf("%s: only a read has ignore and unordered, because the answers to changes are not compared", where)
 	}
+	r.Keep = r.allowKeep(r.Keep)
 	r.step = r.SequenceStep
 	if r.Method != "" {
 		r.step.Answers = slices.Concat(r.Answers, defaultRules())
@@ -98,21 +107,50 @@ func (r *OwnRequest) compile(spec *Spec) error {
 		templates = append(templates, step.templates()...)
 		visible = step.addNamesTo(visible)
 	}
-	hasKey := func(t textTemplate) bool {
-		return t.parsed != nil && t.parsed.Tree != nil && strings.Contains(t.parsed.Root.String(), ".Key")
+	uses := func(field string) bool {
+		return slices.ContainsFunc(templates, func(t textTemplate) bool {
+			return t.parsed != nil && t.parsed.Tree != nil && strings.Contains(t.parsed.Root.String(), field)
+		})
 	}
+	r.usesGroup = uses(".Group")
 	r.about.Needs = slices.DeleteFunc(keptNamesIn(templates), func(name string) bool {
 		return slices.Contains(visible, name)
 	})
 	r.about.Keeps = slices.Sorted(maps.Keys(r.Keep))
-	r.about.UsesKey = r.Program || len(r.about.Needs) > 0 || slices.ContainsFunc(templates, hasKey)
+	r.about.UsesKey = r.Program || len(r.about.Needs) > 0 || uses(".Key") || r.usesGroup
+	r.about.UsesValue = r.Program || uses(".Value")
 	r.about.Ignore = r.Ignore
 	r.about.Unordered = r.Unordered
+	return r.compilePromises(spec, where)
+}
+
+// compilePromises validates the keys shown-by and fresh.
+func (r *OwnRequest) compilePromises(spec *Spec, where string) error {
+	choices := append(slices.Sorted(maps.Keys(spec.Client.Reads)), requests.NoRead)
+	switch {
+	case r.Fresh != nil && !r.about.IsRead:
+		return fmt.Errorf("%s.fresh: only a read has this key", where)
+	case r.ShownBy == "":
+	case r.about.IsRead:
+		return fmt.Errorf("%s.shown-by: only a change has this key", where)
+	case !slices.Contains(choices, r.ShownBy):
+		return fmt.Errorf("%s.shown-by: unknown read %q; %s", where, r.ShownBy, mistakes.Suggest(r.ShownBy, choices))
+	case r.ShownBy != requests.NoRead && !r.about.UsesValue:
+		return fmt.Errorf("%s.shown-by: the change must send .Value, by which the read shows it", where)
+	}
+	r.about.ShownBy = r.ShownBy
+	switch {
+	case r.Fresh != nil && !*r.Fresh:
+		r.about.Freshness = requests.MayBeStale
+	// In a file with registers, the key consistency may be meant only for those.
+	case r.Fresh != nil, slices.Contains(spec.Consistency, "linearizable") && !spec.Client.hasRegisters():
+		r.about.Freshness = requests.Fresh
+	}
 	return nil
 }
 
-// defaultRules follow the rules of an HTTP request. No verdict depends on whether a change had an effect, so the usual
-// meanings of the statuses are safe. Those that suggest a wrong request, such as 400, have no rule.
+// defaultRules follow the rules of an HTTP request. They are only the usual meanings of the statuses, so an answer
+// that matches one is marked as assumed. Statuses that suggest a wrong request, such as 400, have no rule.
 func defaultRules() (rules []Answer) {
 	add := func(means string, statuses ...int) {
 		for _, status := range statuses {

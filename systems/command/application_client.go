@@ -104,19 +104,24 @@ func (c ownClient) send(ctx context.Context, name, key string, value int64) (req
 		exchange = c.askProgram
 	}
 	answer, err := exchange(ctx, r, about, values)
+	own := Request{Answers: r.step.Answers[:len(r.Answers)]}
+	result := requests.Answer{
+		Data: answer.data, Status: answer.status, IsAssumed: !r.Program && own.ruleFor(&answer) == nil,
+	}
 	isRefused := errors.As(err, new(*histories.Refusal))
 	if err != nil && !isRefused {
-		return requests.Answer{}, err
+		return result, err
 	}
 	rule := r.step.ruleFor(&answer)
-	isFound := !isRefused && (rule == nil || rule.Means != meansNotFound)
+	result.Found = !isRefused && (rule == nil || rule.Means != meansNotFound)
 	kept, lacking := r.step.valuesIn(answer)
-	if isFound && lacking == nil {
+	if result.Found && lacking == nil {
 		c.system.keptByKey.set(key, kept)
 	} else if !r.about.IsRead {
-		return requests.Answer{}, refusalWith{"refused: " + r.step.describe(answer)}
+		result.IsAssumed = result.IsAssumed || result.Found
+		return result, refusalWith{"refused: " + r.step.describe(answer)}
 	}
-	return requests.Answer{Found: isFound, Data: answer.data}, nil
+	return result, nil
 }
 
 // refusalWith is a [histories.Refusal] with a text of its own, for an operation that compares no value.
@@ -133,10 +138,18 @@ func (c ownClient) call(
 	if err := s.ready(ctx, c.cluster, c.node); err != nil {
 		return answer, err
 	}
+	if r.usesGroup {
+		about.Group, err = s.spec.groupOf(about.Key)
+		if err != nil {
+			return answer, histories.InHarness(err)
+		}
+	}
 	unique, _ := about.Value.(int64)
 	in := invocation{
 		node: c.node, about: about, values: values, web: c.web,
-		view: ownView{nodeView: s.viewOf(c.cluster, c.node), Key: about.Key, Value: unique, Request: about.Request},
+		view: ownView{
+			nodeView: s.viewOf(c.cluster, c.node), Key: about.Key, Group: about.Group, Value: unique, Request: about.Request,
+		},
 	}
 	err = s.afterSteps(ctx, c.cluster, r.Before, in, func(in invocation) (err error) {
 		in.received = func(answer httpAnswer) { s.failure.note(s.hideSecrets(&r.step, answer)) }

@@ -92,18 +92,62 @@ func TestTheOwnerOfAPlainLockReleasesItWithItsToken(t *testing.T) {
 	}
 }
 
+func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
+	s := newScriptedServer(t, withoutClient+`client:
+  lock: {lease: 2s}
+  operations:
+    plain-lock:
+      acquire:
+        before: [{method: PUT, path: '/session/{{.Value}}', keep: {session: id}}]
+        method: PUT
+        path: /lock
+        keep: {handle: handle}
+        answers: &ok [{status: 200, means: ok}]
+      renew: {method: PUT, path: '/renew/{{.Kept "session"}}', answers: *ok}
+      release: {method: PUT, path: '/release/{{.Kept "session"}}/{{.Kept "handle"}}', answers: *ok}
+`, map[string]string{"/session/1": `200 {"id": "a"}`, "/session/2": `200 {"id": "b"}`, "/lock": `200 {"handle": "h"}`})
+	for _, f := range []string{requests.Acquire, requests.Renew, requests.Release} {
+		for owner := range int64(2) {
+			client := clientOf(t, s, s.cluster).(workloads.ByName)
+			if _, err := client.PerformByName(t.Context(), requests.PlainLock, f, "x", histories.Int(owner+1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if want := []string{"/renew/a", "/renew/b", "/release/a/h", "/release/b/h"}; !slices.Equal(s.got[4:], want) {
+		t.Errorf("%q", s.got)
+	}
+}
+
+func TestARequestOfAnApplicationGetsItsGroupAndSaysWhichMeaningsAreAssumed(t *testing.T) {
+	s := newScriptedServer(t, withoutClient+`group-names: [a, b]
+group-by: '{{if eq .Key "a1"}}a{{else}}b{{end}}'
+client:
+  changes: {add: {method: PUT, path: '/{{.Group}}', answers: [{status: 201, means: ok}]}}
+`, map[string]string{"/a": "201 new", "/b": "200 fine"})
+	for key, want := range map[string]bool{"a1": false, "b1": true} {
+		answer, err := clientOf(t, s, s.cluster).(requests.Client).Send(t.Context(), "add", key, 1)
+		if err != nil || answer.IsAssumed != want {
+			t.Errorf("%s: %+v, %v", key, answer, err)
+		}
+	}
+}
+
 func TestMistakesInTheRequestsOfAnApplicationAndInLocksAreNamed(t *testing.T) {
 	for client, want := range map[string]string{
 		"{reads: {a: {command: [x]}}}": "want client.changes too",
 		"{changes: {a: }}":             "client.changes.a: want",
-		"{changes: {a: {command: [x]}}, reads: {a: {command: [x]}}}": "the same name",
-		`{changes: {a: {command: ['{{.Kept "b"}}'], keep: {b: b}}}}`: `no request that can precede it keeps "b"`,
-		"{changes: {a: {command: ['{{.Name}}']}}}":                   "client.changes.a.command",
-		"{changes: {a: {command: [x], ignore: [b]}}}":                "only a read has ignore",
-		"{program: [a], lock: {lease: 2s}}":                          "want the workload plain-lock or lock",
-		"{program: [a], workloads: [lock], lock: {lease: 2}}":        "a duration with a unit",
-		"{program: [a], workloads: [lock], lock: {renews: true}}":    "the length of the lease",
-		"{program: [a]}\nvirtual-date: 1999-12-31":                   "the years 2000 to 2099",
+		"{changes: {a: {command: [x]}}, reads: {a: {command: [x]}}}":              "the same name",
+		`{changes: {a: {command: ['{{.Kept "b"}}'], keep: {b: b}}}}`:              `no request that can precede it keeps "b"`,
+		"{changes: {a: {command: ['{{.Name}}']}}}":                                "client.changes.a.command",
+		"{changes: {a: {command: [x], ignore: [b]}}}":                             "only a read has ignore",
+		"{changes: {a: {command: [x], fresh: true}}}":                             "only a read has this key",
+		"{changes: {a: {command: [x], shown-by: b}}}":                             `unknown read "b"`,
+		"{changes: {a: {command: [x], shown-by: b}}, reads: {b: {command: [x]}}}": "must send .Value",
+		"{program: [a], lock: {lease: 2s}}":                                       "want the workload plain-lock or lock",
+		"{program: [a], workloads: [lock], lock: {lease: 2}}":                     "a duration with a unit",
+		"{program: [a], workloads: [lock], lock: {renews: true}}":                 "the length of the lease",
+		"{program: [a]}\nvirtual-date: 1999-12-31":                                "the years 2000 to 2099",
 	} {
 		if _, err := load(t, withoutClient+"client: "+client); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", client, err)

@@ -112,6 +112,9 @@ func (c *client) afterSteps(
 		return err
 	}
 	in := invocation{node: c.node, view: view, about: o, port: port, web: c.web}
+	if o.kept != nil {
+		in.values = o.values
+	}
 	return c.system.afterSteps(ctx, c.cluster, r.Before, in, func(in invocation) error {
 		request, err := c.newRequest(ctx, port, r, in.view)
 		if err != nil {

@@ -34,7 +34,7 @@ type System struct {
 	runCommand    atomic.Pointer[systems.RunCommand]
 	kept          *keptStore
 	keptByKey     *keptStore // by the requests of an application
-	tokens        *lockTokens
+	grants        *lockGrants
 	formed        atomic.Bool // the steps of form have succeeded
 
 	failure       firstError // of a template for a command, a file or a call
@@ -70,7 +70,7 @@ func newSystem(spec *Spec) (s *System, err error) {
 	}
 	s = &System{
 		spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore(),
-		keptByKey: newKeptStore(), tokens: &lockTokens{byOwner: make(map[int64]string)},
+		keptByKey: newKeptStore(), grants: &lockGrants{byOwner: make(map[int64]grant)},
 	}
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -255,6 +256,9 @@ func (s *Spec) visibleInOrder(formed []string) map[string][]string {
 	}
 	for _, r := range s.Client.own {
 		visible[keyOfOwn(r)] = slices.Concat(formed, r.Needs)
+	}
+	for _, f := range []string{requests.Release, requests.Renew} {
+		visible["client.operations."+requests.PlainLock+"."+f] = slices.Concat(formed, s.keptByAcquire())
 	}
 	for name, fault := range s.Faults {
 		visible["faults."+name+".heal"] = fault.Inject.addNamesTo(formed)

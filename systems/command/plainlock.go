@@ -1,9 +1,12 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,30 +52,38 @@ func (s *Spec) checkLock() error {
 	return nil
 }
 
-// lockTokens has the token of each owner that has not released its lock. It is safe for concurrent use.
-type lockTokens struct {
+// grant is what the owner of a lock needs in order to renew and release it.
+type grant struct {
+	token string
+	// values holds what acquire and the steps before it have kept.
+	values map[string]string
+}
+
+// lockGrants has the grant of each owner that has not released its lock. It is safe for concurrent use.
+type lockGrants struct {
 	mu      sync.Mutex
-	byOwner map[int64]string
+	byOwner map[int64]grant
 }
 
-func (t *lockTokens) of(owner int64) string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.byOwner[owner]
+func (g *lockGrants) of(owner int64) grant {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.byOwner[owner]
 }
 
-// set forgets the owner if the token is empty.
-func (t *lockTokens) set(owner int64, token string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if token == "" {
-		delete(t.byOwner, owner)
+// set forgets the owner if the grant is empty.
+func (g *lockGrants) set(owner int64, held grant) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if held.token == "" && len(held.values) == 0 {
+		delete(g.byOwner, owner)
 	} else {
-		t.byOwner[owner] = token
+		g.byOwner[owner] = held
 	}
 }
 
-// lockRequest sends an operation on a plain lock once, and returns the token in its answer, if there is one.
+// lockRequest sends an operation on a plain lock once, and returns the token in its answer, if there is one. An acquire
+// adds what it keeps to the values of the operation.
 type lockRequest func(ctx context.Context, f string, o operation) (token string, err error)
 
 // performOnPlainLock performs an operation of the workload plain-lock.
@@ -89,18 +100,22 @@ func (s *System) performOnPlainLock(
 		return reply, nil
 	}
 	owner, _ := value.Int()
-	token, err := send(ctx, f, operation{Key: lock, Value: owner, Token: s.tokens.of(owner)})
+	held := s.grants.of(owner)
+	if f == requests.Acquire {
+		held.values = make(map[string]string)
+	}
+	token, err := send(ctx, f, operation{Key: lock, Value: owner, Token: held.token, kept: &kept{values: held.values}})
+	held.token = cmp.Or(token, held.token)
 	switch {
 	case errors.As(err, new(*histories.Refusal)):
-		s.tokens.set(owner, "")
+		s.grants.set(owner, grant{})
 		return reply, refusalWith{"refused"}
 	case err != nil:
 		return reply, err
 	case f == requests.Release:
-		s.tokens.set(owner, "")
-	case token != "":
-		s.tokens.set(owner, token)
+		held = grant{}
 	}
+	s.grants.set(owner, held)
 	if f != requests.Acquire || !s.spec.Client.Lock.Fencing {
 		return reply, nil
 	}
@@ -123,6 +138,38 @@ func parseToken(text string) (int64, error) {
 	return token, nil
 }
 
+// keptByAcquire returns the names of the values that release and renew get from their acquire.
+func (s *Spec) keptByAcquire() (names []string) {
+	acquire := s.Client.acquire
+	if acquire == nil {
+		return nil
+	}
+	for _, step := range acquire.Before {
+		names = step.addNamesTo(names)
+	}
+	return acquire.addNamesTo(names)
+}
+
+// compileAcquire validates what the acquire of a plain lock keeps of its own answer.
+func (c *Requests) compileAcquire() error {
+	r := c.Operations[requests.PlainLock][requests.Acquire]
+	if r == nil {
+		return nil
+	}
+	c.acquire = &SequenceStep{Call: Call{Request: *r}, Keep: r.Selectors}
+	if slices.ContainsFunc(slices.Collect(maps.Values(r.Selectors)), isSecret) {
+		return errors.New(keyOfAcquire + ".keep: want no secret, because a run has too many grants to hide their values")
+	}
+	return c.acquire.compileKeep(keyOfAcquire)
+}
+
+const keyOfAcquire = "client.operations." + requests.PlainLock + "." + requests.Acquire
+
+func isSecret(selector string) bool {
+	_, last, _ := cutEncoding(selector)
+	return last == "secret"
+}
+
 // sendToLock is the [lockRequest] of the requests in the file.
 func (c *client) sendToLock(ctx context.Context, f string, o operation) (token string, err error) {
 	r := c.spec.Client.Operations[requests.PlainLock][f]
@@ -133,6 +180,16 @@ func (c *client) sendToLock(ctx context.Context, f string, o operation) (token s
 	rule := r.ruleFor(&answer)
 	if rule.Means == meansNotFound {
 		return "", new(histories.Refusal)
+	}
+	if f == requests.Acquire {
+		own, err := c.spec.Client.acquire.valuesIn(answer)
+		if err != nil {
+			return "", err
+		}
+		for _, name := range c.spec.keptByAcquire() {
+			o.values[name] = answer.to.values[name]
+		}
+		maps.Copy(o.values, own)
 	}
 	if rule.Value == "" {
 		return "", nil

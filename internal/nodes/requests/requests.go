@@ -1,4 +1,4 @@
-// Package requests defines the names and types of the two workloads that only a system file can describe: an
+// Package requests defines the names and types of the workloads that only a system file can describe: an
 // application's own requests, and a plain lock. The workloads and the clients of a system file share these definitions,
 // so that neither has to import the other.
 package requests
@@ -9,9 +9,10 @@ import (
 	"time"
 )
 
-// These are the names by which a plan selects the two workloads.
+// These are the names by which a plan selects the workloads.
 const (
 	Application = "application"
+	Pairs       = "pairs"
 	PlainLock   = "plain-lock"
 )
 
@@ -25,9 +26,13 @@ const (
 
 // Request describes a request of an application.
 type Request struct {
-	Name    string
-	IsRead  bool
-	UsesKey bool
+	Name      string
+	IsRead    bool
+	UsesKey   bool
+	UsesValue bool
+	// ShownBy names the read that must keep showing the value of a change. It may also be empty, or [NoRead].
+	ShownBy   string
+	Freshness Freshness
 	// Keeps names the values that this request saves from its answer. Needs names the values that other requests must
 	// have saved for the same key before this one can be sent.
 	Needs, Keeps []string
@@ -37,15 +42,40 @@ type Request struct {
 	Unordered bool
 }
 
-// Answer holds the result of a read.
+// NoRead is the value of ShownBy for a change whose value need not stay.
+const NoRead = "none"
+
+// MayBeShown reports whether a request is a change that can be part of a pair.
+func (r Request) MayBeShown() bool { return !r.IsRead && r.UsesValue && r.ShownBy != NoRead }
+
+// Freshness says whether a read must show every change that was acknowledged before it began.
+type Freshness int
+
+// These are the promises that a system file can make for a read.
+const (
+	Unstated Freshness = iota
+	Fresh
+	MayBeStale
+)
+
+// PairValue returns the value that [Pairs] writes to the key with a number. It differs from that number, because an
+// answer may repeat its key. It fits into 31 bits, but is too large for the nanoseconds of a time. As a number of
+// seconds it is in the year 2008, which neither a real nor a simulated clock shows.
+func PairValue(number int64) int64 { return 1_200_000_000 + number }
+
+// Answer holds the answer to a request.
 type Answer struct {
 	Found bool
 	Data  []byte
+	// Status is 0 unless the request uses HTTP.
+	Status int
+	// IsAssumed is true if the meaning of the answer follows from a default, and not from the file or its program.
+	IsAssumed bool
 }
 
 // Client sends the requests of an application.
 type Client interface {
-	// Send sends a request once. A read ignores the value.
+	// Send sends a request once. A read ignores the value. If the node has answered with an error, Send returns both.
 	Send(ctx context.Context, name, key string, value int64) (Answer, error)
 }
 

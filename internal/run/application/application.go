@@ -46,6 +46,9 @@ func (w *Workload) Perform(_ context.Context, client any, _ workloads.Op) (histo
 	return histories.Reply{}, histories.InHarness(w.Fits(client))
 }
 
+// Requests returns the changes and the reads.
+func (w *Workload) Requests() []requests.Request { return w.requests }
+
 // HasReads reports whether there are answers for a [Comparison].
 func (w *Workload) HasReads() bool {
 	return slices.ContainsFunc(w.requests, func(r requests.Request) bool { return r.IsRead })

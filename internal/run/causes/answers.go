@@ -359,6 +359,10 @@ func (r *Run) wrongResult() Cause {
 	if r.retried() {
 		return c.in(part(retries+", since an operation of the proof was sent again", sessions, stateMachine))
 	}
+	if v.Anomaly == checkers.LostWrite && !r.calm() {
+		return c.in(part("whether a write is acknowledged before its commit, and whether the state machine keeps it", server,
+			stateMachine))
+	}
 	return c.in(part("how the state machine executes and repeats the operations of the proof", stateMachine, sessions))
 }
 

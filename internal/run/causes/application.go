@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -20,6 +21,12 @@ func (r *Run) inApplication() Cause {
 	}
 	if exit, found := r.find(func(f checkers.Finding) bool { return f.Exit != nil }); found {
 		return r.crashInApplication(*exit.Exit, exit.Checker)
+	}
+	if alone := pairs.Events(r.History, pairs.Alone); len(alone) > 0 && r.canExplain(alone[0], checkers.ClassSafety) {
+		return Cause{
+			Text: alone[0].Error + ".", Certainty: "proven: no other node can have had the change", At: alone[0].Time,
+			Mechanism: evidence.CommitWithoutMajority,
+		}.in(part("whether the server waits for the commit of a change before it answers", server))
 	}
 	const unconfirmed = "likely: it was seen in the state machine itself, but a correct one can do that too"
 	for _, c := range []struct {

@@ -233,3 +233,33 @@ func Scalars(path Path, value any, visit func(path Path, text string)) {
 		visit(path, textOf(value))
 	}
 }
+
+// HasText reports whether a string, a number or the name of a member in a result of [Parse] satisfies a condition.
+func HasText(document any, holds func(path Path, text string) bool) bool {
+	return hasText(Path{}, document, holds)
+}
+
+func hasText(path Path, value any, holds func(Path, string) bool) bool {
+	if path.depth > maxDepth {
+		return false
+	}
+	switch value := value.(type) {
+	case string:
+		return holds(path, value)
+	case json.Number:
+		return holds(path, string(value))
+	case []any:
+		for i, element := range value {
+			if hasText(path.element(i), element, holds) {
+				return true
+			}
+		}
+	case map[string]any:
+		for name, member := range value {
+			if inner := path.member(name); holds(inner, name) || hasText(inner, member, holds) {
+				return true
+			}
+		}
+	}
+	return false
+}

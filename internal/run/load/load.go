@@ -5,6 +5,7 @@ package load
 import (
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/application"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/plainlock"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/bank"
@@ -69,7 +70,10 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	"unique-ids":       func(Options) (workloads.Workload, error) { return example.Workload{}, nil },
 
 	requests.Application: func(o Options) (workloads.Workload, error) { return application.New(o.Requests, o.Keys), nil },
-	requests.PlainLock:   func(o Options) (workloads.Workload, error) { return plainlock.Workload{Lock: o.Lock}, nil },
+	requests.Pairs: func(o Options) (workloads.Workload, error) {
+		return &pairs.Workload{Requests: o.Requests}, nil
+	},
+	requests.PlainLock: func(o Options) (workloads.Workload, error) { return plainlock.Workload{Lock: o.Lock}, nil },
 }
 
 func registers(name string) func(Options) (workloads.Workload, error) {

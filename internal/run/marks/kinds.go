@@ -40,6 +40,7 @@ var kinds = map[string]kind{
 	"lock":  {write: withoutValue("steal"), read: withKey("read")},
 
 	requests.Application: {write: withoutValue(requests.Change), read: withKey(requests.Read)},
+	requests.Pairs:       {write: writePair, read: withKey("read"), shows: showsPair},
 	requests.PlainLock:   {write: withoutValue(requests.Probe), read: withKey(requests.Probe)},
 
 	// These have no keys, so a mark must not disturb the workload.
@@ -99,6 +100,14 @@ func putItem(key string, value int64) workloads.Op {
 
 func readItem(key string) workloads.Op {
 	return workloads.Op{F: "range", Key: key, Value: histories.Ints(0, 1)}
+}
+
+func writePair(key string, number int64) workloads.Op {
+	return withValue("write")(key, requests.PairValue(number))
+}
+
+func showsPair(answer histories.Value, number int64) bool {
+	return equals(answer, requests.PairValue(number))
 }
 
 func increment(key string, _ int64) workloads.Op {

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/queue"
@@ -21,6 +22,7 @@ import (
 type Marks struct {
 	workload string // empty: registers
 	queues   systems.Queues
+	detour   Detour
 	*memory  // nil for registers
 }
 
@@ -49,7 +51,20 @@ func In(workload string, queues systems.Queues) Marks {
 	if workload != queueWorkload {
 		queues = systems.Queues{}
 	}
-	return Marks{workload, queues, &memory{taken: make(map[mark]bool), unsure: make(map[string]bool)}}
+	return Marks{
+		workload: workload, queues: queues, memory: &memory{taken: make(map[mark]bool), unsure: make(map[string]bool)},
+	}
+}
+
+// Detour may perform the operation of a mark in place of the client, and reports whether it has.
+type Detour func(context.Context, systems.KV, workloads.Op) (bool, error)
+
+// Through returns marks that offer each request of an application to a detour. Other marks stay as they are.
+func (m Marks) Through(detour Detour) Marks {
+	if m.workload == requests.Application {
+		m.detour = detour
+	}
+	return m
 }
 
 func (m Marks) kind() kind {
@@ -127,6 +142,11 @@ func (m Marks) Read(ctx context.Context, client systems.KV, key string) (histori
 }
 
 func (m Marks) perform(ctx context.Context, client systems.KV, op workloads.Op) (histories.Reply, error) {
+	if m.detour != nil {
+		if isDone, err := m.detour(ctx, client, op); isDone {
+			return histories.Reply{}, err
+		}
+	}
 	named, is := client.(workloads.ByName)
 	if !is {
 		err := fmt.Errorf("a %T cannot perform the operations of %s by their names", client, m.workload)

@@ -6,6 +6,7 @@ package observer
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,6 +45,8 @@ type Observer struct {
 	Inferred leaders.Inferred
 	// Crashes grows whenever a fault ends a process, and again when that fault is healed.
 	Crashes atomic.Int64
+	// ClockChanged is set once a fault has begun to change the clock of a node.
+	ClockChanged atomic.Bool
 	// OnFault, if it is set, is called with each event of the nemesis.
 	OnFault   atomic.Pointer[func(*histories.Fault)]
 	Snapshots *Snapshots
@@ -142,6 +145,9 @@ func (o *Observer) LastFault() time.Duration { return time.Duration(o.lastFaultT
 func (o *Observer) NoteFault(f *histories.Fault) {
 	if notify := o.OnFault.Load(); notify != nil && f != nil {
 		(*notify)(f)
+	}
+	if f != nil && strings.HasSuffix(f.Name, "clock") {
+		o.ClockChanged.Store(true)
 	}
 	if f == nil || f.Phase != histories.TookEffect && f.Phase != histories.Heal {
 		return

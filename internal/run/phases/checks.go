@@ -46,7 +46,8 @@ func (r *Run) checks() []check {
 		when(func() bool { return env.ProbeRepeatsUpdate }, step(r.oldKeys.Run)),
 		step(r.statuses.TestIndexes),
 
-		// An application's answers are compared before the faults of other checks can repair one of its nodes.
+		// An application's answers are judged before the faults of other checks can repair one of its nodes.
+		step(r.changes.Run),
 		failovers.Check{Env: env, Members: r.Members}.Run,
 
 		// Each of these relies on the ones before it, so the first failure ends the section.
@@ -78,6 +79,8 @@ func (r *Run) checks() []check {
 		step(r.oldKeys.Run),
 		step(stuckKeys.Run),
 		step(r.preload.ReadAgain),
+		when(env.SeeksLatentDamage, step(r.changes.Run)),
+		step(r.changes.AfterApplication),
 	}
 }
 

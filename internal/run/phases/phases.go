@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/firststart"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/groups"
+	"github.com/capsize-raft/capsize/internal/run/checks/lostchanges"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/checks/preload"
@@ -94,6 +95,7 @@ type Run struct {
 	finalReads *finalreads.Check
 	oldKeys    *oldkeys.Check
 	writes     *writes.Check
+	changes    *lostchanges.Check
 }
 
 // New returns a run on a cluster. Its methods are for one goroutine, unless their comments say otherwise.
@@ -114,9 +116,12 @@ func New(config probe.Config, cluster Cluster) *Run {
 	r.finalReads = &finalreads.Check{Env: env}
 	r.oldKeys = &oldkeys.Check{Env: env, Reads: r.finalReads}
 	r.writes = &writes.Check{Env: env, Members: r.Members}
+	r.changes = &lostchanges.Check{Env: env, Members: r.Members}
 	r.clients = &traffic.Clients{
 		Env: env, Notify: cluster.Observe, MustServeReads: r.followers.MustServeReads,
-		Listeners: []func(histories.Operation){r.finalReads.Outdated.Observe, r.oldKeys.Keys.Observe},
+		Listeners: []func(histories.Operation){
+			r.finalReads.Outdated.Observe, r.oldKeys.Keys.Observe, r.changes.Registers.Observe,
+		},
 	}
 	env.Demands.ReviewMembers = r.unasked.ReviewAll
 	return r
@@ -155,6 +160,7 @@ func (r *Run) prepare(ctx context.Context) error {
 	if leader := r.followers.OnlyServer(); leader != "" {
 		env.Observer.Inferred.Answered(leader, time.Now())
 	}
+	r.changes.Prepare(ctx)
 	r.groups.Prepare(ctx)
 	if err := r.preload.Write(ctx); err != nil {
 		return rundir.WithKind(rundir.PreloadFailed, err)
@@ -172,6 +178,7 @@ func (r *Run) prepare(ctx context.Context) error {
 	env.Loop = r.clients.NewLoop(begin)
 	env.Activity = activity.Of(ctx)
 	env.Activity.Note()
+	r.changes.RecordPairs()
 
 	// The checkers must know which nodes count for a quorum.
 	for _, node := range env.InitialLearners {

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/application"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -57,4 +58,25 @@ func (t *trial) noteUncompared(j *rundir.Judgement) {
 			j.Notes = append(j.Notes, e.Error)
 		}
 	}
+}
+
+// notePairs names the requests behind a violation, or else which lost changes and stale reads the run would not
+// have noticed.
+func (t *trial) notePairs(j *rundir.Judgement) {
+	if suspected := pairs.Events(t.events, pairs.Suspected); len(suspected) > 0 {
+		j.Notes = append(j.Notes, suspected[0].Error)
+	}
+	for _, e := range pairs.Events(t.events, pairs.Remark, pairs.Caveat, pairs.Unjudged, pairs.Stale, pairs.Full) {
+		if j.Status == rundir.StatusInvalid || slices.Contains(j.Notes, e.Error) {
+			continue
+		}
+		j.Notes = append(j.Notes, e.Error)
+		if e.Key != pairs.Remark {
+			j.Caveats = append(j.Caveats, e.Error)
+		}
+	}
+}
+
+func hasEventOfPairs(run *rundir.Run, key string) bool {
+	return run.History != nil && len(pairs.Events(run.History.Events, key)) > 0
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -87,7 +88,8 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	if run.History != nil {
 		add(true, checkers.Probes(run.History.Events)...)
 	}
-	add(o.QuorumServes != nil, o.QuorumServes)
+	// An application that is full rejects new values however healthy its quorum is.
+	add(o.QuorumServes != nil && !hasEventOfPairs(run, pairs.Full), o.QuorumServes)
 	add(true, &checkers.Availability{}, &checkers.Clocks{})
 	add(facts.GoTest == nil,
 		&checkers.Faults{

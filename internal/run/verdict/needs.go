@@ -126,7 +126,7 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 var checkersOfTheEnd = []string{
 	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
 	"writes-after-healing", "membership", "progress", "limits", "preload", "restore-and-rebuild", "answers",
-	"one-cluster",
+	"one-cluster", "pairs",
 }
 
 // waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search
@@ -177,6 +177,7 @@ func (t *trial) addCaveats(j *rundir.Judgement) {
 	}
 	t.noteUnmatched(j)
 	t.noteUncompared(j)
+	t.notePairs(j)
 	if j.Status == rundir.StatusValid {
 		t.noteLateFault(j)
 		t.notePassedOn(j)

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -36,6 +37,9 @@ func withTimeline(run *checkers.Run, keys *follow.Record) *judged {
 func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	facts := &run.Facts
 	events := run.History.Events
+	if hasEventOfPairs(run, pairs.Suspected) {
+		o.Workload = append(slices.Clip(o.Workload), pairs.Registers{})
+	}
 	listed := o.Known
 	evidence := input(run, o)
 	timed := withTimeline(evidence, run.Keys)

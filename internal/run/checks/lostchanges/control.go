@@ -1,0 +1,165 @@
+package lostchanges
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+)
+
+const (
+	// minControlValues is the least number of values of a control, and minControlTime is the time for which it goes on
+	// to write as many values as the test has.
+	minControlValues = 60
+	minControlTime   = 3 * time.Second
+	// maxControlTime bounds a control that has to repeat the whole test.
+	maxControlTime = 5 * time.Minute
+)
+
+const (
+	errDisappears habit = "values also disappear without faults"
+	errCached     habit = "the read repeats an old answer without faults too"
+	errLate       habit = "they appeared later or in another read"
+	errClocks     habit = "a fault had changed a clock, which may have let them expire"
+)
+
+// control returns nil if the application loses no value without faults, so that no habit explains the suspects.
+//
+// If the oldest values are still there, the suspects were not too old, and a short control is enough. Otherwise the
+// control must write as many values as the test, and last as long.
+func (a *audit) control(ctx context.Context, suspects []state) error {
+	if a.Observer.ClockChanged.Load() {
+		return errClocks
+	}
+	a.Say("the read %s has missed a value of the change %s; trying whether that also happens without faults",
+		a.pair.Read.Name, a.pair.Change.Name)
+	began := a.Clock.Now()
+	hasOldest := a.showsAll(ctx, a.pair.oldest...)
+	if err := a.repeatReads(ctx, slices.Max(lists.Map(suspects, func(s state) int { return s.reads }))); err != nil {
+		return err
+	}
+	limit := maxControlTime
+	if hasOldest {
+		limit = minControlTime
+	}
+	written, err := a.repeatWrites(ctx, limit)
+	if err != nil {
+		return err
+	}
+	a.maintain(ctx)
+	if hasOldest {
+		written = append(written, a.pair.oldest...)
+	} else if err := a.outlast(ctx, written, began-a.discovery.began); err != nil {
+		return err
+	}
+	if !a.showsAll(ctx, written...) {
+		return a.explainLoss(ctx)
+	}
+	if !hasOldest && a.Clock.Now() >= began+maxControlTime {
+		return fmt.Errorf("some are missing, and %s without faults do not show whether they have expired; if they must "+
+			"stay, add `shown-by: %s` to the change, and otherwise `shown-by: none`", words.Duration(maxControlTime),
+			a.pair.Read.Name)
+	}
+	return nil
+}
+
+func (a *audit) showsAll(ctx context.Context, all ...pairs.Number) bool {
+	return lists.All(all, func(n pairs.Number) bool { return a.client.await(ctx, a.pair.Pair, n, showTime) == nil })
+}
+
+// explainLoss is called when a value of the control was not shown. That is a habit only if the cluster still serves.
+func (a *audit) explainLoss(ctx context.Context) error {
+	if err := a.writeNewest(ctx); err != nil {
+		return err
+	}
+	return errDisappears
+}
+
+// repeatReads reads a register before its write, which may fill a cache, and then often enough to use it up.
+func (a *audit) repeatReads(ctx context.Context, reads int) error {
+	p := a.pair.Pair
+	n := a.workload.Unused(p)
+	readers, _ := a.readers(ctx)
+	for _, node := range readers {
+		// Only the effect of the read matters.
+		_, _ = a.client.look(ctx, node, p, n)
+	}
+	write := func(ctx context.Context, client requests.Client) error { return p.Write(ctx, client, n) }
+	if _, err := a.client.offer(ctx, a.client.server, a.DemandLimit(), write); err != nil {
+		return a.explainLoss(ctx)
+	}
+	isCurrent := func(node string) bool {
+		sight, err := a.client.look(ctx, node, p, n)
+		return err != nil || sight == pairs.Shown
+	}
+	if !a.WaitUntil(ctx, consistency.Convergence, func() bool { return lists.All(readers, isCurrent) }) {
+		return errCached
+	}
+	if !a.showsAll(ctx, slices.Repeat([]pairs.Number{n}, reads+1)...) {
+		return a.explainLoss(ctx)
+	}
+	return nil
+}
+
+// repeatWrites writes as many values as the test has, unless the time is over. It uses all pairs, because one may evict
+// the values of another. It returns the values of its own pair.
+func (a *audit) repeatWrites(ctx context.Context, limit time.Duration) (written []pairs.Number, err error) {
+	all := a.workload.Pairs
+	wanted := len(a.Registers.where(func(s state) bool { return !s.isDenied })) + int(a.discovery.used) + a.workload.Used()
+	end := a.Clock.Now() + limit
+	for i := 0; i < minControlValues || i < wanted && a.Clock.Now() < end; i++ {
+		p := all[i%len(all)]
+		n, err := a.write(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		if p != a.pair.Pair {
+			continue
+		}
+		written = append(written, n)
+		// Most habits show early. Each look is at another value, because a read may renew it.
+		if len(written)%samples == 0 && !a.showsAll(ctx, written[len(written)/samples]) {
+			return nil, a.explainLoss(ctx)
+		}
+	}
+	return written, nil
+}
+
+// maintain performs the actions that a fault may have performed, because one of them may remove old values.
+func (a *audit) maintain(ctx context.Context) {
+	actions := a.Maintenance()
+	for _, name := range slices.Sorted(maps.Keys(actions)) {
+		// An action that fails has removed nothing.
+		_ = a.Await(ctx, probe.TransferTimeout, func(ctx context.Context) error {
+			return actions[name](ctx, a.client.server)
+		})
+	}
+}
+
+// outlast waits until values are older than any value of the test. It ends early if one disappears.
+func (a *audit) outlast(ctx context.Context, written []pairs.Number, age time.Duration) error {
+	// A read may also start the time after which a value expires.
+	if !a.showsAll(ctx, written[len(written)-1]) {
+		return a.explainLoss(ctx)
+	}
+	looks := written[:min(len(written)/2, samples)]
+	for _, n := range looks {
+		a.Sleep(ctx, min(age+age/4, maxControlTime)/time.Duration(len(looks)))
+		// Some applications remove old values only when they apply a change.
+		if _, err := a.write(ctx, a.pair.Pair); err != nil {
+			return err
+		}
+		if !a.showsAll(ctx, n) {
+			return a.explainLoss(ctx)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package pairs
+
+import (
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+)
+
+func ok(text string) requests.Answer {
+	return requests.Answer{Found: true, Status: 200, Data: []byte(text)}
+}
+
+func TestAValueIsShownAnywhereButNotInsideALongerNumber(t *testing.T) {
+	for text, want := range map[string]bool{
+		"1201000001":                          true,
+		"first line\nuser-1201000001x":        true,
+		`{"a":[{"b":"say 1201000001!"}]}`:     true,
+		`{"guest-1201000001":true}`:           true,
+		`{"data":"di0xMjAxMDAwMDAx"}`:         true,
+		`{"balance":2402000002}`:              true,
+		`[91201000001, 1201000001]`:           true,
+		`{"key":"k1000001"}`:                  false,
+		`{"time":1201000001000}`:              false,
+		`{"time":946681201000001}`:            false,
+		`{"seen":{"last":"user-1201000001"}}`: false,
+	} {
+		if got := shows(requests.Request{Ignore: []string{"seen"}}, ok(text), FirstOfDiscovery.Value()); got != want {
+			t.Errorf("%s: %t", text, got)
+		}
+	}
+}
+
+func TestAFormFitsAnotherSuccessButNoError(t *testing.T) {
+	for _, test := range []struct{ first, second, success, failure string }{
+		{`{"id":1,"term":2}`, `{"id":2,"term":2}`, `{"id":9,"term":3}`, `{"id":0,"term":2}`},
+		{`{"by":"n1"}`, `{"by":"n1"}`, `{"by":"n2"}`, `{"by":"n1","error":"lost"}`},
+		{`{"ok":true}`, `{"ok":true}`, `{"ok": true}`, `{"ok":false}`},
+		{`{"code":200}`, `{"code":200}`, `{"code":200}`, `{"code":500}`},
+		{`{"err":"","id":"abc"}`, `{"err":"","id":"xyz"}`, `{"err":"","id":"q"}`, `{"err":"timeout","id":"q"}`},
+		{`{"errors":[]}`, `{"errors":[]}`, `{"errors":[]}`, `{"errors":["timeout"]}`},
+		{`{"results":[{"rows":1}]}`, `{"results":[{"rows":1}]}`, `{"results":[{"rows":1}]}`, `{"results":[{"error":"x"}]}`},
+		{"stored k1", "stored k2", "stored k3", "not stored k3"},
+		{"", "", "", "timeout"},
+	} {
+		var form Form
+		form.Add(ok(test.first))
+		form.Add(ok(test.second))
+		if !form.Fits(ok(test.success)) || form.Fits(ok(test.failure)) {
+			t.Errorf("%+v", test)
+		}
+	}
+}
+
+func FuzzAnAnswerFitsItsOwnFormAndShowsAnAddedValue(f *testing.F) {
+	f.Add(`{"a":[1,{"b":"c d"}],"e":null}`)
+	f.Fuzz(func(t *testing.T, text string) {
+		var form Form
+		form.Add(ok(text))
+		shows(requests.Request{}, ok(text), 17)
+		if !form.Fits(ok(text)) || !shows(requests.Request{}, ok(text+" 17"), 17) {
+			t.Error(text)
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package search
+
+import (
+	"context"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// findPairs runs a short test without faults, which shows whether an application has a change and a read that form a
+// pair. If it has none, the search leaves out that workload and the scripts that need it.
+func (s *search) findPairs(ctx context.Context) error {
+	if !slices.Contains(s.system.Workloads, requests.Pairs) || s.set[plankey.Workload] {
+		return nil
+	}
+	plan := s.calibrationPlan()
+	plan.Workload = requests.Pairs
+	plan.TimeLimit /= 5
+	o, err := s.runWithRetry(ctx, test{plan: plan, role: calibration, number: plan.Seed + firstRuleSeed - 1})
+	if err != nil {
+		return err
+	}
+	for _, e := range pairs.Events(o.run.History, pairs.NoneFound) {
+		s.warn(requests.Pairs, e.Error)
+		s.system.Workloads = schedule.Without(s.system.Workloads, []string{requests.Pairs})
+	}
+	for _, e := range pairs.Events(o.run.History, pairs.Found) {
+		s.say("%s", e.Error)
+	}
+	s.recordIfTested(o)
+	return nil
+}
+
+// scriptWorkload returns the workload whose operations the scripts use. It returns "" for an application without pairs.
+func (s *search) scriptWorkload() string {
+	switch {
+	case s.Plan.Workload != requests.Application:
+		return s.Plan.Workload
+	case slices.Contains(s.system.Workloads, requests.Pairs):
+		return requests.Pairs
+	}
+	return ""
+}
+
+// withUnjudgedPairs corrects the line of a rule that has held only because its run could not judge what it saw.
+func withUnjudgedPairs(line checklist.Line, o *outcome) checklist.Line {
+	if line.Result != checklist.Held {
+		return line
+	}
+	if found := pairs.Events(o.run.History, pairs.Unjudged, pairs.Full); len(found) > 0 {
+		return checklist.Line{Result: checklist.NotReached, Why: found[0].Error}
+	}
+	rule, _ := rules.Named(o.rule())
+	if found := pairs.Events(o.run.History, pairs.Stale, pairs.StaleAsStated); len(found) > 0 && rule.Reads {
+		return checklist.Line{Result: checklist.NotApplicable, Why: found[0].Error}
+	}
+	return line
+}
