@@ -151,11 +151,15 @@ jobs:
       run: |
         go build -o bin/ ./cmd/checker
         go -C ci/machines test -v -timeout 0 . -checker "$PWD/bin/checker"
+        go -C ci/pairs test -v -timeout 0 . -checker "$PWD/bin/checker"
     - uses: actions/upload-artifact@v6
       if: failure()
       with:
         name: machines
-        path: runs/machines
+        path: |
+          runs/machines
+          runs/pairs
+          !runs/**/cluster
         retention-days: 14
 
   # With --known shipped, a new bug that looks like an open one must be invalid, and the unchanged library valid.
