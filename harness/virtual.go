@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -221,7 +220,6 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 		Start: p.system.file.VirtualStart(), LibrarySnapshots: p.LibrarySnapshots,
 	}
 	job.Failovers = r.failovers()
-	job.LateValueTime = time.Minute // which would delay every such finding of a real run
 	if p.hasSystemFile() {
 		job.System = r.Dir.System()
 	}

@@ -67,7 +67,7 @@ var bugs = []struct {
 	{"bug-keeps-old-data+no-results+no-reads", warning, "after machine.Restore"},
 	{"bug-keeps-old-data+no-results", violation, "Restore"},
 	{"bug-omits-table+no-reads", warning, "Notes"},
-	{"bug-omits-table", violation, "note"},
+	{"bug-omits-table", violation, "note was|change note|Lost write"},
 	{"bug-live-snapshot+no-reads", violation, "must copy the state"},
 	{"disk+bug-applies-again+no-reads", violation, "Edition is"},
 	{"bug-timer+no-reads", violation, "Edition is"},
@@ -104,7 +104,7 @@ func search(t *testing.T, traits string, tests, status int, says string) {
 	command := exec.CommandContext(t.Context(), *checker, append(args, strings.Fields(*flags)...)...)
 	output, err := command.CombinedOutput()
 	oneLine := strings.Join(strings.Fields(string(output)), " ")
-	// TCP can deliver a change long after a partition, and Capsize cannot tell that from a bug that shows only once.
+	// Capsize cannot tell a late request, or an expiry of more than a minute, from a bug that shows only once.
 	if status == 0 && command.ProcessState.ExitCode() == unknown && strings.Contains(oneLine, "so a late request") {
 		t.Log("UNKNOWN, because an answer has changed once")
 		return

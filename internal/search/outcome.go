@@ -34,6 +34,9 @@ const (
 
 // test is a plan, with faults that replace its own if there are any.
 type test struct {
+	// hasFailovers is true if a test of the calibration may disturb an application after it has measured it.
+	hasFailovers bool
+
 	plan   harness.Plan
 	faults schedule.Schedule
 	role   role
@@ -76,7 +79,7 @@ var testOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
 func (t *test) options() harness.RunOptions {
 	options := testOptions
-	options.OmitFailovers = t.role == calibration
+	options.OmitFailovers = t.role == calibration && !t.hasFailovers
 	if t.faults.HasFaults() {
 		options.Faults = &t.faults
 	}

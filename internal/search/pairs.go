@@ -21,7 +21,9 @@ func (s *search) findPairs(ctx context.Context) error {
 	plan := s.calibrationPlan()
 	plan.Workload = requests.Pairs
 	plan.TimeLimit /= 5
-	o, err := s.runWithRetry(ctx, test{plan: plan, role: calibration, number: plan.Seed + firstRuleSeed - 1})
+	// The failover finds an answer before the commit at once. A checklist leaves that to the rule that forbids it.
+	t := test{plan: plan, role: calibration, number: plan.Seed + firstRuleSeed - 1, hasFailovers: s.onlyRules == nil}
+	o, err := s.runWithRetry(ctx, t)
 	if err != nil {
 		return err
 	}

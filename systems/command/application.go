@@ -92,7 +92,6 @@ func (r *OwnRequest) compile(spec *Spec) error {
 	if !r.about.IsRead && (len(r.Ignore) > 0 || r.Unordered) {
 		return fmt.Errorf("%s: only a read has ignore and unordered, because the answers to changes are not compared", where)
 	}
-	r.Keep = r.allowKeep(r.Keep)
 	r.step = r.SequenceStep
 	if r.Method != "" {
 		r.step.Answers = slices.Concat(r.Answers, defaultRules())

@@ -101,11 +101,10 @@ func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
         before: [{method: PUT, path: '/session/{{.Value}}', keep: {session: id}}]
         method: PUT
         path: /lock
-        keep: {handle: handle}
         answers: &ok [{status: 200, means: ok}]
       renew: {method: PUT, path: '/renew/{{.Kept "session"}}', answers: *ok}
-      release: {method: PUT, path: '/release/{{.Kept "session"}}/{{.Kept "handle"}}', answers: *ok}
-`, map[string]string{"/session/1": `200 {"id": "a"}`, "/session/2": `200 {"id": "b"}`, "/lock": `200 {"handle": "h"}`})
+      release: {method: PUT, path: '/release/{{.Kept "session"}}', answers: *ok}
+`, map[string]string{"/session/1": `200 {"id": "a"}`, "/session/2": `200 {"id": "b"}`, "/lock": "200 granted"})
 	for _, f := range []string{requests.Acquire, requests.Renew, requests.Release} {
 		for owner := range int64(2) {
 			client := clientOf(t, s, s.cluster).(workloads.ByName)
@@ -114,7 +113,7 @@ func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"/renew/a", "/renew/b", "/release/a/h", "/release/b/h"}; !slices.Equal(s.got[4:], want) {
+	if want := []string{"/renew/a", "/renew/b", "/release/a", "/release/b"}; !slices.Equal(s.got[4:], want) {
 		t.Errorf("%q", s.got)
 	}
 }

@@ -67,7 +67,7 @@ func (s *Spec) compileCall(where, f string, call *Call, sample func(*nodeView) a
 	if call.Program && len(call.Before) > 0 {
 		return fmt.Errorf("%s.before: %s", where, noStepsBeforeProgram)
 	}
-	if err := cmp.Or(call.checkKeep(where), s.compileBefore(where, call.Before, sample)); err != nil {
+	if err := s.compileBefore(where, call.Before, sample); err != nil {
 		return err
 	}
 	isRequest := call.Method+call.Path+call.Body+call.Port != "" || len(call.Headers) > 0

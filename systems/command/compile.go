@@ -325,9 +325,6 @@ func (r *Request) compile(
 	name string, template func(where, s string) (textTemplate, error), returns result,
 ) (err error) {
 	r.returns = returns
-	if err := r.checkKeep(name); err != nil {
-		return err
-	}
 	switch r.Method {
 	case http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete, http.MethodPatch:
 	default:

@@ -28,7 +28,7 @@ type Step struct {
 	On string `yaml:"on,omitempty"`
 	// Keep has selectors of the answer, by the names under which all later templates get their values:
 	// {{.Kept "name"}}. A step for several nodes keeps them for each. Append "| secret" to hide a value in all results.
-	Keep map[string]string `yaml:"-"`
+	Keep map[string]string `yaml:"keep,omitempty"`
 
 	call SequenceStep
 }
@@ -51,7 +51,6 @@ func (s *Step) compile(spec *Spec, where string) error {
 		return fmt.Errorf("%s.on: %q: want node, or first for a request", where, s.On)
 	}
 	call := Call{Request: s.Request, Port: s.Port, Command: s.Command, Program: s.Program}
-	s.Keep = s.allowKeep(s.Keep)
 	s.call = SequenceStep{Call: call, Keep: s.Keep}
 	return s.call.compile(spec, where, "form", nil)
 }

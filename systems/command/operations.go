@@ -71,13 +71,12 @@ func (c *Requests) compileOperations() error {
 			case r == nil:
 				return fmt.Errorf("%s: want a request for %s too", where, f)
 			}
-			r.mayKeep = f == requests.Acquire
 			if err := r.compileOperation(where+"."+f, want[f]); err != nil {
 				return err
 			}
 		}
 	}
-	return c.compileAcquire()
+	return nil
 }
 
 // PerformsAll reports whether the file describes the operations of a workload.

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -55,7 +53,7 @@ func (s *Spec) checkLock() error {
 // grant is what the owner of a lock needs in order to renew and release it.
 type grant struct {
 	token string
-	// values holds what acquire and the steps before it have kept.
+	// values holds what the steps before acquire have kept.
 	values map[string]string
 }
 
@@ -140,34 +138,14 @@ func parseToken(text string) (int64, error) {
 
 // keptByAcquire returns the names of the values that release and renew get from their acquire.
 func (s *Spec) keptByAcquire() (names []string) {
-	acquire := s.Client.acquire
+	acquire := s.Client.Operations[requests.PlainLock][requests.Acquire]
 	if acquire == nil {
 		return nil
 	}
 	for _, step := range acquire.Before {
 		names = step.addNamesTo(names)
 	}
-	return acquire.addNamesTo(names)
-}
-
-// compileAcquire validates what the acquire of a plain lock keeps of its own answer.
-func (c *Requests) compileAcquire() error {
-	r := c.Operations[requests.PlainLock][requests.Acquire]
-	if r == nil {
-		return nil
-	}
-	c.acquire = &SequenceStep{Call: Call{Request: *r}, Keep: r.Selectors}
-	if slices.ContainsFunc(slices.Collect(maps.Values(r.Selectors)), isSecret) {
-		return errors.New(keyOfAcquire + ".keep: want no secret, because a run has too many grants to hide their values")
-	}
-	return c.acquire.compileKeep(keyOfAcquire)
-}
-
-const keyOfAcquire = "client.operations." + requests.PlainLock + "." + requests.Acquire
-
-func isSecret(selector string) bool {
-	_, last, _ := cutEncoding(selector)
-	return last == "secret"
+	return names
 }
 
 // sendToLock is the [lockRequest] of the requests in the file.
@@ -182,14 +160,9 @@ func (c *client) sendToLock(ctx context.Context, f string, o operation) (token s
 		return "", new(histories.Refusal)
 	}
 	if f == requests.Acquire {
-		own, err := c.spec.Client.acquire.valuesIn(answer)
-		if err != nil {
-			return "", err
-		}
 		for _, name := range c.spec.keptByAcquire() {
 			o.values[name] = answer.to.values[name]
 		}
-		maps.Copy(o.values, own)
 	}
 	if rule.Value == "" {
 		return "", nil

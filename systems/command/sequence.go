@@ -22,7 +22,7 @@ type SequenceStep struct {
 	Call `yaml:",inline"`
 	// Keep has selectors of the answer, by the names under which later templates get their values: {{.Kept "name"}}.
 	// Append "| secret" to hide a value in all results.
-	Keep map[string]string `yaml:"-"`
+	Keep map[string]string `yaml:"keep,omitempty"`
 	// ReadOnly is true if the step changes nothing that clients can see. After any other step, a failure of the sequence
 	// is indeterminate. The default is true for a GET that does not send .Value.
 	ReadOnly *bool `yaml:"read-only,omitempty"`
@@ -61,7 +61,6 @@ func (s *Spec) compileBefore(where string, steps []*SequenceStep, sample func(*n
 }
 
 func (step *SequenceStep) compile(spec *Spec, where, f string, sample func(*nodeView) any) (err error) {
-	step.Keep = step.allowKeep(step.Keep)
 	// A refusal may select the value that it has found, although no other answer to a step has a result.
 	written := step.Answers
 	step.Answers = slices.Clone(written)
@@ -82,23 +81,6 @@ func (step *SequenceStep) compile(spec *Spec, where, f string, sample func(*node
 		}
 	}
 	return step.compileKeep(where)
-}
-
-// allowKeep lets a request keep values. It returns the selectors of the file, or else the given ones.
-func (r *Request) allowKeep(given map[string]string) map[string]string {
-	r.mayKeep = true
-	if r.Selectors == nil {
-		r.Selectors = given
-	}
-	return r.Selectors
-}
-
-// checkKeep rejects selectors whose values no later template could use.
-func (r *Request) checkKeep(where string) error {
-	if len(r.Selectors) > 0 && !r.mayKeep {
-		return fmt.Errorf("%s.keep: no later request gets the values of this one; keep them in a step under before", where)
-	}
-	return nil
 }
 
 func (step *SequenceStep) compileKeep(where string) (err error) {

@@ -240,8 +240,6 @@ type Requests struct {
 	Reads   map[string]*OwnRequest `yaml:"reads,omitempty"`
 
 	own []requests.Request
-	// acquire is that request of a plain lock as a step, which can keep values.
-	acquire *SequenceStep
 }
 
 // Queue is what the queues of a system cannot do.
@@ -264,11 +262,7 @@ type Request struct {
 	Answers []Answer `yaml:"answers"`
 	// Headers are templates. They replace those of the same name that all requests have.
 	Headers map[string]string `yaml:"headers,omitempty"`
-	// Selectors holds the key keep of a file, which only a step and the acquire of a plain lock may have. See
-	// [SequenceStep].Keep.
-	Selectors map[string]string `yaml:"keep,omitempty"`
 
-	mayKeep    bool
 	headers    []header
 	path, body textTemplate
 	returns    result

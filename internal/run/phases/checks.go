@@ -80,7 +80,7 @@ func (r *Run) checks() []check {
 		step(stuckKeys.Run),
 		step(r.preload.ReadAgain),
 		when(env.SeeksLatentDamage, step(r.changes.Run)),
-		step(r.changes.AfterApplication),
+		step(r.changes.AtLoneLeader),
 	}
 }
 

@@ -79,8 +79,6 @@ type Plan struct {
 	ProbeSeed uint64
 	// Failovers are the faults across which the answers of an application are compared.
 	Failovers []string
-	// LateValueTime is a further time for which a missing value of an application may still appear.
-	LateValueTime time.Duration
 	// MembersMayDiffer is true if the nemesis changes the members without telling the check of the members.
 	MembersMayDiffer bool
 

@@ -66,7 +66,8 @@ func (t *trial) notePairs(j *rundir.Judgement) {
 	if suspected := pairs.Events(t.events, pairs.Suspected); len(suspected) > 0 {
 		j.Notes = append(j.Notes, suspected[0].Error)
 	}
-	for _, e := range pairs.Events(t.events, pairs.Remark, pairs.Caveat, pairs.Unjudged, pairs.Stale, pairs.Full) {
+	keys := []string{pairs.Remark, pairs.Caveat, pairs.Unjudged, pairs.Stale, pairs.Full, pairs.Incomplete}
+	for _, e := range pairs.Events(t.events, keys...) {
 		if j.Status == rundir.StatusInvalid || slices.Contains(j.Notes, e.Error) {
 			continue
 		}

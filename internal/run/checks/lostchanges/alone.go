@@ -19,30 +19,36 @@ import (
 // aloneTime is how long a leader without followers gets to acknowledge a change.
 const aloneTime = 200 * time.Millisecond
 
-// AfterApplication ends a run of the workload "application", whose changes overwrite each other. It finds the pairs,
-// and tries the one situation in which most applications lose a change: the leader answers before it has committed.
-// It replaces the workload of the run, so it must be the last check.
-func (c *Check) AfterApplication(ctx context.Context) {
-	own, isApplication := c.Workload.(*application.Workload)
-	if !isApplication || !c.Recovery.Healed || !c.Recovery.ReadsAnswered || !c.MayProbe(ctx) || c.Demands.AnyUnmet() {
+// AtLoneLeader tries the situation in which most applications lose a change: the leader answers before the commit.
+// Random faults can take minutes to get there. It may replace the workload of the run, so it must be the last check.
+func (c *Check) AtLoneLeader(ctx context.Context) {
+	if c.IsScripted || !c.isHealthy(ctx) {
 		return
 	}
-	if !pairs.MayExist(own.Requests()) {
+	if own, isApplication := c.Workload.(*application.Workload); isApplication {
+		c.switchToPairs(ctx, own.Requests())
+	}
+	if len(c.open) > 0 && len(c.Failovers) > 0 {
+		disturb.Run(ctx, c.Members, c.Failovers, c.writeAtLoneLeader)
+	}
+}
+
+// switchToPairs finds the pairs at the end of the workload "application", whose changes overwrite each other.
+func (c *Check) switchToPairs(ctx context.Context, all []requests.Request) {
+	if !pairs.MayExist(all) {
 		c.record(pairs.Caveat, "%s", noPair)
 		return
 	}
 	if len(c.Failovers) == 0 || c.Requests.DemandWrite(ctx, c.Nodes, c.DemandLimit()) != nil {
 		return
 	}
-	c.Workload = &pairs.Workload{Requests: own.Requests()}
+	c.Workload = &pairs.Workload{Requests: all}
 	c.Prepare(ctx)
 	if len(c.open) == 0 {
 		c.record(pairs.Remark, "%s", c.describePairs())
 		return
 	}
-	c.record(pairs.Remark, "a change that all nodes lose during the faults is noticed only by --workload pairs, by the "+
-		"rules and by a search")
-	disturb.Run(ctx, c.Members, c.Failovers, c.writeAtLoneLeader)
+	c.record(pairs.Remark, "only --workload pairs, the rules and a search notice a change that is lost during the faults")
 }
 
 // writeAtLoneLeader replaces a leader that has acknowledged changes without its followers, and reads them back.
@@ -75,6 +81,7 @@ func (c *Check) writeAtLoneLeader(ctx context.Context, s *disturb.Session) bool 
 		return false
 	}
 	if done, _ := callers.Call(ctx, write, c.AnswerTimeout, func() {}); done.Type == histories.OK {
+		c.wasAcknowledgedAlone = true
 		c.record(pairs.Alone, "%s acknowledged the change %s while all other nodes were %s, and was then replaced", leader,
 			hasty.Change.Name, how.State)
 	}
@@ -105,8 +112,8 @@ func (c *Check) acknowledgedAlone(ctx context.Context, s *disturb.Session) *pair
 		err  error
 	}
 	leader := c.leader(ctx, s)
-	trials := lists.Map(c.workload.Pairs, func(p *pairs.Pair) *trial {
-		t := &trial{client: c.newClient(), pair: p, n: c.workload.Unused(p)}
+	trials := lists.Map(c.open, func(p *pair) *trial {
+		t := &trial{client: c.newClient(), pair: p.Pair, n: c.workload.Unused(p.Pair)}
 		t.err = t.ask(ctx, leader, func(ctx context.Context, client requests.Client) error {
 			return p.Prepare(ctx, client, t.n)
 		})

@@ -37,7 +37,11 @@ func (a *audit) run(ctx context.Context) error {
 	if err := a.judgeDenied(); err != nil {
 		return err
 	}
-	if err := a.writeNewest(ctx); err != nil {
+	err := a.writeNewest(ctx)
+	if errors.Is(err, errNoNewValue) && a.pair.IsNamed() {
+		err = a.recordNewValue(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	stale := a.own(state.wasStale)
@@ -51,7 +55,7 @@ func (a *audit) run(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(lost) > 0:
-		return a.judgeMissing(ctx, lost, began)
+		return a.judgeLost(ctx, lost, began)
 	case len(stale) == 0:
 	case a.pair.Read.Freshness == requests.Fresh:
 		return a.judgeStale(ctx, stale)
@@ -62,8 +66,6 @@ func (a *audit) run(ctx context.Context) error {
 	}
 	return nil
 }
-
-func fromStart(state) time.Duration { return 0 }
 
 // own returns the registers of the pair for which a condition holds.
 func (a *audit) own(holds func(state) bool) []state {
@@ -84,48 +86,22 @@ func (a *audit) judgeDenied() error {
 	return nil
 }
 
-// judgeMissing suspects values that were missing at a time, unless a habit explains them.
-func (a *audit) judgeMissing(ctx context.Context, missing []state, at time.Duration) error {
+// judgeLost passes values that have been missing since a time to the checker, unless a habit explains them.
+func (a *audit) judgeLost(ctx context.Context, lost []state, since time.Duration) error {
 	if !a.pair.IsNamed() {
-		if err := a.control(ctx, missing); err != nil {
+		lost = lists.Filter(lost, func(s state) bool { return !a.isShownElsewhere(ctx, s.number) })
+		if len(lost) == 0 {
+			return errMoved
+		}
+		if err := a.control(ctx, lost); err != nil {
+			return err
+		}
+		if err := a.awaitLate(ctx, lost, since); err != nil {
 			return err
 		}
 	}
-	lost := a.withoutLateValues(ctx, missing)
-	if len(lost) == 0 {
-		return errLate
-	}
 	// A read that precedes the last sight of the value may only have been stale.
-	return a.suspect(lost, func(s state) time.Duration { return min(s.lastShown, at) })
-}
-
-// withoutLateValues leaves out the values that appear after all, and those that another read shows. A correct
-// application may rebuild an index after a restart, or move a value when a fault has interrupted its processing. No
-// control without faults shows that.
-func (a *audit) withoutLateValues(ctx context.Context, missing []state) []state {
-	if a.pair.IsNamed() {
-		return missing
-	}
-	a.Sleep(ctx, a.LateValueTime)
-	return slices.DeleteFunc(missing, func(s state) bool {
-		return slices.ContainsFunc(a.workload.Requests, func(read requests.Request) bool {
-			p := *a.pair.Pair
-			p.Read = read
-			return read.IsRead && a.isShownEverywhere(ctx, &p, s.number)
-		})
-	})
-}
-
-// isShownEverywhere reports whether some node shows a value, and none answers without it.
-func (a *audit) isShownEverywhere(ctx context.Context, p *pairs.Pair, n pairs.Number) (isShown bool) {
-	for _, node := range a.Nodes {
-		sight, err := a.client.look(ctx, node, p, n)
-		if err == nil && sight != pairs.Shown {
-			return false
-		}
-		isShown = isShown || sight == pairs.Shown
-	}
-	return isShown
+	return a.suspect(lost, func(s state) time.Duration { return min(s.lastShown, since) })
 }
 
 func (a *audit) judgeStale(ctx context.Context, stale []state) error {
@@ -134,14 +110,14 @@ func (a *audit) judgeStale(ctx context.Context, stale []state) error {
 			return err
 		}
 	}
-	return a.suspect(stale, fromStart)
+	return a.suspect(stale, func(state) time.Duration { return 0 })
 }
 
 // suspect passes registers to the checker. Their reads without a value count from the time that since returns.
 func (a *audit) suspect(all []state, since func(state) time.Duration) error {
 	text := fmt.Sprintf("the write is the change %s, and the read is %s", a.pair.Change.Name, a.pair.Read.Name)
 	if !a.pair.IsNamed() {
-		text += "; if that read need not show it, give the change `shown-by: none`"
+		text += "; if that read need not keep the value, give the change `shown-by` with another read, or with none"
 	}
 	for _, s := range all[:min(len(all), maxSuspects)] {
 		a.Record(histories.Event{
@@ -180,38 +156,22 @@ func (a *audit) writeNewest(ctx context.Context) (err error) {
 		return err
 	}
 	err = a.client.await(ctx, a.pair.Pair, a.newest, consistency.Convergence)
-	switch {
-	case !errors.Is(err, errNotShown):
-		return err
-	case a.pair.IsNamed():
-		return a.judgeNewValue(ctx)
+	if errors.Is(err, errNotShown) {
+		return errNoNewValue
 	}
-	return habit("the read does not show a new value without faults either")
+	return err
 }
 
-// judgeNewValue writes one more value of a named pair, this time in the history. A cluster that acknowledges new
-// values and then drops them breaks the promise of the file.
-func (a *audit) judgeNewValue(ctx context.Context) error {
+// recordNewValue is for a named pair that no longer shows new values, which breaks its promise. It adds such a write to
+// the history as the proof, and lets an old value show which nodes serve.
+func (a *audit) recordNewValue(ctx context.Context) error {
 	callers := a.Loop.NewCallers()
 	defer callers.Close(a.Nodes...)
-	n := a.workload.Unused(a.pair.Pair)
-	write := pairs.WriteOp(n)
+	write := pairs.WriteOp(a.workload.Unused(a.pair.Pair))
 	write.Node = a.client.server
-	done, err := callers.Call(ctx, write, a.client.Timeout, func() {})
-	if err != nil || done.Type != histories.OK {
-		return errNotShown
-	}
-	if !errors.Is(a.client.await(ctx, a.pair.Pair, n, a.RecoveryLimit), errNotShown) {
-		return errNotShown
-	}
-	lacking := lists.Filter(a.Nodes, func(node string) bool {
-		sight, err := a.client.look(ctx, node, a.pair.Pair, n)
-		return err == nil && sight == pairs.Missing
-	})
-	if _, missed := a.readOn(ctx, callers, lacking, n); missed == 0 {
-		return errNotShown
-	}
-	return a.suspect([]state{{number: n}}, fromStart)
+	a.newest = a.pair.Sample
+	_, err := callers.Call(ctx, write, a.client.Timeout, func() {})
+	return err
 }
 
 // readers returns the nodes that show the newest value, and reports whether no other node answers without it.

@@ -20,6 +20,8 @@ const (
 	// to write as many values as the test has.
 	minControlValues = 60
 	minControlTime   = 3 * time.Second
+	// lateTime is how long a value may take to appear after a fault, for example through a retry or a rebuilt index.
+	lateTime = 35 * time.Second
 	// maxControlTime bounds a control that has to repeat the whole test.
 	maxControlTime = 5 * time.Minute
 )
@@ -27,7 +29,9 @@ const (
 const (
 	errDisappears habit = "values also disappear without faults"
 	errCached     habit = "the read repeats an old answer without faults too"
-	errLate       habit = "they appeared later or in another read"
+	errNoNewValue habit = "the read does not show a new value without faults either"
+	errMoved      habit = "another read still shows them"
+	errLate       habit = "they appeared later"
 	errClocks     habit = "a fault had changed a clock, which may have let them expire"
 )
 
@@ -162,4 +166,34 @@ func (a *audit) outlast(ctx context.Context, written []pairs.Number, age time.Du
 		}
 	}
 	return nil
+}
+
+// isShownElsewhere reports whether the pair's read shows a value on no node, but another read does. The change has then
+// survived, and the application has only moved it, as with an order that it has canceled.
+func (a *audit) isShownElsewhere(ctx context.Context, n pairs.Number) bool {
+	shows := func(p *pairs.Pair) bool {
+		return p.Change.Name == a.pair.Change.Name && a.client.await(ctx, p, n, 0) == nil
+	}
+	return !shows(a.pair.Pair) && slices.ContainsFunc(a.workload.Pairs, shows)
+}
+
+// awaitLate returns nil unless the missing values appear after all. No control can show that habit, because only a
+// fault may delay them. A change that no other node can have had is not waited for.
+func (a *audit) awaitLate(ctx context.Context, lost []state, since time.Duration) error {
+	for !a.wasAcknowledgedAlone {
+		readers, _ := a.readers(ctx)
+		isEverywhere := func(s state) bool {
+			return lists.All(readers, func(node string) bool {
+				sight, _ := a.client.look(ctx, node, a.pair.Pair, s.number)
+				return sight == pairs.Shown
+			})
+		}
+		if len(readers) > 0 && lists.All(lost, isEverywhere) {
+			return errLate
+		}
+		if a.History.Elapsed() > since+lateTime || !a.Sleep(ctx, showTime) {
+			break
+		}
+	}
+	return ctx.Err()
 }

@@ -40,6 +40,8 @@ type Check struct {
 	open []*pair
 	// isFull is set once the application accepts no further value.
 	isFull atomic.Bool
+	// wasAcknowledgedAlone is true once a leader has acknowledged a change that reached no follower.
+	wasAcknowledgedAlone bool
 }
 
 // pair is a pair with the values that its discovery has written. Nothing reads them during the test, so they are the
@@ -104,7 +106,7 @@ func (c *Check) RecordPairs() {
 
 // Run reads the values back if the cluster has recovered. It may be called again after further faults.
 func (c *Check) Run(ctx context.Context) {
-	if len(c.open) == 0 || !c.Recovery.Healed || !c.Recovery.ReadsAnswered || !c.MayProbe(ctx) || c.Demands.AnyUnmet() {
+	if len(c.open) == 0 || !c.isHealthy(ctx) {
 		return
 	}
 	client := c.newClient()
@@ -128,8 +130,12 @@ func (c *Check) Run(ctx context.Context) {
 		c.record(pairs.Caveat, "some answers to changes did not count as acknowledgements, because they were unlike those "+
 			"without faults; to decide that yourself, give the change `shown-by` and its own `answers`")
 	}
-	c.record(pairs.Complete, "%d of %s were read back", found,
+	c.record(pairs.Complete, "the healed cluster showed %d of %s", found,
 		words.Plural(c.Registers.acknowledged(), "acknowledged change"))
+}
+
+func (c *Check) isHealthy(ctx context.Context) bool {
+	return c.Recovery.Healed && c.Recovery.ReadsAnswered && c.MayProbe(ctx) && !c.Demands.AnyUnmet()
 }
 
 // habit is a reason why a correct application may lack a value.

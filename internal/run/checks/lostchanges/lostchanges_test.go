@@ -70,7 +70,7 @@ func (b *board) perform(c *call) bool {
 		b.entries = nil
 	case "post":
 		b.entries = append(b.entries, entry{key: c.key, value: c.value, written: c.now, asked: c.now})
-	case "list":
+	case "list", "ledger":
 		for i := range b.entries {
 			if e := &b.entries[i]; e.key == c.key && (b.hides == nil || !b.hides(c, i)) {
 				e.asked = c.now
@@ -158,21 +158,6 @@ func named(b *board)        { b.post.ShownBy = "list" }
 func fresh(b *board)        { b.list.Freshness = requests.Fresh }
 func clockChanges(b *board) { b.Env.Observer.NoteFault(&histories.Fault{Name: "clock"}) }
 
-func waitsForLateValues(b *board) { b.Env.LateValueTime = time.Minute }
-
-// movesToArchive shows the posts from the time of the fault only in a second read.
-func movesToArchive(b *board) {
-	b.others = append(b.others, requests.Request{Name: "archive", IsRead: true})
-	var archive []int64
-	b.hook = func(c *call) bool {
-		if c.isInFault && c.name == "post" {
-			archive = append(archive, c.value)
-			return c.say(200, "done", nil)
-		}
-		return c.name == "archive" && c.say(200, fmt.Sprint(archive), nil)
-	}
-}
-
 // needsOpen lets a post have no effect unless two other changes have preceded it.
 func needsOpen(b *board) {
 	b.others = append(b.others, requests.Request{Name: "create"}, requests.Request{Name: "open"})
@@ -252,12 +237,11 @@ func TestALostChangeIsAViolation(t *testing.T) {
 		"a named pair expires":              with(lost, named, expiring(8*time.Second)),
 		"a fresh read lags":                 with("invalid .*returned", fresh, lags),
 		"the file's own rule denies a post": with("invalid .*fail", named, denying(false)),
-		"a named pair drops all new values": with("invalid .*no read ever returned", named, hooked(func(_ *board, c *call) bool {
-			return c.now > 15*time.Second && c.name == "post" && c.say(200, "done", nil)
-		})),
-		"the value does not appear later either": with(lost, waitsForLateValues, loses),
 		"a fault loses everything": with(lost, hiding(func(c *call, e entry, _ int) bool {
 			return c.now > 15*time.Second && e.written < 15*time.Second
+		})),
+		"a named pair drops all later changes": with(lost, named, hooked(func(_ *board, c *call) bool {
+			return c.name == "post" && c.now > 15*time.Second && c.say(200, "done", nil)
 		})),
 		"one node loses changes": with("invalid .*n3", hiding(func(c *call, e entry, _ int) bool {
 			return c.node == "n3" && e.written/(3*time.Second) == 5
@@ -268,7 +252,7 @@ func TestALostChangeIsAViolation(t *testing.T) {
 func TestNoHabitIsAccused(t *testing.T) {
 	const disappear = "valid .*without `shown-by: list`, missing values of the change post .*disappear without faults"
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"no habit":                        with(`valid [1-9]\d+ of .*1 pair: the read list shows the change post$`),
+		"no habit":                        with(`valid .*showed [1-9]\d+ of .*1 pair: the read list shows the change post$`),
 		"values expire":                   with(disappear, expiring(8*time.Second)),
 		"a fresh read of expiring values": with(disappear, fresh, expiring(2*time.Second)),
 		"a clock fault":                   with("valid .*changed a clock", clockChanges, loses),
@@ -277,12 +261,8 @@ func TestNoHabitIsAccused(t *testing.T) {
 		"a named change gets 202":         with("valid", named, inFault("post", 202, "done")),
 		"a fresh read fails with 200":     with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
 		"a fresh read fails with 409":     with("valid", fresh, inFault("list", 409, "")),
-		"followers reject with 200":       with("valid [1-9]", fresh, followersSay200),
+		"followers reject with 200":       with("valid .*showed [1-9]", fresh, followersSay200),
 		"409 after the effect":            with("valid .*although it was rejected", named, denying(true)),
-		"a fault delays values": with("valid .*appeared later", waitsForLateValues, hiding(func(c *call, e entry, _ int) bool {
-			return e.written/time.Second == 15 && c.now < time.Minute
-		})),
-		"a fault moves values to another read": with("valid .*in another read", movesToArchive),
 		"a read renews a value": with(disappear, hiding(func(c *call, e entry, _ int) bool {
 			return c.now-e.asked > 7*time.Second
 		})),
@@ -293,7 +273,16 @@ func TestNoHabitIsAccused(t *testing.T) {
 		"only the first are shown": with("valid .*does not show a new value", func(b *board) {
 			b.hides = func(_ *call, position int) bool { return position > 100 }
 		}),
-		"a node never catches up": with("valid [1-9]", hiding(func(c *call, e entry, _ int) bool {
+		"a retry publishes values late": with("valid .*appeared later", hiding(func(c *call, e entry, _ int) bool {
+			return e.written/time.Second == 15 && c.now < 45*time.Second
+		})),
+		"an index is rebuilt after a fault": with("valid .*appeared later", hiding(func(c *call, e entry, _ int) bool {
+			return e.written < 15*time.Second && c.now > 15*time.Second && c.now < 35*time.Second
+		})),
+		"canceled posts stay in another read": with("valid .*another read still shows", func(b *board) {
+			b.others = append(b.others, requests.Request{Name: "ledger", IsRead: true})
+		}, hiding(func(c *call, e entry, _ int) bool { return c.name == "list" && e.written/time.Second == 15 })),
+		"a node never catches up": with("valid .*showed [1-9]", hiding(func(c *call, e entry, _ int) bool {
 			return c.node == "n3" && e.written > 15*time.Second
 		})),
 		"the board becomes full": with("valid .*accepts no further value", hooked(func(b *board, c *call) bool {
@@ -327,7 +316,7 @@ func TestALeaderWithoutFollowersMustNotAcknowledgeWhatItThenLoses(t *testing.T) 
 		c.Checkers = nil
 		c.Env.Workload = application.New(c.Env.Workload.(*pairs.Workload).Requests, 1)
 		c.Env.Failovers = []string{faultspec.ProbePause, faultspec.ProbeKill}
-		check.AfterApplication(ctx)
+		check.AtLoneLeader(ctx)
 		conclude(c)
 	}, map[string]probetest.Case{
 		"it waits":              with("nothing.*1 pair.*--workload pairs"),
