@@ -104,7 +104,7 @@ func search(t *testing.T, traits string, tests, status int, says string) {
 	command := exec.CommandContext(t.Context(), *checker, append(args, strings.Fields(*flags)...)...)
 	output, err := command.CombinedOutput()
 	oneLine := strings.Join(strings.Fields(string(output)), " ")
-	// Capsize cannot tell a late request, or an expiry of more than a minute, from a bug that shows only once.
+	// Capsize cannot tell a late request, or a late expiry, from a bug that shows only once.
 	if status == 0 && command.ProcessState.ExitCode() == unknown && strings.Contains(oneLine, "so a late request") {
 		t.Log("UNKNOWN, because an answer has changed once")
 		return

@@ -128,7 +128,7 @@ func (w *Workload) NewComparison(cluster Cluster, patience time.Duration, random
 const (
 	maxRounds = 4
 	// maxControl bounds the time for which a field must stay as it is without faults.
-	maxControl = time.Minute
+	maxControl = 5 * time.Minute
 )
 
 // Repeat calls a round until it has changed no answer, or until a difference is confirmed. A round calls Change, Record
