@@ -173,6 +173,10 @@ var excuseRules = []excuseRule{
 		"members have changed without a request."),
 	doubtRule(doubts.UnrepeatedChange, onlySafety, "An [answer of an application](application.md#how-the-answers-are-"+
 		"compared) changed in a failover, but not when that was repeated."),
+	doubtRule(doubts.PossibleExpiry, onlySafety, "The [value of a change](application.md#lost-changes) without "+
+		"`shown-by` is missing after a clock fault."),
+	doubtRule(doubts.FullApplication, onlyLiveness, "A quorum has stored no new value, but neither does the healed "+
+		"application, which serves other changes."),
 	doubtRule(doubts.UnprovenObservation, onlySafety, "A script saw [what its rule forbids](rules.md#results), but a "+
 		"late status, an incomplete cut or another kind of quorum may explain that."),
 	doubtRule(doubts.Mistake, []Class{ClassSafety, ClassLiveness}, "The run has shown [a wrong setup](#a-wrong-setup), "+

@@ -126,6 +126,8 @@ func excusingCases() []excusingCase {
 		{rule: doubts.UnknownVoters, setup: doubting(doubts.UnknownVoters), ofSafety: ownDuring, ofLiveness: ownDuring},
 		{rule: doubts.UnknownQuorum, setup: doubting(doubts.UnknownQuorum), ofLiveness: ownDuring},
 		{rule: doubts.UnrepeatedChange, setup: doubting(doubts.UnrepeatedChange), ofSafety: ownDuring},
+		{rule: doubts.PossibleExpiry, setup: doubting(doubts.PossibleExpiry), ofSafety: ownDuring},
+		{rule: doubts.FullApplication, setup: doubting(doubts.FullApplication), ofLiveness: ownDuring},
 		{rule: doubts.UnprovenObservation, setup: doubting(doubts.UnprovenObservation), ofSafety: ownDuring},
 		{rule: doubts.Mistake, setup: doubting(doubts.Mistake), ofSafety: ownDuring, ofLiveness: ownDuring},
 		{rule: doubts.MistakenStart, setup: doubting(doubts.MistakenStart), ofCrash: ownDuring},

@@ -1,6 +1,7 @@
 package application
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -25,12 +26,12 @@ const (
 //
 // Each change is the last one of some key, because a later one could undo it, as a deletion does.
 func (c *Comparison) Change(ctx context.Context) bool {
-	changes := lists.Filter(c.requests, func(r requests.Request) bool { return !r.IsRead })
+	changes := c.changes()
 	began := c.cluster.Now()
 	for range max(minNewKeys, len(changes)) {
 		c.keys = append(c.keys, key{keyName(len(c.keys)), began})
 	}
-	fresh := c.keys[len(c.keys)-max(minNewKeys, len(changes)):]
+	fresh := c.newestKeys()
 	s := sender{Comparison: c, lastSuccess: began}
 	for sent := 0; sent < backlog && c.cluster.Now() < began+backlogTime; sent++ {
 		s.send(ctx, changes[c.random.IntN(len(changes))], fresh[c.random.IntN(len(fresh))])
@@ -58,12 +59,21 @@ func (c *Comparison) Change(ctx context.Context) bool {
 
 // ChangeAgain sends further changes for the newest keys, whose answers the nodes have already served.
 func (c *Comparison) ChangeAgain(ctx context.Context) {
-	changes := lists.Filter(c.requests, func(r requests.Request) bool { return !r.IsRead })
+	changes := c.changes()
 	s := sender{Comparison: c, lastSuccess: c.cluster.Now()}
-	for i, k := range c.keys[len(c.keys)-max(minNewKeys, len(changes)):] {
+	for i, k := range c.newestKeys() {
 		s.send(ctx, changes[i%len(changes)], k)
 		s.send(ctx, changes[(i+1)%len(changes)], k)
 	}
+}
+
+func (c *Comparison) changes() []requests.Request {
+	return lists.Filter(c.requests, func(r requests.Request) bool { return !r.IsRead })
+}
+
+// newestKeys returns the keys that the last call of Change has added.
+func (c *Comparison) newestKeys() []key {
+	return c.keys[len(c.keys)-max(minNewKeys, len(c.changes())):]
 }
 
 // sender sends changes to the node that has served the last one, until none has succeeded for too long.
@@ -88,8 +98,17 @@ func (s *sender) send(ctx context.Context, r requests.Request, k key) (succeeded
 			s.lastSuccess = s.cluster.Now()
 			return true
 		}
+		if errors.Is(err, requests.ErrNotKept) {
+			// This request was never sent, so the answer to an earlier one says more.
+			s.lastError = cmp.Or(s.lastError, err)
+			return false
+		}
 		s.lastError = err
-		if errors.Is(err, requests.ErrNotKept) || errors.As(err, new(*histories.Refusal)) {
+		if errors.As(err, new(*histories.Refusal)) {
+			if !s.hasSucceeded {
+				// The node may be a follower whose answer the rules take for a refusal.
+				s.position++
+			}
 			return false
 		}
 		s.position++

@@ -48,7 +48,8 @@ func (c answersChecker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
 	for _, e := range evidence.Observations(run.History, c.Name(), evidence.AnswerChangedOnce) {
 		all = append(all, doubts.Doubt{
 			Rule: doubts.UnrepeatedChange, Checkers: []string{c.Name()}, From: e.Since, To: e.Time,
-			Reason: "it did not change again when the steps were repeated, so a late request or a timer may be the cause",
+			Reason: "it did not change again when the steps were repeated, so a late request or a timer may be the cause; " +
+				"if the field may change by itself, add it to `ignore` of its read",
 		})
 	}
 	return all

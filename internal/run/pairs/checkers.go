@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -31,6 +32,8 @@ const (
 	// Suspected means that no habit explains the reads of a register. The value of the event is the register's number,
 	// and the reads without a value count from the time Since.
 	Suspected = "suspected"
+	// MayHaveExpired means that a clock fault may explain a suspected register, although no value was seen to expire.
+	MayHaveExpired = "may-have-expired"
 	// Alone means that a leader has acknowledged a change without its followers.
 	Alone = "alone"
 	// Complete and Incomplete say whether the values were read back.
@@ -60,12 +63,32 @@ func (readBack) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return checkers.Result{Verdict: checkers.Unknown, Summary: why, Evidence: table}
 }
 
+// Doubts returns a doubt about an outage if the application was full, because it then rejects new values however healthy
+// its quorum is.
+func (readBack) Doubts(run *checkers.Run) []doubts.Doubt {
+	if len(Events(run.History, Full)) == 0 {
+		return nil
+	}
+	return []doubts.Doubt{{
+		Rule: doubts.FullApplication, Checkers: []string{new(checkers.QuorumServes).Name()},
+		Reason: "the application may only have been full; if so, give that answer a rule with `means: refused`",
+	}}
+}
+
 // Registers is the ordinary checker of registers, applied to the suspected ones. It cannot judge a run while that is
 // active, because only the end of the run shows whether a value has merely expired.
 type Registers struct{}
 
 // Name is "linearizability".
 func (Registers) Name() string { return new(linearizability.Checker).Name() }
+
+// Doubts returns a doubt about values that may have expired.
+func (r Registers) Doubts(run *checkers.Run) (all []doubts.Doubt) {
+	for _, e := range Events(run.History, MayHaveExpired) {
+		all = append(all, doubts.Doubt{Rule: doubts.PossibleExpiry, Checkers: []string{r.Name()}, Reason: e.Error})
+	}
+	return all
+}
 
 // Check leaves out the reads that prove nothing, by treating them as failed.
 func (Registers) Check(ctx context.Context, run *checkers.Run) checkers.Result {

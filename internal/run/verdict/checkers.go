@@ -88,8 +88,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	if run.History != nil {
 		add(true, checkers.Probes(run.History.Events)...)
 	}
-	// An application that is full rejects new values however healthy its quorum is.
-	add(o.QuorumServes != nil && !hasEventOfPairs(run, pairs.Full), o.QuorumServes)
+	add(o.QuorumServes != nil, o.QuorumServes)
 	add(true, &checkers.Availability{}, &checkers.Clocks{})
 	add(facts.GoTest == nil,
 		&checkers.Faults{

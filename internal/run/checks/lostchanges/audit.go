@@ -118,6 +118,11 @@ func (a *audit) suspect(all []state, since func(state) time.Duration) error {
 	text := fmt.Sprintf("the write is the change %s, and the read is %s", a.pair.Change.Name, a.pair.Read.Name)
 	if !a.pair.IsNamed() {
 		text += "; if that read need not keep the value, give the change `shown-by` with another read, or with none"
+		if a.clocksMayExplain() {
+			a.record(pairs.MayHaveExpired, "a fault had changed a clock, which may have let the value expire; add "+
+				"`shown-by: %s` to the change %s if its values never expire, and otherwise `shown-by: none`",
+				a.pair.Read.Name, a.pair.Change.Name)
+		}
 	}
 	for _, s := range all[:min(len(all), maxSuspects)] {
 		a.Record(histories.Event{

@@ -22,6 +22,8 @@ const (
 	minControlTime   = 3 * time.Second
 	// lateTime is how long a value may take to appear after a fault, for example through a retry or a rebuilt index.
 	lateTime = 35 * time.Second
+	// minAgeAfterClockFault is the age that the values of a control must reach if a fault has changed a clock.
+	minAgeAfterClockFault = time.Minute
 	// maxControlTime bounds a control that has to repeat the whole test.
 	maxControlTime = 5 * time.Minute
 )
@@ -32,7 +34,6 @@ const (
 	errNoNewValue habit = "the read does not show a new value without faults either"
 	errMoved      habit = "another read still shows them"
 	errLate       habit = "they appeared later"
-	errClocks     habit = "a fault had changed a clock, which may have let them expire"
 )
 
 // control returns nil if the application loses no value without faults, so that no habit explains the suspects.
@@ -40,13 +41,16 @@ const (
 // If the oldest values are still there, the suspects were not too old, and a short control is enough. Otherwise the
 // control must write as many values as the test, and last as long.
 func (a *audit) control(ctx context.Context, suspects []state) error {
-	if a.Observer.ClockChanged.Load() {
-		return errClocks
-	}
 	a.Say("the read %s has missed a value of the change %s; trying whether that also happens without faults",
 		a.pair.Read.Name, a.pair.Change.Name)
 	began := a.Clock.Now()
+	age := began - a.discovery.began
 	hasOldest := a.showsAll(ctx, a.pair.oldest...)
+	if a.clocksMayExplain() {
+		// A value may have seemed older than it was, and even older than the oldest ones.
+		age = max(age, minAgeAfterClockFault)
+		hasOldest = false
+	}
 	if err := a.repeatReads(ctx, slices.Max(lists.Map(suspects, func(s state) int { return s.reads }))); err != nil {
 		return err
 	}
@@ -61,7 +65,7 @@ func (a *audit) control(ctx context.Context, suspects []state) error {
 	a.maintain(ctx)
 	if hasOldest {
 		written = append(written, a.pair.oldest...)
-	} else if err := a.outlast(ctx, written, began-a.discovery.began); err != nil {
+	} else if err := a.outlast(ctx, written, age); err != nil {
 		return err
 	}
 	if !a.showsAll(ctx, written...) {
@@ -73,6 +77,12 @@ func (a *audit) control(ctx context.Context, suspects []state) error {
 			a.pair.Read.Name)
 	}
 	return nil
+}
+
+// clocksMayExplain reports whether a wrong clock may have let values expire early. The clocks are right again when the
+// lone leader gets its change.
+func (a *audit) clocksMayExplain() bool {
+	return a.Observer.ClockChanged.Load() && !a.wasAcknowledgedAlone
 }
 
 func (a *audit) showsAll(ctx context.Context, all ...pairs.Number) bool {

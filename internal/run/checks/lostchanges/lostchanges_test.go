@@ -252,17 +252,19 @@ func TestALostChangeIsAViolation(t *testing.T) {
 func TestNoHabitIsAccused(t *testing.T) {
 	const disappear = "valid .*without `shown-by: list`, missing values of the change post .*disappear without faults"
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"no habit":                        with(`valid .*showed [1-9]\d+ of .*1 pair: the read list shows the change post$`),
-		"values expire":                   with(disappear, expiring(8*time.Second)),
-		"a fresh read of expiring values": with(disappear, fresh, expiring(2*time.Second)),
-		"a clock fault":                   with("valid .*changed a clock", clockChanges, loses),
-		"a read lags":                     with("valid .*without `fresh: true`", lags),
-		"a change fails with 200":         with("valid .*unusual answer: timeout", inFault("post", 200, "timeout")),
-		"a named change gets 202":         with("valid", named, inFault("post", 202, "done")),
-		"a fresh read fails with 200":     with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
-		"a fresh read fails with 409":     with("valid", fresh, inFault("list", 409, "")),
-		"followers reject with 200":       with("valid .*showed [1-9]", fresh, followersSay200),
-		"409 after the effect":            with("valid .*although it was rejected", named, denying(true)),
+		"no habit":                         with(`valid .*showed [1-9]\d+ of .*1 pair: the read list shows the change post$`),
+		"values expire":                    with(disappear, expiring(8*time.Second)),
+		"a fresh read of expiring values":  with(disappear, fresh, expiring(2*time.Second)),
+		"a clock fault":                    with("unknown .*changed a clock.*`shown-by: list`", clockChanges, loses),
+		"a clock fault without a loss":     with("valid .*showed [1-9]", clockChanges),
+		"a clock fault lets values expire": with(disappear, clockChanges, loses, expiring(50*time.Second)),
+		"a read lags":                      with("valid .*without `fresh: true`", lags),
+		"a change fails with 200":          with("valid .*unusual answer: timeout", inFault("post", 200, "timeout")),
+		"a named change gets 202":          with("valid", named, inFault("post", 202, "done")),
+		"a fresh read fails with 200":      with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
+		"a fresh read fails with 409":      with("valid", fresh, inFault("list", 409, "")),
+		"followers reject with 200":        with("valid .*showed [1-9]", fresh, followersSay200),
+		"409 after the effect":             with("valid .*although it was rejected", named, denying(true)),
 		"a read renews a value": with(disappear, hiding(func(c *call, e entry, _ int) bool {
 			return c.now-e.asked > 7*time.Second
 		})),
@@ -319,9 +321,10 @@ func TestALeaderWithoutFollowersMustNotAcknowledgeWhatItThenLoses(t *testing.T) 
 		check.AtLoneLeader(ctx)
 		conclude(c)
 	}, map[string]probetest.Case{
-		"it waits":              with("nothing.*1 pair.*--workload pairs"),
-		"it reports an error":   with("nothing", alone("timeout")),
-		"it answers at once":    with("invalid .*lost.*while all other nodes were killed", alone("done")),
-		"no change has a value": with("nothing.*would not be noticed", func(b *board) { b.post.UsesValue = false }),
+		"it waits":                 with("nothing.*1 pair.*--workload pairs"),
+		"it reports an error":      with("nothing", alone("timeout")),
+		"it answers at once":       with("invalid .*lost.*while all other nodes were killed", alone("done")),
+		"a clock was wrong before": with("invalid .*lost", clockChanges, alone("done")),
+		"no change has a value":    with("nothing.*would not be noticed", func(b *board) { b.post.UsesValue = false }),
 	})
 }
