@@ -60,6 +60,7 @@ values. The rules that relate one key to another are checked by a run.`,
 func schemaOf(kind string) []byte {
 	s := schema.For(fileTypes[kind], "A "+kind+" file of Capsize", schema.Refinements{
 		"command.Spec":    refineSystem,
+		"command.Request": withKeep,
 		"command.Release": withEnv,
 		"harness.Plan":    refinePlan,
 		"schedule.Step":   refineStep,
@@ -120,6 +121,12 @@ func refineSystem(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
 	models := s.Properties["consistency"]
 	models.Type = append(models.Type, "string")
 	models.Examples = consistency.Names()
+}
+
+// withKeep adds the key of the request that acquires a plain lock.
+func withKeep(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
+	s.Properties["keep"] = of(reflect.TypeFor[map[string]string]())
+	s.Properties["keep"].Description = "Selects values for release and renew. Only acquire of plain-lock has this key."
 }
 
 // refineStep allows the parameters of the step's fault.

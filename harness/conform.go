@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/run/conventions"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -32,10 +33,24 @@ func Conform(
 		return nil, err
 	}
 	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(r *run, d *deploy.Deployment) (err error) {
-		if err := r.deploy(ctx, d, nemesis.Schedule{Seed: r.plan.Seed}); err != nil {
-			return withLogs(ctx, err, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
+		var learner conventions.Learner
+		ctx := learner.Watch(ctx)
+		err = r.deploy(ctx, d, nemesis.Schedule{Seed: r.plan.Seed})
+		if err == nil {
+			r.survey(ctx, d, &learner)
+			findings, err = r.conform(ctx, d, report)
+		} else {
+			err = withLogs(ctx, err, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
 		}
-		findings, err = r.conform(ctx, d, report)
+		// A cluster that does not seem to serve may only lack a rule for its answers.
+		if err == nil || errors.Is(err, context.DeadlineExceeded) {
+			r.survey(ctx, d, &learner)
+		}
+		if learner.HasAnswers() && r.plan.hasSystemFile() {
+			finding := r.findingOfConventions(&learner)
+			report(finding)
+			findings = append(findings, finding)
+		}
 		return err
 	})
 	if err != nil {
@@ -43,6 +58,32 @@ func Conform(
 	}
 	ofChecks, err := resolved.conformChecks(ctx, report)
 	return append(findings, ofChecks...), err
+}
+
+// survey shows a learner how the nodes answer the requests of a system file.
+func (r *run) survey(ctx context.Context, d *deploy.Deployment, learner *conventions.Learner) {
+	if spec := r.plan.system.file; r.plan.hasSystemFile() && d.Phases != nil && len(spec.Client.Program) == 0 {
+		learner.Survey(ctx, d.System, d.Cluster, spec.OwnRequests())
+	}
+}
+
+// findingOfConventions returns the lines that the system file lacks. They are guesses, so they are only a warning.
+func (r *run) findingOfConventions(learner *conventions.Learner) conform.Finding {
+	finding := conform.Finding{
+		Guarantee: "conventions",
+		Meaning:   "the file describes a follower's refusal, errors that look like a success, and the fields of a node",
+		Outcome:   conform.Kept, Seen: "no answer has suggested a further line for the file",
+	}
+	switch lines, err := learner.Lines(r.plan.system.file); {
+	case err != nil:
+		finding.Outcome = conform.Untested
+		finding.Seen = err.Error()
+	case lines != "":
+		finding.Outcome = conform.Warning
+		finding.Seen = "the answers suggest lines that the file lacks"
+		finding.Lines = lines
+	}
+	return mask.Record(finding)
 }
 
 // withLogs saves the logs of a cluster that did not start, and lets its error name their directory. The error itself

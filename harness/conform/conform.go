@@ -75,6 +75,8 @@ type Finding struct {
 	Meaning   string  `json:"meaning"`
 	Outcome   Outcome `json:"outcome"`
 	Seen      string  `json:"seen"`
+	// Lines is YAML that the system file lacks. Each of its lists replaces that of the file.
+	Lines string `json:"lines,omitempty"`
 }
 
 // guarantee is a guarantee of an adapter, with its test.
@@ -150,7 +152,8 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 		if err := ctx.Err(); err != nil {
 			return findings, err
 		}
-		finding := Finding{g.name, g.meaning, outcome, strings.Join(strings.Fields(seen), " ")}
+		seen = strings.Join(strings.Fields(seen), " ")
+		finding := Finding{Guarantee: g.name, Meaning: g.meaning, Outcome: outcome, Seen: seen}
 		findings = append(findings, finding)
 		report(finding)
 	}

@@ -35,6 +35,7 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 	return retry(ctx, func() (Outcome, string, error) {
 		key := b.key()
 		var value int64
+		var acknowledger string
 		for round := range rounds {
 			writer := round % len(nodes)
 			for i := range nodes {
@@ -44,6 +45,7 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 					if _, err := clients[writer].put(ctx, key, value); err != nil {
 						return "", "", fmt.Errorf("put at %s: %w%s", nodes[writer], err, followerAdvice(err, nodes))
 					}
+					acknowledger = clients[writer].served
 				}
 				reader := (writer + i) % len(nodes) // the writer's own node first
 				found, got, err := clients[reader].find(ctx, key, value)
@@ -51,13 +53,25 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 					return "", "", fmt.Errorf("get at %s: %w", nodes[reader], err)
 				}
 				if !found {
-					return Broken, fmt.Sprintf("%s acknowledged %s, but then %s returned %s", nodes[writer],
-						b.describePut(key, value), nodes[reader], got), nil
+					return Broken, fmt.Sprintf("%s acknowledged %s, but then %s returned %s", acknowledger,
+						b.describePut(key, value), b.describeNode(ctx, clients[reader].served), got), nil
 				}
 			}
 		}
 		return Kept, fmt.Sprintf("%d writes, each read from %d nodes", rounds, len(nodes)), nil
 	})
+}
+
+// describeNode calls a node a follower if the statuses show that it leads no group.
+func (b *bench) describeNode(ctx context.Context, node string) string {
+	if b.Status == nil {
+		return node
+	}
+	all, err := b.leaders(ctx)
+	if err != nil || slices.ContainsFunc(all, func(l leadership) bool { return l.node == node }) {
+		return node
+	}
+	return "the follower " + node
 }
 
 // followerAdvice ends the message of a request that has failed, because the usual reason is a missing rule.

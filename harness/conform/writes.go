@@ -134,9 +134,10 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 					return // refused-is-fail reports it
 				}
 				mu.Lock()
-				w := write{key: b.key(), value: b.value(), node: node}
+				w := write{key: b.key(), value: b.value()}
 				mu.Unlock()
 				_, w.err = c.putWithin(ctx, writeLimit, w.key, w.value)
+				w.node = c.served
 				c.close()
 				mu.Lock()
 				all = append(all, w)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/mistakes"
 )
@@ -158,7 +159,10 @@ func defaultRules() (rules []Answer) {
 	}
 	add(meansOK, http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent)
 	add(meansNotFound, http.StatusNotFound, http.StatusGone)
-	add(meansRefused, http.StatusConflict, http.StatusPreconditionFailed, http.StatusLocked)
+	for _, status := range []int{http.StatusConflict, http.StatusPreconditionFailed, http.StatusLocked} {
+		rules = append(rules, Answer{Status: status, Match: answers.NotLeader.String(), Means: meansNotLeader})
+		add(meansRefused, status)
+	}
 	add(meansNotLeader, http.StatusMisdirectedRequest)
 	add(meansUnknown, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
 		http.StatusServiceUnavailable, http.StatusGatewayTimeout)

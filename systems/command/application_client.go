@@ -108,6 +108,7 @@ func (c ownClient) send(ctx context.Context, name, key string, value int64) (req
 	result := requests.Answer{
 		Data: answer.data, Status: answer.status, IsAssumed: !r.Program && own.ruleFor(&answer) == nil,
 	}
+	r.step.showToWatcher(ctx, answers.Received{Node: c.node, IsStated: !result.IsAssumed, Err: err}, answer)
 	isRefused := errors.As(err, new(*histories.Refusal))
 	if err != nil && !isRefused {
 		return result, err

@@ -93,7 +93,7 @@ func TestTheOwnerOfAPlainLockReleasesItWithItsToken(t *testing.T) {
 }
 
 func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
-	s := newScriptedServer(t, withoutClient+`client:
+	const file = withoutClient + `client:
   lock: {lease: 2s}
   operations:
     plain-lock:
@@ -101,10 +101,12 @@ func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
         before: [{method: PUT, path: '/session/{{.Value}}', keep: {session: id}}]
         method: PUT
         path: /lock
+        keep: {grant: body}
         answers: &ok [{status: 200, means: ok}]
       renew: {method: PUT, path: '/renew/{{.Kept "session"}}', answers: *ok}
-      release: {method: PUT, path: '/release/{{.Kept "session"}}', answers: *ok}
-`, map[string]string{"/session/1": `200 {"id": "a"}`, "/session/2": `200 {"id": "b"}`, "/lock": "200 granted"})
+      release: {method: PUT, path: '/release/{{.Kept "session"}}/{{.Kept "grant"}}', answers: *ok}
+`
+	s := newScriptedServer(t, file, map[string]string{"/session/1": `200 {"id": "a"}`, "/session/2": `200 {"id": "b"}`, "/lock": "200 granted"})
 	for _, f := range []string{requests.Acquire, requests.Renew, requests.Release} {
 		for owner := range int64(2) {
 			client := clientOf(t, s, s.cluster).(workloads.ByName)
@@ -113,8 +115,13 @@ func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"/renew/a", "/renew/b", "/release/a", "/release/b"}; !slices.Equal(s.got[4:], want) {
+	if want := []string{"/renew/a", "/renew/b", "/release/a/granted", "/release/b/granted"}; !slices.Equal(s.got[4:], want) {
 		t.Errorf("%q", s.got)
+	}
+	spec, _ := Parse("system.yaml", []byte(file), ".")
+	saved, _ := spec.marshal()
+	if _, err := Parse("copy.yaml", saved, "."); err != nil {
+		t.Errorf("the copy of the file: %v", err)
 	}
 }
 
@@ -177,5 +184,16 @@ func TestALockWhoseProgramFailsEveryReadIsAMistake(t *testing.T) {
 	o.noteOnLock(read, answer{Type: meansOK})
 	if err := o.mistake(); err != nil {
 		t.Errorf("after a read: %v", err)
+	}
+}
+
+func TestAConflictIsARefusalUnlessItSaysThatTheNodeDoesNotLead(t *testing.T) {
+	s := newScriptedServer(t, withoutClient+"client: {changes: {add: {method: PUT, path: '/{{.Key}}'}}}",
+		map[string]string{"/a": "409 NOT_LEADER", "/b": "409 the team has a leader"})
+	for key, want := range map[string]bool{"a": true, "b": false} {
+		_, err := clientOf(t, s, s.cluster).(requests.Client).Send(t.Context(), "add", key, 1)
+		if errors.As(err, new(*histories.NotLeader)) != want {
+			t.Errorf("%s: %v", key, err)
+		}
 	}
 }

@@ -177,6 +177,7 @@ func (c *client) exchange(
 		reply, err = c.applyRules(r, response, answer)
 		return err
 	})
+	r.showToWatcher(ctx, answers.Received{Node: c.node, IsStated: true, Err: err}, answer)
 	return reply, answer, err
 }
 

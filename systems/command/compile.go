@@ -204,7 +204,7 @@ func (s *Spec) compileRequests() (err error) {
 			return err
 		}
 	}
-	for _, compile := range []func() error{c.compileOperations, c.compileDelete, s.compileWatch} {
+	for _, compile := range []func() error{c.compileOperations, c.compileKeepOfAcquire, c.compileDelete, s.compileWatch} {
 		if err := compile(); err != nil {
 			return err
 		}
@@ -346,6 +346,7 @@ func (r *Request) compile(
 }
 
 func (r *Request) compileAnswers(name string) (err error) {
+	r.where = name
 	returns := r.returns
 	for i := range r.Answers {
 		a, where := &r.Answers[i], fmt.Sprintf("%s.answers[%d]", name, i)

@@ -35,6 +35,9 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 			}
 		}
 	}
+	if err := d.spec.takeKeepOfAcquire(root.Node); err != nil {
+		return err
+	}
 	d.spec.root = root.Node
 	return decode(d.spec)
 }

@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
@@ -43,7 +41,7 @@ func (s *Spec) Save(path string) error {
 	if copied.CopyOf == nil {
 		copied.CopyOf = s.origin
 	}
-	data, err := yaml.Marshal(&copied)
+	data, err := copied.marshal()
 	if err != nil {
 		return fmt.Errorf("save %s: %w", path, err)
 	}

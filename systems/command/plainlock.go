@@ -53,7 +53,7 @@ func (s *Spec) checkLock() error {
 // grant is what the owner of a lock needs in order to renew and release it.
 type grant struct {
 	token string
-	// values holds what the steps before acquire have kept.
+	// values holds what acquire and the steps before it have kept.
 	values map[string]string
 }
 
@@ -136,18 +136,6 @@ func parseToken(text string) (int64, error) {
 	return token, nil
 }
 
-// keptByAcquire returns the names of the values that release and renew get from their acquire.
-func (s *Spec) keptByAcquire() (names []string) {
-	acquire := s.Client.Operations[requests.PlainLock][requests.Acquire]
-	if acquire == nil {
-		return nil
-	}
-	for _, step := range acquire.Before {
-		names = step.addNamesTo(names)
-	}
-	return names
-}
-
 // sendToLock is the [lockRequest] of the requests in the file.
 func (c *client) sendToLock(ctx context.Context, f string, o operation) (token string, err error) {
 	r := c.spec.Client.Operations[requests.PlainLock][f]
@@ -160,8 +148,8 @@ func (c *client) sendToLock(ctx context.Context, f string, o operation) (token s
 		return "", new(histories.Refusal)
 	}
 	if f == requests.Acquire {
-		for _, name := range c.spec.keptByAcquire() {
-			o.values[name] = answer.to.values[name]
+		if err := c.system.keepOfGrant(answer, o.values); err != nil {
+			return "", err
 		}
 	}
 	if rule.Value == "" {

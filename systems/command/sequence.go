@@ -319,6 +319,23 @@ func (r *Request) ruleFor(answer *httpAnswer) *Answer {
 	return nil
 }
 
+// showToWatcher completes the description of an answer, and passes it to the watcher of a context if there is one.
+func (r *Request) showToWatcher(ctx context.Context, received answers.Received, answer httpAnswer) {
+	watcher := answers.Watcher(ctx)
+	if watcher == nil || answer.status == 0 {
+		return
+	}
+	received.Request = r.where
+	received.Status = answer.status
+	received.Body = answer.data
+	if rule := r.ruleFor(&answer); rule != nil {
+		received.Means = rule.Means
+	} else {
+		received.IsStated = false
+	}
+	watcher(received)
+}
+
 // describe returns what an answer has instead of a value. It quotes none that may have a secret in another place.
 func (step *SequenceStep) describe(answer httpAnswer) string {
 	if !slices.ContainsFunc(step.keep, func(k keptSelector) bool { return k.secret }) {

@@ -240,6 +240,8 @@ type Requests struct {
 	Reads   map[string]*OwnRequest `yaml:"reads,omitempty"`
 
 	own []requests.Request
+	// acquire has the key keep of the request that acquires a plain lock.
+	acquire SequenceStep
 }
 
 // Queue is what the queues of a system cannot do.
@@ -263,6 +265,7 @@ type Request struct {
 	// Headers are templates. They replace those of the same name that all requests have.
 	Headers map[string]string `yaml:"headers,omitempty"`
 
+	where      string // the key in the file
 	headers    []header
 	path, body textTemplate
 	returns    result

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
-// mayDescribeNode reports whether a field is where servers say something about themselves, as in "header.member".
-func mayDescribeNode(path jsondiff.Path) bool {
+// MayDescribeNode reports whether a field is where servers say something about themselves, as in "header.member".
+func MayDescribeNode(path jsondiff.Path) bool {
 	return !path.InArray && path.String() != "" && strings.Count(path.String(), ".") <= 1
 }
 
@@ -27,7 +27,7 @@ var (
 func (c *Comparison) describesNode(d difference) string {
 	isNode := func(value string) bool { return slices.Contains(c.nodes, strings.Trim(value, `"`)) }
 	switch {
-	case !mayDescribeNode(d.Path):
+	case !MayDescribeNode(d.Path):
 		return ""
 	case isNode(d.A) && isNode(d.B):
 		return "it names a node"
@@ -83,7 +83,7 @@ func (c *Comparison) noteOwnValues(a answer) {
 
 func eachNodeField(a *answer, visit func(field nodeField, value string)) {
 	jsondiff.Scalars(jsondiff.Path{}, a.document, func(path jsondiff.Path, value string) {
-		if mayDescribeNode(path) {
+		if MayDescribeNode(path) {
 			visit(nodeFieldOf(a, path), value)
 		}
 	})
@@ -199,7 +199,7 @@ func (c *Comparison) valuesOn(ctx context.Context, node string) (values map[json
 		}
 		answers = true
 		jsondiff.Scalars(jsondiff.Path{}, got.document, func(path jsondiff.Path, text string) {
-			if mayDescribeNode(path) {
+			if MayDescribeNode(path) {
 				values[path] = append(values[path], text)
 			}
 		})

@@ -120,6 +120,10 @@ func (f Form) describe(path string, value any, depth int) {
 			note(value)
 		}
 	case string:
+		if _, err := strconv.ParseInt(value, 10, 64); err == nil {
+			// The JSON form of a gRPC answer has its large integers as strings.
+			f.describe(path, json.Number(value), depth)
+		}
 		all := strings.Fields(identifier.ReplaceAllString(value, "0"))
 		note("words", len(all))
 		for _, word := range all {

@@ -135,11 +135,10 @@ func (p *Pair) Complete(ctx context.Context, client requests.Client, n Number) e
 // the status 200. For a named pair, the file's own rules decide.
 func (p *Pair) send(ctx context.Context, client requests.Client, step Step, n Number, value int64) error {
 	answer, err := client.Send(ctx, step.Name, p.KeyOf(n), value)
-	isFull := answer.Status == http.StatusTooManyRequests || answer.Status == http.StatusInsufficientStorage
 	switch {
 	case p.IsNamed() && !answer.IsAssumed:
 		return err
-	case err != nil && isFull:
+	case err != nil && answers.IsFull(answer.Status):
 		return unacknowledged{err.Error()}
 	case err != nil:
 		return unproven{err}
@@ -179,7 +178,7 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 		return Shown, nil
 	case slices.ContainsFunc(p.Absent, func(f Form) bool { return f.Fits(answer) }):
 		return Missing, nil
-	case err == nil && len(p.Absent) == 0 && answer.Status == http.StatusNotFound:
+	case err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
 		return Missing, nil
 	}
 	return Unclear, err

@@ -14,22 +14,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// doubter is a checker whose findings have premises that the table of excuses cannot see.
-type doubter interface {
-	Doubts(*checkers.Run) []doubts.Doubt
-}
-
 // judgeWithDoubts runs some checkers, after it has told the table of excuses what speaks against their findings.
 func judgeWithDoubts(ctx context.Context, run *judged, all []checkers.Checker) []checkers.Result {
-	run.Doubts = append(run.Doubts, doubtsAboutVoters(run)...)
+	run.Doubts = slices.Concat(run.Doubts, doubtsAboutVoters(run), doubts.Of(all, run.Run))
 	for _, checker := range all {
-		switch c := checker.(type) {
-		case doubter:
-			run.Doubts = append(run.Doubts, c.Doubts(run.Run)...)
-		case *checkers.Invariants:
-			if refutesStatuses(ctx, c, run.Run) {
-				run.RefutedByTraces = []string{statuses.Checker{}.Name()}
-			}
+		if traces, is := checker.(*checkers.Invariants); is && refutesStatuses(ctx, traces, run.Run) {
+			run.RefutedByTraces = []string{statuses.Checker{}.Name()}
 		}
 	}
 	return checkers.JudgeAll(ctx, run.Run, all)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 )
 
 // Case is one behavior of the cluster, with the result that a check must have for it.
@@ -63,7 +64,9 @@ func (c *Cluster) Result() string {
 	if len(judges) == 0 {
 		return "nothing" + c.said
 	}
-	results := checkers.JudgeAll(context.Background(), &checkers.Run{Nodes: c.Env.Nodes, History: events}, judges)
+	run := &checkers.Run{Nodes: c.Env.Nodes, History: events}
+	run.Doubts = doubts.Of(judges, run)
+	results := checkers.JudgeAll(context.Background(), run, judges)
 	verdict := checkers.Overall(results)
 	results = lists.Filter(results, func(r checkers.Result) bool { return r.Verdict == verdict })
 	return string(verdict) + " " + lists.Join(results, "; ", func(r checkers.Result) string { return r.Summary }) + c.said

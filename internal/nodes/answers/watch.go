@@ -1,0 +1,38 @@
+package answers
+
+import (
+	"context"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+)
+
+// NotLeader matches the words with which most servers say that a node does not lead. It does not match the words of a
+// leader that has lost its office, whose request may still take effect.
+var NotLeader = lazy.Compile(`(?i)(?:not|n't|non|wrong)[ _-]?(?:(?:the|a|current|raft|cluster)[ _-]?)*leader`)
+
+// Received is an answer to a request of a system file, with what the rules have made of it.
+type Received struct {
+	// Request is the key of the request in the file, such as "client.put".
+	Request, Node string
+	Status        int
+	Body          []byte
+	// Means is the meaning of the rule that has matched, or "" if none has.
+	Means string
+	// IsStated is true if that rule is in the file, and no default.
+	IsStated bool
+	// Err is the outcome of the request.
+	Err error
+}
+
+type watcherKey struct{}
+
+// Watch returns a context whose requests pass their answers to a function, instead of to an earlier one.
+func Watch(ctx context.Context, watcher func(Received)) context.Context {
+	return context.WithValue(ctx, watcherKey{}, watcher)
+}
+
+// Watcher returns the function of [Watch], or nil.
+func Watcher(ctx context.Context) func(Received) {
+	watcher, _ := ctx.Value(watcherKey{}).(func(Received))
+	return watcher
+}

@@ -1,0 +1,142 @@
+package conventions
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+)
+
+// sign is a part of an answer by which a rule can recognize it.
+type sign struct {
+	kind signKind
+	// pattern is a regular expression of the body.
+	pattern string
+}
+
+type signKind int
+
+const (
+	// saysNotLeader is a text or a flag that says so.
+	saysNotLeader signKind = iota
+	// namesLeader is a field with a hint where to ask instead.
+	namesLeader
+	// hasError is a field that any error would have, whereas hasText stands for the words of one particular error.
+	hasError
+	hasText
+	// isEmpty is a field that says that there is no value.
+	isEmpty
+)
+
+var (
+	errorField   = lazy.Compile(`(?i)^(err|errors?|exception|failure)([_-]?(msg|message|code|no|text))?$`)
+	successField = lazy.Compile(`(?i)^(is[_-]?)?(ok|success(ful)?|succeed(ed)?|status|accepted)$`)
+	outcomeField = lazy.Compile(`(?i)^(status|result|code|status[_-]?code|ret|outcome|type|message|msg|reason|detail)$`)
+	leaderField  = lazy.Compile(`(?i)leader|redirect`)
+	valueField   = lazy.Compile(`(?i)^(found|exists?|present|val|value|data|result)$`)
+	// harmless matches the values with which a field for errors says that there is none.
+	harmless   = lazy.Compile(`(?i)^((\w+_)?(ok|none|success|no_?error|unspecified)|0|2\d\d|<?nil>?|null|)$`)
+	errorWords = lazy.Compile(`(?i)(^|[^a-z])(err|fail|exception|unavailable|time[d _-]*out|no[ _-]?leader|not[ _-]?found)`)
+	redirect   = lazy.Compile(`(?i)redirect`)
+	// variable matches the parts of a text that differ between answers, or that JSON may escape.
+	variable = lazy.Compile(`\S*\d\S*|[^\w :,.-]`)
+)
+
+// signsOf returns the signs in the top two levels of an answer. Anything deeper is taken for data.
+func signsOf(answer answers.Received) []sign {
+	if len(answer.Body) > maxErrorBytes {
+		return nil
+	}
+	document, isJSON := jsondiff.Parse(answer.Body)
+	if _, isText := document.(string); isJSON && !isText {
+		return signsOfObject(document, true)
+	}
+	text := strings.TrimSpace(string(answer.Body))
+	found := signsOfText(text)
+	if word := errorWords.FindStringSubmatch(text); word != nil {
+		found = append(found, sign{hasError, word[2]})
+	}
+	if text == "" {
+		found = append(found, sign{isEmpty, `^\s*$`})
+	}
+	return found
+}
+
+func signsOfObject(value any, isTop bool) (found []sign) {
+	object, _ := value.(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		found = append(found, signsOfField(name, object[name])...)
+		if isTop {
+			found = append(found, signsOfObject(object[name], false)...)
+		}
+	}
+	return found
+}
+
+func signsOfField(name string, value any) (found []sign) {
+	add := func(holds bool, kind signKind, pattern string) {
+		if holds {
+			found = append(found, sign{kind, `"` + regexp.QuoteMeta(name) + `": *` + pattern})
+		}
+	}
+	isError := errorField.MatchString(name)
+	switch value := value.(type) {
+	case nil:
+		add(valueField.MatchString(name), isEmpty, "null")
+	case bool:
+		add(value && (answers.NotLeader.MatchString(name) || redirect.MatchString(name)), saysNotLeader, "true")
+		add(value && isError || !value && successField.MatchString(name), hasError, fmt.Sprint(value))
+		add(!value && valueField.MatchString(name), isEmpty, "false")
+	case json.Number:
+		number, _ := value.Int64()
+		isCode := isError || strings.EqualFold(name, "code") || outcomeField.MatchString(name) && number < 0
+		add(isCode && !harmless.MatchString(value.String()), hasError, value.String()+`\b`)
+		add(leaderField.MatchString(name), namesLeader, `\d`)
+	case string:
+		if isError || outcomeField.MatchString(name) {
+			found = signsOfText(value)
+		}
+		add(leaderField.MatchString(name) && value != "", namesLeader, `"[^"]`)
+		add(valueField.MatchString(name) && value == "", isEmpty, `""`)
+		isSet := isError && !harmless.MatchString(value)
+		add(isSet, hasError, `"[^"]`)
+		if word := errorWords.FindStringSubmatch(value); word != nil {
+			add(isSet || !isError && outcomeField.MatchString(name), hasError, `"[^"]*`+word[2])
+		}
+	case []any:
+		add(isError && len(value) > 0, hasError, `\[\s*[^]\s]`)
+	case map[string]any:
+		add(isError && len(value) > 0, hasError, `\{`)
+	}
+	return found
+}
+
+func signsOfText(text string) (found []sign) {
+	if phrase := cmp.Or(answers.NotLeader.FindString(text), redirect.FindString(text)); phrase != "" {
+		found = append(found, sign{saysNotLeader, phrase})
+	}
+	longest := slices.MaxFunc(variable.Split(text, -1), func(a, b string) int { return len(a) - len(b) })
+	if phrase := strings.Trim(longest, " :,.-"); len(phrase) > 2 {
+		found = append(found, sign{hasText, regexp.QuoteMeta(phrase)})
+	}
+	return found
+}
+
+// patterns returns the signs of some kinds, in the order of the kinds.
+func (s *sample) patterns(kinds ...signKind) (patterns []string) {
+	for _, kind := range kinds {
+		for _, found := range s.signs {
+			if found.kind == kind {
+				patterns = append(patterns, found.pattern)
+			}
+		}
+	}
+	return patterns
+}
