@@ -153,6 +153,7 @@ type Event struct {
 	// Harness: the operation failed inside Capsize, with a [HarnessError], so it says nothing about the system.
 	Harness bool
 	// Unmatched is the HTTP status of an answer that matched no rule of the system file, and otherwise 0.
+	// For a gRPC answer it is 1000 plus the code.
 	Unmatched uint16
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
 	// "clock", [Exited], [CrashLogged], [LogRead], [Learner], [ClientStart], [Probed] or [Lost]

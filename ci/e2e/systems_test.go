@@ -32,7 +32,8 @@ func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
 
 		"hashicorp-raft in containers": {"--system=hashicorp-raft", "--cluster=docker"},
 
-		"etcd by a file": {"--system=command", "--system-file=" + absolute(t, "../../docs/examples/etcd.yaml")},
+		"etcd by a file":            {"--system=command", "--system-file=" + absolute(t, "../../docs/examples/etcd.yaml")},
+		"etcd's gRPC API by a file": {"--system=" + absolute(t, "../../docs/examples/etcd-grpc.yaml")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -42,7 +43,7 @@ func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
 			if slices.Contains(args, "--cluster=docker") {
 				needDocker(t)
 			}
-			staysValid(t, name != "etcd by a file", args...)
+			staysValid(t, !strings.HasSuffix(name, "by a file"), args...)
 		})
 	}
 }

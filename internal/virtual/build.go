@@ -49,13 +49,16 @@ type Input struct {
 	Adapter systems.Simulated
 	// WritesTraces is true if the nodes do, so that no check depends on the hooks in their library.
 	WritesTraces bool
+	// CallsGRPC is true if the system file has gRPC calls. Otherwise the simulator is built without their libraries.
+	CallsGRPC bool
 }
 
 // InputOfFile returns the input of a system file. The simulation gets the build tags of the real program.
 func InputOfFile(spec *command.Spec) Input {
 	source := systems.Source{Dir: spec.Directory, Package: spec.Package, Tags: buildTags(spec.Install)}
 	return Input{
-		Name: fmt.Sprintf("%q %q %q", source, spec.Packages, spec.BuildFlags), Helpers: spec.Packages, Flags: spec.BuildFlags,
+		Name:    fmt.Sprintf("%q %q %q %t", source, spec.Packages, spec.BuildFlags, spec.UsesGRPC()),
+		Helpers: spec.Packages, Flags: spec.BuildFlags, CallsGRPC: spec.UsesGRPC(),
 		Source: func(context.Context) (systems.Source, error) { return source, nil },
 	}
 }
@@ -111,6 +114,7 @@ type parts struct {
 	adapter adapterFunction // zero for a system file
 	library string          // see [systems.Source]
 	traced  bool            // see [Input].WritesTraces
+	ownTags string          // the build tags for Capsize's source
 	root    string          // of Capsize's source
 }
 
@@ -146,6 +150,11 @@ func (in Input) resolve(ctx context.Context) (all parts, err error) {
 	all.mains = append(all.mains, node)
 	all.flags.tags = cmp.Or(all.flags.tags, source.Tags)
 	all.library = source.Library
+	// An adapter of a user may read a system file of its own, which may have gRPC calls.
+	isUsersAdapter := in.Adapter != nil && !strings.HasPrefix(all.adapter.importPath, self.Module+"/")
+	if !in.CallsGRPC && !isUsersAdapter {
+		all.ownTags = "capsize_no_grpc"
+	}
 	all.traced = in.WritesTraces
 	all.root, err = build.SourceRoot()
 	return all, err
@@ -224,8 +233,9 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	fresh := filepath.Join(work, "capsize.built", simulatorFile)
 	command := overlay.Command{
 		Dir: work, Progress: progress,
-		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
-		Args: slices.Concat([]string{"build", "-o", fresh}, p.compilerFlags(all.flags.linker), []string{main}),
+		Env: []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
+		Args: slices.Concat([]string{"build", "-o", fresh, "-tags=" + all.ownTags}, p.compilerFlags(all.flags.linker),
+			[]string{main}),
 	}
 	notes, err := compileHooked(work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
 	if err != nil {

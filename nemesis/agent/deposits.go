@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"maps"
 	"net/http"
@@ -158,6 +159,12 @@ func send(ctx context.Context, action clusters.Action) (status int, err error) {
 	maps.Copy(request.Header, action.Headers)
 	request.Host = cmp.Or(request.Header.Get("Host"), request.Host)
 	transport := &http.Transport{DisableKeepAlives: true}
+	isGRPC := request.Header.Get("Content-Type") == "application/grpc"
+	if isGRPC {
+		transport.Protocols = new(http.Protocols)
+		transport.Protocols.SetHTTP2(true)
+		transport.Protocols.SetUnencryptedHTTP2(true)
+	}
 	if action.CA != "" {
 		if transport.TLSClientConfig, err = tlsOf(action); err != nil {
 			return 0, err
@@ -167,7 +174,25 @@ func send(ctx context.Context, action clusters.Action) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return response.StatusCode, response.Body.Close()
+	if isGRPC {
+		err = awaitGRPCStatus(response)
+	}
+	return response.StatusCode, errors.Join(err, response.Body.Close())
+}
+
+// awaitGRPCStatus returns an error unless a gRPC call ends with OK, or with a code which says that there is nothing to
+// heal.
+func awaitGRPCStatus(response *http.Response) error {
+	if _, err := io.Copy(io.Discard, response.Body); err != nil {
+		return err
+	}
+	code := cmp.Or(response.Trailer.Get("Grpc-Status"), response.Header.Get("Grpc-Status"))
+	const ok, notFound, alreadyExists, failedPrecondition = "0", "5", "6", "9"
+	switch code {
+	case ok, notFound, alreadyExists, failedPrecondition:
+		return nil
+	}
+	return fmt.Errorf("the call has ended with the gRPC code %q", code)
 }
 
 func tlsOf(action clusters.Action) (*tls.Config, error) {

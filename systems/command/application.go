@@ -94,7 +94,9 @@ func (r *OwnRequest) compile(spec *Spec) error {
 		return fmt.Errorf("%s: only a read has ignore and unordered, because the answers to changes are not compared", where)
 	}
 	r.step = r.SequenceStep
-	if r.Method != "" {
+	if grpcMethodName.MatchString(r.Method) {
+		r.step.Answers = slices.Concat(r.Answers, defaultGRPCRules())
+	} else if r.Method != "" {
 		r.step.Answers = slices.Concat(r.Answers, defaultRules())
 	}
 	sample := func(node *nodeView) any { return ownView{nodeView: node, Key: "k1", Value: 1} }

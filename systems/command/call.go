@@ -14,14 +14,15 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
 
-// Call is how a node is asked to do or report something apart from the operations of clients: with an HTTP request, a
+// Call is how a node is asked to do or report something apart from the operations of clients: with a request, a
 // command on its host, or an operation of the client program.
 //
-// The rules of Answers decide the outcome. A request without rules succeeds with a status of 2xx. The rules of a
+// The rules of Answers decide the outcome. A request without rules succeeds with a status of 2xx or OK. The rules of a
 // command match its output, and without a matching rule it succeeds if it exits with 0.
 type Call struct {
 	Request `yaml:",inline"`
@@ -214,17 +215,35 @@ func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, i
 		request.ContentLength = int64(len(in.body))
 		request.GetBody = nil
 	}
-	response, data, err := requester.web.Exchange(request)
+	response, answer, err := s.roundTrip(requester.web, &call.Request, request)
 	if err != nil {
 		return httpAnswer{}, err
 	}
-	answer := httpAnswer{data: data, header: response.Header, status: response.StatusCode, to: in.about}
+	answer.to = in.about
 	in.received(answer)
-	if len(call.Answers) == 0 && response.StatusCode/100 == 2 {
+	if len(call.Answers) == 0 && answers.IsSuccess(answer.status) {
 		return answer, nil
 	}
 	_, err = requester.applyRules(&call.Request, response, answer)
 	return answer, err
+}
+
+// roundTrip sends a request once, over HTTP or gRPC, and reads the whole answer.
+func (s *System) roundTrip(over *web.Client, r *Request, request *http.Request) (*http.Response, httpAnswer, error) {
+	if r.grpc == nil {
+		response, data, err := over.Exchange(request)
+		if err != nil {
+			return nil, httpAnswer{}, err
+		}
+		return response, httpAnswer{data: data, header: response.Header, status: response.StatusCode}, nil
+	}
+	answer, err := s.grpc.exchange(over, r.grpc, request)
+	if errors.As(err, new(*histories.HarnessError)) {
+		err = fmt.Errorf("%s: %w: %w", r.grpc.where, requests.ErrUnfit, err)
+		s.failure.note(err)
+	}
+	response := &http.Response{Status: answers.StatusName(answer.status), StatusCode: answer.status, Header: answer.header}
+	return response, answer, err
 }
 
 func (s *System) callCommand(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {

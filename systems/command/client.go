@@ -135,7 +135,11 @@ func (c *client) newRequest(ctx context.Context, port string, r *Request, view a
 		return nil, histories.InHarness(err)
 	}
 	url := c.spec.scheme(port) + c.dial(port) + target
-	request, err := http.NewRequestWithContext(ctx, r.Method, url, strings.NewReader(body))
+	method := r.Method
+	if r.grpc != nil {
+		method = http.MethodPost
+	}
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return nil, histories.InHarness(err)
 	}
@@ -169,11 +173,12 @@ func (c *client) exchange(
 		return reply, answer, histories.InHarness(err)
 	}
 	err = c.afterSteps(ctx, r, o, o, func(request *http.Request, o operation) error {
-		response, data, err := c.web.Exchange(request)
+		response, got, err := c.system.roundTrip(c.web, r, request)
 		if err != nil {
 			return err
 		}
-		answer = httpAnswer{data: data, header: response.Header, status: response.StatusCode, to: o}
+		answer = got
+		answer.to = o
 		reply, err = c.applyRules(r, response, answer)
 		return err
 	})
@@ -210,14 +215,14 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 	failure.Unmatched = uint16(response.StatusCode)
 	if to := response.Header.Get("Location"); to != "" {
 		return histories.Reply{}, fmt.Errorf("no answer rule matches: %w (redirect to %s; if the node did not "+
-			"execute the request, write a rule with status: %d, means: not-leader)", failure, to, response.StatusCode)
+			"execute the request, write a rule with %s, means: not-leader)", failure, to, answers.Condition(response.StatusCode))
 	}
 	return histories.Reply{}, fmt.Errorf("no answer rule matches: %w", failure)
 }
 
 // matches reports whether a rule applies to an answer, and stores the groups of its regular expression.
 func (a *Answer) matches(status int, answer *httpAnswer) bool {
-	if a.Status != 0 && a.Status != status {
+	if a.status != 0 && a.status != status {
 		return false
 	}
 	if a.match != nil {
@@ -228,7 +233,10 @@ func (a *Answer) matches(status int, answer *httpAnswer) bool {
 	if a.If == "" {
 		return true
 	}
-	view := conditionView{operation: answer.to, Answer: decode(answer.data), Event: answer.event}
+	view := conditionView{operation: answer.to, Answer: answer.decoded, Event: answer.event}
+	if view.Answer == nil {
+		view.Answer = decode(answer.data)
+	}
 	holds, _ := a.condition.holds(view, view.Answer) // many answers omit false fields
 	return holds
 }

@@ -22,6 +22,7 @@ import (
 type System struct {
 	spec     *Spec
 	web      *web.Client
+	grpc     grpcTransport // nil if the file calls no gRPC method
 	requests atomic.Int64
 
 	tls       clientTLS
@@ -57,7 +58,7 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 	return system, nil
 }
 
-// newSystem reads the templates among the files, which the install command may have written.
+// newSystem reads the templates among the files and the proto files, which the install command may have written.
 func newSystem(spec *Spec) (s *System, err error) {
 	templates, err := spec.readTemplates(2)
 	if err != nil {
@@ -71,6 +72,10 @@ func newSystem(spec *Spec) (s *System, err error) {
 	s = &System{
 		spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore(),
 		keptByKey: newKeptStore(), grants: &lockGrants{byOwner: make(map[int64]grant)},
+	}
+	s.grpc, err = spec.newGRPCTransport()
+	if err != nil {
+		return nil, err
 	}
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)

@@ -3,7 +3,6 @@ package command
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -325,15 +324,11 @@ func (r *Request) compile(
 	name string, template func(where, s string) (textTemplate, error), returns result,
 ) (err error) {
 	r.returns = returns
-	switch r.Method {
-	case http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete, http.MethodPatch:
-	default:
-		return fmt.Errorf("%s.method: %q: want GET, PUT, POST, PATCH or DELETE", name, r.Method)
+	path, err := r.compileMethod(name)
+	if err != nil {
+		return err
 	}
-	if !strings.HasPrefix(r.Path, "/") {
-		return fmt.Errorf("%s.path: %q: want a path that begins with /", name, r.Path)
-	}
-	if r.path, err = template(name+".path", r.Path); err != nil {
+	if r.path, err = template(name+".path", path); err != nil {
 		return err
 	}
 	if r.body, err = template(name+".body", r.Body); err != nil {
@@ -358,6 +353,9 @@ func (r *Request) compileAnswers(name string) (err error) {
 			}
 		default:
 			return fmt.Errorf("%s.means: %q: want ok, not-found, refused, not-leader, fail or unknown", where, a.Means)
+		}
+		if err := a.compileStatus(where, r.grpc != nil); err != nil {
+			return err
 		}
 		if a.Leader != "" && a.Means != meansNotLeader {
 			return fmt.Errorf("%s.leader: only a rule with means: not-leader can select the leader", where)

@@ -167,6 +167,13 @@ func (i *injection) actionOf(ctx context.Context, call *Call, in invocation) (cl
 		files := tlsFilesIn(path.Join(dir, tlsDir))
 		action.CA, action.Cert, action.Key = files.CA, files.Cert, files.Key
 	}
+	if call.grpc != nil {
+		request.Header.Set("Content-Type", "application/grpc")
+		request.Header.Set("Te", "trailers")
+		request.URL.Host = i.cluster.Dial(clusters.Client, i.node, port) // The checker may have to ask for the types.
+		action.Body, err = i.grpc.frame(i.web, call.grpc, request)
+		return action, err
+	}
 	action.Body, err = io.ReadAll(request.Body)
 	return action, err
 }

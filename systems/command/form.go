@@ -3,12 +3,14 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -90,8 +92,8 @@ func (s *System) retry(ctx context.Context, try func(context.Context) error) err
 		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.spec.AdminTimeout, stepLimit))
 		err := try(limited)
 		cancel()
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, requests.ErrUnfit) {
+			return err
 		}
 		if last == nil || !isEnding(ctx) { // an attempt that was cut off explains nothing
 			last = err

@@ -16,6 +16,7 @@ import (
 // message is one part of an answer that a node sends piece by piece.
 type message struct {
 	data      []byte
+	fields    any    // of a gRPC error, whose data is its message
 	event, id string // the fields of a server-sent event
 }
 

@@ -18,6 +18,9 @@ func (s *Spec) Check(workloads []string) error { return s.withLine(s.check(workl
 
 func (s *Spec) check(workloads []string) error {
 	_, err := s.readTemplates(2)
+	if err == nil && len(s.Install) == 0 { // That command may also update the proto files, which New then checks.
+		_, err = s.newGRPCTransport()
+	}
 	unwritten := errors.Is(err, fs.ErrNotExist) && len(s.Install) > 0 // that command may write it
 	if err != nil && !unwritten {
 		return err
@@ -49,7 +52,7 @@ func (s *Spec) Warnings() []string {
 	for _, t := range templates {
 		texts = append(texts, t.text)
 	}
-	warnings := append(s.warningsOfSequences(), s.warningsOfKnown()...)
+	warnings := slices.Concat(s.warningsOfSequences(), s.warningsOfKnown(), s.warningsOfGRPC())
 	if s.CreatesData != nil && s.Data == "" {
 		warnings = append(warnings, "creates-data: it has no effect, because the file has no key data")
 	}

@@ -26,7 +26,7 @@ type httpAnswer struct {
 	event  string // the type of a server-sent event
 	// element is the decoded part of an answer about one of several Raft groups. It replaces data.
 	element any
-	decoded any // data, after [httpAnswer.decodeOnce]
+	decoded any // data, after [httpAnswer.decodeOnce], or the fields of a gRPC error
 }
 
 // decodeOnce returns the answer for several selectors, which would otherwise each decode it.
@@ -57,6 +57,9 @@ type selector struct {
 	header string // name of a header; empty: none
 	base64 bool
 	key    string // in the system file, such as client.get.answers[0].value
+	// defaultIsNull is true if 0 and "" mean that there is no value. That is how protobuf shows a field that is not set,
+	// and no client writes them.
+	defaultIsNull bool
 }
 
 // step is a name or an index in JSON. text is its template if it depends on the operation.
@@ -170,6 +173,9 @@ func (p selector) valueOf(found any, returns result) (histories.Value, error) {
 		return histories.Nil, nil
 	}
 	if returns == number {
+		if p.defaultIsNull && (found == "" || textOf(found) == "0") {
+			return histories.Nil, nil
+		}
 		n, err := p.number(found)
 		return histories.Int(n), err
 	}

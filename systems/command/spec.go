@@ -1,4 +1,4 @@
-// Package command describes a system under test by a YAML file: how a node is started, and which HTTP
+// Package command describes a system under test by a YAML file: how a node is started, and which HTTP or gRPC
 // requests, or which client program, read and write a key. Systems in any language can be tested without Go
 // code. docs/your-own-raft.md explains the file with an example that runs.
 package command
@@ -105,6 +105,11 @@ type Spec struct {
 	Client Requests `yaml:"client"`
 	Status *Status  `yaml:"status"`
 	State  *State   `yaml:"state"`
+	// Protos are the .proto files or descriptor sets with the gRPC methods that the file calls. Without them, the types
+	// come from the server's reflection.
+	Protos []string `yaml:"protos,omitempty"`
+	// ProtoPaths are directories in which the imports of Protos are searched first.
+	ProtoPaths []string `yaml:"proto-paths,omitempty"`
 	// Members is how the members are listed and changed, for the faults of the group membership.
 	Members *Members `yaml:"members,omitempty"`
 	// Transfer makes the node of its templates the leader.
@@ -193,7 +198,7 @@ type Port struct {
 	TLS bool `yaml:"tls,omitempty"`
 }
 
-// Requests are how clients read and write keys: with HTTP requests or with a program.
+// Requests are how clients read and write keys: with HTTP requests, with gRPC calls or with a program.
 type Requests struct {
 	// Program is a command line that runs on the checker's machine, in the file's directory, once for each
 	// client. Each argument is a template, in which .Dial returns the address of a port of the client's node,
@@ -252,12 +257,13 @@ type Queue struct {
 	Keys int `yaml:"keys,omitempty"`
 }
 
-// Request is an HTTP request. The first of Answers that matches gives the outcome; without a match the
-// operation is indeterminate.
+// Request is an HTTP request or a call of a gRPC method. The first of Answers that matches gives the outcome; without a
+// match the operation is indeterminate.
 type Request struct {
 	// Before are requests or commands that precede this one. Later templates can use the values that they keep.
 	Before []*SequenceStep `yaml:"before,omitempty"`
 
+	// Method is an HTTP method, or a gRPC method such as kv.Store/Get, which has a body in JSON and no path.
 	Method  string   `yaml:"method"`
 	Path    string   `yaml:"path"` // a template of the path, with its query
 	Body    string   `yaml:"body"` // a template of the body
@@ -269,12 +275,15 @@ type Request struct {
 	headers    []header
 	path, body textTemplate
 	returns    result
+	grpc       *grpcMethod // nil for an HTTP request
 }
 
 // Answer is a rule for the outcome of a request.
 type Answer struct {
 	Status int    `yaml:"status"` // the HTTP status of the answer; 0: any
 	Match  string `yaml:"match"`  // a regular expression of the body; empty: any
+	// Code is the status of a gRPC answer, such as OK or NOT_FOUND. The body of an error is its message.
+	Code string `yaml:"code,omitempty"`
 	// If is a template that must return "true". Its data is that of the request's templates, and the answer
 	// as .Answer.
 	If string `yaml:"if"`
@@ -291,6 +300,7 @@ type Answer struct {
 	Value    string `yaml:"value"`
 	Revision string `yaml:"revision"` // selects the revision, in the same syntax
 
+	status          int // from Status or Code
 	match           *regexp.Regexp
 	value, revision selector
 	leader          selector
@@ -401,7 +411,7 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 	var err error
 	for _, compile := range []func() error{
 		s.compile, s.checkTimeouts, s.compileAfterRestart, s.compileFaults, s.compileChecks, s.compileSequences,
-		s.Client.compileHeaders, s.checkKeptNames, s.tryFirstNodes,
+		s.Client.compileHeaders, s.compileGRPC, s.checkKeptNames, s.tryFirstNodes,
 	} {
 		if err == nil {
 			err = compile()

@@ -86,6 +86,10 @@ func TryNode(ctx context.Context, spec *Spec, address string) ([]Trial, error) {
 	started := *spec
 	started.Ready = nil // the node runs already
 	system := &System{spec: &started, web: web.New(), roster: new(roster)}
+	system.grpc, err = spec.newGRPCTransport()
+	if err != nil {
+		return nil, err
+	}
 	cluster := running{address: address}
 	kv, err := system.Open(cluster, "node")
 	if err != nil {

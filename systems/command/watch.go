@@ -144,7 +144,7 @@ type update struct {
 // interpret applies the rules of the watch o to a message.
 func (c *client) interpret(response *http.Response, m message, o operation) update {
 	w := c.spec.Client.Watch
-	answer := httpAnswer{data: m.data, header: response.Header, to: o, event: m.event}
+	answer := httpAnswer{data: m.data, decoded: m.fields, header: response.Header, to: o, event: m.event}
 	if m.id != "" {
 		answer.header = http.Header{"Id": {m.id}}
 	}
@@ -153,7 +153,9 @@ func (c *client) interpret(response *http.Response, m message, o operation) upda
 		_, err := c.applyRules(&w.Request, response, answer)
 		return update{err: err}
 	}
-	answer.element = decode(m.data)
+	if m.fields == nil {
+		answer.element = decode(m.data)
+	}
 	u, err := w.read(&w.Answers[at], answer)
 	if err != nil {
 		return update{err: fmt.Errorf("%w: %s", err, excerpt(m.data))}

@@ -124,13 +124,22 @@ func (c *client) readStream(ctx context.Context, view watchView, updates chan<- 
 	}
 	view.operation = o
 	var response *http.Response
-	err = c.afterSteps(ctx, &c.spec.Client.Watch.Request, view, o, func(request *http.Request, all operation) (err error) {
+	var unary httpAnswer
+	r := &c.spec.Client.Watch.Request
+	err = c.afterSteps(ctx, r, view, o, func(request *http.Request, all operation) (err error) {
 		o = all
-		response, err = c.web.Stream(request)
+		if r.grpc != nil {
+			response, unary, err = c.system.roundTrip(c.web, r, request)
+		} else {
+			response, err = c.web.Stream(request)
+		}
 		return err
 	})
 	if err != nil {
 		return err
+	}
+	if r.grpc != nil {
+		return c.interpret(response, message{data: unary.data, fields: unary.decoded}, o).passTo(updates)
 	}
 	defer func() { _ = response.Body.Close() }() // nothing is lost with a connection
 	next := messagesOf(response)
@@ -142,12 +151,16 @@ func (c *client) readStream(ctx context.Context, view watchView, updates chan<- 
 		if err != nil {
 			return fmt.Errorf("watch %s: %w", o.Key, err)
 		}
-		u := c.interpret(response, m, o)
-		if u.err != nil {
-			return u.err
-		}
-		if len(u.changes) > 0 || u.revision != 0 {
-			updates <- u
+		if err := c.interpret(response, m, o).passTo(updates); err != nil {
+			return err
 		}
 	}
+}
+
+// passTo sends an update unless it says nothing, or returns its error.
+func (u update) passTo(updates chan<- update) error {
+	if u.err == nil && (len(u.changes) > 0 || u.revision != 0) {
+		updates <- u
+	}
+	return u.err
 }

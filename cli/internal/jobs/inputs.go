@@ -190,6 +190,18 @@ func usesInstalledProgram(plan *harness.Plan) bool {
 	return err == nil
 }
 
+// addProtos adds the proto files of a system file, with their imports.
+func (j *Job) addProtos(ctx context.Context, spec *command.Spec) error {
+	paths, err := spec.ProtoFiles()
+	if err != nil {
+		return err
+	}
+	for _, dir := range spec.ProtoPaths {
+		j.addName(dir)
+	}
+	return j.AddFiles(ctx, "", paths...)
+}
+
 // addSystemFile adds what the system file of a plan names.
 func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 	spec, err := command.Load(plan.SystemFile)
@@ -206,9 +218,15 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		if err := j.install(ctx, data); err != nil {
 			return err
 		}
+		if err := j.addProtos(ctx, spec); err != nil {
+			return err
+		}
 		return j.addSimulator(ctx, plan)
 	}
 	if err := j.install(ctx, spec); err != nil {
+		return err
+	}
+	if err := j.addProtos(ctx, spec); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(spec.Releases)) {

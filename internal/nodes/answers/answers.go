@@ -29,13 +29,13 @@ var ErrTooLong = errors.New("the answer was cut off, because it exceeds Capsize'
 // Error is an error with which a node has answered, as opposed to a timeout or a lost connection.
 type Error struct {
 	Text string
-	// Unmatched is the HTTP status if no rule of the system file matches the answer, and 0 otherwise.
+	// Unmatched is the status if no rule of the system file matches the answer, and 0 otherwise.
 	Unmatched uint16
 }
 
 func (e Error) Error() string { return e.Text }
 
-// UnmatchedStatus returns the HTTP status of an answer that matches no rule, and 0 for any other error.
+// UnmatchedStatus returns the status of an answer that matches no rule, and 0 for any other error.
 func UnmatchedStatus(err error) uint16 {
 	answer, _ := errors.AsType[Error](err)
 	return answer.Unmatched

@@ -67,7 +67,7 @@ func PairValue(number int64) int64 { return 1_200_000_000 + number }
 type Answer struct {
 	Found bool
 	Data  []byte
-	// Status is 0 unless the request uses HTTP.
+	// Status is 0 unless the request uses HTTP or gRPC. Package answers defines the statuses of gRPC.
 	Status int
 	// IsAssumed is true if the meaning of the answer follows from a default, and not from the file or its program.
 	IsAssumed bool
@@ -81,6 +81,10 @@ type Client interface {
 
 // ErrNotKept means that a request was not sent, because it needs a value that no earlier answer has provided.
 var ErrNotKept = errors.New("no earlier answer has the value that the request needs")
+
+// ErrUnfit means that a gRPC call was not sent, because the server lacks its method or its fields. Repeating it is
+// pointless.
+var ErrUnfit = errors.New("the call cannot be made")
 
 // These are the operations of [PlainLock]. The value of an operation is the number that identifies the owner.
 const (

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -224,6 +225,9 @@ func (s *Starter) Serves(ctx context.Context, node string) error {
 		if last == nil || ctx.Err() == nil {
 			// The error of a canceled try explains nothing, so it does not replace an earlier one.
 			last = err
+		}
+		if errors.Is(last, requests.ErrUnfit) {
+			return last
 		}
 		if errors.Is(last, errors.ErrUnsupported) {
 			return fmt.Errorf("%s does not support a request of the workload %s: %w", node, s.Workload.Name(), last)

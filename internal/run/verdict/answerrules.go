@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -28,8 +29,15 @@ type unmatchedAnswers struct {
 	results, errors []*histories.Event
 }
 
-// isResult reports whether an HTTP status says that the request was executed.
-func isResult(status uint16) bool { return status/100 == 2 || status == 404 }
+// isResult reports whether a status says that the request was executed.
+func isResult(status uint16) bool {
+	return answers.IsSuccess(int(status)) || answers.IsNotFound(int(status))
+}
+
+// describeStatus returns words such as "status 409" or "code NOT_FOUND".
+func describeStatus(status uint16) string {
+	return answers.StatusKey(int(status)) + " " + answers.StatusName(int(status))
+}
 
 func (t *trial) countUnmatched() unmatchedAnswers {
 	u := unmatchedAnswers{byStatus: make(map[uint16]int)}
@@ -127,8 +135,8 @@ func describeUnmatched(answers []*histories.Event, stray int, meanings string) s
 	}
 	first := answers[0]
 	return fmt.Sprintf("%d answers could not be checked although no fault was active, first that to a %s on %s (%s): add "+
-		"a rule that says whether the status %d means %s", len(answers), first.F, first.Node, first.Error, first.Unmatched,
-		meanings)
+		"a rule that says whether the %s means %s", len(answers), first.F, first.Node, first.Error,
+		describeStatus(first.Unmatched), meanings)
 }
 
 func (t *trial) noteUnmatched(j *rundir.Judgement) {
@@ -139,10 +147,12 @@ func (t *trial) noteUnmatched(j *rundir.Judgement) {
 	statuses := slices.SortedFunc(maps.Keys(counts), func(a, b uint16) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
 	})
-	describe := func(status uint16) string { return fmt.Sprintf("%d with the status %d", counts[status], status) }
+	describe := func(status uint16) string {
+		return fmt.Sprintf("%d with the %s", counts[status], describeStatus(status))
+	}
 	const meaning = "matched no rule of the system file, and count as indeterminate"
 	j.Notes = append(j.Notes, "some answers "+meaning+": "+lists.Join(statuses, ", ", describe))
 	for _, status := range statuses {
-		j.Caveats = append(j.Caveats, fmt.Sprintf("answers with the status %d %s", status, meaning))
+		j.Caveats = append(j.Caveats, fmt.Sprintf("answers with the %s %s", describeStatus(status), meaning))
 	}
 }

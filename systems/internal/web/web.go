@@ -25,11 +25,17 @@ const (
 	handshakeLimit = 10 * time.Second // it continues after its request has ended
 )
 
+// maxIdle bounds the idle connections to one address.
+const maxIdle = 4
+
 // errLost has a text that the errors checker recognises as a lost connection.
 var errLost = errors.New("connection closed before the server answered")
 
 // Client sends each request at most once. It can be used concurrently.
-type Client struct{ transport *http.Transport }
+type Client struct {
+	transport *http.Transport
+	http2     idleConnections
+}
 
 // New returns a client with its own connection pool. It does not follow redirects, because a server may have
 // executed the request that it redirects.
@@ -37,11 +43,11 @@ func New() *Client { return NewTLS(nil) }
 
 // NewTLS is like [New], with a configuration for HTTPS.
 func NewTLS(config *tls.Config) *Client {
-	return &Client{&http.Transport{
+	return &Client{transport: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: dialLimit}).DialContext,
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: handshakeLimit,
-		MaxIdleConnsPerHost: 4,
+		MaxIdleConnsPerHost: maxIdle,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true,
 		// A header may have the largest value, in base64.
@@ -50,7 +56,10 @@ func NewTLS(config *tls.Config) *Client {
 }
 
 // Close closes idle connections.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.transport.CloseIdleConnections()
+	c.http2.close()
+}
 
 // Exchange sends a request and reads the whole answer. After any error but [histories.ErrNotSent] the server may have
 // received the request. An answer that is too long is an error, because a part of it could be mistaken for the whole.
@@ -59,14 +68,21 @@ func (c *Client) Exchange(request *http.Request) (*http.Response, []byte, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { _ = response.Body.Close() }() // read to its end below
-	// An answer may have the present and the previous value, each in base64.
-	data, err := io.ReadAll(answers.NewReader(response.Body).Allow(3 * payload.Size(request.Context())))
+	data, err := readBody(request.Context(), response)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s %s: %s: read the answer: %w", request.Method, request.URL, response.Status, err)
 	}
 	return response, data, nil
 }
+
+func readBody(ctx context.Context, response *http.Response) ([]byte, error) {
+	defer func() { _ = response.Body.Close() }() // read to its end below
+	return io.ReadAll(answers.NewReader(response.Body).Allow(ValueAllowance(ctx)))
+}
+
+// ValueAllowance returns by how many bytes an answer may exceed [answers.MaxBytes] in a run with large values. It may
+// have the present and the previous value, each in base64.
+func ValueAllowance(ctx context.Context) int64 { return 3 * payload.Size(ctx) }
 
 // Stream sends a request and returns its answer as soon as the headers have arrived. The body can be read
 // until the server ends it or the request's context ends. The caller must close it.

@@ -1,0 +1,107 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"sync"
+	"sync/atomic"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+)
+
+// ExchangeHTTP2 is like [Client.Exchange] over HTTP/2, with or without TLS.
+//
+// It does not use the pool of [http.Transport], which repeats a request after some errors of a stream. That pool also
+// keeps a connection after a timeout, so a node would seem dead after a partition until TCP retransmits. Instead, as in
+// HTTP/1, a connection carries one request at a time and is closed after any error.
+func (c *Client) ExchangeHTTP2(request *http.Request) (*http.Response, []byte, error) {
+	ctx := request.Context()
+	connection, err := c.connectHTTP2(ctx, request.URL)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%w: %w", histories.ErrNotSent, err)
+	}
+	var hasBegun atomic.Bool
+	trace := httptrace.ClientTrace{WroteHeaderField: func(string, []string) { hasBegun.Store(true) }}
+	response, err := connection.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, &trace)))
+	var data []byte
+	if err == nil {
+		data, err = readBody(ctx, response)
+	}
+	if err == nil {
+		c.http2.put(request.URL.Host, connection)
+		return response, data, nil
+	}
+	_ = connection.Close() // A request that has not begun by now can no longer be sent.
+	if ctx.Err() == nil && !errors.Is(err, answers.ErrTooLong) {
+		err = fmt.Errorf("%w: %w", errLost, err)
+	}
+	if !hasBegun.Load() {
+		err = fmt.Errorf("%w: %w", histories.ErrNotSent, err)
+	}
+	return nil, nil, err
+}
+
+// connectHTTP2 returns an idle connection that the server has not closed, or else dials once.
+func (c *Client) connectHTTP2(ctx context.Context, to *url.URL) (*http.ClientConn, error) {
+	for idle := c.http2.take(to.Host); idle != nil; idle = c.http2.take(to.Host) {
+		if idle.Available() > 0 {
+			return idle, nil
+		}
+		_ = idle.Close() // It carries no request.
+	}
+	transport := c.transport.Clone()
+	transport.Protocols = new(http.Protocols)
+	transport.Protocols.SetHTTP2(true)
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	return transport.NewClientConn(ctx, to.Scheme, to.Host)
+}
+
+// idleConnections holds up to maxIdle connections for each address.
+type idleConnections struct {
+	mu        sync.Mutex
+	byAddress map[string][]*http.ClientConn
+}
+
+// take returns nil if there is no connection to the address.
+func (p *idleConnections) take(address string) *http.ClientConn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	idle := p.byAddress[address]
+	if len(idle) == 0 {
+		return nil
+	}
+	p.byAddress[address] = idle[:len(idle)-1]
+	return idle[len(idle)-1]
+}
+
+func (p *idleConnections) put(address string, connection *http.ClientConn) {
+	p.mu.Lock()
+	if p.byAddress == nil {
+		p.byAddress = make(map[string][]*http.ClientConn)
+	}
+	hasRoom := len(p.byAddress[address]) < maxIdle
+	if hasRoom {
+		p.byAddress[address] = append(p.byAddress[address], connection)
+	}
+	p.mu.Unlock()
+	if !hasRoom {
+		_ = connection.Close() // It carries no request.
+	}
+}
+
+func (p *idleConnections) close() {
+	p.mu.Lock()
+	all := p.byAddress
+	p.byAddress = nil
+	p.mu.Unlock()
+	for _, idle := range all {
+		for _, connection := range idle {
+			_ = connection.Close() // It carries no request.
+		}
+	}
+}
