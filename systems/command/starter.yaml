@@ -75,8 +75,8 @@ client:
   #     - {status: 200, means: ok}
   #     - {status: 409, means: refused} # add the rules of put for errors too
   # For lists, sets, counters, queues and transactions see "Other workloads" in docs/system-file.md.
-  # A system that has only those needs no get and put. For a protocol other than HTTP, checker init --client python
-  # (or go) creates a client program.
+  # A system that has only those needs no get and put. For gRPC see docs/grpc.md. For any other protocol,
+  # checker init --client python (or go) creates a client program.
 
 # How a node reports its role and term, which many rules need. Remove these lines if it cannot.
 status:
