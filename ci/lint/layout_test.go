@@ -49,7 +49,7 @@ var mayImport = map[string][]string{
 	"internal/run":             {"internal/script", "internal/checks", "internal/adapters/listed", "workloads", "checkers", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/script":          {"internal/run/clientloop", "internal/run/clock", "internal/run/evidence", "internal/run/follow", "internal/run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"systems":                  {"internal/adapters", "raftnode/kv", "clusters", "mistakes", "histories"},
-	"internal/adapters":        {"raftnode/kv", "histories"},
+	"internal/adapters":        {"raftnode/kv", "mistakes", "histories"},
 	"internal/adapters/listed": {"clusters"},
 	"internal/publish":         {"reports", "internal/run/rundir", "nemesis/schedule"},
 	"checkers":                 {"histories"},

@@ -239,7 +239,7 @@ func (s *System) roundTrip(over *web.Client, r *Request, request *http.Request) 
 	}
 	answer, err := s.grpc.exchange(over, r.grpc, request)
 	if errors.As(err, new(*histories.HarnessError)) {
-		err = fmt.Errorf("%s: %w: %w", r.grpc.where, requests.ErrUnfit, err)
+		err = fmt.Errorf("%s: %w: %w", r.where, requests.ErrUnfit, err)
 		s.failure.note(err)
 	}
 	response := &http.Response{Status: answers.StatusName(answer.status), StatusCode: answer.status, Header: answer.header}

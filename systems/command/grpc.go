@@ -28,8 +28,8 @@ type grpcTransport interface {
 
 // grpcMethod is what a [Request] has if it calls a gRPC method.
 type grpcMethod struct {
-	// name has the form kv.Store/Get, and where is the key of the request in the file.
-	name, where string
+	// name has the form kv.Store/Get.
+	name string
 	// words has the words of the request's rules and selectors, which show how the file spells the fields.
 	words map[string]bool
 }
@@ -46,7 +46,7 @@ func (r *Request) compileMethod(where string) (path string, err error) {
 		if r.Path != "" {
 			return "", fmt.Errorf("%s.path: a call of the gRPC method %s has no path", where, r.Method)
 		}
-		r.grpc = &grpcMethod{name: parts[1] + "/" + parts[2], where: where}
+		r.grpc = &grpcMethod{name: parts[1] + "/" + parts[2]}
 		return "/" + r.grpc.name, nil
 	}
 	switch r.Method {
@@ -118,7 +118,7 @@ var readsWrittenValues = lazy.Compile(`^client\.(get|cas|operations\.(queue|regi
 func (s *Spec) compileGRPC() error {
 	for _, r := range s.grpcRequests() {
 		node := s.root
-		for rest := r.grpc.where + ":"; node != nil && rest != ":"; {
+		for rest := r.where + ":"; node != nil && rest != ":"; {
 			node, _, rest = descend(node, rest)
 		}
 		r.grpc.words = make(map[string]bool)
@@ -126,7 +126,7 @@ func (s *Spec) compileGRPC() error {
 			addWords(r.grpc.words, node)
 		}
 		for i := range r.Answers {
-			r.Answers[i].value.defaultIsNull = readsWrittenValues.MatchString(r.grpc.where)
+			r.Answers[i].value.defaultIsNull = readsWrittenValues.MatchString(r.where)
 		}
 	}
 	return nil
@@ -182,7 +182,7 @@ func (s *Spec) warningsOfGRPC() (warnings []string) {
 			isVague := a.Match+a.If == "" && (a.status == 0 || slices.Contains(indeterminateCodes, a.status))
 			if isChange && deniesEffect && isVague {
 				warnings = append(warnings, fmt.Sprintf("%s.answers[%d]: this rule may accuse a correct system, because such "+
-					"an error can also follow a change that was executed: add a match for the message", r.grpc.where, i))
+					"an error can also follow a change that was executed: add a match for the message", r.where, i))
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func (s *Spec) newGRPCTransport() (grpcTransport, error) {
 	}
 	for _, r := range s.grpcRequests() {
 		if _, err := grpccall.UnaryMethod(set, r.grpc.name); err != nil {
-			return nil, fmt.Errorf("%s.method: %w", r.grpc.where, err)
+			return nil, fmt.Errorf("%s.method: %w", r.where, err)
 		}
 	}
 	return &grpcAPI{grpccall.API{Files: set}}, nil
