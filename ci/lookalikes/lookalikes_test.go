@@ -5,7 +5,6 @@
 package lookalikes
 
 import (
-	"encoding/json"
 	"flag"
 	"os"
 	"os/exec"
@@ -15,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/systems/dragonboat"
 	"github.com/capsize-raft/capsize/systems/etcdraft"
@@ -29,7 +29,10 @@ var (
 )
 
 // lookalike is a new bug, with the settings that its search needs.
-type lookalike struct{ File, Old, New, Settings string }
+type lookalike struct {
+	libraryedit.Edit `yaml:",inline"`
+	Settings         string
+}
 
 func TestANewBugThatLooksLikeAnOpenOneIsInvalid(t *testing.T) {
 	text, err := os.ReadFile("edits.yaml")
@@ -69,25 +72,10 @@ func TestSixSearchesOfTheUnchangedLibraryAreValid(t *testing.T) {
 // plant returns a working copy of a library with the bug.
 func (bug lookalike) plant(t *testing.T, l library.Library) string {
 	dir := t.TempDir()
-	download := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", l.Module+"@"+shipped.Release(l.Name))
-	download.Dir = dir
-	out, err := download.Output()
-	if err != nil {
-		t.Fatalf("%s: %v", out, err)
-	}
-	var module struct{ Dir string }
-	if err := json.Unmarshal(out, &module); err != nil {
+	if err := libraryedit.CopyRelease(t.Context(), dir, l.Module, shipped.Release(l.Name)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.CopyFS(dir, os.DirFS(module.Dir)); err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(dir, bug.File)
-	source, err := os.ReadFile(path)
-	if err != nil || !strings.Contains(string(source), bug.Old) {
-		t.Fatalf("%s lacks %q: %v", bug.File, bug.Old, err)
-	}
-	if err := os.WriteFile(path, []byte(strings.Replace(string(source), bug.Old, bug.New, 1)), 0o644); err != nil {
+	if err := bug.Apply(dir); err != nil {
 		t.Fatal(err)
 	}
 	return dir

@@ -1,0 +1,117 @@
+// Command planted compares how well builds of the checker find bugs that were planted in hashicorp/raft and etcd-raft.
+// It commits each bug on a branch of its library, and searches that working copy as a maintainer would.
+//
+//	go run ./ci/bench/planted [-bugs FILE] [-run REGEXP] [-seeds 3] [-out DIR] CHECKER...
+//
+// It prints a row for each search. The seconds end with the first finding, or with the last test if none counts. A
+// finding counts only if the same test has no violation without the bug.
+//
+// A file of bugs maps each name to a system and an edit, which replaces the first occurrence of a text. The ten bugs of
+// each library were split between development.yaml and set-aside.yaml by a seeded shuffle.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+)
+
+const rowFormat = "%-36s %4v  %-9s %7s %6v  %s\n"
+
+var (
+	bugFile = flag.String("bugs", "ci/bench/planted/development.yaml", "`file` with the bugs")
+	pattern = flag.String("run", "", "search only the bugs whose name or system matches this `regexp`")
+	seeds   = flag.Int("seeds", 3, "`number` of searches for each bug and checker")
+	outDir  = flag.String("out", "runs/planted", "`directory` that keeps the working copies, the output and the runs")
+)
+
+func main() {
+	flag.Parse()
+	benchmark.Run("planted", "", func(ctx context.Context, _ string) (bool, error) {
+		return true, run(ctx)
+	})
+}
+
+func run(ctx context.Context) error {
+	checkers, err := findCheckers(flag.Args())
+	if err != nil {
+		return err
+	}
+	selected, err := regexp.Compile(*pattern)
+	if err != nil {
+		return err
+	}
+	bugs, err := readBugs(*bugFile)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(bugs, func(name string, b bug) bool {
+		return !selected.MatchString(name) && !selected.MatchString(b.System)
+	})
+	if len(checkers) == 0 || len(bugs) == 0 || *seeds < 1 {
+		return errors.New("want at least one checker, one bug that matches -run, and one seed")
+	}
+	fmt.Printf(rowFormat, "bug", "seed", "result", "seconds", "tests", "checker")
+	var failures []error
+	for _, name := range slices.Sorted(maps.Keys(bugs)) {
+		failures = append(failures, compare(ctx, name, bugs[name], checkers))
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// findCheckers returns absolute paths, because the checkers run in the working copies.
+func findCheckers(names []string) ([]string, error) {
+	var paths []string
+	for _, name := range names {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			return nil, err
+		}
+		path, err = filepath.Abs(path)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
+// compare prints the rows of one bug. The checkers take turns, so that a change in the machine's load affects them all.
+func compare(ctx context.Context, name string, b bug, checkers []string) error {
+	dir, err := filepath.Abs(filepath.Join(*outDir, name))
+	if err != nil {
+		return err
+	}
+	workingCopy := filepath.Join(dir, "raft")
+	if err := b.plant(ctx, workingCopy); err != nil {
+		return fmt.Errorf("plant %s: %w", name, err)
+	}
+	var failures []error
+	for seed := 1; seed <= *seeds; seed++ {
+		for i, checker := range checkers {
+			s := search{checker: checker, system: b.System, seed: seed, workingCopy: workingCopy}
+			s.dir = filepath.Join(dir, fmt.Sprintf("checker%d-seed%d", i+1, seed))
+			m, err := s.measure(ctx)
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if err != nil {
+				m.result = "error"
+				failures = append(failures, fmt.Errorf("%s: %w", s.dir, err))
+			}
+			fmt.Printf(rowFormat, name, seed, m.result, fmt.Sprintf("%.1f", m.elapsed.Seconds()), m.tests, checker)
+		}
+	}
+	return errors.Join(failures...)
+}

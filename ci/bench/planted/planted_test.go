@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+)
+
+func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
+	testenv.Nightly(t)
+	for _, file := range []string{"development.yaml", "set-aside.yaml"} {
+		bugs, err := readBugs(file)
+		if err != nil || len(bugs) == 0 {
+			t.Fatalf("%s has no bugs: %v", file, err)
+		}
+		// Subtests would print the names of the bugs that are set aside.
+		for name, b := range bugs {
+			dir := filepath.Join(t.TempDir(), "raft")
+			if err := b.plant(t.Context(), dir); err != nil {
+				t.Fatalf("plant %s: %v", name, err)
+			}
+			output, err := exec.CommandContext(t.Context(), "go", "-C", dir, "build", "-trimpath", ".").CombinedOutput()
+			if err != nil {
+				t.Errorf("build %s: %v: %s", name, err, output)
+			}
+		}
+	}
+}
+
+func TestAFindingCountsOnlyIfTheReleaseHasNoViolation(t *testing.T) {
+	const script = `#!/bin/sh
+case "$*" in *"--seed 7 --system-version v3.7.0") %s;; esac
+echo 'seed: 7' > plan.yaml
+echo '{"tests": 5, "spent": 9000000000, "failures": [{"after": 4000000000, "first": "%s/report.html"}]}'
+exit 1
+`
+	for onRelease, want := range map[string]*measurement{
+		"echo {}; exit 0": {"found", 4 * time.Second, 5},
+		"echo {}; exit 1": {"unrelated", 9 * time.Second, 5},
+		"echo {}; exit 3": nil,
+		"exit 2":          nil,
+	} {
+		dir := t.TempDir()
+		s := search{checker: filepath.Join(dir, "checker"), system: "etcd-raft", seed: 1, workingCopy: dir, dir: dir}
+		if err := os.WriteFile(s.checker, fmt.Appendf(nil, script, onRelease, dir), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		got, err := s.measure(t.Context())
+		if (err != nil) != (want == nil) || want != nil && got != *want {
+			t.Errorf("%s: got %v and the error %v, want %v", onRelease, got, err, want)
+		}
+	}
+}
