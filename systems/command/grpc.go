@@ -125,6 +125,11 @@ func (s *Spec) compileGRPC() error {
 		if node != nil {
 			addWords(r.grpc.words, node)
 		}
+		if r.grpc == s.Client.acquire.grpc { // Its key keep is no longer in the tree of the file.
+			for _, selector := range s.Client.acquire.Keep {
+				addWords(r.grpc.words, &yaml.Node{Value: selector})
+			}
+		}
 		for i := range r.Answers {
 			r.Answers[i].value.defaultIsNull = readsWrittenValues.MatchString(r.where)
 		}

@@ -49,6 +49,10 @@ client:
     body: '{"value": {{.After}}}'
     answers: [{means: ok, value: body}]
     change: {key: key, value: value, revision: currentTerm}
+  operations:
+    plain-lock:
+      acquire: {method: kv.Store/Call, keep: {term: currentTerm}, answers: [{means: ok}]}
+      release: {method: kv.Store/Call, body: '{"value": {{.Kept "term"}}}', answers: [{means: ok}]}
   changes: {add: {method: kv.Store/Call}}
   reads: {show: {method: kv.Store/Call}}
 status: {method: /kv.Store/Call, term: currentTerm, leader: '{{eq .Answer.leader_id .Node}}'}
@@ -241,6 +245,11 @@ func TestEveryKindOfRequestCanBeAGRPCCallWithTLSAndMetadata(t *testing.T) {
 	}
 	if reply, err := kv.watch(ctx, "w/", 6); reply.Revision != 7 {
 		t.Errorf("watch: %+v, %v", reply, err)
+	}
+	for _, f := range []string{requests.Acquire, requests.Release} {
+		if _, err := kv.PerformByName(ctx, requests.PlainLock, f, "lock", histories.Int(1)); err != nil {
+			t.Errorf("%s: %v", f, err)
+		}
 	}
 	answer, err := kv.Send(ctx, "show", "k", 0)
 	if !answer.Found || string(answer.Data) != `{"key":"w/1","value":"5","leader_id":"n1","current_term":"7"}` {

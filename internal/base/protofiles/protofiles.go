@@ -84,15 +84,17 @@ func Link(files []*descriptorpb.FileDescriptorProto) (*Set, error) {
 			}
 			continue
 		}
+		if IsStandard(file.GetName()) { // The library relies on the fields of these types, so only its own copy will do.
+			standard, _ := protoregistry.GlobalFiles.FindFileByPath(file.GetName())
+			file = protodesc.ToFileDescriptorProto(standard)
+		}
 		byName[file.GetName()] = file
 		if len(byName) > MaxFiles {
 			return nil, errTooManyFiles
 		}
 		for _, name := range file.GetDependency() {
-			isQueued := func(f *descriptorpb.FileDescriptorProto) bool { return f.GetName() == name }
-			if IsStandard(name) && byName[name] == nil && !slices.ContainsFunc(queue, isQueued) {
-				standard, _ := protoregistry.GlobalFiles.FindFileByPath(name) // IsStandard has found it.
-				queue = append(queue, protodesc.ToFileDescriptorProto(standard))
+			if IsStandard(name) {
+				queue = append(queue, &descriptorpb.FileDescriptorProto{Name: &name})
 			}
 		}
 	}

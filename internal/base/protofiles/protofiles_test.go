@@ -101,6 +101,7 @@ func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
 	nested := strings.Repeat(`nested_type {name: "M" `, MaxDepth) + strings.Repeat("}", MaxDepth)
 	for want, files := range map[string]texts{
 		"a.proto:4:9: syntax error":               {"a.proto": header + "message {"},
+		"expecting ';'":                           {"a.proto": "message M { extensions 1 to 2 [(y) = 2] optional int32 x = 3; }"},
 		"unknown type Other":                      {"a.proto": header + "message M { Other o = 1; }"},
 		"lack their directory: b.proto":           {"a.proto": header + `import "b.proto"; message M { Other o = 1; }`},
 		"a.proto imports a.proto":                 {"a.proto": `import "a.proto";`},

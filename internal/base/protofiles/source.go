@@ -2,6 +2,7 @@ package protofiles
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -119,7 +120,7 @@ func (c compilation) findImport(imported, importer string) (name string) {
 	return name
 }
 
-func parse(name string, text []byte) (parser.Result, error) {
+func parse(name string, text []byte) (result parser.Result, err error) {
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, fmt.Errorf("%s is binary or in UTF-16: save it as text in UTF-8", name)
 	}
@@ -130,11 +131,17 @@ func parse(name string, text []byte) (parser.Result, error) {
 		return nil, fmt.Errorf("%s has more than %d levels of brackets, which is the limit", name, MaxDepth)
 	}
 	handler := reporter.NewHandler(nil)
+	defer func() {
+		// The parser panics when it continues after some syntax errors, such as a missing semicolon after "extensions".
+		if problem := recover(); problem != nil {
+			err = cmp.Or(handler.Error(), fmt.Errorf("%s: syntax error: %v", name, problem))
+		}
+	}()
 	tree, err := parser.Parse(name, bytes.NewReader(text), handler)
 	if err != nil {
 		return nil, err
 	}
-	result, err := parser.ResultFromAST(tree, true, handler)
+	result, err = parser.ResultFromAST(tree, true, handler)
 	if err != nil {
 		return nil, err
 	}
