@@ -23,6 +23,8 @@ func (p *resolvedPlan) validateImage() error {
 	case image == "":
 	case slices.Contains([]string{"local", "netns", "ssh"}, p.Cluster):
 		return InvalidValue("cluster", p.Cluster, "docker or kubernetes, because the system file names the image "+image)
+	case len(p.system.file.Aliases) > 0 && p.Cluster != "docker":
+		return InvalidValue("cluster", p.Cluster, "docker, because the system file has aliases")
 	case p.Image != DefaultPlan().Image && p.Cluster != "kubernetes": // there it also receives the agent
 		return InvalidValue("image", p.Image, "none, because the system file names the image "+image)
 	}

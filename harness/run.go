@@ -288,7 +288,10 @@ func (r *run) recordEnd(ctx context.Context, err error) {
 // blame marks the error of a node that did not start or serve, because that is no failure of the harness.
 func blame(err error) error {
 	if failed, ofNode := errors.AsType[*launch.NodeError](err); ofNode {
-		return &rundir.ProblemError{Kind: rundir.NodeFailed, Node: failed.Node, Leaderless: failed.Leaderless, Err: err}
+		return &rundir.ProblemError{
+			Kind: rundir.NodeFailed, Node: failed.Node, Leaderless: failed.Leaderless, BriefLeaders: failed.BriefLeaders,
+			Err: err,
+		}
 	}
 	return err
 }

@@ -66,7 +66,7 @@ func (r *run) start(ctx context.Context, d *deploy.Deployment, complete nemesis.
 	case isFailedStart(ctx, err) && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
 		r.failedStart = &failedStart{
-			Failure: trials.Failure{Setup: setup, MayCreateData: file.Data != "" && file.CreatesData == nil},
+			Failure: trials.Failure{Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil},
 			steps:   complete.PossibleSteps(),
 		}
 	}

@@ -203,7 +203,9 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	}
 	switch {
 	case result.Node != "":
-		return &launch.NodeError{Node: result.Node, Leaderless: result.Leaderless, Err: errors.New(result.Problem)}
+		return &launch.NodeError{
+			Node: result.Node, Leaderless: result.Leaderless, BriefLeaders: result.BriefLeaders, Err: errors.New(result.Problem),
+		}
 	case result.Problem != "":
 		return errors.New(result.Problem)
 	}

@@ -169,3 +169,19 @@ func TestEveryKindOfFaultWorksInAnImageWithoutAShell(t *testing.T) {
 		}
 	}
 }
+
+// The store never syncs, so it loses its data only if the power failure reaches the volume. Its program is not in the
+// image, but is copied to an absolute path, and the nodes reach the first one by an alias.
+func TestAPowerFailureReachesAVolumeAtAFixedPath(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	image := loadImage(t, testimage.Image{
+		Programs: map[string]string{}, Files: map[string]string{"/etc/passwd": ""}, User: "1234",
+		Entrypoint: []string{"/opt/primary"}, Volumes: map[string]struct{}{"/data": {}},
+	})
+	text := textOf(t, primaryFile(t, "image: "+image+"\nfiles: [{from: "+buildPrimary(t)+", to: /opt/primary}]\nargs:"))
+	fixed := strings.NewReplacer("{{.Dir}}", "", "data: data", "data: /data\naliases: {first: n1}",
+		`{{(index .Peers 0).Dial "peer"}}`, "first:8090")
+	file := textFile(t, "fixed.yaml", fixed.Replace(text))
+	runSteps(t, 1, []string{"at: 1s, duration: 100ms, fault: power-failure, target: n1"}, "--system="+file, "--time-limit=3s")
+}

@@ -58,6 +58,17 @@ func (c *Cluster) HostName(node string) string {
 	return node
 }
 
+// namesOf returns all names under which the engine resolves a node.
+func (c *Cluster) namesOf(n *node) []string {
+	names := []string{n.name}
+	for alias, node := range c.options.Aliases {
+		if node == n.name && alias != n.name {
+			names = append(names, alias)
+		}
+	}
+	return names
+}
+
 // Readdress implements [clusters.Readdresser]. It disconnects the container from its network, and connects it again.
 func (c *Cluster) Readdress(ctx context.Context, name string) error {
 	c.mu.Lock()
@@ -68,7 +79,7 @@ func (c *Cluster) Readdress(ctx context.Context, name string) error {
 		return err
 	}
 	endpoint := &network.EndpointSettings{
-		Aliases: []string{n.name}, IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: address},
+		Aliases: c.namesOf(n), IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: address},
 	}
 	err = c.engine.NetworkDisconnect(ctx, c.network, n.container, false)
 	if err == nil {

@@ -44,6 +44,8 @@ type Options struct {
 	Agent func(context.Context, clusters.Platform) ([]string, error)
 	// Names makes the cluster a [clusters.Readdresser].
 	Names bool
+	// Aliases are further host names, each with the node to which it leads.
+	Aliases map[string]string
 }
 
 // Labels of everything that this package creates.

@@ -143,7 +143,7 @@ func (c *Cluster) launch(ctx context.Context, n *node, files []byte, with featur
 	}{
 		{"create container", func(ctx context.Context) error {
 			made, err := c.engine.ContainerCreate(ctx, c.config(n), c.host(with), &network.NetworkingConfig{
-				EndpointsConfig: map[string]*network.EndpointSettings{c.network: {Aliases: []string{n.name}}},
+				EndpointsConfig: map[string]*network.EndpointSettings{c.network: {Aliases: c.namesOf(n)}},
 			}, nil, n.container)
 			id = made.ID
 			if err != nil {

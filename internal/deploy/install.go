@@ -111,6 +111,9 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 			options.Agent = d.staticAgent
 			d.omitAgentFile()
 		}
+		if d.plan.Spec != nil {
+			options.Aliases = d.plan.Spec.Aliases
+		}
 		return docker.New(ctx, options)
 	case "kubernetes":
 		return d.makePods(ctx, need)

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -29,6 +30,9 @@ func (d *Deployment) makePods(ctx context.Context, need Needs) (clusters.Cluster
 			argv, err := d.staticAgent(ctx, platform)
 			return argv[0], err
 		},
+	}
+	if plan.Spec != nil && path.IsAbs(plan.Spec.Data) {
+		options.FixedData = plan.Spec.Data
 	}
 	if need.Disks {
 		options.Privileges = kubernetes.Privileged

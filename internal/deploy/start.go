@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -81,10 +82,11 @@ func (d *Deployment) newPhases() *phases.Run {
 func (d *Deployment) startNodes(ctx context.Context) error {
 	starting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	firstArgv := make(map[string][]string) // after a start, the templates give those of a restart
+	first := make(map[string]clusters.Process) // after a start, the templates give those of a restart
 	for _, node := range d.Cluster.Nodes() {
-		firstArgv[node] = d.System.Process(d.Cluster, node).Argv
+		first[node] = d.System.Process(d.Cluster, node)
 	}
+	processOf := func(node string) clusters.Process { return first[node] }
 	var err error
 	returned := make(chan struct{})
 	go func() {
@@ -93,21 +95,18 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 	}()
 	select {
 	case <-returned:
-		return err
+		return d.Phases.Starter.WithCommandLine(err, processOf)
 	case exit := <-d.died:
 		alike := d.Phases.Starter.EarlyExits.AwaitAlike(ctx, d.interruption.Clock)
 		d.record.Update(func(f *rundir.Facts) { f.SetupFailed = alike })
 		cancel()
 		<-returned
-		// The line is only for the verdict, because the progress masks no passwords.
-		line := launch.DescribeCommandLine(exit.node, firstArgv[exit.node])
-		d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
 		isAtOnce := d.Can.StartAfter == "" && !d.schedule.DisturbsStart()
 		if d.plan.Spec != nil && isAtOnce && exit.node != d.Cluster.Nodes()[0] && !alike {
 			d.record.Note("all nodes were started at once; if %s needs a running cluster to join, add start-after: "+
 				"serving to the system file", exit.node)
 		}
-		return d.explainExit(context.WithoutCancel(ctx), exit)
+		return d.Phases.Starter.WithCommandLine(d.explainExit(context.WithoutCancel(ctx), exit), processOf)
 	case <-d.stopped:
 		cancel()
 		<-returned

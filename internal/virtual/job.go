@@ -49,6 +49,7 @@ type Result struct {
 	// Problem is why the run is incomplete. Node is set if that node did not start or serve.
 	Problem, Node string
 	Leaderless    bool          // the nodes answered, but elected nobody
+	BriefLeaders  bool          // they elected leaders, but none of these lasted
 	SetupFailed   bool          // every node exited in the same way before the cluster had served
 	Limits        []string      // what the program did that is not simulated
 	Notes         []string      // for the readers of the report

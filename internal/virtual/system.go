@@ -91,6 +91,9 @@ func newSystem(adapter systems.System, groups systems.Groups, nodes, helpers []s
 		Adapter: adapter, Can: systems.CapabilitiesOf(adapter), Groups: groups, helpers: helpers,
 		Program: relativeToNode(process.Argv[0]), Data: relativeToNode(process.Data), Stop: process.Stop.Argv,
 	}
+	if !filepath.IsLocal(s.Data) {
+		s.Data = process.Data // An image keeps its data at a fixed path.
+	}
 	if s.Can.Artifacts != nil {
 		isTrace := func(name string) bool { return strings.HasPrefix(name, TraceFile) }
 		s.WritesTraces = slices.ContainsFunc(slices.Collect(maps.Values(s.Can.Artifacts(nodes[0]))), isTrace)

@@ -8,6 +8,7 @@ import (
 
 	damaging "github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
 
 // The kinds of [Damage].
@@ -63,8 +64,14 @@ func (d *Damage) validate() error {
 	return nil
 }
 
-// damage handles a request. root is the directory of the run.
-func damage(root string, d Damage) (DamageReply, error) {
-	reply, err := damaging.Apply(root, damaging.Request(d))
+// damage handles a request.
+func damage(host *Hello, d Damage) (DamageReply, error) {
+	root := host.Dir
+	copies := d.Dir
+	if host.isFixedData(d.Dir) {
+		root = "/"
+		copies = filepath.Join(host.Dir, fixedpaths.Data)
+	}
+	reply, err := damaging.Apply(root, copies, damaging.Request(d))
 	return DamageReply(reply), err
 }

@@ -47,7 +47,7 @@ func TestDamageDoesWhatItSaysAndIsUndone(t *testing.T) {
 	do := func(d Damage) string {
 		t.Helper()
 		d.Process, d.Dir, d.Mark = "db", data, "7"
-		reply, err := damage(root, d)
+		reply, err := damage(&Hello{Dir: root}, d)
 		what := reply.What
 		if err != nil {
 			t.Fatal(err)
@@ -92,7 +92,7 @@ func TestDamageGivesBackOnlyWhatItTook(t *testing.T) {
 	root, data := dataIn(t)
 	for _, d := range []Damage{{Kind: DamageFlip, Mark: "1"}, {Kind: DamageRestore, Mark: "2"}} {
 		d.Process, d.Dir = "db", data
-		reply, err := damage(root, d)
+		reply, err := damage(&Hello{Dir: root}, d)
 		what := reply.What
 		if err != nil || d.Mark == "2" && what != "nothing was changed" {
 			t.Errorf("%+v: %s, %v", d, what, err)
@@ -127,7 +127,7 @@ func TestDamageReachesNothingOutsideTheRunAndFindsNothingToDamageInNothing(t *te
 			write(t, filepath.Join(data, "zeros"), make([]byte, 100))
 		}
 		c.d.Process, c.d.Mark = "db", "1"
-		if reply, err := damage(root, c.d); err == nil || !strings.Contains(err.Error(), c.want) {
+		if reply, err := damage(&Hello{Dir: root}, c.d); err == nil || !strings.Contains(err.Error(), c.want) {
 			what := reply.What
 			t.Errorf("%s: %q, %v; want %q", name, what, err, c.want)
 		}
@@ -160,7 +160,7 @@ func TestFilesAreKeptWhileTheirProcessReplacesThem(t *testing.T) {
 	defer replacing.Wait()
 	defer close(over)
 	for range 50 {
-		if _, err := damage(root, Damage{Process: "db", Dir: data, Mark: "7", Kind: DamageKeep}); err != nil {
+		if _, err := damage(&Hello{Dir: root}, Damage{Process: "db", Dir: data, Mark: "7", Kind: DamageKeep}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -172,7 +172,7 @@ func TestFilesAreKeptWhileTheirProcessReplacesThem(t *testing.T) {
 func TestARestoreReportsThatItUndoesLaterWrites(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		root, data := dataIn(t)
-		if _, err := damage(root, Damage{Dir: data, Mark: "7", Kind: DamageFlip}); err != nil {
+		if _, err := damage(&Hello{Dir: root}, Damage{Dir: data, Mark: "7", Kind: DamageFlip}); err != nil {
 			t.Fatal(err)
 		}
 		if writes {
@@ -180,7 +180,7 @@ func TestARestoreReportsThatItUndoesLaterWrites(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if reply, err := damage(root, Damage{Dir: data, Mark: "7", Kind: DamageRestore}); err != nil || reply.RolledBack != writes {
+		if reply, err := damage(&Hello{Dir: root}, Damage{Dir: data, Mark: "7", Kind: DamageRestore}); err != nil || reply.RolledBack != writes {
 			t.Errorf("with writes %t: %+v, %v", writes, reply, err)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"log"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -120,7 +119,7 @@ func validateMode(mode string) error {
 // diskTool covers the data directories of processes with a file system that can fail, if their specification asks for
 // it.
 type diskTool struct {
-	root    string // the directory of the run; no other directory is covered
+	host    *Hello // says which directories may be covered
 	isLocal bool   // the checker can replace this agent by one in a user namespace
 	journal *journal
 	lost    func(Lost) // called when a layer has ended unexpectedly
@@ -144,9 +143,9 @@ type covered struct {
 	past  map[string]disk.RuleStats // the counts of active rules in earlier layers
 }
 
-func newDiskTool(root string, journal *journal, lost func(Lost)) *diskTool {
+func newDiskTool(host *Hello, journal *journal, lost func(Lost)) *diskTool {
 	return &diskTool{
-		root: root, journal: journal, lost: lost, disks: make(map[string]*covered), watched: make(map[string]<-chan struct{}),
+		host: host, journal: journal, lost: lost, disks: make(map[string]*covered), watched: make(map[string]<-chan struct{}),
 	}
 }
 
@@ -186,9 +185,10 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	if !spec.Disk {
 		return errors.Join(makeData(spec), tree.GiveTo(spec.User, spec.Data))
 	}
-	if name, err := filepath.Rel(t.root, spec.Data); err != nil || !filepath.IsLocal(name) || name == "." {
+	isOfRun := isWithin(t.host.Dir, spec.Data) && !isWithin(spec.Data, t.host.Dir)
+	if !isOfRun && !t.host.isFixedData(spec.Data) {
 		return fmt.Errorf("cover %q, the data of %s: it is not in %s, the directory of this run",
-			spec.Data, spec.Name, t.root)
+			spec.Data, spec.Name, t.host.Dir)
 	}
 	t.mu.Lock()
 	c := t.disks[spec.Name]

@@ -161,6 +161,9 @@ func (Survey) handle(a *agent, _ uint64) (SurveyReply, error) {
 
 // The process starts with the faults that are active for it.
 func (s Start) handle(a *agent, _ uint64) (StartReply, error) {
+	if err := a.hello.placeFiles(); err != nil {
+		return StartReply{}, err
+	}
 	a.trackers.starting(a.hello.Dir, s.Process)
 	if err := a.disks.starting(a.ctx, s.Process); err != nil {
 		return StartReply{}, err
@@ -202,7 +205,7 @@ func (k KillAt) handle(a *agent, _ uint64) (KillAtReply, error) {
 
 func (d Damage) handle(a *agent, _ uint64) (reply DamageReply, err error) {
 	do := func() (err error) {
-		reply, err = damage(a.hello.Dir, d)
+		reply, err = damage(a.hello, d)
 		return err
 	}
 	if d.Kind == DamageKeep {
@@ -213,6 +216,9 @@ func (d Damage) handle(a *agent, _ uint64) (reply DamageReply, err error) {
 
 func (d Aside) handle(a *agent, _ uint64) (reply AsideReply, err error) {
 	err = a.bared(d.Process, func() (err error) {
+		if a.hello.isFixedData(d.Dir) {
+			return emptyDirectory(d.Dir)
+		}
 		reply.To, err = moveAside(a.hello.Dir, d.Dir)
 		return err
 	})

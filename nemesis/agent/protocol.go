@@ -58,6 +58,8 @@ type Hello struct {
 	WithoutSSH bool `json:"withoutSSH,omitempty"`
 	// Clients is the address from which clients come, if there is no SSH session to tell it.
 	Clients netip.Addr `json:"clients,omitzero"`
+	// Container is true if the host was created for this run, so that the agent may change files outside of Dir.
+	Container bool `json:"container,omitempty"`
 	// HostClock: the node is a machine of its own, whose clock may be set.
 	HostClock bool          `json:"hostClock,omitempty"`
 	Lease     time.Duration `json:"lease"` // silence after which the agent heals and exits

@@ -64,7 +64,7 @@ func (a *agent) newTools() []tool {
 	a.limits = newLimitTool(a.hello, a.journal)
 	a.packets = newPacketTool(a.hello, a.barrier)
 	a.clocks = newClockTool(a.journal)
-	a.disks = newDiskTool(a.hello.Dir, a.journal, func(l Lost) { a.notify(Reply{Lost: &l}) })
+	a.disks = newDiskTool(a.hello, a.journal, func(l Lost) { a.notify(Reply{Lost: &l}) })
 	a.disks.isLocal = len(a.hello.Opposite) > 0
 	a.hostClock = newHostClockTool(a.hello, a.journal)
 	return []tool{a.limits, a.packets, a.clocks, a.disks, a.hostClock}

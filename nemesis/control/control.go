@@ -214,6 +214,7 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 		StopOnExpiry: c.options.StopOnExpiry, HostClock: c.cluster.Kind() == "ssh",
 		WithoutSSH: c.cluster.Kind() == "netns",
 	}
+	_, h.Container = c.cluster.(clusters.Imager)
 	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
 		h.LocalClients = tunneler.Tunneled(node)
 	}

@@ -168,7 +168,7 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 	process.Files, filesErr = s.textFiles(c, view)
 	if containers, ok := c.(clusters.Imager); ok && s.spec.Image != "" {
 		image := containers.Image()
-		process.Dir, process.User = cmp.Or(image.WorkingDir, "/"), image.User
+		process.Dir, process.User = cmp.Or(s.spec.WorkingDir, image.WorkingDir, "/"), image.User
 		if len(s.spec.Start)+len(s.spec.Args) == 0 {
 			process.Argv = image.Cmd
 		}
@@ -185,7 +185,7 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 		process.Argv = nil
 	}
 	if s.spec.Data != "" {
-		process.Data = path.Join(dir, s.spec.Data)
+		process.Data = s.spec.dataIn(dir)
 		process.WAL = s.spec.WALFiles
 		process.MakesData = s.spec.CreatesData != nil && *s.spec.CreatesData
 	}

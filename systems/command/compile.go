@@ -47,8 +47,8 @@ func (s *Spec) compile() (err error) {
 	if _, err := filepath.Match(s.WALFiles, ""); err != nil {
 		return fmt.Errorf("wal-files: %q: %w", s.WALFiles, err)
 	}
-	if s.Data != "" && !filepath.IsLocal(s.Data) {
-		return fmt.Errorf("data: %q: want a directory below the node's", s.Data)
+	if err := s.checkPaths(); err != nil {
+		return err
 	}
 	if s.Trace != "" && !filepath.IsLocal(s.Trace) {
 		return fmt.Errorf("trace: %q: want a file below the node's directory", s.Trace)
@@ -65,7 +65,7 @@ func (s *Spec) compile() (err error) {
 	}
 	for _, compile := range []func() error{
 		s.compileSettings, s.compileNode, s.checkStartAfter, s.checkSurvives, s.compileLines, s.compileGroups,
-		s.compileReady, s.compileEmergencies, s.checkKnown, s.checkLock, s.checkVirtualDate,
+		s.compileReady, s.compileEmergencies, s.checkKnown, s.checkLock, s.checkVirtualDate, s.checkAliases,
 	} {
 		if err := compile(); err != nil {
 			return err
@@ -136,8 +136,9 @@ func (s *Spec) checkStartAfter() error {
 // compileNode validates what can differ between releases.
 func (s *Spec) compileNode() (err error) {
 	for _, file := range s.Files {
-		if file.From == "" || file.To != "" && !filepath.IsLocal(file.To) {
-			return fmt.Errorf("files: from %q to %q: want a file, and a path below the node's directory", file.From, file.To)
+		if file.From == "" || !s.allowsPath(file.To) {
+			return fmt.Errorf("files: from %q to %q: want a file, and a path below the node's directory, %s",
+				file.From, file.To, orFixedPath)
 		}
 	}
 	key, words := "start", s.Start

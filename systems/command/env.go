@@ -19,6 +19,9 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 	if err := decode(&root); err != nil {
 		return err
 	}
+	if err := checkFinished(root.Node); err != nil {
+		return err
+	}
 	holders := []*yaml.Node{root.Node}
 	if releases := valueOf(root.Node, "releases"); releases != nil {
 		holders = append(holders, releases.Content...)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
 
 // maxFiles bounds a directory, because each file is copied to each node for each run.
@@ -37,7 +38,7 @@ func (f File) find(base string) ([]clusters.File, error) {
 	if !filepath.IsAbs(from) {
 		from = filepath.Join(base, from)
 	}
-	to := cmp.Or(f.To, filepath.Base(f.From))
+	to := cmp.Or(fixedpaths.Staged(f.To), filepath.Base(f.From))
 	info, err := os.Stat(from)
 	switch {
 	case err == nil && info.IsDir():

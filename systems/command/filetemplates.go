@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"path"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
 
 // maxFileTemplateBytes bounds all templates among the files together, because they are a part of the request that
@@ -104,7 +104,7 @@ func (s *System) textFiles(c clusters.Cluster, view *nodeView) (files []clusters
 		if err != nil {
 			return nil, t.template.explain(err, data)
 		}
-		files = append(files, clusters.TextFile{Path: path.Join(view.Dir, t.Name), Text: text, Mode: t.Mode})
+		files = append(files, clusters.TextFile{Path: fixedpaths.Target(view.Dir, t.Name), Text: text, Mode: t.Mode})
 	}
 	if !s.spec.usesTLS() {
 		return files, nil

@@ -70,3 +70,32 @@ func TestARedirectMayNameTheLeaderByItsHostName(t *testing.T) {
 		t.Errorf("the leader is %q", node)
 	}
 }
+
+func TestOnlyAnImageHasAbsolutePaths(t *testing.T) {
+	spec, err := parseWith("image: i\ndata: /data/\nworking-dir: /app")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if process := (&System{spec: spec}).Process(containers{}, "n1"); process.Data != "/data" || process.Dir != "/app" {
+		t.Errorf("%+v", process)
+	}
+	for _, keys := range []string{
+		"start: [a]\ndata: /data", "start: [a]\nfiles: [{from: a, to: /a}]", "start: [a]\nworking-dir: /a",
+		"image: i\ndata: /", "image: i\ndata: /a/../capsize", "image: i\ndata: /data\ncreates-data: true",
+	} {
+		if _, err := parseWith(keys); err == nil || !strings.Contains(err.Error(), "absolute") {
+			t.Errorf("%q: %v", keys, err)
+		}
+	}
+}
+
+func TestAnAliasLeadsToOneNodeOfAnImage(t *testing.T) {
+	for keys, isValid := range map[string]bool{
+		"image: i\naliases: {db: n1}": true, "start: [a]\naliases: {db: n1}": false,
+		"image: i\naliases: {n1: db}": false, "image: i\naliases: {n1: n2}": false,
+	} {
+		if _, err := parseWith(keys); (err == nil) != isValid {
+			t.Errorf("%q: %v", keys, err)
+		}
+	}
+}

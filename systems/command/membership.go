@@ -386,5 +386,5 @@ func (v *nodeView) Through() Peer { return v.Peers()[max(0, slices.Index(v.all, 
 
 // Members returns the nodes that Through lists as members; all nodes, unless this one joins or is changed.
 func (v *nodeView) Members() []Peer {
-	return slices.DeleteFunc(v.Peers(), func(p Peer) bool { return v.listed != nil && p.ID == "" })
+	return withCommas(slices.DeleteFunc(v.Peers(), func(p Peer) bool { return v.listed != nil && p.ID == "" }))
 }

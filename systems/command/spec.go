@@ -42,6 +42,10 @@ type Spec struct {
 	Image string `yaml:"image,omitempty"`
 	// Args replace the image's CMD, the arguments of its entry point. They are templates like Start.
 	Args []string `yaml:"args,omitempty"`
+	// Aliases are further host names in Docker, each with the node to which it leads.
+	Aliases map[string]string `yaml:"aliases,omitempty"`
+	// WorkingDir replaces the image's WORKDIR.
+	WorkingDir string `yaml:"working-dir,omitempty"`
 	// Files are copied to each node before it starts.
 	Files []File `yaml:"files"`
 	// Ports are the ports that a node binds, by name. The port for clients is named "client".
@@ -80,6 +84,7 @@ type Spec struct {
 	// Stop is how a node is shut down gracefully; nil means SIGTERM.
 	Stop *Stop `yaml:"stop"`
 	// Data is the directory, below the node's, of what the node must not lose. It is created before each start.
+	// With an Image it may be an absolute path, such as /data.
 	Data string `yaml:"data"`
 	// CreatesData is true if the node creates Data itself, and must not find it at its first start. Nil: a run finds that
 	// out if the cluster does not start with the directory.
@@ -182,7 +187,7 @@ type Spec struct {
 // File is a file or a directory that a node needs.
 type File struct {
 	From string `yaml:"from"` // relative to the YAML file's directory; a plain name is also looked up in $PATH
-	To   string `yaml:"to"`   // below the node's directory; empty: the base name of From
+	To   string `yaml:"to"`   // below the node's directory, or absolute in an image; empty: the base name of From
 	Mode uint32 `yaml:"mode"` // 0: 0755, and in a directory each file's own
 	// Or replaces From if that does not exist, as for a tool that has another name in older releases.
 	Or string `yaml:"or,omitempty"`

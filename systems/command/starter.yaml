@@ -16,6 +16,10 @@ name: mystore
 files:
   - from: mystore
 
+# An image can replace files and start: see docs/compose.md. A Go package lets checker simulate run your system.
+# image: mystore:latest
+# package: ./cmd/mystore
+
 # The ports that a node binds. Clients use "client". "peer: true" marks a port for other nodes.
 ports:
   client: {number: 8080}
@@ -31,6 +35,7 @@ start:
   - --raft={{.Listen "peer"}}
   - --data={{.Dir}}/data
   - '{{range .Others}}{{arg}}--peer={{.Node}}={{.Dial "peer"}}{{end}}' # {{arg}} starts a new argument
+  # - --peers={{range .Others}}{{.Dial "peer"}}{{.Comma}}{{end}} # a list with commas; .Peers includes this node
 
 # The directory with the node's persistent data.
 data: data
@@ -74,6 +79,7 @@ client:
   #   answers:
   #     - {status: 200, means: ok}
   #     - {status: 409, means: refused} # add the rules of put for errors too
+  # If your system is no key-value store, list its changes and reads instead: see docs/application.md.
   # For lists, sets, counters, queues and transactions see "Other workloads" in docs/system-file.md.
   # A system that has only those needs no get and put. For gRPC see docs/grpc.md. For any other protocol,
   # checker init --client python (or go) creates a client program.

@@ -191,6 +191,8 @@ type Peer struct {
 	Index int
 	Self  bool
 	ID    string // of its member; only for a node that joins or is changed
+	// Comma is a comma, unless the peer is the last one of its list.
+	Comma string
 
 	view *nodeView
 }
@@ -214,6 +216,17 @@ func (v *nodeView) Peers() []Peer {
 	for i, node := range v.all {
 		peers[i] = Peer{Node: node, Index: i, Self: node == v.Node, ID: idIn(v.listed, node), view: v}
 	}
+	return withCommas(peers)
+}
+
+// withCommas sets the field Comma in a list of peers, and returns the list.
+func withCommas(peers []Peer) []Peer {
+	for i := range peers {
+		peers[i].Comma = ","
+	}
+	if len(peers) > 0 {
+		peers[len(peers)-1].Comma = ""
+	}
 	return peers
 }
 
@@ -225,7 +238,7 @@ func (v *nodeView) Others() []Peer {
 			others = append(others, p)
 		}
 	}
-	return others
+	return withCommas(others)
 }
 
 // Listen returns the address on which the peer binds the named port. It is the same for all nodes.

@@ -16,6 +16,9 @@ import (
 // data.
 var unknownField = lazy.Compile(`can't evaluate field (\w+) in type \*?(?:command|histories)\.(\w+)`)
 
+// misusedJoin matches the errors for wrong arguments of join, which is the only function that takes a list of strings.
+var misusedJoin = lazy.Compile(`(arg of type|expected) \[\]string|wrong number of args for join`)
+
 // templateTypes are the types within the data of templates whose fields and methods are names in templates too.
 var templateTypes = map[string]reflect.Type{
 	"Peer": reflect.TypeFor[Peer](), "Micro": reflect.TypeFor[histories.Micro](),
@@ -35,6 +38,10 @@ func explainTemplateError(err error, with any) error {
 	}
 	if strings.Contains(err.Error(), "wrong number of args for Kept") {
 		return errors.New(`want the name of the value in quotes, as in {{.Kept "token"}} or {{base64 (.Kept "token")}}`)
+	}
+	if misusedJoin.MatchString(err.Error()) {
+		return errors.New(`join wants a list of texts and then a separator; for peers with commas between them, write ` +
+			`{{range .Peers}}{{.Dial "peer"}}{{.Comma}}{{end}}, or .Others instead of .Peers`)
 	}
 	m := unknownField.FindStringSubmatch(err.Error())
 	if m == nil {

@@ -101,6 +101,13 @@ func InConfig(text string) []string {
 	return namesIn(withoutSelectors(text, &document), true, names)
 }
 
+// ValuesInConfig returns the names of the secrets in a text with settings, by their values.
+func ValuesInConfig(text string) map[string]string {
+	names := make(map[string]string)
+	replaceInText(text, true, func(name, value string) { names[value] = name })
+	return names
+}
+
 // InProgram returns the names of the secrets in a program, where a key or a token is often an ordinary variable.
 func InProgram(text string) []string { return namesIn(text, false, nil) }
 

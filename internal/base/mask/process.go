@@ -4,6 +4,9 @@ import (
 	"reflect"
 	"sync"
 
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
@@ -35,4 +38,15 @@ func Text(text string) string { return new(Mask).Text(text) }
 // test or the path of its report.
 func Record[T any](result T) T {
 	return secrets.RewriteExcept(result, Text, func(f reflect.StructField) bool { return f.Tag.Get("mask") == "-" })
+}
+
+// Words masks the arguments of a command line, or variables of the form NAME=value. Unlike [Text], it knows where a
+// value with spaces or quotes ends.
+func Words(words []string) []string {
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for _, word := range words {
+		list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: hideLearnt(secrets.Hide(word))})
+	}
+	replaceInNode(list, func(_, _ string) {})
+	return lists.Map(list.Content, func(word *yaml.Node) string { return word.Value })
 }

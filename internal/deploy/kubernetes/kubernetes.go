@@ -29,6 +29,8 @@ type Options struct {
 	Image       string
 	SystemImage string
 	Config      clusters.Image // of SystemImage, as far as it is known
+	// FixedData is the absolute path at which SystemImage keeps its data, if any. The pod's volume provides it.
+	FixedData string
 	// StorageClass provides the volume of each pod. Empty: an emptyDir.
 	StorageClass string
 	// Privileges are the most that the pods ask for. They get less if the namespace refuses that.

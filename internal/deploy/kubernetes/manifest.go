@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
 
 // Privileges are what a pod may do.
@@ -109,6 +111,11 @@ func (c *Cluster) template(p *pod) kubectl.Object {
 	volume := c.volume(p)
 	node["volumeMounts"] = append(node["volumeMounts"].([]kubectl.Object),
 		kubectl.Object{"name": volume["name"], "subPath": hostsFile, "mountPath": "/etc/hosts"})
+	if c.options.FixedData != "" {
+		node["volumeMounts"] = append(node["volumeMounts"].([]kubectl.Object), kubectl.Object{
+			"name": volume["name"], "subPath": path.Join(path.Base(nodeDir), fixedpaths.Data), "mountPath": c.options.FixedData,
+		})
+	}
 	template := kubectl.Template(c.labels(p), kubectl.Object{
 		"hostname": p.node, "restartPolicy": "Never", "terminationGracePeriodSeconds": 1,
 		"nodeSelector": kubectl.Object{"kubernetes.io/os": "linux"}, "automountServiceAccountToken": false,

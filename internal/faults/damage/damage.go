@@ -1,6 +1,6 @@
 // Package damage corrupts or removes the data files of a stopped process, and restores them later. The agent of real
 // runs and the kernel of simulated programs use it for the faults "file" and "amnesia". It saves a copy of the matching
-// files before it damages them, and never touches anything outside the directory of the run.
+// files before it damages them, and never touches anything outside the directory that its caller names.
 package damage
 
 import (
@@ -49,22 +49,29 @@ type dataFiles struct {
 	root *os.Root
 	// dir is the data directory, relative to root.
 	dir string
+	// copies begins the paths of the copies, relative to root.
+	copies string
 	// files is the pattern that selects the files. An empty pattern selects all of them.
 	files string
 }
 
-// Apply performs a request, whose Dir must be below root. It syncs each file that it writes.
-func Apply(root string, d Request) (reply Reply, err error) {
+// Apply performs a request, whose Dir must be below root. It syncs each file that it writes. The paths of the
+// copies that it makes begin with copies, which must be below root too.
+func Apply(root, copies string, d Request) (reply Reply, err error) {
 	name, err := filepath.Rel(root, d.Dir)
 	if err != nil || !filepath.IsLocal(name) || name == "." {
 		return reply, fmt.Errorf("damage %s: it is not in %s, the directory of this run", d.Dir, root)
+	}
+	copies, err = filepath.Rel(root, copies)
+	if err != nil {
+		return reply, fmt.Errorf("damage %s: %w", d.Dir, err)
 	}
 	run, err := os.OpenRoot(root)
 	if err != nil {
 		return reply, fmt.Errorf("damage %s: %w", d.Dir, err)
 	}
 	defer func() { _ = run.Close() }() // Every file that was written has already been synced.
-	f := dataFiles{run, filepath.ToSlash(name), d.Files}
+	f := dataFiles{run, filepath.ToSlash(name), filepath.ToSlash(copies), d.Files}
 	if err := f.apply(d, &reply); err != nil {
 		return Reply{}, fmt.Errorf("%s files of %s in %s: %w", d.Kind, d.Process, d.Dir, err)
 	}
@@ -74,8 +81,8 @@ func Apply(root string, d Request) (reply Reply, err error) {
 // apply changes the files as d asks, and describes the change in reply.
 func (f dataFiles) apply(d Request, reply *Reply) error {
 	what := &reply.What
-	kept := f.dir + ".kept-" + d.Mark
-	original := f.dir + ".original-" + d.Mark
+	kept := f.copies + ".kept-" + d.Mark
+	original := f.copies + ".original-" + d.Mark
 	switch d.Kind {
 	case Keep:
 		return f.save(what, kept)

@@ -26,6 +26,10 @@ type watchedNode struct {
 	first, last histories.Status
 	// knowsLeader is true if any poll has shown a leader of any group.
 	knowsLeader bool
+	// keepsLeader is true if two polls in a row have shown a leader in the same term.
+	keepsLeader bool
+	// lastHasLeader is true if the last poll has shown a leader.
+	lastHasLeader bool
 }
 
 // explainNoLeader returns an error if a majority of the started nodes answers, but none of them leads or knows a
@@ -42,22 +46,54 @@ func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes 
 	if evidence == "" {
 		return nil
 	}
+	reelected := s.findReelected(ctx, launcher, nodes)
+	if reelected != "" {
+		witness = reelected
+		evidence += ". The log of " + witness + " reports several elections in a row, so check whether its peers " +
+			"wrongly include itself, and whether its heartbeats reach the others in time"
+	}
 	detail := logTail(ctx, launcher, witness)
 	if last := s.lastError(witness); last != nil {
 		detail = ": " + probe.ShortText(last) + detail
 	}
 	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
 		s.Limit, stall.ReadyLimitKey, evidence, witness, detail)
-	return &NodeError{Leaderless: true, Err: err}
+	return &NodeError{Leaderless: true, BriefLeaders: reelected != "", Err: err}
 }
 
+// electedLine matches the usual words with which a node says that it has won an election.
+var electedLine = lazy.Compile(
+	`(?i)\b(became|becomes|becoming|is( now)?|entering) (the )?leader( state| .*\bterm\b|\W*$)`)
+
+// findReelected returns a node whose last log lines show that it has won several elections, or else the empty string.
+// Polls miss a leader that lasts only a moment. With several Raft groups, each election may belong to another group.
+func (s *Starter) findReelected(ctx context.Context, launcher Launcher, nodes []string) string {
+	if s.Can.Groups > 1 {
+		return ""
+	}
+	isElection := electedLine.MatchString
+	if s.Can.LeaderLine != nil {
+		isElection = s.Can.LeaderLine.MatchString
+	}
+	for _, node := range nodes {
+		lines, err := launcher.LastLines(context.WithoutCancel(ctx), node)
+		if err == nil && len(lists.Set(lists.Filter(lines, isElection))) >= minReelections {
+			return node
+		}
+	}
+	return ""
+}
+
+// minReelections is more than two, because a server and its library may both log one election.
+const minReelections = 3
+
 // describeStatuses describes the roles and terms of the nodes, and names a node that answers. Both results are empty
-// unless the statuses show a cluster without a leader.
+// unless the statuses show a cluster without a leader that lasts.
 func (s *Starter) describeStatuses(ctx context.Context, nodes []string) (evidence, witness string) {
 	watched := s.watchUnderRequests(ctx, nodes)
 	var descriptions, answering []string
 	for i, w := range watched {
-		if w.knowsLeader {
+		if w.keepsLeader || w.knowsLeader && w.last.Term < w.first.Term+minReelections {
 			return "", ""
 		}
 		if w.last.Role != "" {
@@ -69,7 +105,7 @@ func (s *Starter) describeStatuses(ctx context.Context, nodes []string) (evidenc
 		return "", ""
 	}
 	evidence = strings.Join(descriptions, ", ")
-	if slices.ContainsFunc(s.watchElection(ctx, nodes), func(w watchedNode) bool { return w.knowsLeader }) {
+	if slices.ContainsFunc(s.watchElection(ctx, nodes), func(w watchedNode) bool { return w.keepsLeader }) {
 		evidence += ". They elected a leader once the requests had stopped, so a request may restart an election timer"
 	}
 	return evidence, answering[0]
@@ -121,9 +157,12 @@ func (w *watchedNode) add(polled histories.Status) {
 	if len(groups) == 0 {
 		groups = []histories.GroupStatus{{Status: polled}}
 	}
-	for _, g := range groups {
-		w.knowsLeader = w.knowsLeader || g.Role == "leader" || g.Leader != ""
-	}
+	hasLeader := slices.ContainsFunc(groups, func(g histories.GroupStatus) bool {
+		return g.Role == "leader" || g.Leader != ""
+	})
+	w.knowsLeader = w.knowsLeader || hasLeader
+	w.keepsLeader = w.keepsLeader || hasLeader && w.lastHasLeader && w.last.Term == groups[0].Term
+	w.lastHasLeader = hasLeader
 	if w.first.Role == "" {
 		w.first = groups[0].Status
 	}

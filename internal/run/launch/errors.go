@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
@@ -112,9 +114,23 @@ func ExitedAtStart(node, status, cause string, tail []string) error {
 	return &NodeError{Node: node, Err: errors.New(text)}
 }
 
-// DescribeCommandLine says how a node was started, because a mistake there is the usual reason for an early exit.
-func DescribeCommandLine(node string, argv []string) string {
-	return "the command line of " + node + " was: " + lists.Join(argv, " ", words.Shell)
+// WithCommandLine adds to a [NodeError] how its node was started, because a mistake there is the usual reason why a
+// cluster does not form. It hides secrets. processOf returns the first process of a node, as its system describes it.
+func (s *Starter) WithCommandLine(err error, processOf func(node string) clusters.Process) error {
+	failed, ofNode := errors.AsType[*NodeError](err)
+	if !ofNode {
+		return err
+	}
+	node := cmp.Or(failed.Node, s.Nodes[0])
+	process := processOf(node)
+	add := func(what string, list []string) {
+		if len(list) > 0 {
+			err = fmt.Errorf("%w;\nthe %s of %s was: %s", err, what, node, lists.Join(mask.Words(list), " ", words.Shell))
+		}
+	}
+	add("command line", process.Argv)
+	add("environment", slices.Concat(process.Env, s.NodeEnv))
+	return err
 }
 
 // otherExitsLimit is how long after the first exit during a start the other nodes may take to exit too.

@@ -38,7 +38,9 @@ type NodeError struct {
 	Node string
 	// Leaderless is true if the nodes answer, but have elected nobody.
 	Leaderless bool
-	Err        error
+	// BriefLeaders says in addition that the logs name leaders, none of which lasted.
+	BriefLeaders bool
+	Err          error
 }
 
 func (e *NodeError) Error() string { return e.Err.Error() }

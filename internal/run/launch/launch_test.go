@@ -272,3 +272,29 @@ type askingN1 struct{ systems.Membership }
 func (a askingN1) Members(ctx context.Context, hosts clusters.Cluster, _ string) ([]clusters.Member, error) {
 	return a.Membership.Members(ctx, hosts, "n1")
 }
+
+func TestLeadersAreBriefOnlyIfALogHasSeveralElections(t *testing.T) {
+	for want, log := range map[bool][]string{
+		true:  {"n1 is the leader of term 1", "became leader at term 3", "entering leader state"},
+		false: {"n1 is the leader of term 1", "n1 is not the leader of term 2", "failed to become leader", "2 cannot become leader"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			system := probe.System{Adapter: puts{put: func(context.Context) error { return errors.New("no leader") }}}
+			err := newStarter(system).Start(t.Context(), started{log: log})
+			if failed, ofNode := errors.AsType[*NodeError](err); !ofNode || failed.BriefLeaders != want {
+				t.Errorf("%q: %v", log, err)
+			}
+		})
+	}
+}
+
+func TestAFailedStartShowsTheProcessWithoutItsSecrets(t *testing.T) {
+	processOf := func(node string) clusters.Process {
+		return clusters.Process{Argv: []string{"db", node, "--password", "a b"}, Env: []string{"PEERS=n1", "API_TOKEN=c 'd"}}
+	}
+	err := newStarter(probe.System{Adapter: puts{}}).WithCommandLine(ExitedAtStart("n2", "status 2", "", nil), processOf)
+	want := "line of n2 was: db n2 --password REDACTED;\nthe environment of n2 was: PEERS=n1 API_TOKEN=REDACTED"
+	if !strings.HasSuffix(err.Error(), want) {
+		t.Error(err)
+	}
+}

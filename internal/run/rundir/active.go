@@ -79,6 +79,7 @@ func (a *Active) AddProblem(err error) {
 		problem.Kind = typed.Kind
 		problem.Node = typed.Node
 		problem.Leaderless = typed.Leaderless
+		problem.BriefLeaders = typed.BriefLeaders
 	}
 	a.Update(func(f *Facts) {
 		f.Problems = append(f.Problems, problem.Text)
@@ -88,10 +89,11 @@ func (a *Active) AddProblem(err error) {
 
 // ProblemError gives an error the kind and the node that it will have as a [Problem].
 type ProblemError struct {
-	Kind       ProblemKind
-	Node       string
-	Leaderless bool
-	Err        error
+	Kind         ProblemKind
+	Node         string
+	Leaderless   bool
+	BriefLeaders bool
+	Err          error
 }
 
 func (e *ProblemError) Error() string { return e.Err.Error() }

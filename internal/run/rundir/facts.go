@@ -116,6 +116,8 @@ type Problem struct {
 	Text string      `json:"text"`           // for people; no decision depends on it
 	// Leaderless marks a [NodeFailed] of a cluster whose nodes answered, but elected nobody.
 	Leaderless bool `json:"leaderless,omitempty"`
+	// BriefLeaders says in addition that the logs name leaders, none of which lasted.
+	BriefLeaders bool `json:"briefLeaders,omitempty"`
 }
 
 // ProblemKind says what has failed, which decides whether the harness or the system is to blame.

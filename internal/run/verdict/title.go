@@ -37,6 +37,9 @@ const preloadTitle = "The preload is incomplete, so the test did not begin"
 
 // titleOfNodes returns the title of a problem of the kind [rundir.NodeFailed].
 func titleOfNodes(problem rundir.Problem) string {
+	if problem.BriefLeaders {
+		return "Leaders are elected but do not last, so the system could not be tested"
+	}
 	if problem.Leaderless {
 		return "The nodes answer but elect no leader, so the system could not be tested"
 	}

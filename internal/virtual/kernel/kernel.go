@@ -68,7 +68,9 @@ func (n *Network) NewHost(name, root, data string, seed uint64) (*Host, error) {
 			directories: make(map[string]*directory),
 		},
 	}
-	if data != "" {
+	if filepath.IsAbs(data) {
+		h.disk.data = h.private(data)
+	} else if data != "" {
 		h.disk.data = filepath.Join(h.Dir(), data)
 	}
 	n.add(h)

@@ -3,8 +3,6 @@
 package kernel
 
 import (
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
@@ -32,7 +30,7 @@ func (h *Host) Keys(files keyscan.Directory, skipped int) keyscan.Report {
 	keys := &h.disk.keys
 	if keys.Watcher == nil {
 		h.disk.flushAll()
-		files.Path = filepath.Join(h.Dir(), strings.TrimPrefix(files.Path, h.Shown(h.Dir())))
+		files.Path = h.private(files.Path)
 		began := time.Now()
 		keys.Watcher = keyscan.New(files, func() time.Duration { return time.Since(began) }, true)
 	}

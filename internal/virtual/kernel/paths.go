@@ -61,6 +61,17 @@ func (h *Host) private(path string) string {
 	return filepath.Join(h.root, privateDir, path)
 }
 
+// Claim returns the real path at which the simulation can create a file or a directory for the host's processes. Like a
+// mount, it hides whatever this machine has at that path.
+func (h *Host) Claim(path string) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.isOwn(path) {
+		h.removed[path] = true
+	}
+	return h.private(path)
+}
+
 // seesMachine reports whether the host sees this machine's file at a path, unless it has a private one.
 func (h *Host) seesMachine(path string) bool {
 	if h.isOwn(path) || isGenerated(path) {

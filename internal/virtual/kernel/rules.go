@@ -48,7 +48,11 @@ func (h *Host) Damage(request damage.Request) (damage.Reply, error) {
 	request.Process = h.name
 	request.Dir = h.disk.data
 	request.Seed = h.random.Uint64()
-	reply, err := damage.Apply(h.Dir(), request)
+	root := h.Dir()
+	if !isBelow(root, request.Dir) {
+		root = h.root
+	}
+	reply, err := damage.Apply(root, request.Dir, request)
 	if err != nil { // the history must not have the real directory
 		return reply, errors.New(strings.ReplaceAll(err.Error(), h.root, h.shownRoot()))
 	}

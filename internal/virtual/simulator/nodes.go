@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -41,7 +42,7 @@ type node struct {
 	file          *os.File
 	buffer        *bufio.Writer // of file
 	log           *simulated.Log
-	argv          []string            // of its latest process
+	process       clusters.Process    // its latest one, as the system describes it
 	env           []string            // of its latest process; commands get it too
 	files         []clusters.TextFile // that were written for that process
 	keyFiles      keyscan.Directory   // in which that process may store keys
@@ -192,7 +193,8 @@ func (t *test) install() error {
 	}
 	for _, file := range files {
 		for _, name := range t.Nodes {
-			if err := copyFile(file.Local, filepath.Join(t.hosts.nodes[name].host.Dir(), file.Name), file.Mode); err != nil {
+			n := t.hosts.nodes[name]
+			if err := copyFile(file.Local, n.host.Claim(fixedpaths.Target(n.Dir(), file.Name)), file.Mode); err != nil {
 				return fmt.Errorf("install %s on %s: %w", file.Name, name, err)
 			}
 		}
@@ -204,7 +206,7 @@ func (t *test) install() error {
 func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
 	n.keyFiles = phases.FilesWithKeys(n, process, &t.system.Can)
-	n.argv = process.Argv
+	n.process = process
 	process = launch.Prepare(&t.Plan, process, &t.system.Can, t.Schedule.Steps)
 	process.Generation = t.phases.Env.Generation.Load()
 	n.cancelRestart()
@@ -215,8 +217,8 @@ func (t *test) start(name string, process clusters.Process) {
 	if err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its working directory: " + err.Error()})
 	}
-	if !process.MakesData { // as on a real host
-		if _, err := n.makeDir(process.Data); err != nil {
+	if process.Data != "" && !process.MakesData { // as on a real host
+		if err := os.MkdirAll(n.host.Claim(process.Data), 0o755); err != nil {
 			t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its data directory: " + err.Error()})
 		}
 	}

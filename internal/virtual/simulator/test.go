@@ -237,6 +237,7 @@ func (t *test) drive() error {
 		if failed, ofNode := errors.AsType[*launch.NodeError](err); ofNode {
 			t.result.Node = cmp.Or(failed.Node, t.Nodes[0])
 			t.result.Leaderless = failed.Leaderless
+			t.result.BriefLeaders = failed.BriefLeaders
 		}
 		return err
 	}
@@ -256,9 +257,9 @@ func (t *test) startNodes() error {
 	err := t.startCluster(ctx)
 	if exit := context.Cause(ctx); exit != nil {
 		t.result.SetupFailed = t.phases.Starter.EarlyExits.AwaitAlike(context.Background(), t.phases.Env.Clock)
-		return exit
+		err = exit
 	}
-	return err
+	return t.phases.Starter.WithCommandLine(err, func(node string) clusters.Process { return t.hosts.nodes[node].process })
 }
 
 // Launch implements [launch.Launcher].
@@ -290,7 +291,6 @@ func (t *test) exited(n *node, code int, refused string) {
 		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
 			t.note("%s", launch.ReadyAdvice)
 		}
-		t.note("%s", launch.DescribeCommandLine(n.name, n.argv))
 		status := exit.String()
 		if refused != "" {
 			status += " (" + refused + ")"

@@ -14,11 +14,10 @@ import (
 func (n *node) writeFiles(process clusters.Process) error {
 	files := slices.Clone(process.Files)
 	for i := range files {
-		name, err := filepath.Rel(n.Dir(), files[i].Path)
-		if err != nil || !filepath.IsLocal(name) {
-			return fmt.Errorf("write %s: it is not in the node's directory", files[i].Path)
+		if !filepath.IsAbs(files[i].Path) {
+			return fmt.Errorf("write %s: the path is not absolute", files[i].Path)
 		}
-		files[i].Path = filepath.Join(n.host.Dir(), name)
+		files[i].Path = n.host.Claim(filepath.Clean(files[i].Path))
 		if _, err := files[i].Update(n.files); err != nil {
 			return fmt.Errorf("write %s: %w", name, err)
 		}

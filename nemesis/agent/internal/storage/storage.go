@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
@@ -64,6 +65,7 @@ func New(root string, spec clusters.Process) *Tracker {
 	for _, copied := range []string{".kept-", ".original-", ".aside-"} { // by faults
 		t.own = append(t.own, t.data+copied)
 	}
+	t.own = append(t.own, filepath.Join(root, fixedpaths.Data))
 	return t
 }
 
