@@ -17,9 +17,10 @@ var (
 
 // clientProgram is a client program that init creates.
 type clientProgram struct {
-	path string // relative to the system file
-	text []byte
-	keys string // describe it in the system file
+	path    string // relative to the system file
+	text    []byte
+	keys    string   // describe it in the system file
+	install []string // builds it
 }
 
 const aboutClient = `# The program that performs the operations of clients. docs/client-programs.md describes them.
@@ -42,10 +43,9 @@ var clientPrograms = map[string]clientProgram{
 	"go": {
 		path: "capsize-client/main.go", text: goClient,
 		keys: aboutClient + `  program: [capsize-client/client, '{{.Dial "client"}}']` + "\n" + optionsOfClient + `
-# This builds the client program. To build your system too, call a script or make here.
-install: [go, build, -o, capsize-client/client, capsize-client/main.go]
 packages: {client: ./capsize-client} # for checker simulate
 `,
+		install: []string{"go", "build", "-o", "capsize-client/client", "capsize-client/main.go"},
 	},
 }
 
@@ -61,11 +61,20 @@ func clientIn(language string) (*clientProgram, error) {
 	return &client, nil
 }
 
+// keysWithInstall returns the keys for a system file that has no install command of its own.
+func (c *clientProgram) keysWithInstall() string {
+	if len(c.install) == 0 {
+		return c.keys
+	}
+	return c.keys + "# This builds the client program. To build your system too, call a script or make here.\n" +
+		"install: [" + strings.Join(c.install, ", ") + "]\n"
+}
+
 // fileBeside returns the program's file for a system file. One that exists is not changed, so its user gets the keys.
 func (c *clientProgram) fileBeside(system string, exists bool) projectFile {
 	next := "replace its HTTP requests by the calls of your library"
 	if exists {
-		next += ", and put this into " + system + ":\n\n" + c.keys
+		next += ", and put this into " + system + ":\n\n" + c.keysWithInstall()
 	}
 	return projectFile{path: filepath.Join(filepath.Dir(system), c.path), text: c.text, next: next}
 }

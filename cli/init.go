@@ -16,14 +16,19 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/draft"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
 const initHelp = `Create a system file with comments, by default system.yaml, and its schema for
 editors. The file describes how to start a node of your system, and the requests
 of a client. An existing file is never changed.
+
+The file is drafted from the compose file, the proto files and the Go module of
+your repository. Each guess names its source, and what is missing is marked with
+FILL-IN. Nothing is started. If FILE is itself a compose file, system.yaml is
+drafted from that one. In an empty directory, the file is a general example.
 
 With --client, also create a client program in Python or Go, for a protocol
 other than HTTP. You replace only the calls of your own library in it.
@@ -52,6 +57,7 @@ func newInit(status *harness.Status) *cobra.Command {
 		Short: "Create a system file, a client program, and a workflow for CI",
 		Long:  initHelp,
 		Example: `  checker init mystore.yaml
+  checker init deploy/compose.yaml
   checker init mystore.yaml --client python
   checker init mystore.yaml --node 127.0.0.1:8080
   checker init mystore.yaml --ci github --repository https://example.org/capsize
@@ -61,7 +67,7 @@ func newInit(status *harness.Status) *cobra.Command {
 			if len(args) > 0 && system != "" {
 				return harness.InvalidValue("--system", system, "either this flag or a FILE")
 			}
-			path := append(args, cmp.Or(system, "system.yaml"))[0]
+			path := append(args, cmp.Or(system, defaultSystemFile))[0]
 			if version != "" || system != "" && isCheckoutOf(system) {
 				if language != "" || node != "" {
 					return &harness.UsageError{Reason: "--client and --node are for a system file, not for a built-in system"}
@@ -116,6 +122,8 @@ func newInit(status *harness.Status) *cobra.Command {
 	return cmd
 }
 
+const defaultSystemFile = "system.yaml"
+
 // schemaFile is beside each system file that init creates, whose first line names it.
 const schemaFile = "system.schema.json"
 
@@ -123,23 +131,18 @@ const schemaFile = "system.schema.json"
 // the way, except that a client, a workflow, or a trial on a node, may be for an existing system file.
 func createProject(out io.Writer, path string, client *clientProgram, ci workflow, trying bool) error {
 	var missing []projectFile
+	var composeFile string
+	if !trying && draft.IsCompose(path) {
+		composeFile = path
+		path = defaultSystemFile
+	}
+	drafted := new(draft.Draft)
 	info, err := os.Stat(path)
 	exists := err == nil
 	if !exists {
-		text := command.Starter(path)
-		if client != nil {
-			text = command.StarterWith(path, client.keys)
-		}
-		if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {
-			return harness.InvalidValue("FILE", path, "a file in a directory that exists")
-		}
-		missing = []projectFile{{
-			path: path, text: []byte("# yaml-language-server: $schema=" + schemaFile + "\n" + text),
-			next: fmt.Sprintf("edit it, then test it on a running node with %s init %s --node HOST:PORT",
-				reports.Program(), reports.ShellWord(path)),
-		}}
-		if schema := filepath.Join(filepath.Dir(path), schemaFile); !files.Exists(schema) {
-			missing = append(missing, projectFile{path: schema, text: schemaOf("system")})
+		missing, drafted, err = newSystemFiles(path, composeFile, client, trying)
+		if err != nil {
+			return err
 		}
 	} else if usesFile := ci != (workflow{}) || client != nil || trying; info.IsDir() || !usesFile {
 		return harness.InvalidValue("FILE", path,
@@ -156,7 +159,11 @@ func createProject(out io.Writer, path string, client *clientProgram, ci workflo
 		}
 		missing = append(missing, list...)
 	}
-	return createFiles(out, missing, ci)
+	if err := createFiles(out, missing, ci); err != nil {
+		return err
+	}
+	describeDraft(out, path, drafted)
+	return nil
 }
 
 // isCheckoutOf reports whether a name is no file, but a built-in system whose source the repository has.

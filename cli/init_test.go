@@ -182,3 +182,18 @@ func TestInitWarnsIfItTakesABuiltInSystemForANewFile(t *testing.T) {
 		wantInFile(t, ".github/workflows/capsize.yml", `system: "./`+name+`"`)
 	}
 }
+
+func TestInitDraftsFromTheComposeFileThatItIsGiven(t *testing.T) {
+	existing := map[string]string{
+		"store/compose.yaml": "services: {a1: {image: usual}, a2: {image: usual}}",
+		"store/other.yaml":   "services: {a1: {image: chosen}, a2: {image: chosen}}",
+	}
+	for line, want := range map[string]string{
+		"init": "image: usual", "init other.yaml": "image: chosen", "init --client=go": "\ninstall: [go, build",
+	} {
+		if err := initIn(t, existing, strings.Fields(line)...); err != nil {
+			t.Fatal(err)
+		}
+		wantInFile(t, "system.yaml", want, "FILL-IN(")
+	}
+}

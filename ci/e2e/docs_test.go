@@ -50,6 +50,9 @@ func TestCommandsOfTheDocsWork(t *testing.T) {
 				for _, command := range script.skipped {
 					validateCommand(t, command)
 				}
+				if path == "docs/compose.md" {
+					needDocker(t)
+				}
 				runScript(t, script.run)
 			})
 			return nil

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/draft"
+	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+const schemaLine = "# yaml-language-server: $schema=" + schemaFile
+
+// newSystemFiles returns a system file and what belongs beside it. The file is the general example if the repository
+// describes no server, or if it is tried on a node at once, which its gaps would prevent.
+func newSystemFiles(path, composeFile string, client *clientProgram, trying bool) ([]projectFile, *draft.Draft, error) {
+	dir := filepath.Dir(path)
+	info, err := os.Stat(dir)
+	if err != nil || !info.IsDir() {
+		return nil, nil, harness.InvalidValue("FILE", path, "a file in a directory that exists")
+	}
+	options := draft.Options{Path: path, Compose: composeFile, Header: schemaLine}
+	example := command.Starter(path)
+	if client != nil {
+		options.Client = &draft.Client{Keys: client.keys, Install: client.install}
+		example = command.StarterWith(path, client.keysWithInstall())
+	}
+	drafted := new(draft.Draft)
+	if !trying {
+		drafted, err = draft.New(options)
+	}
+	if err != nil {
+		const maxLength = 1000
+		reason := words.Short(words.Printable(err.Error()), maxLength)
+		return nil, nil, &harness.UsageError{Reason: reason + "\nCorrect that file, or run init in an empty directory."}
+	}
+	system := projectFile{
+		path: path, text: []byte(drafted.Text), next: "drafted from " + words.Printable(lists.And(drafted.Sources)),
+	}
+	if drafted.Text == "" {
+		system.text = []byte(schemaLine + "\n" + example)
+		system.next = fmt.Sprintf("edit it, then test it on a running node with %s init %s --node HOST:PORT",
+			reports.Program(), reports.ShellWord(path))
+	}
+	created := []projectFile{system}
+	for _, name := range slices.Sorted(maps.Keys(drafted.Templates)) {
+		created = append(created, projectFile{path: filepath.Join(dir, name), text: []byte(drafted.Templates[name])})
+	}
+	if schema := filepath.Join(dir, schemaFile); !files.Exists(schema) {
+		created = append(created, projectFile{path: schema, text: schemaOf("system")})
+	}
+	return created, drafted, nil
+}
+
+// describeDraft prints what was left out of a draft, its gaps, and the next command.
+func describeDraft(out io.Writer, path string, drafted *draft.Draft) {
+	if len(drafted.Notes) > 0 {
+		fmt.Fprintf(out, "\n%s\n", strings.Join(drafted.Notes, "\n"))
+	}
+	if len(drafted.Gaps) > 0 {
+		fmt.Fprintf(out, "\nFill in %s, marked with FILL-IN(…):\n  %s\n", words.Plural(len(drafted.Gaps), "gap"),
+			strings.Join(drafted.Gaps, "\n  "))
+	}
+	if drafted.Text != "" {
+		fmt.Fprintf(out, "\nCheck the guesses, and then run: %s conform --system %s --nodes %d\n",
+			reports.Program(), reports.ShellWord(path), drafted.Nodes)
+	}
+}

@@ -1,0 +1,4 @@
+FROM scratch
+COPY raftnode /
+VOLUME /data
+ENTRYPOINT ["/raftnode"]

@@ -1,0 +1,247 @@
+package draft
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/draft/compose"
+	"github.com/capsize-raft/capsize/internal/draft/pattern"
+)
+
+// cluster is the nodes of a compose file.
+type cluster struct {
+	pattern.Cluster
+	project *compose.Project
+	// source is the compose file as comments name it.
+	source     string
+	nodes      []compose.Service
+	dockerfile compose.Dockerfile
+
+	// The name of a configuration file is its path in a container.
+	arguments, variables, configs []setting
+	// fixed names the settings whose templates are right only for this number of nodes.
+	fixed []string
+	// knowsPeers is true if a template names another node.
+	knowsPeers bool
+}
+
+// read collects the hosts and the settings of the nodes.
+func (c *cluster) read() error {
+	if err := checkSizes(c.nodes); err != nil {
+		return err
+	}
+	c.Names = namesOf(c.nodes)
+	c.Hosts = make(map[string]int)
+	for i, node := range c.nodes {
+		for _, host := range node.Hosts {
+			owners := lists.Filter(c.nodes, func(s compose.Service) bool { return slices.Contains(s.Hosts, host) })
+			if len(owners) == 1 {
+				c.Hosts[host] = i
+			}
+		}
+	}
+	c.arguments = argumentsOf(c.nodes)
+	c.variables = variablesOf(c.nodes)
+	build := c.nodes[0].Build
+	text, _ := compose.ReadText(build.Dockerfile) // A missing file becomes a gap in the install command.
+	c.dockerfile = compose.ParseDockerfile(text, build.Target)
+	return nil
+}
+
+// settings returns all settings. A change of their texts changes those of the cluster.
+func (c *cluster) settings() []setting { return slices.Concat(c.arguments, c.variables, c.configs) }
+
+// mentions reports whether any setting contains a text.
+func (c *cluster) mentions(part string) bool {
+	return slices.ContainsFunc(c.settings(), func(s setting) bool {
+		return strings.Contains(strings.Join(s.texts, "\n"), part)
+	})
+}
+
+// absolute resolves a path in a node's container.
+func (c *cluster) absolute(name string) string {
+	return compose.Absolute(cmp.Or(c.nodes[0].WorkingDir, c.dockerfile.WorkingDir), name)
+}
+
+// writeCluster writes the keys that start the nodes.
+func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
+	w.noteServices(c)
+	mounts := w.sortMounts(c)
+	w.findConfigs(c)
+	ports := c.findPorts(api != nil)
+	w.writeImage(c)
+	if program != nil {
+		w.section("%s With it and with start, checker simulate runs the program without the image.", program.reason)
+		w.line("package: %s", scalar(program.pkg))
+	}
+	if source := w.findBuiltInHosts(c); source != "" {
+		w.writeAliases(c, source)
+	}
+	w.writePorts(c, ports)
+	w.writeData(c, mounts.volumes)
+	w.writeArguments(c)
+	w.writeVariables(c)
+	w.writeFiles(c, mounts.copies)
+	w.writeFormation(c)
+}
+
+// noteServices says which services are the nodes, and what is left out.
+func (w *writer) noteServices(c *cluster) {
+	w.note("The nodes come from %s in %s. A run names them and their hosts n1, n2 and so on.", few(c.Names), c.source)
+	others := lists.Filter(c.project.Services, func(s compose.Service) bool { return !slices.Contains(c.Names, s.Name) })
+	if len(others) > 0 {
+		w.note("These services are left out, because they do not look like nodes of that cluster: %s.", few(namesOf(others)))
+	}
+	for _, node := range c.nodes {
+		if needed := node.Needed(others); len(needed) > 0 {
+			w.note("The nodes refer to %s, which a run does not start.", few(needed))
+		}
+		if len(node.Unused) > 0 {
+			w.note("These keys of the services are not used: %s.", lists.And(node.Unused))
+		}
+	}
+	for _, other := range others {
+		if formingWord.MatchString(strings.Join(slices.Concat([]string{other.Name}, other.Entrypoint, other.Command), " ")) {
+			w.note("If the service %s forms the cluster, put its commands under the key form.", other.Name)
+		}
+	}
+	for _, note := range c.project.Notes {
+		w.note("%s", note)
+	}
+}
+
+var formingWord = lazy.Compile(`(?i)(\b|_)(init|setup|join|bootstrap)`)
+
+func (w *writer) writeImage(c *cluster) {
+	first := c.nodes[0]
+	image := first.Image
+	if first.Build.Context == "" {
+		w.section("The image is that of %s in %s. Pull or build it before a run.", first.Name, c.source)
+	} else {
+		w.section("The image is built as for %s in %s. Add runs to .dockerignore, or the results of each run "+
+			"may cause a new build.", first.Name, c.source)
+		image = cmp.Or(image, w.name+":capsize")
+	}
+	origins := lists.Map(c.nodes, func(s compose.Service) string {
+		return cmp.Or(strings.Join(w.buildCommand(s.Build, image), " "), s.Image)
+	})
+	if allEqual(origins) {
+		w.line("image: %s", scalar(image))
+	} else {
+		w.line("image: %s", gap("one image for all nodes, such as "+image+"; those of the services differ"))
+	}
+	w.writeInstall(w.buildCommand(first.Build, image))
+	if first.WorkingDir != "" {
+		w.line("working-dir: %s", scalar(first.WorkingDir))
+	}
+}
+
+// buildCommand returns the command that builds an image, or nil if the compose file does not build it.
+func (w *writer) buildCommand(build compose.Build, image string) []string {
+	if build.Context == "" {
+		return nil
+	}
+	dockerfile := w.relative(build.Dockerfile)
+	if !files.Exists(build.Dockerfile) {
+		dockerfile = gaps.Mark("the path of the Dockerfile, which was not found")
+	}
+	argv := []string{"docker", "build", "--tag=" + image, "--file=" + dockerfile}
+	if build.Target != "" {
+		argv = append(argv, "--target="+build.Target)
+	}
+	for _, name := range slices.Sorted(maps.Keys(build.Args)) {
+		argv = append(argv, "--build-arg="+name+"="+build.Args[name])
+	}
+	context := w.relative(build.Context)
+	if strings.HasPrefix(context, "-") {
+		context = "./" + context
+	}
+	return append(argv, context)
+}
+
+// sizeSetting matches a setting that gives the number of nodes. Its groups are the name and the number.
+var sizeSetting = lazy.Compile(`(?i)((?:bootstrap.?expect|(?:cluster|group).?size|(?:num|number.?of|total|expected).?` +
+	`(?:nodes|servers|replicas|peers)|(?:node|server|replica)s?.?count)["=:\x00 ]+)(\d+)\b`)
+
+// template returns the template for a setting, or else a gap. Every text begins with prefix, which the result lacks.
+func (w *writer) template(c *cluster, s setting, prefix string) string {
+	name := s.label()
+	t, found := c.Find(s.name, lists.Map(s.texts, func(text string) string { return text[len(prefix):] }))
+	if !found {
+		return gaps.Mark("a template for " + name + ", because none gives the values of all services")
+	}
+	if t.IsFixed {
+		c.fixed = appendNew(c.fixed, name)
+	}
+	if t.IsReordered {
+		w.note("The services list their peers in %s in different orders, but the draft sorts them.", name)
+	}
+	c.knowsPeers = c.knowsPeers || strings.Contains(t.Text, ".Peers") || strings.Contains(t.Text, ".Others")
+	text := sizeSetting.ReplaceAllStringFunc(prefix+t.Text, func(match string) string {
+		parts := sizeSetting.FindStringSubmatch(match)
+		if parts[2] != strconv.Itoa(len(c.nodes)) {
+			return match
+		}
+		return parts[1] + "{{len $.Peers}}"
+	})
+	return strings.TrimPrefix(text, prefix)
+}
+
+// commaHint shows the list that most servers need.
+const commaHint = `# A list with commas is '{{range .Others}}{{.Dial "%s"}}{{.Comma}}{{end}}', ` +
+	`and .Peers includes the node itself.`
+
+func (w *writer) writeArguments(c *cluster) {
+	if len(c.arguments) == 0 {
+		return
+	}
+	hasEntrypoint := lists.Map(c.nodes, func(s compose.Service) bool { return len(s.Entrypoint) > 0 })
+	hasCommand := lists.Map(c.nodes, func(s compose.Service) bool { return len(s.Command) > 0 })
+	if slices.Contains(hasEntrypoint, true) {
+		w.section("These templates give the entrypoint and the command of each node in %s.", c.source)
+		w.line("start:")
+	} else {
+		w.section("These templates give the command of each node in %s.", c.source)
+		w.line("args:")
+	}
+	if !allEqual(hasEntrypoint) {
+		w.line("  - %s", gap("the entry point of the image for the nodes whose service does not replace it"))
+	} else if !allEqual(hasCommand) && !hasEntrypoint[0] {
+		w.note("Some services have no command. If they need the CMD of the image, add it to args for these nodes.")
+	}
+	for _, argument := range c.arguments {
+		for word := range strings.SplitSeq(w.template(c, argument, ""), pattern.Break) {
+			w.line("  - %s", scalar(word))
+		}
+	}
+}
+
+// writeVariables writes a map, or a list if some node lacks a variable, because an empty value is not the same as none.
+func (w *writer) writeVariables(c *cluster) {
+	if len(c.variables) == 0 {
+		return
+	}
+	w.section("These templates give the environment of each node in %s.", c.source)
+	w.line("env:")
+	needsList := func(s setting) bool { return slices.Contains(s.texts, "") || !plainScalar.MatchString(s.name) }
+	isList := slices.ContainsFunc(c.variables, needsList)
+	for _, variable := range c.variables {
+		prefix := variable.name + "="
+		if needsList(variable) {
+			prefix = ""
+		}
+		text := w.template(c, variable, prefix)
+		if isList {
+			w.line("  - %s", scalar(prefix+text))
+		} else {
+			w.line("  %s: %s", scalar(variable.name), scalar(text))
+		}
+	}
+}

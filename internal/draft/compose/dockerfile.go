@@ -1,0 +1,80 @@
+package compose
+
+import (
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+)
+
+// Dockerfile has the hints that a Dockerfile gives about its image. They lack what its base image declares.
+type Dockerfile struct {
+	Exposed    []int
+	Volumes    []string
+	WorkingDir string
+	// CopiesContext is true if the image has the whole build context.
+	CopiesContext bool
+	// CommandLine has the words of ENTRYPOINT and CMD.
+	CommandLine []string
+	// GoBuilds has the words of the instructions that compile Go, in any stage.
+	GoBuilds []string
+}
+
+var (
+	continuation = lazy.Compile(`\\[ \t]*\r?\n`)
+	argument     = lazy.Compile(`[^\s\[\]",]+`)
+	goBuild      = lazy.Compile(`\bgo (build|install)\b`)
+)
+
+// ParseDockerfile returns the hints for the stage named target, or else for the last one. It ignores what it does not
+// understand.
+func ParseDockerfile(text, target string) Dockerfile {
+	var d Dockerfile
+	stages := make(map[string]Dockerfile)
+	stage := ""
+	for line := range strings.Lines(continuation.ReplaceAllString(text, " ")) {
+		words := argument.FindAllString(line, -1)
+		if len(words) < 2 {
+			continue
+		}
+		switch args := words[1:]; strings.ToUpper(words[0]) {
+		case "FROM":
+			if target != "" && stage == target {
+				return d
+			}
+			stages[stage] = d
+			base := stages[args[0]]
+			base.GoBuilds = d.GoBuilds
+			d = base
+			stage = args[len(args)-1]
+		case "EXPOSE":
+			for _, port := range args {
+				if number, err := strconv.Atoi(strings.TrimSuffix(port, "/tcp")); err == nil {
+					d.Exposed = append(d.Exposed, number)
+				}
+			}
+		case "COPY", "ADD":
+			d.CopiesContext = d.CopiesContext || path.Clean(args[0]) == "."
+		case "VOLUME":
+			d.Volumes = append(d.Volumes, args...)
+		case "WORKDIR":
+			d.WorkingDir = Absolute(d.WorkingDir, args[0])
+		case "ENTRYPOINT", "CMD":
+			d.CommandLine = append(d.CommandLine, args...)
+		case "RUN":
+			if goBuild.MatchString(line) {
+				d.GoBuilds = append(d.GoBuilds, args...)
+			}
+		}
+	}
+	return d
+}
+
+// Absolute resolves a path in a container with the working directory dir.
+func Absolute(dir, name string) string {
+	if path.IsAbs(name) {
+		return path.Clean(name)
+	}
+	return path.Join("/", dir, name)
+}

@@ -1,0 +1,146 @@
+package compose
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+var (
+	// toolImage matches the names of images that accompany a cluster.
+	toolImage = lazy.Compile(`prometheus|grafana|jaeger|all-in-one|zipkin|otel|opentelemetry|loki|promtail|^tempo\b|` +
+		`exporter|alertmanager|cadvisor|kibana|nginx|haproxy|envoy|traefik|caddy|toxiproxy|swagger|adminer|curl|busybox`)
+	// toolName matches the names of services that may have the image of the nodes, but are none.
+	toolName = lazy.Compile(`(?i)(^|[^a-z])(client|cli|init|setup|bench|benchmark|loadgen|tests?|tester|ui|frontend|` +
+		`dashboard|proxy|gateway|lb|monitor|prometheus|grafana|builder|base|docs)[\d_-]*$`)
+	// ordinal matches what distinguishes the names of equal services: a number, or a last letter.
+	ordinal = lazy.Compile(`[-_.]?\d+|[-_.][a-zA-Z]$|[A-Z]$|^[a-z]$`)
+	// clusterWord matches words that suggest a member of a cluster.
+	clusterWord = lazy.Compile(`(?i)peer|join|cluster|member|quorum|seed|bootstrap`)
+	nonHost     = lazy.Compile(`[^\w.-]+`)
+)
+
+// Nodes returns the services that most likely form the cluster, in the order of their numbers. The score compares them
+// with the nodes of another project. It is 0 if no service is a node.
+func (p *Project) Nodes() (nodes []Service, score int) {
+	candidates := lists.Filter(p.Services, func(s Service) bool {
+		isTool := s.Build.Context == "" && toolImage.MatchString(path.Base(s.Image))
+		return !isTool && !toolName.MatchString(s.Name) && s.Image+s.Build.Context != ""
+	})
+	byStem := make(map[string][]Service)
+	for _, s := range candidates {
+		byStem[s.stem()] = append(byStem[s.stem()], s)
+	}
+	for _, seed := range candidates {
+		if byStem[seed.stem()][0].Name != seed.Name {
+			continue
+		}
+		group := lists.Filter(candidates, func(s Service) bool {
+			return s.stem() == seed.stem() || len(byStem[s.stem()]) == 1 && s.resembles(seed)
+		})
+		if usual := lists.Filter(group, func(s Service) bool { return !s.IsOptional }); len(usual) > 1 {
+			group = usual
+		}
+		if points := rate(group); points > score {
+			nodes = group
+			score = points
+		}
+	}
+	sortNodes(nodes)
+	return nodes, score
+}
+
+// stem identifies the services that have the same program, and the same name except for an ordinal.
+func (s Service) stem() string { return s.program() + " " + ordinal.ReplaceAllString(s.Name, "") }
+
+func (s Service) program() string {
+	return ordinal.ReplaceAllString(cmp.Or(s.Build.Context+s.Build.Dockerfile+s.Build.Target, s.Image), "")
+}
+
+// resembles reports whether two services run the same program, and have at least half of their settings in common.
+func (s Service) resembles(other Service) bool {
+	if s.program() != other.program() {
+		return false
+	}
+	own := s.settingNames()
+	others := other.settingNames()
+	shared := 0
+	for name := range own {
+		if others[name] {
+			shared++
+		}
+	}
+	return 2*shared >= max(len(own), len(others))
+}
+
+// settingNames returns the names of the variables and the flags, and the first word of the command line.
+func (s Service) settingNames() map[string]bool {
+	names := lists.Set(slices.Collect(maps.Keys(s.Env)))
+	for i, word := range strings.Fields(strings.Join(slices.Concat(s.Entrypoint, s.Command), " ")) {
+		if i == 0 || strings.HasPrefix(word, "-") {
+			name, _, _ := strings.Cut(word, "=")
+			names[name] = true
+		}
+	}
+	return names
+}
+
+// values returns the command line and the values of the variables as one text.
+func (s Service) values() string {
+	return strings.Join(slices.Concat(s.Entrypoint, s.Command, slices.Collect(maps.Values(s.Env))), " ")
+}
+
+// Needed returns the names of those other services on which the service depends, or whose hosts it names.
+func (s Service) Needed(services []Service) (names []string) {
+	mentioned := lists.Set(append(nonHost.Split(s.values(), -1), s.DependsOn...))
+	for _, other := range services {
+		if other.Name != s.Name && slices.ContainsFunc(other.Hosts, func(host string) bool { return mentioned[host] }) {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}
+
+// rate returns how much speaks for a group of services as the cluster.
+func rate(group []Service) (score int) {
+	last := group[len(group)-1]
+	size := max(len(group), last.Replicas)
+	settings := strings.Join(slices.Collect(maps.Keys(last.settingNames())), " ") + " " + last.Name
+	for _, sign := range []struct {
+		holds  bool
+		points int
+	}{
+		{size > 1, 8},
+		{size > 2, 4},
+		{len(last.Needed(group)) > 0, 4},
+		{last.Build.Context != "", 5},
+		{strings.Contains(strings.ToLower(settings), "raft"), 2},
+		{clusterWord.MatchString(settings), 1},
+	} {
+		if sign.holds {
+			score += sign.points
+		}
+	}
+	return score
+}
+
+// sortNodes orders services by their ordinals if their names have nothing else to tell them apart. Otherwise it keeps
+// the order of the file, except that a node which needs no other comes first.
+func sortNodes(nodes []Service) {
+	if lists.All(nodes, func(s Service) bool { return s.stem() == nodes[0].stem() }) {
+		slices.SortFunc(nodes, func(a, b Service) int {
+			return cmp.Or(len(a.Name)-len(b.Name), strings.Compare(a.Name, b.Name))
+		})
+		return
+	}
+	needsNone := make(map[string]bool)
+	for _, s := range nodes {
+		needsNone[s.Name] = len(s.Needed(nodes)) == 0
+	}
+	slices.SortStableFunc(nodes, func(a, b Service) int { return lists.TrueFirst(needsNone[a.Name], needsNone[b.Name]) })
+}

@@ -1,0 +1,77 @@
+package draft
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+)
+
+// document is YAML with comments. Text from a repository may enter it only through comment, section or [scalar].
+type document struct{ strings.Builder }
+
+func (d *document) line(format string, args ...any) { fmt.Fprintf(d, format+"\n", args...) }
+
+// section begins a group of keys with a comment.
+func (d *document) section(format string, args ...any) {
+	d.line("")
+	d.comment("", format, args...)
+}
+
+// comment writes a comment, and wraps its lines.
+func (d *document) comment(indent, format string, args ...any) {
+	const width, maxLength = 120, 2000
+	line := indent + "#"
+	for word := range strings.FieldsSeq(words.SafeLine(fmt.Sprintf(format, args...), maxLength)) {
+		if len(line)+len(word) >= width {
+			d.line("%s", line)
+			line = indent + "#"
+		}
+		line += " " + word
+	}
+	d.line("%s", line)
+}
+
+var (
+	plainScalar = lazy.Compile(`^-*[A-Za-z_./][\w./=-]*$`)
+	keyword     = lazy.Compile(`(?i)^(null|true|false|-?\.(inf|nan|\d.*))$`)
+)
+
+// scalar returns the YAML for a string, on one line.
+func scalar(text string) string {
+	switch {
+	case plainScalar.MatchString(text) && !keyword.MatchString(text):
+		return text
+	case !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return strconv.Quote(text)
+	default:
+		return "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	}
+}
+
+func flowList(list []string) string { return "[" + lists.Join(list, ", ", scalar) + "]" }
+
+var plainWords = lazy.Compile(`^[\w ;./-]*$`)
+
+// gap returns the YAML for a value that is missing. It avoids quotes, which would be wrong around a number.
+func gap(missing string) string {
+	if plainWords.MatchString(missing) {
+		return gaps.Mark(missing)
+	}
+	return scalar(gaps.Mark(missing))
+}
+
+// appendNew appends a text to a list that does not have it yet.
+func appendNew(list []string, text string) []string {
+	if slices.Contains(list, text) {
+		return list
+	}
+	return append(list, text)
+}

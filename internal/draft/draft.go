@@ -1,0 +1,195 @@
+// Package draft writes the first version of a system file from what a repository already says about its server: in a
+// compose file, in proto files and in go.mod.
+//
+// Each guess gets a comment with its source, and what cannot be found becomes a gap, with which no run accepts the
+// file. The package only reads files. It starts nothing, and it does not read the environment.
+package draft
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+)
+
+// Options say what to draft.
+type Options struct {
+	// Path is the system file that the caller will write.
+	Path string
+	// Compose is the compose file to use. If it is empty, the most likely one is chosen.
+	Compose string
+	// Header is the first line of the file.
+	Header string
+	// Client describes a client program that replaces the requests. It may be nil.
+	Client *Client
+}
+
+// Client is a client program.
+type Client struct {
+	// Keys is the YAML that describes the program, and Install is the command that builds it, if it needs one.
+	Keys    string
+	Install []string
+}
+
+// Draft is a system file that may have gaps.
+type Draft struct {
+	Text string
+	// Templates has the texts of configuration files that belong beside it, by their names.
+	Templates map[string]string
+	// Sources are the files from which it was made.
+	Sources []string
+	// Gaps describes each place that the user must fill in.
+	Gaps []string
+	// Notes are sentences about what was assumed or left out.
+	Notes []string
+	// Nodes is a number of nodes for which the file is right.
+	Nodes int
+}
+
+// writer holds a draft while it is written.
+type writer struct {
+	Draft
+	document
+	repo *repository
+	// path is the absolute path of the system file, and name is the name of the system.
+	path, name string
+	client     Client
+}
+
+// New returns the draft for the repository around the file. Its text is empty if the repository describes no server.
+func New(options Options) (*Draft, error) {
+	path, err := filepath.Abs(options.Path)
+	if err != nil {
+		return nil, err
+	}
+	repo, err := scan(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	w := &writer{
+		Draft: Draft{Templates: make(map[string]string), Nodes: 3}, repo: repo, path: path,
+		name: plainName(filepath.Base(repo.root)), client: *cmp.Or(options.Client, new(Client)),
+	}
+	if repo.isPartial {
+		w.note("Only the first %d files and directories were searched.", maxEntries)
+	}
+	cluster, err := w.findCluster(options.Compose)
+	if err != nil {
+		return nil, err
+	}
+	api, err := w.findAPI()
+	if err != nil {
+		return nil, err
+	}
+	program := w.findProgram(cluster)
+	if len(w.Sources) == 0 {
+		return &w.Draft, nil
+	}
+	w.section("The name of the system in reports is that of the repository's directory.")
+	w.line("name: %s", scalar(w.name))
+	if cluster != nil {
+		w.writeCluster(cluster, program, api)
+	} else {
+		w.writeProcess(program)
+	}
+	w.writeClient(api, cluster)
+	return w.finish(options.Header)
+}
+
+var secretVariable = lazy.Compile(`secret\(env:(\w+)\)`)
+
+// noteSecrets names the variables that a text needs.
+func (w *writer) noteSecrets(text string) {
+	for _, found := range secretVariable.FindAllStringSubmatch(text, -1) {
+		w.note("%s looks like a secret, so the draft only refers to it. Export it before a run.", found[1])
+	}
+}
+
+// finish puts the introduction before the keys, and lists the gaps.
+func (w *writer) finish(header string) (*Draft, error) {
+	w.noteSecrets(w.String())
+	var intro document
+	intro.line("%s", header)
+	intro.comment("", "checker init has drafted this system file from %s. Check its guesses, replace each gap, and "+
+		"then test the file with checker conform. All keys are explained in docs/system-file.md.", lists.And(w.Sources))
+	for _, note := range w.Notes {
+		intro.line("#")
+		intro.comment("", "%s", note)
+	}
+	w.Text = intro.String() + w.String()
+	var root yaml.Node
+	if err := yaml.Unmarshal([]byte(w.Text), &root); err != nil {
+		return nil, fmt.Errorf("the draft is not valid YAML, which is a bug in the checker: %w", err)
+	}
+	w.Gaps = gaps.Open(&root)
+	return &w.Draft, nil
+}
+
+func (w *writer) note(format string, args ...any) {
+	const maxLength = 600
+	w.Notes = appendNew(w.Notes, words.SafeLine(fmt.Sprintf(format, args...), maxLength))
+}
+
+// relative returns a path as the system file must spell it.
+func (w *writer) relative(path string) string {
+	name, err := filepath.Rel(filepath.Dir(w.path), path)
+	if err != nil {
+		return path
+	}
+	return filepath.ToSlash(name)
+}
+
+// few joins the first names of a list for a sentence, and counts the others.
+func few(names []string) string {
+	const most = 8
+	if len(names) > most {
+		return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
+	}
+	return lists.And(names)
+}
+
+var nonAlphanumeric = lazy.Compile(`[^a-z0-9]+`)
+
+// plainName makes a text fit as the name of a system, an image or a request.
+func plainName(text string) string {
+	const maxLength = 50
+	name := nonAlphanumeric.ReplaceAllString(strings.ToLower(text), "-")
+	return cmp.Or(strings.Trim(name[:min(len(name), maxLength)], "-"), "mystore")
+}
+
+// writeInstall writes the command that builds the nodes and the client program. The former may be empty.
+func (w *writer) writeInstall(argv []string) {
+	switch {
+	case len(argv) == 0:
+		argv = w.client.Install
+	case len(w.client.Install) > 0:
+		// The command of the nodes stays a list of arguments, so that the shell does not interpret it.
+		argv = append([]string{"sh", "-c", lists.Join(w.client.Install, " ", words.Shell) + ` && "$@"`, "sh"}, argv...)
+	}
+	if len(argv) > 0 {
+		w.line("install: %s", flowList(argv))
+	}
+}
+
+// sign is a piece of evidence for a guess, with its weight.
+type sign struct {
+	holds  bool
+	points int
+}
+
+func sum(signs []sign) (score int) {
+	for _, s := range signs {
+		if s.holds {
+			score += s.points
+		}
+	}
+	return score
+}

@@ -1,0 +1,105 @@
+package draft
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+)
+
+// draftOf drafts a system file in a new repository. In the archive, a line "== NAME" begins a file.
+func draftOf(t *testing.T, archive string) (*Draft, error) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "repo")
+	for _, file := range strings.Split("\n== .git/HEAD\n\n"+archive, "\n== ")[1:] {
+		name, text, _ := strings.Cut(file, "\n")
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return New(Options{Path: filepath.Join(dir, "system.yaml")})
+}
+
+var commentOrBlank = regexp.MustCompile(`(?m)^ *(#.*)?\n`)
+
+// The command "nodes" prints a draft up to its client, and "all" the whole of it. Both leave out the comments.
+func TestDrafts(t *testing.T) {
+	t.Setenv("FROM_SHELL", "must-not-appear")
+	datadriven.RunTest(t, "testdata/drafts.txt", func(t *testing.T, d *datadriven.TestData) string {
+		drafted, err := draftOf(t, d.Input)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(fmt.Sprint(drafted), "must-not-appear") {
+			t.Errorf("a secret is in %v", drafted)
+		}
+		text := drafted.Text
+		if d.Cmd == "nodes" {
+			text, _, _ = strings.Cut(text, "\nclient:")
+		}
+		for name, template := range drafted.Templates {
+			text += "\n== " + name + "\n" + template
+		}
+		for _, note := range drafted.Notes {
+			text += "\nnote: " + note
+		}
+		return commentOrBlank.ReplaceAllString(text+"\n", "")
+	})
+}
+
+func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
+	const file, service = "== compose.yaml\n", "services: {a: {image: a}}\n"
+	aliases, variables, services := "x-0: &a0 [x, x]\n", "V0=x x\n", "services:\n"
+	for i := range 300 {
+		aliases += fmt.Sprintf("x-%d: &a%[1]d [*a%[2]d, *a%[2]d]\n", i+1, i)
+		variables += fmt.Sprintf("V%d=${V%d}${V%[2]d}\n", i+1, i)
+		services += fmt.Sprintf("  s%d: {image: a}\n", i)
+	}
+	for _, c := range []struct{ archive, want string }{
+		{file + "services: [", "compose.yaml: yaml: line"},
+		{file + "services: {a: {image: a, enviroment: {}}}", "enviroment"},
+		{file + "services: {a: {extends: [b]}}", "compose.yaml: "},
+		{file + "services: {}", "no services"},
+		{file + "\x1f\x8b", "compressed"},
+		{file + service + strings.Repeat("# padding\n", 110_000), "larger than 1 MiB"},
+		{file + services, "more than 200 services"},
+		{file + aliases + service, "more than 50000 values"},
+		{file + "include: [other.yaml]\n== other.yaml\n" + aliases, "other.yaml: with its aliases"},
+		{file + service + "== .env\n" + variables, "4 MiB"},
+		{file + service + "== .env\nA='must-not-appear", ".env: "},
+		{file + "services: {a: {image: a, ports: ['${P}:${P}']}}", "gives no value to P"},
+		{file + "services: &a {a: *a}", "contains itself"},
+		{file + "services: {a: {extends: b}, b: {extends: a}}", "Circular reference"},
+		{file + "include: [compose.yaml]", "include cycle"},
+		{file + "services: {a: {image: a, depends_on: [b]}, b: {image: a, depends_on: [a]}}", "dependency cycle"},
+		{"== a.proto\nservice A { rpc", "a.proto:"},
+		{"== a.proto\nimport \"a.proto\"; service A {}", "cycle"},
+	} {
+		_, err := draftOf(t, c.archive)
+		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "must-not-appear") {
+			t.Errorf("%.80q: %v, want %q", c.archive, err, c.want)
+		}
+	}
+}
+
+func FuzzDraft(f *testing.F) {
+	f.Add("{build: ., command: '-a a2:80 \"\"', environment: {B: $C}, volumes: [d:d]}", "C=\"\\n#\"", "FROM a\nEXPOSE 1")
+	f.Fuzz(func(t *testing.T, service, env, dockerfile string) {
+		if all := service + env + dockerfile; strings.Contains(all, "== ") || strings.ContainsAny(all, "/~") {
+			t.Skip("the input could name files outside of its directory")
+		}
+		_, err := draftOf(t, fmt.Sprintf("== compose.yaml\nservices: {a1: {build: .}, a2: %s, a3: %[1]s}\n== .env\n%s\n"+
+			"== Dockerfile\n%s", service, env, dockerfile))
+		if err != nil && !strings.HasPrefix(err.Error(), "compose.yaml: ") {
+			t.Error(err)
+		}
+	})
+}

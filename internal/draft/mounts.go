@@ -1,0 +1,216 @@
+package draft
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/draft/compose"
+)
+
+// mounts is what the nodes mount, apart from the configuration files that become templates.
+type mounts struct {
+	// volumes has the paths in a container at which a node can keep data.
+	volumes []string
+	copies  []fileCopy
+}
+
+// fileCopy is an entry of the key files. Its source may be a gap.
+type fileCopy struct{ from, to string }
+
+var (
+	dataWord   = lazy.Compile(`(?i)data|stor(e|age)|state|persist|(\b|_)(wal|db)(\b|_)|/var/lib/`)
+	logWord    = lazy.Compile(`(?i)[/_-]logs?(/|$)|(snapshots?|cache|node_modules)$`)
+	configWord = lazy.Compile(`(?i)conf|^/etc/|cert|tls|ssl|secret|script|\.(ya?ml|toml|json|properties|sh|jar|py|ini)$`)
+	// dataSetting matches a setting with a directory for data, which is its group.
+	dataSetting = lazy.Compile(`(?i)(?:(?:data|storage|store|state|raft|wal|db).?(?:dir|directory|path)|log.dirs|` +
+		`(?:\b|_)(?:data|storage)|-dir)["']?[=:\x00] *["']?([\w./-]+)`)
+)
+
+// sortMounts decides what each mount of the nodes is for, and adds the configuration files to the cluster.
+func (w *writer) sortMounts(c *cluster) (sorted mounts) {
+	for _, column := range c.alignMounts() {
+		first := column[slices.IndexFunc(column, func(m compose.Mount) bool { return m.Target != "" })]
+		sources := lists.Map(column, func(m compose.Mount) string { return m.Source })
+		info, err := os.Stat(first.Source)
+		_, isInRepository := below(w.repo.root, first.Source)
+		_, hasProject := below(first.Source, c.project.Path)
+		isOutput := dataWord.MatchString(first.Target) || logWord.MatchString(first.Target)
+		hasFiles := err == nil && (!info.IsDir() || allEqual(sources) && !isOutput)
+		isInput := first.IsReadOnly || hasProject || hasFiles || first.Source != "" && configWord.MatchString(first.Target)
+		targets := lists.Map(column, func(m compose.Mount) string { return m.Target })
+		switch {
+		case !isInput:
+			sorted.volumes = append(sorted.volumes, c.unifyPaths(targets))
+		case first.Source == c.nodes[0].Build.Context && c.dockerfile.CopiesContext:
+			w.note("The mount at %s is left out, because the Dockerfile copies the same directory.", first.Target)
+		case first.Source != "" && !isInRepository:
+			w.note("The mount at %s is left out, because its source is outside of the repository.", first.Target)
+		default:
+			sorted.copies = append(sorted.copies, w.addInput(c, c.unifyPaths(targets), column)...)
+		}
+	}
+	return sorted
+}
+
+// alignMounts returns the corresponding mounts of all nodes: those with the same target, or else at the same position.
+// A node that lacks one has the zero value there.
+func (c *cluster) alignMounts() (columns [][]compose.Mount) {
+	for i, node := range c.nodes {
+		for position, mount := range node.Mounts {
+			mount.Target = path.Join("/", mount.Target)
+			at := slices.IndexFunc(columns, func(column []compose.Mount) bool {
+				return slices.ContainsFunc(column, func(m compose.Mount) bool { return m.Target == mount.Target })
+			})
+			isParallel := i > 0 && len(node.Mounts) == len(c.nodes[0].Mounts) && position < len(columns)
+			if at < 0 && isParallel && columns[position][i].Target == "" {
+				at = position
+			}
+			if at < 0 {
+				at = len(columns)
+				columns = append(columns, make([]compose.Mount, len(c.nodes)))
+			}
+			columns[at][i] = mount
+		}
+	}
+	return columns
+}
+
+// unifyPaths returns one path for the paths of all nodes, which is possible because each has its own container. If they
+// differ, it changes the settings that name them. If no setting does, the result is a gap.
+func (c *cluster) unifyPaths(paths []string) string {
+	present := lists.Filter(paths, func(name string) bool { return name != "" })
+	if allEqual(present) {
+		return present[0]
+	}
+	if !lists.All(present, c.mentions) {
+		return gaps.Mark("one path for all nodes instead of " + few(present))
+	}
+	for _, s := range c.settings() {
+		for node, own := range paths {
+			s.texts[node] = pathWord.ReplaceAllStringFunc(s.texts[node], func(word string) string {
+				if own != "" && strings.HasPrefix(word+"/", own+"/") {
+					return present[0] + word[len(own):]
+				}
+				return word
+			})
+		}
+	}
+	return present[0]
+}
+
+var pathWord = lazy.Compile(`[\w./-]+`)
+
+// addInput handles a file or a directory that the nodes mount at target. It returns what can simply be copied.
+func (w *writer) addInput(c *cluster, target string, column []compose.Mount) (copies []fileCopy) {
+	sources := lists.Filter(lists.Map(column, func(m compose.Mount) string { return m.Source }),
+		func(source string) bool { return source != "" })
+	if len(sources) == 0 && column[0].Text != "" {
+		c.configs = append(c.configs, setting{target, lists.Map(column, func(m compose.Mount) string { return m.Text })})
+		return nil
+	}
+	missing := []fileCopy{{gaps.Mark("one source for what the services mount at " + target), target}}
+	if len(sources) == 0 {
+		return missing
+	}
+	info, err := os.Stat(sources[0])
+	isComplete := len(sources) == len(c.nodes)
+	switch {
+	case err != nil:
+		return missing
+	case isComplete && !info.IsDir() && w.addConfig(c, target, sources):
+		return nil
+	case isComplete && info.IsDir() && (!allEqual(sources) || configWord.MatchString(target)):
+		if w.addConfigsBelow(c, target, sources) {
+			sources = sources[:1]
+		}
+	}
+	if !allEqual(sources) && !haveSameText(sources) {
+		return missing
+	}
+	if !isComplete {
+		w.note("Only some services mount %s, but every node of a run gets it.", target)
+	}
+	return []fileCopy{{w.relative(sources[0]), target}}
+}
+
+// addConfigsBelow adds the configuration files in a directory of each node. It reports whether all other files are
+// the same for all nodes.
+func (w *writer) addConfigsBelow(c *cluster, target string, dirs []string) (isRestEqual bool) {
+	isRestEqual = true
+	for _, file := range w.repo.files {
+		name, isBelow := below(dirs[0], file)
+		// A file that a setting names is found through that setting, which also says which node reads it.
+		if !isBelow || allEqual(dirs) && c.mentions(path.Base(name)) {
+			continue
+		}
+		sources := lists.Map(dirs, func(dir string) string { return filepath.Join(dir, name) })
+		if !w.addConfig(c, path.Join(target, name), sources) && !haveSameText(sources) {
+			isRestEqual = false
+		}
+	}
+	return isRestEqual
+}
+
+// writeData writes the directory for durable data. It prefers a volume, and among several the one that a setting names.
+func (w *writer) writeData(c *cluster, volumes []string) {
+	configured, name := c.configuredData()
+	origin := "a volume in " + c.source
+	volumes = lists.Filter(volumes, func(volume string) bool {
+		_, isConfigured := below(volume, c.absolute(configured[0]))
+		return isConfigured || !logWord.MatchString(volume) || dataWord.MatchString(volume)
+	})
+	if len(volumes) == 0 && name != "" {
+		origin = name + " in " + c.source
+		volumes = []string{c.absolute(c.unifyPaths(configured))}
+	}
+	if len(volumes) == 0 {
+		origin = "VOLUME in the Dockerfile"
+		volumes = lists.Filter(c.dockerfile.Volumes, path.IsAbs)
+	}
+	if len(volumes) == 0 {
+		w.section("Disk faults need the directory of the durable data, but %s names none, except perhaps for logs.", c.source)
+		w.line("data: %s", gap("an absolute path; remove this line if a node stores nothing"))
+		return
+	}
+	score := func(volume string) int {
+		if _, isConfigured := below(volume, c.absolute(configured[0])); isConfigured {
+			return 2
+		}
+		return len(dataWord.FindAllString(volume, 1))
+	}
+	slices.SortStableFunc(volumes, func(a, b string) int { return score(b) - score(a) })
+	w.section("Disk faults reach this directory, which comes from %s. A run does not use the data of Compose.", origin)
+	w.line("data: %s", scalar(volumes[0]))
+	if len(volumes) > 1 {
+		w.note("Disk faults reach only %s. A run mounts nothing at %s.", volumes[0], few(volumes[1:]))
+	}
+}
+
+// configuredData returns the data directory that a setting gives to each node, and the name of that setting. Without
+// one, the name is empty and the directory is the root.
+func (c *cluster) configuredData() (dirs []string, name string) {
+	isResolvable := c.nodes[0].WorkingDir+c.dockerfile.WorkingDir != ""
+	for _, s := range c.settings() {
+		dirs = nil
+		for _, text := range s.texts {
+			found := dataSetting.FindStringSubmatch(text)
+			if found == nil || path.Ext(found[1]) != "" || found[1] == "/" {
+				continue
+			}
+			isPath := strings.Contains(found[1], "/") || dataWord.MatchString(found[1])
+			if path.IsAbs(found[1]) || isResolvable && isPath {
+				dirs = append(dirs, strings.TrimSuffix(found[1], "/"))
+			}
+		}
+		if len(dirs) == len(c.nodes) {
+			return dirs, s.label()
+		}
+	}
+	return []string{"/"}, ""
+}
