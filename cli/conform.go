@@ -17,8 +17,8 @@ func newConform(status *harness.Status) *cobra.Command {
 		Short: "Test whether a system file or an adapter is correct",
 		Long: `Start a system without faults and test its adapter, a system file or a Go type.
 For example, a timeout must be indeterminate, and no request may be sent twice.
-With a wrong adapter, verdicts on the system are wrong too. If the answers of the
-nodes show that a system file lacks some lines, these are printed at the end.
+With a wrong adapter, verdicts on the system are wrong too. If the answers of
+the nodes show that a system file lacks some lines, these are printed last.
 
 Exit status: 0 all guarantees are kept, 1 one is broken, 3 the system could not
 be tested, 64 wrong usage.`,
@@ -74,8 +74,10 @@ func writeFinding(cmd *cobra.Command, f conform.Finding) {
 	if f.Outcome == conform.Broken {
 		text += fmt.Sprintf("%-8s  %-21s  required: %s\n", "", "", f.Meaning)
 	}
-	if f.Lines != "" {
-		text += "\nPut these lists into the file in place of its own, and run checker conform again:\n\n" + f.Lines
-	}
 	_ = printResult(cmd.OutOrStdout(), text) // the summary after it reports an error
+	if f.Lines != "" {
+		// YAML must not be wrapped.
+		_, _ = fmt.Fprint(cmd.OutOrStdout(), "\nReplace these lists in the system file, and run checker conform again:\n\n",
+			f.Lines)
+	}
 }

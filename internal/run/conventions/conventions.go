@@ -42,6 +42,7 @@ const (
 type sample struct {
 	answers.Received
 	signs     []sign
+	outcomes  map[string]string
 	situation situation
 	// survey is the number of the survey that has read a written key with this answer, and otherwise 0.
 	survey int
@@ -49,7 +50,7 @@ type sample struct {
 
 func newSample(answer answers.Received) *sample {
 	answer.Body = []byte(secrets.Hide(string(answer.Body)))
-	return &sample{Received: answer, signs: signsOf(answer)}
+	return &sample{Received: answer, signs: signsOf(answer), outcomes: outcomesOf(answer)}
 }
 
 // hasFailed reports whether an answer looks like an error, whatever the rules of the file say.
@@ -76,6 +77,9 @@ const (
 func (l *Learner) Watch(ctx context.Context) context.Context {
 	l.watched = make(map[string]bool)
 	return answers.Watch(ctx, func(answer answers.Received) {
+		if len(answer.Body) > maxErrorBytes {
+			return
+		}
 		s := newSample(answer)
 		if !s.hasFailed() {
 			return

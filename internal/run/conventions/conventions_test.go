@@ -131,11 +131,26 @@ func TestTheMissingLinesAreProposedAndSuffice(t *testing.T) {
 		"a follower lags": {ofStore, habits{missing: "400 no such key", lags: true}, "'no such key', means: not-found", "not-leader"},
 		"errors have 200": {
 			ofApplication, habits{refusal: `200 {"err":"ErrWrongLeader"}`, missing: `200 {"err":"ErrNoKey"}`, fields: `"err":"",`},
-			`show:.*'WrongLeader', means: not-leader.*'ErrNoKey', means: not-found.*"err".*means: unknown`, "ignore",
+			`show:.*'WrongLeader', means: not-leader.*'ErrNoKey', means: not-found.*Answer.err.*means: unknown`, "ignore",
 		},
 		"an error has an empty value": {
 			ofStore, habits{refusal: `200 {"error":"not leader","found":false}`, missing: `200 {"error":"","found":false}`},
 			`get:.*not-leader.*means: unknown.*"found".*not-found.*value: value.*put:`, "ignore",
+		},
+		"a code covers errors that were not seen": {
+			ofStore, habits{refusal: `200 {"code":7,"msg":"not leader"}`, missing: `200 {"code":9,"msg":"no key"}`, fields: `"code":0,`},
+			`'no key', means: not-found.*put:.*not-leader.*ne .print .Answer.code. "0"}}', means: unknown`, `7\\b`,
+		},
+		"an enum": {
+			ofApplication, habits{refusal: `200 {"status":"WRONG_LEADER"}`, missing: `200 {"status":"NO_KEY"}`, fields: `"status":"OK",`},
+			`show:.*'NO_KEY', means: not-found.*Answer.status. "OK"`, "ignore",
+		},
+		"only the read has had an error": {
+			ofStore, habits{missing: `200 {"success":false,"message":"no such key"}`, fields: `"success":true,`},
+			`put:.*Answer.success. "true"}}', means: unknown`, "not-leader",
+		},
+		"a flag in each answer": {
+			ofStore, habits{refusal: `200 {"ok":false}`, missing: "404", fields: `"ok":true,`}, `put:.*Answer.ok`, "means: not-leader",
 		},
 		"fields of the node": {
 			ofApplication, habits{missing: "404", fields: `"age":"NODE","header":{"by":"NODE"},`},

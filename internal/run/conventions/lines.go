@@ -30,8 +30,9 @@ func (l *Learner) Lines(file any) (string, error) {
 	requests := lists.Map(l.samples, func(s *sample) string { return s.Request })
 	slices.Sort(requests)
 	for _, request := range slices.Compact(requests) {
-		if rules := l.rulesFor(request); len(rules) > 0 {
-			*at(&proposed, request, "answers") = listOfRules(rules, at(&written, request, "answers").Content)
+		own := at(&written, request, "answers").Content
+		if rules := l.rulesFor(request, slices.ContainsFunc(own, isGuard)); len(rules) > 0 {
+			*at(&proposed, request, "answers") = listOfRules(rules, own)
 		}
 		if !strings.HasPrefix(request, "client.reads.") {
 			continue
@@ -79,6 +80,12 @@ func child(mapping *yaml.Node, name string) *yaml.Node {
 	return value
 }
 
+// isGuard reports whether a rule of the file tells a success from an error by the body.
+func isGuard(written *yaml.Node) bool {
+	hasCondition := child(written, "match").Value+child(written, "if").Value != ""
+	return hasCondition && slices.Contains([]string{"ok", unknown}, child(written, "means").Value)
+}
+
 // listOfRules puts new rules among those of the file.
 func listOfRules(rules []rule, written []*yaml.Node) yaml.Node {
 	list := lists.Map(written, withoutDefaults)
@@ -86,8 +93,8 @@ func listOfRules(rules []rule, written []*yaml.Node) yaml.Node {
 	for _, r := range rules {
 		entry := &yaml.Node{Style: yaml.FlowStyle, HeadComment: r.evidence}
 		*child(entry, answers.StatusKey(r.status)) = yaml.Node{Kind: yaml.ScalarNode, Value: answers.StatusName(r.status)}
-		if pattern := r.match.String(); pattern != "" {
-			*child(entry, "match") = yaml.Node{Kind: yaml.ScalarNode, Style: yaml.SingleQuotedStyle, Value: pattern}
+		if r.condition != "" {
+			*child(entry, r.key) = yaml.Node{Kind: yaml.ScalarNode, Style: yaml.SingleQuotedStyle, Value: r.condition}
 		}
 		child(entry, "means").SetString(r.means)
 		// A general rule must not take the answers of the file's rules for particular errors.

@@ -14,8 +14,10 @@ import (
 // rule is a proposed entry of the key answers.
 type rule struct {
 	status int
-	match  *regexp.Regexp
-	means  string
+	// key is "match" or "if", and holds evaluates its condition. Without a condition, the status alone decides.
+	key, condition string
+	holds          func(*sample) bool
+	means          string
 	// precedes has the meanings of the file's rules that would otherwise take the answer.
 	precedes []string
 	// evidence is a sentence for the comment.
@@ -29,15 +31,22 @@ const (
 	unknown   = "unknown"
 )
 
-func (r rule) matches(s *sample) bool { return r.status == s.Status && r.match.Match(s.Body) }
+func (r rule) matches(s *sample) bool { return r.status == s.Status && r.holds(s) }
+
+// matching returns a rule with the pattern of a sign.
+func matching(status int, pattern, means string) rule {
+	match := regexp.MustCompile(pattern)
+	holds := func(s *sample) bool { return match.Match(s.Body) }
+	return rule{status: status, means: means, key: "match", condition: pattern, holds: holds}
+}
 
 // ruleFor returns a rule with the first pattern that matches an answer but none of some others. It returns nil if there
 // is no such pattern. The empty pattern stands for the status alone.
 func ruleFor(s *sample, patterns []string, others []*sample, means, evidence string) *rule {
 	for _, pattern := range patterns {
-		match, err := regexp.Compile(pattern)
-		r := rule{s.Status, match, means, []string{"ok", s.Means}, evidence}
-		if err == nil && r.matches(s) && !slices.ContainsFunc(others, r.matches) {
+		if r := matching(s.Status, pattern, means); r.matches(s) && !slices.ContainsFunc(others, r.matches) {
+			r.precedes = []string{"ok", s.Means}
+			r.evidence = evidence
 			return &r
 		}
 	}
@@ -51,29 +60,72 @@ func (l *Learner) where(request string, situations ...situation) []*sample {
 	})
 }
 
-// rulesFor returns the rules that a request lacks, in the order in which they must stand.
-func (l *Learner) rulesFor(request string) (rules []rule) {
+// rulesFor returns the rules that a request lacks, in the order in which they must stand. isGuarded is true if the file
+// already tells a success of the request from an error by more than its status.
+func (l *Learner) rulesFor(request string, isGuarded bool) []rule {
 	all := l.where(request, atFollower, ofMissingKey, unexplained)
-	for _, propose := range []func(*sample) *rule{l.refusalRule, l.absenceRule, l.errorRule} {
-		for _, s := range all {
-			r := propose(s)
-			isKnown := func(other rule) bool { return other.means == r.means && other.matches(s) }
-			if r != nil && !slices.ContainsFunc(rules, isKnown) {
-				rules = append(rules, *r)
-			}
-		}
+	missing := l.where(request, ofMissingKey)
+	general := l.generalRule(request)
+	isError := func(s *sample) bool { return s.hasFailed() || general != nil && general.matches(s) }
+
+	refusals := cover(all, l.refusalRule)
+	absences := cover(lists.Filter(missing, func(s *sample) bool { return s.Err != nil || isError(s) }), l.absenceRule)
+	left := unmatched(all, refusals)
+	isAbsenceAnError := slices.ContainsFunc(missing, isError)
+	if isAbsenceAnError {
+		left = unmatched(left, absences)
 	}
-	// An error often has an empty value too, so a missing key comes last unless it looks like an error itself.
-	if !slices.ContainsFunc(l.where(request, ofMissingKey), (*sample).hasFailed) {
-		slices.SortStableFunc(rules, func(a, b rule) int { return lists.TrueFirst(a.means != notFound, b.means != notFound) })
+	var failures []rule
+	isMisjudged := func(s *sample) bool { return s.Means == "ok" && general.matches(s) }
+	// A rule for errors must not take the answer for a missing key, because no lost write could then be read.
+	if general != nil && (!isGuarded || slices.ContainsFunc(left, isMisjudged)) &&
+		!slices.ContainsFunc(unmatched(missing, absences), isMisjudged) {
+		general.precedes = []string{"ok"}
+		if len(missing) > 0 && !isAbsenceAnError {
+			general.precedes = append(general.precedes, notFound)
+		}
+		failures = append(failures, *general)
+	}
+	failures = append(failures, cover(unmatched(left, failures), l.errorRule)...)
+	if isAbsenceAnError {
+		return slices.Concat(refusals, absences, failures)
+	}
+	// An error often has an empty value too.
+	return slices.Concat(refusals, failures, absences)
+}
+
+// cover proposes a rule for each answer that no earlier proposal matches.
+func cover(samples []*sample, propose func(*sample) *rule) (rules []rule) {
+	for _, s := range samples {
+		if isMatched(s, rules) {
+			continue
+		}
+		if r := propose(s); r != nil {
+			rules = append(rules, *r)
+		}
 	}
 	return rules
 }
 
+func isMatched(s *sample, rules []rule) bool {
+	return slices.ContainsFunc(rules, func(r rule) bool { return r.matches(s) })
+}
+
+func unmatched(samples []*sample, rules []rule) []*sample {
+	return lists.Filter(samples, func(s *sample) bool { return !isMatched(s, rules) })
+}
+
 func isRedirected(s *sample) bool { return errors.As(s.Err, new(*histories.NotLeader)) }
 
-// mayHaveActed matches the words of a node that has accepted a request, or that does not say why it has failed.
-var mayHaveActed = lazy.Compile(`(?i)lost|no longer|step(ped|ping)|time[d _-]*out|deadline|commit|forward|internal`)
+// afterAccepting matches the words of a node that may have accepted a request before it failed.
+var afterAccepting = lazy.Compile(`(?i)lost|any ?more|no longer|step(ped|ping)|time[d _-]*out|deadline|commit|forward`)
+
+// mayHaveActed looks only at the texts of an answer, because a field such as commit_index may be in all of them.
+func (s *sample) mayHaveActed() bool {
+	return s.hasFailed() && afterAccepting.Match(fieldName.ReplaceAll(s.Body, nil))
+}
+
+var fieldName = lazy.Compile(`"\w+" *:`)
 
 // refusalRule returns the rule for an answer that a follower has given to this request, or to another one.
 func (l *Learner) refusalRule(s *sample) *rule {
@@ -82,7 +134,7 @@ func (l *Learner) refusalRule(s *sample) *rule {
 	}
 	others := l.where(s.Request, served, ofMissingKey)
 	// A wrong not-leader accuses a correct system, so the rule must not match the answer of a deposed leader.
-	others = append(others, lists.Filter(l.samples, func(s *sample) bool { return mayHaveActed.Match(s.Body) })...)
+	others = append(others, lists.Filter(l.samples, (*sample).mayHaveActed)...)
 	for _, refusal := range l.samples {
 		if refusal.situation != atFollower || refusal.Status != s.Status {
 			continue
@@ -102,14 +154,13 @@ func (l *Learner) refusalRule(s *sample) *rule {
 }
 
 // vague matches the texts that a server may use for any error.
-var vague = lazy.Compile(`(?i)^(\w+[ _])?(err|error|fail|failed|failure|unavailable)$`)
+var vague = lazy.Compile(`(?i)^(\w+[ _]){0,2}(err|error|fail|failed|failure|unavailable)$`)
 
 func isSpecific(pattern string) bool { return !vague.MatchString(pattern) }
 
 // absenceRule returns the rule for the answer to a read of a missing key.
 func (l *Learner) absenceRule(s *sample) *rule {
-	isUnderstood := s.Means == notFound || s.Err == nil && !s.hasFailed()
-	if s.situation != ofMissingKey || isUnderstood || isRedirected(s) {
+	if s.Means == notFound || isRedirected(s) || len(s.patterns(saysNotLeader)) > 0 || s.mayHaveActed() {
 		return nil
 	}
 	patterns := lists.Filter(s.patterns(hasText, isEmpty), isSpecific)
@@ -128,13 +179,10 @@ func (l *Learner) absenceRule(s *sample) *rule {
 
 // errorRule returns the rule for an error that counts as a success, or for a refusal that does not say its reason.
 func (l *Learner) errorRule(s *sample) *rule {
-	others := l.where(s.Request, served)
-	others = append(others, lists.Filter(l.where(s.Request, ofMissingKey), func(missing *sample) bool {
-		return missing.Err == nil && l.absenceRule(missing) == nil
-	})...)
+	others := l.where(s.Request, served, ofMissingKey)
 	isSuccess := s.Means == "ok" || s.Means == notFound && s.situation == atFollower
 	switch {
-	case s.situation == atFollower && (isSuccess || !s.IsStated) && !isRedirected(s) && l.refusalRule(s) == nil:
+	case s.situation == atFollower && (isSuccess || !s.IsStated) && !isRedirected(s):
 		evidence := "The follower " + s.quote() + "\nWrite not-leader if no node answers so after it has accepted the request."
 		return ruleFor(s, append(s.patterns(hasError), ""), others, unknown, evidence)
 	case isSuccess && answers.IsSuccess(s.Status):

@@ -22,9 +22,10 @@ const (
 	// minRounds is the number of keys for which a field must have the same value to be no data.
 	minRounds = 3
 	// settleTime lets the followers apply a change.
-	settleTime   = 100 * time.Millisecond
-	requestLimit = 2 * time.Second
-	surveyLimit  = 20 * time.Second
+	settleTime    = 100 * time.Millisecond
+	requestLimit  = 2 * time.Second
+	electionLimit = 8 * time.Second
+	surveyLimit   = 20 * time.Second
 )
 
 // Survey sends each request to each node, and compares their answers. It needs no status, because every node is the
@@ -40,6 +41,7 @@ func (l *Learner) Survey(ctx context.Context, system systems.System, c clusters.
 	}
 	defer s.clients.Close()
 	nodes := c.Nodes()
+	s.awaitLeader(ctx, nodes, changes)
 	for round := range max(minRounds, len(nodes)) {
 		first := round % len(nodes)
 		s.nodes = slices.Concat(nodes[first:], nodes[:first])
@@ -77,7 +79,7 @@ func (s *survey) unusedValue() int64 {
 
 func (s *survey) unusedKey() string { return fmt.Sprint("k", s.unusedValue()) }
 
-// ask returns the answer to a request, or nil if there is none.
+// ask returns the last answer to a request, or nil if there is none.
 func (s *survey) ask(ctx context.Context, send request, node, key string, value int64) (got *sample) {
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
@@ -87,6 +89,28 @@ func (s *survey) ask(ctx context.Context, send request, node, key string, value 
 	}
 	send(answers.Watch(ctx, func(answer answers.Received) { got = newSample(answer) }), client.KV, key, value)
 	return got
+}
+
+// awaitLeader waits while all answers to the changes are errors. The start of the cluster has not waited for that if the
+// file takes these errors for successes.
+func (s *survey) awaitLeader(ctx context.Context, nodes []string, changes []request) {
+	ctx, cancel := context.WithTimeout(ctx, electionLimit)
+	defer cancel()
+	for {
+		isAnswered := false
+		for _, change := range changes {
+			for _, node := range nodes {
+				got := s.ask(ctx, change, node, s.unusedKey(), s.unusedValue())
+				if got != nil && !got.hasFailed() {
+					return
+				}
+				isAnswered = isAnswered || got != nil
+			}
+		}
+		if !isAnswered || !wait.Sleep(ctx, settleTime) {
+			return
+		}
+	}
 }
 
 // offer sends a change to one node after the other, until one serves it.
