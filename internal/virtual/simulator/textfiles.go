@@ -19,7 +19,7 @@ func (n *node) writeFiles(process clusters.Process) error {
 		}
 		files[i].Path = n.host.Claim(filepath.Clean(files[i].Path))
 		if _, err := files[i].Update(n.files); err != nil {
-			return fmt.Errorf("write %s: %w", name, err)
+			return fmt.Errorf("write %s: %w", process.Files[i].Path, err)
 		}
 	}
 	n.files = files
