@@ -78,7 +78,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 		isHidden := name != "." && entry.Name()[0] == '.' // it configures another tool
 		isYAML := path.Ext(name) == ".yaml" || path.Ext(name) == ".yml"
 		switch {
-		case entry.IsDir() && (isHidden || entry.Name() == "runs"):
+		case entry.IsDir() && (isHidden || entry.Name() == "runs" || name == "ci/bench/planted"):
 			return fs.SkipDir
 		case isHidden || !isYAML || name == shared || name == partial:
 			return nil

@@ -46,8 +46,10 @@ func Conform(
 		if err == nil || errors.Is(err, context.DeadlineExceeded) {
 			r.survey(ctx, d, &learner)
 		}
-		if learner.HasAnswers() && r.plan.hasSystemFile() {
-			finding := r.findingOfConventions(&learner)
+		if !learner.HasAnswers() || !r.plan.hasSystemFile() {
+			return err
+		}
+		if finding := r.findingOfConventions(&learner); err == nil || finding.Lines != "" {
 			report(finding)
 			findings = append(findings, finding)
 		}

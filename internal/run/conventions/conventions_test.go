@@ -141,6 +141,10 @@ func TestTheMissingLinesAreProposedAndSuffice(t *testing.T) {
 			ofStore, habits{refusal: `200 {"code":7,"msg":"not leader"}`, missing: `200 {"code":9,"msg":"no key"}`, fields: `"code":0,`},
 			`'no key', means: not-found.*put:.*not-leader.*ne .print .Answer.code. "0"}}', means: unknown`, `7\\b`,
 		},
+		"a message that redirects": {
+			ofStore, habits{refusal: `200 {"redirect":{"to":""}}`, missing: "404", fields: `"redirect":null,`},
+			`put:.*"redirect".*means: not-leader`, "unknown",
+		},
 		"an enum": {
 			ofApplication, habits{refusal: `200 {"status":"WRONG_LEADER"}`, missing: `200 {"status":"NO_KEY"}`, fields: `"status":"OK",`},
 			`show:.*'NO_KEY', means: not-found.*Answer.status. "OK"`, "ignore",

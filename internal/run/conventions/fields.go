@@ -48,8 +48,8 @@ func (l *Learner) nodeFields(read string, ignored []string) (fields []nodeField)
 	return fields
 }
 
-// evidenceFor returns why a field describes a node, or "" if it may be data. Such a field depends on neither the key nor
-// the changes, so a time that Apply takes from the clock is none, although it differs between the nodes too.
+// evidenceFor returns why a field describes a node, or "" if it may be data. Such a field depends on neither the key
+// nor the changes. That excludes a time that Apply takes from the clock, although it differs between the nodes too.
 func evidenceFor(path jsondiff.Path, all []sighting) string {
 	for _, one := range all {
 		alike := 0

@@ -183,7 +183,8 @@ func (l *Learner) errorRule(s *sample) *rule {
 	isSuccess := s.Means == "ok" || s.Means == notFound && s.situation == atFollower
 	switch {
 	case s.situation == atFollower && (isSuccess || !s.IsStated) && !isRedirected(s):
-		evidence := "The follower " + s.quote() + "\nWrite not-leader if no node answers so after it has accepted the request."
+		evidence := "The follower " + s.quote() +
+			"\nWrite not-leader if no node answers so after it has accepted the request."
 		return ruleFor(s, append(s.patterns(hasError), ""), others, unknown, evidence)
 	case isSuccess && answers.IsSuccess(s.Status):
 		return ruleFor(s, s.patterns(hasError), others, unknown, "An error has the status of a success: "+s.quote())

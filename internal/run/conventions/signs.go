@@ -87,11 +87,12 @@ func signsOfField(name string, value any) (found []sign) {
 		}
 	}
 	isError := errorField.MatchString(name)
+	isRefusal := answers.NotLeader.MatchString(name) || redirect.MatchString(name)
 	switch value := value.(type) {
 	case nil:
 		add(valueField.MatchString(name), isEmpty, "null")
 	case bool:
-		add(value && (answers.NotLeader.MatchString(name) || redirect.MatchString(name)), saysNotLeader, "true")
+		add(value && isRefusal, saysNotLeader, "true")
 		add(value && isError || !value && successField.MatchString(name), hasError, fmt.Sprint(value))
 		add(!value && valueField.MatchString(name), isEmpty, "false")
 	case json.Number:
@@ -103,6 +104,7 @@ func signsOfField(name string, value any) (found []sign) {
 		if isError || outcomeField.MatchString(name) {
 			found = signsOfText(value)
 		}
+		add(isRefusal && value != "", saysNotLeader, `"[^"]`)
 		add(leaderField.MatchString(name) && value != "", namesLeader, `"[^"]`)
 		add(valueField.MatchString(name) && value == "", isEmpty, `""`)
 		isSet := isError && !harmless.MatchString(value)
@@ -113,6 +115,7 @@ func signsOfField(name string, value any) (found []sign) {
 	case []any:
 		add(isError && len(value) > 0, hasError, `\[\s*[^]\s]`)
 	case map[string]any:
+		add(isRefusal, saysNotLeader, `\{`)
 		add(isError && len(value) > 0, hasError, `\{`)
 	}
 	return found

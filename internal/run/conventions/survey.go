@@ -91,8 +91,8 @@ func (s *survey) ask(ctx context.Context, send request, node, key string, value 
 	return got
 }
 
-// awaitLeader waits while all answers to the changes are errors. The start of the cluster has not waited for that if the
-// file takes these errors for successes.
+// awaitLeader waits while all answers to the changes are errors. The start of the cluster has not waited for that if
+// the file takes these errors for successes.
 func (s *survey) awaitLeader(ctx context.Context, nodes []string, changes []request) {
 	ctx, cancel := context.WithTimeout(ctx, electionLimit)
 	defer cancel()

@@ -63,8 +63,8 @@ func (readBack) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return checkers.Result{Verdict: checkers.Unknown, Summary: why, Evidence: table}
 }
 
-// Doubts returns a doubt about an outage if the application was full, because it then rejects new values however healthy
-// its quorum is.
+// Doubts returns a doubt about an outage if the application was full, because it then rejects new values however
+// healthy its quorum is.
 func (readBack) Doubts(run *checkers.Run) []doubts.Doubt {
 	if len(Events(run.History, Full)) == 0 {
 		return nil
