@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -125,10 +126,16 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o hunt.Explorati
 		}
 		return hunt.Explore(cmd.Context(), o)
 	}
+	changed, err := search.ReadChanges(cmd.Context(), o)
+	if err != nil {
+		return nil, err
+	}
 	return onWorkers(cmd, workers, division{
 		unit: "test", units: uint64(o.Tests), seed: cmp.Or(o.Plan.Seed, harness.NewSeed()), budget: o.Budget + o.Shrink,
 		collect: o.Collect, runs: o.Plan.Runs, out: o.Out, plans: []harness.Plan{o.Plan},
-	}, func(r *jobs.Results) (*reports.Exploration, error) { return r.Exploration(cmd.Context().Err() != nil) })
+	}, func(r *jobs.Results) (*reports.Exploration, error) {
+		return r.Exploration(changed, cmd.Context().Err() != nil)
+	})
 }
 
 // completeExploration validates the flags of explore, and adds the plan to the options.

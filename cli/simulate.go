@@ -32,6 +32,7 @@ type simulateFlags struct {
 	budget, shrink time.Duration
 	parallel       int
 	debug          bool
+	base           string
 }
 
 func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
@@ -44,7 +45,8 @@ does in real time; without it, simulate seeds of Capsize's own reference node.
 
 With --system FILE, build the Go package that the file names, and run it
 unchanged as the nodes. The search ends after --budget or --seeds tests, and
-repeats and shrinks a failure. See docs/virtual-time.md.
+repeats and shrinks a failure. Below the verdict it lists the changed lines that
+never ran. See docs/virtual-time.md.
 
 Without --system, simulate --seeds seeds on all processors, and stop at the
 first that is invalid. The same seed gives the same history on every machine.
@@ -113,7 +115,7 @@ func namesProgram(cmd *cobra.Command, plan *harness.Plan) bool {
 
 // simulateReference simulates the reference node.
 func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.Status) error {
-	if err := rejectUnused(cmd, plankey.InReference, "budget", "shrink", "parallel", "debug"); err != nil {
+	if err := rejectUnused(cmd, plankey.InReference, "budget", "shrink", "parallel", "debug", "base"); err != nil {
 		return err
 	}
 	if f.seeds == 0 {

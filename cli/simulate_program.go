@@ -27,6 +27,8 @@ func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
 	all.DurationVar(&f.shrink, "shrink", 30*time.Second,
 		"with --system: real time for shrinking a failure after that; 0 for none")
 	all.IntVar(&f.parallel, "parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
+	all.StringVar(&f.base, "base", "",
+		"with --system: Git commit since which lines count as changed (default: the merge base with the main branch)")
 	all.BoolVar(&f.debug, "debug", false, "with the --config of a program's run: repeat it under the debugger Delve")
 }
 
@@ -59,7 +61,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	printWarnings(cmd, &plan)
 	o := hunt.Exploration{
 		Plan: plan, IsSet: from.set.HasNamed, Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
-		Parallel: f.parallel, Collect: f.collect,
+		Parallel: f.parallel, Collect: f.collect, Base: f.base,
 	}
 	switch {
 	case f.debug && !repeats:

@@ -255,7 +255,7 @@ func forwardConfiguration(task *jobs.Task, from *sources) (config string) {
 
 // forwardedFlags returns the flags for the workers. Those of a CronJob choose other seeds each time.
 func forwardedFlags(f *pflag.FlagSet, dryRun bool, d division) (args []string) {
-	local := append([]string{"runs", "config", "notify"}, workerKeys...)
+	local := append([]string{"runs", "config", "notify", "base"}, workerKeys...)
 	f.Visit(func(flag *pflag.Flag) {
 		if !slices.Contains(local, flag.Name) {
 			args = append(args, "--"+flag.Name+"="+flagText(flag))

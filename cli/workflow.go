@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 //go:embed templates/*.tmpl
@@ -122,6 +123,7 @@ func (w workflow) files() (list []projectFile, err error) {
 	if err := w.validate(); err != nil {
 		return nil, err
 	}
+	w.Simulates = w.Simulates || w.WorkingCopy == "" && canSimulate(filepath.Join(root, w.System))
 	const included = ".gitlab/capsize.yml"
 	switch own := filepath.Join(root, ".gitlab-ci.yml"); {
 	case w.platform == "github":
@@ -142,6 +144,15 @@ func (w workflow) files() (list []projectFile, err error) {
 	}
 	list[0].text, err = fillTemplate(w.platform+".tmpl", w)
 	return list, err
+}
+
+// canSimulate reports whether a system file describes a Go program that can run in virtual time.
+func canSimulate(path string) bool {
+	plan := harness.DefaultPlan()
+	plan.System, plan.SystemFile = "command", path
+	plan.Cluster = virtual.Cluster
+	plan.Workload = plan.DefaultWorkload()
+	return plan.Validate() == nil
 }
 
 // fillTemplate returns the text of a file that a command creates.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -22,6 +23,8 @@ type Description struct {
 	LeftOut []string
 	// WorkingCopy is set if the system was built from a directory.
 	WorkingCopy *workcopy.State
+	// Sources has the files that the user can edit, if the system is a Go program in virtual time.
+	Sources []statements.Source
 }
 
 // Works reports whether the system has a fault with these parameters on its cluster.

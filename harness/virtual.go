@@ -153,14 +153,18 @@ func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string,
 }
 
 func (virtualTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (Description, error) {
-	system, _, err := p.buildVirtual(ctx, o.Out)
+	system, built, err := p.buildVirtual(ctx, o.Out)
+	if err != nil {
+		return Description{}, err
+	}
+	sources, err := built.Sources()
 	if err != nil {
 		return Description{}, err
 	}
 	traits := Traits{ReportsLeader: system.Can.ReportsLeader()}
 	return Description{
 		Traits: traits, Name: p.systemName(), Durable: system.Data != "", Survey: system.Survey(),
-		Checksums: system.Can.Checksums,
+		Checksums: system.Can.Checksums, Sources: sources,
 	}, nil
 }
 

@@ -161,6 +161,10 @@ type Coverage struct {
 	Listed []ListedTest `json:"listed,omitempty"`
 	// Code has the program's own packages, if it is a Go program in virtual time.
 	Code []PackageCoverage `json:"code,omitempty" mask:"-"`
+	// Changed is set if that program was built from a directory.
+	Changed *ChangedCode `json:"changed,omitempty"`
+	// Marks replaces Changed in the result of a worker. Only the checker that has built the program can interpret it.
+	Marks []byte `json:"marks,omitempty" mask:"-"`
 }
 
 // ListedTest is a row in the list of the tests of an exploration.
@@ -350,6 +354,7 @@ func (e *Exploration) writeFullText(w io.Writer, colour bool) error {
 	t.line("")
 	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
+	t.changed(e.Coverage.Changed)
 	if len(e.Warnings) > 0 {
 		t.line("")
 		t.warnings(e.Warnings)
@@ -373,6 +378,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	e = mask.Record(e)
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
+	e.Coverage.Changed.writeMarkdown(&b)
 	writeWarnings(&b, e.Warnings)
 	b.WriteString("\n")
 	for i, f := range e.Failures {

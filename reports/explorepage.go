@@ -50,6 +50,7 @@ func (e *Exploration) Page() string { return filepath.Join(e.Dir, rundir.SearchP
 type searchView struct {
 	*Exploration
 	Style    template.CSS
+	Changed  *changedView
 	Facts    []Field
 	Tables   []countTable
 	Curve    *statesCurve
@@ -66,6 +67,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 	view := searchView{
 		Exploration: e,
 		Style:       template.CSS(pageStyle()), // the style is ours
+		Changed:     e.Coverage.Changed.view(),
 		Facts:       e.facts(),
 		Tables: []countTable{
 			newCountTable("fault", "took effect", e.Coverage.Faults),
@@ -111,6 +113,9 @@ func (e *Exploration) details() []Field {
 		{"seed", fmt.Sprint(e.Seed)},
 		{"shard", e.Shard},
 		{"commit", e.Job.Commit},
+	}
+	if c := e.Coverage.Changed; c != nil && !c.isNotable() {
+		details = append(details, Field{"changed code", c.summary()})
 	}
 	if e.Calibration != nil {
 		details = append(details, Field{"calibration", e.Calibration.String()})

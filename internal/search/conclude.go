@@ -78,6 +78,7 @@ func (s *search) conclude(interrupted bool) {
 	}
 	r := &s.result
 	r.Coverage = s.coverage.Result(s.scope())
+	s.changed.Report(&r.Coverage)
 	if total := s.testingTime + s.overhead; total > 0 {
 		r.Outside = float64(s.overhead) / float64(total)
 	}

@@ -31,6 +31,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/contrast"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -62,6 +63,10 @@ type Options struct {
 	// call it at the same time.
 	Counts func(dir string) bool
 
+	// Base names the commit since which the lines of a Go program in virtual time count as changed. If it is empty, that
+	// is the merge base with the main branch.
+	Base string
+
 	// Near replaces the calibration and the drawn tests by variants of the plan, which differ from it only in their seeds
 	// and in the times of their faults.
 	Near bool
@@ -91,6 +96,7 @@ type search struct {
 	testers     *testers
 	timing      timing
 	described   harness.Description
+	changed     *changes.Set
 	started     time.Time
 	stalls      *clock.StallMeter
 	line        *progress.Line
@@ -286,6 +292,9 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if err := s.checkFaults(); err != nil {
 		return nil, err
 	}
+	if s.changed, err = ReadChanges(ctx, s.Options); err != nil {
+		return nil, err
+	}
 	s.describeSystem()
 	s.tally.LeaveOut(s.described.LeftOut...)
 	s.Plan.Name = cmp.Or(s.Plan.Name, "explore-"+s.described.Name)
@@ -296,6 +305,9 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	}
 	if source := s.described.WorkingCopy; source != nil {
 		s.result.Notes = []string{"the system was built from " + source.String()}
+	}
+	if s.described.WorkingCopy != nil && s.timing.wallClock {
+		s.note("real processes do not record which changed lines ran; only checker simulate does")
 	}
 	if s.Shards > 1 {
 		s.result.Shard = fmt.Sprintf("%d/%d", s.Shard, s.Shards)

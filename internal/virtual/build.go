@@ -248,6 +248,9 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	if err := os.WriteFile(fresh+notesSuffix, []byte(strings.Join(notes, "\n")), 0o644); err != nil {
 		return fmt.Errorf("keep the notes of the build: %w", err)
 	}
+	if err := saveSources(fresh, sources[len(sources)-1].Sources); err != nil {
+		return fmt.Errorf("keep the source of the build: %w", err)
+	}
 	entry, err := cache.Put(key, filepath.Dir(fresh))
 	if err != nil {
 		return fmt.Errorf("keep the simulator: %w", err)
@@ -255,10 +258,11 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	return p.use(entry)
 }
 
-// An entry of the cache has a simulator, and beside it the notes of its build.
+// An entry of the cache has a simulator, and beside it the notes and the editable source of its build.
 const (
 	simulatorFile = "simulator"
 	notesSuffix   = ".notes"
+	sourcesSuffix = ".sources"
 )
 
 // use makes the simulator in an entry of the cache that of the program.

@@ -28,10 +28,10 @@ import (
 
 // Only generated code calls these functions, so this checks their types.
 var (
-	_ func(variables int, run func())              = simulator.Main
-	_ func(name string, variables int, run func()) = simulator.AddHelper
-	_ func(systems.Simulated)                      = simulator.UseAdapter
-	_ func([]byte, string, *func(block int))       = simulator.Cover
+	_ func(variables int, run func())                = simulator.Main
+	_ func(name string, variables int, run func())   = simulator.AddHelper
+	_ func(systems.Simulated)                        = simulator.UseAdapter
+	_ func([]byte, []byte, string, *func(block int)) = simulator.Cover
 )
 
 const example = "../../docs/examples/unchanged/store.yaml"

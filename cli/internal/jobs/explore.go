@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
@@ -23,7 +24,7 @@ import (
 // Exploration joins the results of checker explore --json, and writes its files. Of each kind of failure, and of each
 // reason for undecided tests, it keeps the runs of the first worker that has one. After a violation, an error is only a
 // note.
-func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
+func (r *Results) Exploration(changed *changes.Set, interrupted bool) (*reports.Exploration, error) {
 	all := &reports.Exploration{Started: time.Now(), Notes: r.lost}
 	var sum tally.Tally
 	for _, why := range r.lost {
@@ -41,6 +42,7 @@ func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
 		problems = append(problems, r.addPart(all, &sum, p, one))
 	}
 	all.Coverage = coverage.Merge(covered)
+	changed.Report(&all.Coverage)
 	if err := sum.Absorb(all, errors.Join(problems...)); err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func TestTheTestsOfAllWorkersDecideASearch(t *testing.T) {
 		"lost nodes in 1 of 4":    {ended(t, reports.Exploration{Status: 3, Tests: 1, Failed: 1}), harness.StatusFailed},
 		"left out: one node":      {ended(t, reports.Exploration{LeftOut: []string{"one node"}}), harness.StatusValid},
 	} {
-		all, err := resultsOf(t, ended(t, valid), c.second).Exploration(false)
+		all, err := resultsOf(t, ended(t, valid), c.second).Exploration(nil, false)
 		if err != nil || all.Status != int(c.want) || !strings.Contains(all.Headline, headline) {
 			t.Errorf("want %s, %q: %+v, %v", c.want, headline, all, err)
 		}
@@ -52,10 +52,20 @@ func TestTheTestsOfAllWorkersDecideASearch(t *testing.T) {
 func TestAWorkerCannotNameARunOutsideItsResults(t *testing.T) {
 	for _, report := range []string{"../20260101T000000Z/report.html", "/etc/passwd", ""} {
 		one := reports.Exploration{Status: 1, Tests: 1, Decided: 1, Failures: []reports.Failure{{Report: report, Tests: 1}}}
-		all, err := resultsOf(t, ended(t, one)).Exploration(false)
+		all, err := resultsOf(t, ended(t, one)).Exploration(nil, false)
 		if err != nil || all.Status != int(harness.StatusInvalid) || all.Failures[0].Report != "" ||
 			!strings.Contains(all.Notes[0], "as a run") {
 			t.Errorf("%q: %+v, %v", report, all, err)
 		}
+	}
+}
+
+func TestALineHasRunIfItHasOnAnyWorker(t *testing.T) {
+	with := func(marks ...byte) worker {
+		return ended(t, reports.Exploration{Coverage: reports.Coverage{Marks: marks}})
+	}
+	all, err := resultsOf(t, with(), with(1, 0, 0), with(0, 0, 1)).Exploration(nil, false)
+	if err != nil || string(all.Coverage.Marks) != "\x01\x00\x01" {
+		t.Errorf("%+v, %v", all, err)
 	}
 }

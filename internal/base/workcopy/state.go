@@ -180,9 +180,7 @@ func digestOf(dir string) (string, error) {
 func (s *State) askGit(ctx context.Context) {
 	var failure error
 	git := func(args ...string) string {
-		// A lock on the index would disturb the user's own commands, and remain after a kill.
-		out, err := exec.CommandContext(ctx, "git", slices.Concat([]string{"--no-optional-locks", "-C", s.Directory},
-			args)...).Output()
+		out, err := repository{ctx, s.Directory}.command(args...).Output()
 		failure = cmp.Or(failure, err)
 		return strings.TrimSuffix(string(out), "\n")
 	}

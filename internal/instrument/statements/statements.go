@@ -3,11 +3,15 @@
 // whether a block was entered, and not how often.
 package statements
 
+import "slices"
+
 // Profile lists the functions of a program, and says which of their statements have run.
 type Profile struct {
 	Functions []Function `json:",omitempty"`
 	// Ran holds one byte for each block, in the order of Functions and their Blocks. It is 1 if the block was entered.
 	Ran []byte `json:",omitempty"`
+	// Marks holds one byte for each [Mark] in the files that the user can edit. It is 1 if a node has come there.
+	Marks []byte `json:",omitempty"`
 }
 
 // Function describes a function or a method, including the function literals inside it.
@@ -30,11 +34,20 @@ type Function struct {
 func (p *Profile) Add(run Profile) {
 	if p.Ran == nil && run.Ran != nil {
 		p.Functions = run.Functions
-		p.Ran = make([]byte, len(run.Ran))
 	}
-	for i := range min(len(p.Ran), len(run.Ran)) {
-		p.Ran[i] |= run.Ran[i]
+	p.Ran = Union(p.Ran, run.Ran)
+	p.Marks = Union(p.Marks, run.Marks)
+}
+
+// Union sets the bytes in sum that are set in run, and returns sum. It allocates sum if that is nil.
+func Union(sum, run []byte) []byte {
+	if sum == nil {
+		return slices.Clone(run)
 	}
+	for i := range min(len(sum), len(run)) {
+		sum[i] |= run[i]
+	}
+	return sum
 }
 
 // Each calls each for every function, with the number of its statements and the number of statements that have run.

@@ -124,6 +124,7 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 		sum.Nodes = lists.Union(sum.Nodes, part.Nodes)
 		sum.Templates = max(sum.Templates, part.Templates)
 		sum.Code = mergeCode(sum.Code, part.Code)
+		sum.Marks = statements.Union(sum.Marks, part.Marks)
 		if part.States > sum.States {
 			sum.States = part.States
 			sum.Growth = part.Growth

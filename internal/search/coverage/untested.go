@@ -26,6 +26,7 @@ type Scope struct {
 func (c *Counter) Result(scope Scope) reports.Coverage {
 	result := c.Coverage
 	result.Code = packagesOf(&c.code)
+	result.Marks = c.code.Marks
 	add := func(kind, name, why string) {
 		result.Untested = append(result.Untested, reports.Untested{Kind: kind, Name: name, Why: why})
 	}

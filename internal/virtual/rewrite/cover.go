@@ -26,6 +26,9 @@ const coverPackage = "capsize.cover"
 type covering struct {
 	functions []statements.Function
 	blocks    int
+	// sources has the files that the user can edit, and marks counts their marks.
+	sources []statements.Source
+	marks   int
 }
 
 // owns reports whether a package belongs to the program itself: to the module of its main package, to one on this
@@ -47,16 +50,12 @@ func (c *covering) cover(pkg *checked) {
 		if ast.IsGenerated(s.file) {
 			continue
 		}
-		before := c.blocks
 		forTests := testCodeOf(s.path, s.file)
 		for _, declaration := range s.file.Decls {
 			if f, ok := declaration.(*ast.FuncDecl); ok && f.Body != nil && len(f.Body.List) > 0 {
 				c.coverFunction(s, pkg.ImportPath, f)
 				c.functions[len(c.functions)-1].ForTests = forTests.has(f)
 			}
-		}
-		if end := s.file.Name.End(); c.blocks > before {
-			s.edits = append(s.edits, edit{end, end, fmt.Sprintf("; import _capsizeCover %q", Prefix+coverPackage)})
 		}
 	}
 }
@@ -73,7 +72,7 @@ func (c *covering) coverFunction(s *source, pkg string, declared *ast.FuncDecl) 
 			if i == 0 && (isCase || n == declared.Body && canDelay(declared)) {
 				mark += fmt.Sprintf("if _capsizeCover.Delay != nil { _capsizeCover.Delay(%d) }; ", c.blocks)
 			}
-			at := entryOf(block[0]).Pos()
+			at := statements.EntryOf(block[0]).Pos()
 			s.edits = append(s.edits, edit{at, at, mark})
 			f.Blocks = append(f.Blocks, len(block))
 			c.blocks++
@@ -139,20 +138,6 @@ func branches(statement ast.Stmt) bool {
 	return false
 }
 
-// entryOf returns the statement before which a block is marked. That is after a label, so that a goto counts, unless
-// break or continue may name the label, which must then stay at its statement.
-func entryOf(first ast.Stmt) ast.Stmt {
-	labeled, is := first.(*ast.LabeledStmt)
-	if !is {
-		return first
-	}
-	switch labeled.Stmt.(type) {
-	case *ast.ForStmt, *ast.RangeStmt, *ast.SwitchStmt, *ast.TypeSwitchStmt, *ast.SelectStmt, *ast.EmptyStmt:
-		return first
-	}
-	return labeled.Stmt
-}
-
 // write writes the package with the array. It also has the functions, so that a built simulator needs no other file.
 func (c *covering) write(dir string) error {
 	functions, err := json.Marshal(c.functions)
@@ -161,5 +146,6 @@ func (c *covering) write(dir string) error {
 	}
 	text := fmt.Appendf(nil, "package cover\n\nvar Ran [%d]byte\n\nvar Delay func(block int)\n\nconst Functions = %q\n",
 		c.blocks, functions)
+	text = fmt.Appendf(text, marksFormat, c.marks)
 	return writeFile(filepath.Join(dir, coverPackage, "cover.go"), text)
 }

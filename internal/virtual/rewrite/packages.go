@@ -30,8 +30,8 @@ type Options struct {
 	Helper string
 	// Helpers are the import paths of the helpers, which the program of the nodes links.
 	Helpers []string
-	// Cover records which blocks of the program's own packages run. The new main first calls Cover(ran []byte, functions
-	// string, delay *func(block int)) of the simulator.
+	// Cover records which blocks of the program's own packages run. The new main first calls Cover(ran, marks []byte,
+	// functions string, delay *func(block int)) of the simulator.
 	Cover bool
 	// Library is the path of a module whose packages count as the program's own.
 	Library string
@@ -87,6 +87,12 @@ func (p *Program) Write(dir string, o Options) (main string, err error) {
 		if o.Cover && p.owns(pkg, o.Library) {
 			c.cover(checked)
 		}
+		for _, s := range checked.sources {
+			if o.Cover && pkg.isEditable() {
+				c.mark(s)
+			}
+			s.importCover()
+		}
 		if !pkg.Standard {
 			if err := c.copy(checked, filepath.Join(dir, o.subdirectory(), pkg.ImportPath)); err != nil {
 				return "", fmt.Errorf("copy %s: %w", pkg.ImportPath, err)
@@ -94,6 +100,7 @@ func (p *Program) Write(dir string, o Options) (main string, err error) {
 		}
 	}
 	if o.Cover {
+		p.Sources = c.sources
 		err = c.covering.write(dir)
 	}
 	return o.prefix() + p.main().ImportPath, err
@@ -287,7 +294,8 @@ func (c *copier) entryPoint(pkg *listed, init int) (head, tail string) {
 		fmt.Fprintf(&adds, "_capsizeHelper%d.CapsizeAdd(); ", i)
 	}
 	if c.Cover {
-		adds.WriteString("_capsizeSimulator.Cover(_capsizeCover.Ran[:], _capsizeCover.Functions, &_capsizeCover.Delay); ")
+		adds.WriteString("_capsizeSimulator.Cover(_capsizeCover.Ran[:], _capsizeCover.Marks[:], _capsizeCover.Functions, " +
+			"&_capsizeCover.Delay); ")
 	}
 	tail = fmt.Sprintf("func main() { %s_capsizeSimulator.Main(%s) }\n", &adds, arguments)
 	return debugDirectives(pkg.DefaultGODEBUG), tail

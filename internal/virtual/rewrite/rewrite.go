@@ -27,6 +27,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/announce"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
 )
 
 // Prefix precedes the import paths of the copies. It is below Capsize's module, so that the main package may import the
@@ -37,6 +38,8 @@ const Prefix = "github.com/capsize-raft/capsize/simulated/"
 type Program struct {
 	// Cgo has the packages with files that use cgo. They are built without these files.
 	Cgo []string
+	// Sources has the files that the user can edit, once they were written with [Options].Cover.
+	Sources []statements.Source
 
 	packages []*listed // each after its imports
 }
@@ -48,8 +51,13 @@ type listed struct {
 	GoFiles, CgoFiles, SFiles, HFiles, EmbedFiles []string
 	Imports                                       []string
 	ImportMap                                     map[string]string
-	Module                                        *struct{ Path, Version, GoVersion string }
+	Module                                        *listedModule
 	Error                                         *struct{ Pos, Err string }
+}
+
+type listedModule struct {
+	Path, Version, GoVersion string
+	Replace                  struct{ Path, Version string }
 }
 
 // Listing says how the go command lists a program.

@@ -147,7 +147,7 @@ func (s *source) addInitializer(name string, initializer *types.Initializer) {
 		}
 	}
 	fmt.Fprintf(&s.added, "\n//line %s:%d\nfunc %s() { %s = %s }\n", s.path, s.files.PositionFor(value.Pos(), false).Line,
-		name, left, s.edited(value.Pos(), value.End(), s.uses(value)))
+		name, left, s.edited(value.Pos(), value.End(), append(s.marksIn(value), s.uses(value)...)))
 }
 
 // renameInits turns the init functions of the package's file with that number into ordinary ones, and returns them.

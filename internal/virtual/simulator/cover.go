@@ -19,10 +19,11 @@ var covered statements.Profile
 var delay *func(block int)
 
 // Cover is called by the generated code before [Main]. The nodes mark their blocks in ran, and functions has the
-// [statements.Function] of these in JSON.
-func Cover(ran []byte, functions string, delayVariable *func(block int)) {
+// [statements.Function] of these in JSON. They set marks as [statements.Profile] describes.
+func Cover(ran, marks []byte, functions string, delayVariable *func(block int)) {
 	delay = delayVariable
 	covered.Ran = ran
+	covered.Marks = marks
 	if err := json.Unmarshal([]byte(functions), &covered.Functions); err != nil {
 		panic(err) // package rewrite has encoded them
 	}
@@ -40,8 +41,11 @@ func allowDelays(steps []schedule.Step) {
 
 // takeProfile returns what has run since its last call.
 func takeProfile() statements.Profile {
-	taken := statements.Profile{Functions: covered.Functions, Ran: slices.Clone(covered.Ran)}
+	taken := statements.Profile{
+		Functions: covered.Functions, Ran: slices.Clone(covered.Ran), Marks: slices.Clone(covered.Marks),
+	}
 	covered.Functions = nil
 	clear(covered.Ran)
+	clear(covered.Marks)
 	return taken
 }

@@ -1,0 +1,157 @@
+package changes
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// file is a changed Go file.
+type file struct {
+	statements.Source
+	name       string
+	isCompiled bool
+	// hunks count the lines that [codeLines] returns.
+	hunks []workcopy.Hunk
+}
+
+// measuredFile is a file with the marks that the tests have set.
+type measuredFile struct {
+	*file
+	syntax *ast.File
+	layout *statements.Layout
+	marks  []byte
+	lines  []codeLine
+	// texts has all lines as the user wrote them.
+	texts []string
+}
+
+// maxQuoted is the number of characters of a line that the result quotes.
+const maxQuoted = 120
+
+// addTo adds the changed lines of the file to a result.
+func (f *file) addTo(result *reports.ChangedCode, marks []byte) {
+	// Only a file that was not compiled can have errors, and the parser returns a tree for it too.
+	syntax, _ := parser.ParseFile(token.NewFileSet(), "", f.Text, parser.ParseComments|parser.SkipObjectResolution)
+	m := measuredFile{
+		file: f, syntax: syntax, layout: new(statements.Layout), marks: marks, lines: codeLines(f.Text),
+		texts: strings.Split(f.Text, "\n"),
+	}
+	if f.isCompiled {
+		m.layout = statements.LayoutOf(syntax)
+	}
+	for _, hunk := range f.hunks {
+		added := lists.Filter(m.lines[hunk.From:hunk.To], func(line codeLine) bool {
+			return len(line.words) > 0 && !m.isInHead(line.words[0])
+		})
+		m.addLines(result, added)
+		if len(added) == 0 && hunk.From > 0 {
+			m.addRemoval(result, hunk)
+		}
+	}
+}
+
+// isInHead reports whether a position belongs to the package clause or the imports.
+func (m *measuredFile) isInHead(at token.Pos) bool {
+	if imports := m.syntax.Imports; len(imports) > 0 {
+		return at <= imports[len(imports)-1].End()
+	}
+	return at <= m.syntax.Name.End()
+}
+
+// addLines adds consecutive lines, and joins the neighbours that have the same state.
+func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
+	var previous reports.LineState
+	for _, line := range lines {
+		state := m.stateOf(line)
+		switch state {
+		case "":
+			result.Ran++
+		case previous:
+			last := &result.Places[len(result.Places)-1]
+			last.LastLine = line.number
+			last.Lines++
+		default:
+			result.Places = append(result.Places, m.placeOf(line, state))
+		}
+		previous = state
+	}
+}
+
+// stateOf returns what a line lacks, or "" if all of it has run.
+func (m *measuredFile) stateOf(line codeLine) reports.LineState {
+	var spans []statements.Span
+	for _, at := range line.words {
+		if span, _, found := m.layout.SpansAt(at); found {
+			spans = append(spans, span)
+		}
+	}
+	hasBegun := func(s statements.Span) bool { return m.isSet(s.Begun) }
+	switch {
+	case len(spans) == 0:
+		return m.whyUnmarked()
+	case !slices.ContainsFunc(spans, hasBegun):
+		return reports.LineNeverRan
+	case spans[0].IsUncertain:
+		return reports.LineUncertain
+	case !lists.All(spans, func(s statements.Span) bool { return !hasBegun(s) || m.isSet(s.True) }):
+		return reports.LineNeverTrue
+	case !lists.All(spans, func(s statements.Span) bool { return !hasBegun(s) || m.isSet(s.False) }):
+		return reports.LineNeverFalse
+	case !lists.All(spans, hasBegun):
+		return reports.LineRanInPart
+	}
+	return ""
+}
+
+func (m *measuredFile) whyUnmarked() reports.LineState {
+	switch {
+	case !m.isCompiled:
+		return reports.LineNotCompiled
+	case ast.IsGenerated(m.syntax):
+		return reports.LineGenerated
+	}
+	return reports.LineDeclares
+}
+
+// branchStart matches the first line of a branch, which is not reached through the code above it.
+var branchStart = lazy.Compile(`^\s*(case|default|} else) `)
+
+// addRemoval adds the place of removed code by the line that follows it now. A test that comes there need not have run
+// that code, which may have had a condition, so the place is listed in any case.
+func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hunk) {
+	gap := m.lines[hunk.From-1].end
+	if len(hunk.Removed) == 0 || m.isInHead(gap) {
+		return
+	}
+	span, function, found := m.layout.SpansAt(gap)
+	if branchStart.MatchString(hunk.Removed[0]) {
+		span = function
+	}
+	state := reports.LineRemoved
+	if found && !m.isSet(span.Begun) {
+		state = reports.LineRemovedUnreached
+	}
+	result.Places = append(result.Places, m.placeOf(m.lines[min(hunk.From, len(m.lines)-1)], state))
+}
+
+// isSet reports whether a mark of the file is set. There are no marks if no test has ended.
+func (m *measuredFile) isSet(mark int) bool {
+	return m.FirstMark+mark < len(m.marks) && m.marks[m.FirstMark+mark] != 0
+}
+
+func (m *measuredFile) placeOf(line codeLine, state reports.LineState) reports.ChangedPlace {
+	return reports.ChangedPlace{
+		File: m.name, Line: line.number, LastLine: line.number, Lines: 1, State: state,
+		Text: words.SafeLine(m.texts[line.number-1], maxQuoted),
+	}
+}
