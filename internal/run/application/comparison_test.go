@@ -116,6 +116,14 @@ func TestAnAnswerIsAccusedOnlyIfAStepChangesIt(t *testing.T) {
 	}{
 		"a clock":          {clock, checkers.Valid, "now of the read get is not compared"},
 		"an ignored field": {with("term", func(s *service, _ string, _ item) any { return s.restarts }), checkers.Valid, ""},
+		"the applied index": {
+			with("applied_index", func(s *service, _ string, _ item) any { return len(s.items) + s.restarts }),
+			checkers.Valid, "an index in the log",
+		},
+		"an item's own index": {
+			with("applied_index", func(s *service, _ string, i item) any { return i.value + int64(s.restarts) }),
+			checkers.Invalid, "applied_index",
+		},
 		"a process ID": {
 			with("pid", func(s *service, node string, _ item) any { return int(node[1]) + s.restarts }),
 			checkers.Valid, "only on the node",

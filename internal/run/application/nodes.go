@@ -20,8 +20,12 @@ func MayDescribeNode(path jsondiff.Path) bool {
 var (
 	roleValue  = lazy.Compile(`(?i)^"?(state|role)?_?(leader|follower|(pre)?.?candidate|learner)"?$`)
 	termName   = lazy.Compile(`(?i)^(raft|current|leader)?[_-]?term$`)
+	indexName  = lazy.Compile(`(?i)^(raft)?[_-]?((applied|commit|committed)[_-]?index|last[_-]?applied([_-]?index)?)$`)
 	leaderFlag = lazy.Compile(`(?i)^(is|am|i_?am)?[_-]?(raft)?[_-]?(leader|leads|leading|follower)$`)
 )
+
+// IsLogIndex reports whether a field is named like a node's commit index or applied index, which every election raises.
+func IsLogIndex(path jsondiff.Path) bool { return indexName.MatchString(path.Name()) }
 
 // describesNode returns why the two values of a difference cannot be data. It is empty if they can.
 func (c *Comparison) describesNode(d difference) string {
@@ -36,6 +40,8 @@ func (c *Comparison) describesNode(d difference) string {
 		return "it is the role of the node that answers"
 	case termName.MatchString(d.Path.Name()) && hasRisen(d) && !c.owners[nodeFieldOf(d.recorded, d.Path)].isData:
 		return "it is the term of the node that answers"
+	case IsLogIndex(d.Path) && hasRisen(d) && !c.owners[nodeFieldOf(d.recorded, d.Path)].isData:
+		return "it is an index in the log of the node that answers"
 	}
 	return ""
 }

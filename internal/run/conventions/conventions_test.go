@@ -160,6 +160,7 @@ func TestTheMissingLinesAreProposedAndSuffice(t *testing.T) {
 			ofApplication, habits{missing: "404", fields: `"age":"NODE","header":{"by":"NODE"},`},
 			`ignore:\s+- age\s+- header.by # header.by was "n1" on n1`, "answers",
 		},
+		"an index":           {ofApplication, habits{missing: "404", fields: `"appliedIndex":"KEY",`}, "- appliedIndex", "answers"},
 		"diverged data":      {ofApplication, habits{missing: "404", fields: `"created":"NODEKEY",`}, "^$", "client"},
 		"data has that name": {ofApplication, habits{missing: "404", fields: `"id":"NODE","jobs":[{"id":1}],`}, "^$", "client"},
 		"text stays text": {

@@ -51,6 +51,9 @@ func (l *Learner) nodeFields(read string, ignored []string) (fields []nodeField)
 // evidenceFor returns why a field describes a node, or "" if it may be data. Such a field depends on neither the key
 // nor the changes. That excludes a time that Apply takes from the clock, although it differs between the nodes too.
 func evidenceFor(path jsondiff.Path, all []sighting) string {
+	if application.IsLogIndex(path) {
+		return "By its name, this is an index in the node's log, which an election raises."
+	}
 	for _, one := range all {
 		alike := 0
 		for _, other := range all {
