@@ -129,7 +129,8 @@ var fieldName = lazy.Compile(`"\w+" *:`)
 
 // refusalRule returns the rule for an answer that a follower has given to this request, or to another one.
 func (l *Learner) refusalRule(s *sample) *rule {
-	if isRedirected(s) || s.situation == ofMissingKey || s.IsStated && s.Means == unknown {
+	isSettled := s.IsStated && s.Means == unknown && len(s.patterns(saysNotLeader)) == 0
+	if isRedirected(s) || s.situation == ofMissingKey || isSettled {
 		return nil
 	}
 	others := l.where(s.Request, served, ofMissingKey)
