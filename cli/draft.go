@@ -41,7 +41,7 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 	if err != nil {
 		const maxLength = 1000
 		reason := words.Short(words.Printable(err.Error()), maxLength)
-		return nil, nil, &harness.UsageError{Reason: reason + "\nCorrect that file, or run init in an empty directory."}
+		return nil, nil, &harness.UsageError{Reason: reason + "; correct that file, or run init in an empty directory"}
 	}
 	system := projectFile{
 		path: path, text: []byte(drafted.Text), next: "drafted from " + words.Printable(lists.And(drafted.Sources)),

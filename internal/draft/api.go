@@ -21,8 +21,10 @@ type method = protoreflect.MethodDescriptor
 type api struct {
 	all []method
 	// get and put are nil unless the methods are those of a key-value store. Otherwise changes and reads are set.
-	get, put, status method
-	changes, reads   []method
+	get, put       method
+	changes, reads []method
+	// Either of status and ready may be nil.
+	status, ready method
 }
 
 // These limits keep the draft of a large API readable.
@@ -38,9 +40,10 @@ var (
 		`^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
 	adminMethod = lazy.Compile(`(?i)join|leave|peer|member|voter|learner|cluster|leader|snapshot|health|liveness|` +
 		`readiness|ping|metric|suspend|shutdown|crash|partition|internal|admin|(add|remove)_?(node|server)`)
-	getMethod  = lazy.Compile(`(?i)^(kv|client|handle)?_?(get|read|query|lookup|range|fetch)`)
-	putMethod  = lazy.Compile(`(?i)^(kv|client|handle)?_?(put|set|write|store|insert|propose)`)
-	readMethod = lazy.Compile(`(?i)^(get|list|read|query|lookup|range|fetch|find|search|scan|describe|count|show|consume)`)
+	readyMethod = lazy.Compile(`(?i)^(is)?(ready|readiness)`)
+	getMethod   = lazy.Compile(`(?i)^(kv|client|handle)?_?(get|read|query|lookup|range|fetch)`)
+	putMethod   = lazy.Compile(`(?i)^(kv|client|handle)?_?(put|set|write|store|insert|propose)`)
+	readMethod  = lazy.Compile(`(?i)^(get|list|read|query|lookup|range|fetch|find|search|scan|describe|count|consume)`)
 )
 
 func isProto(name string) bool { return strings.EqualFold(filepath.Ext(name), ".proto") }
@@ -107,6 +110,8 @@ func (a *api) classify() {
 		switch {
 		case len(request) == 0 && leaderTemplate(answer) != "":
 			a.status = cmp.Or(a.status, m)
+		case len(request) == 0 && readyMethod.MatchString(name):
+			a.ready = cmp.Or(a.ready, m)
 		case a.get == nil && getMethod.MatchString(name) && hasKey && answer.find(valueField) != nil:
 			a.get = m
 			a.reads = append(a.reads, m)
@@ -136,7 +141,7 @@ func (a *api) classify() {
 
 // used returns the methods that the draft calls.
 func (a *api) used() []method {
-	all := slices.Concat([]method{a.get, a.put, a.status}, a.changes, a.reads)
+	all := slices.Concat([]method{a.get, a.put, a.status, a.ready}, a.changes, a.reads)
 	return lists.Filter(all, func(m method) bool { return m != nil })
 }
 

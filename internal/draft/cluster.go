@@ -87,6 +87,9 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	w.writePorts(c, ports)
 	w.writeData(c, mounts.volumes)
 	w.writeArguments(c)
+	if program != nil && program.usesGRPC {
+		w.skipServiceConfig(c)
+	}
 	w.writeVariables(c)
 	w.writeFiles(c, mounts.copies)
 	w.writeFormation(c)

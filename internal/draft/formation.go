@@ -84,3 +84,13 @@ func (w *writer) writeFormation(c *cluster) {
 }
 
 const formHint = `# form: [{for: others, method: POST, path: '/join?id={{.Node}}&address={{query (.Dial "peer")}}'}]`
+
+// skipServiceConfig keeps grpc-go from asking for a TXT record before it connects to a peer. Older engines of Docker do
+// not answer that in a network without a route to others, which delays each start of a node by ten seconds.
+func (w *writer) skipServiceConfig(c *cluster) {
+	const name = "GRPC_ENABLE_TXT_SERVICE_CONFIG"
+	if !c.mentions(name) {
+		c.variables = append(c.variables, setting{name, slices.Repeat([]string{name + "=false"}, len(c.nodes))})
+		w.note("%s is added, because go.mod requires grpc-go, which may otherwise wait for a DNS record.", name)
+	}
+}

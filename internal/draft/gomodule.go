@@ -26,6 +26,7 @@ type goProgram struct {
 	reason string
 	// oneAddressLibrary is a required library whose nodes have one address for all peers, if there is one.
 	oneAddressLibrary string
+	usesGRPC          bool
 }
 
 var (
@@ -57,6 +58,7 @@ func (w *writer) findProgram(c *cluster) *goProgram {
 	}
 	w.Sources = append(w.Sources, source)
 	p.oneAddressLibrary = cmp.Or(lists.Filter(required, oneAddressLibrary.MatchString)...)
+	p.usesGRPC = slices.Contains(required, "google.golang.org/grpc")
 	p.reason = fmt.Sprintf("This is the only main package of %s.", source)
 	if len(dirs) > 1 {
 		others := few(lists.Map(dirs[1:], w.relative))

@@ -90,6 +90,10 @@ func (w *writer) writeGRPC(a *api) {
 			w.line("  term: %s", term.path)
 		}
 	}
+	if a.ready != nil {
+		w.section("A node gets no other request until this one succeeds, so remove it if it needs the steps of form.")
+		w.line("ready: {method: %s}", protofiles.MethodName(a.ready))
+	}
 	unused := lists.Filter(a.all, func(m method) bool { return !slices.Contains(a.used(), m) })
 	if len(unused) > 0 {
 		w.section("The draft does not call these methods, which may serve for form, members or further requests:")
@@ -119,7 +123,7 @@ func (w *writer) writeCall(indent, name string, m method, body string, rules []s
 // writeStore writes the read and the write of a key.
 func (w *writer) writeStore(get, put method) {
 	w.writeCall("  ", "get", get, storeBody(get, false), rulesOfGet(fieldsOf(get.Output())))
-	rules := append(failureRules(fieldsOf(put.Output()).outer(), "unknown"), "code: OK, means: ok")
+	rules := append(rulesOfChange(put), "code: OK, means: ok")
 	w.writeCall("  ", "put", put, storeBody(put, true), rules)
 }
 
@@ -158,15 +162,11 @@ var successValue = lazy.Compile(`(?i)(^|_)(ok|success|none|no_?error)$`)
 func rulesOfGet(answer fields) (rules []string) {
 	outer := answer.outer()
 	found := outer.find(foundField, protoreflect.BoolKind)
-	reason := cmp.Or(outer.find(errorField, protoreflect.StringKind), outer.find(codeField, protoreflect.EnumKind))
+	reason := reasonIn(outer)
 	if reason != nil {
 		rules = append(rules, rule(fmt.Sprintf(isKeyMissing, reason.path), "not-found"))
 	}
-	means := "not-leader"
-	if leader := outer.find(leaderField, protoreflect.StringKind); leader != nil {
-		means += ", leader: " + leader.path
-	}
-	failures := failureRules(outer, means)
+	failures := failureRules(outer, notLeader(outer))
 	if success := outer.find(successField, protoreflect.BoolKind); success != nil && found == nil && reason == nil {
 		failures[len(failures)-1] = rule("not .Answer."+success.path,
 			gap("not-found if only a missing key gives this answer; otherwise not-leader"))
@@ -192,11 +192,34 @@ func rulesOfGet(answer fields) (rules []string) {
 	return append(rules, "code: OK, means: ok, value: "+selector, "code: NOT_FOUND, means: not-found")
 }
 
+// rulesOfChange returns the rules for the failures of a request that may have an effect. Only an answer which says that
+// the node does not lead counts as a refusal.
+func rulesOfChange(m method) (rules []string) {
+	answer := fieldsOf(m.Output()).outer()
+	if reason := reasonIn(answer); reason != nil {
+		rules = append(rules, rule(`match "(?i)(not|wrong).?(the.|a.)?leader" .Answer.`+reason.path, notLeader(answer)))
+	}
+	return append(rules, failureRules(answer, "unknown")...)
+}
+
+// reasonIn returns the field that says why a request has failed, or nil.
+func reasonIn(answer fields) *field {
+	return cmp.Or(answer.find(errorField, protoreflect.StringKind), answer.find(codeField, protoreflect.EnumKind))
+}
+
+// notLeader returns the end of a rule for a follower's refusal.
+func notLeader(answer fields) string {
+	if leader := answer.find(leaderField, protoreflect.StringKind); leader != nil {
+		return "not-leader, leader: " + leader.path
+	}
+	return "not-leader"
+}
+
 // failureRules returns the rules for fields that report a failure although the code is OK. The rule for a field such as
 // "success" comes last.
 func failureRules(answer fields, means string) (rules []string) {
 	if f := answer.find(notLeaderField, protoreflect.BoolKind); f != nil {
-		rules = append(rules, rule(".Answer."+f.path, means))
+		rules = append(rules, rule(".Answer."+f.path, notLeader(answer)))
 	}
 	if f := answer.find(errorField, protoreflect.StringKind); f != nil {
 		rules = append(rules, rule(`not (eq .Answer.`+f.path+` "" "OK")`, means))
@@ -222,8 +245,7 @@ func (w *writer) writeApplication(a *api) {
 			name = string(m.Parent().Name()) + "." + name
 		}
 		names = append(names, name)
-		rules := failureRules(fieldsOf(m.Output()).outer(), "unknown")
-		w.writeCall("    ", name, m, applicationBody(m, isChange, keepers), rules)
+		w.writeCall("    ", name, m, applicationBody(m, isChange, keepers), rulesOfChange(m))
 		kept := lists.Filter(fieldsOf(m.Output()).outer(), func(f field) bool { return keepers[f.path] == m })
 		if len(kept) > 0 {
 			w.line("      keep: {%s}", lists.Join(kept, ", ", func(f field) string { return f.path + ": " + f.path }))
