@@ -86,6 +86,10 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	}
 	w.writePorts(c, ports)
 	w.writeData(c, mounts.volumes)
+	if program != nil {
+		w.line("")
+		w.listFlags(program)
+	}
 	w.writeArguments(c)
 	if program != nil && program.usesGRPC {
 		w.skipServiceConfig(c)
@@ -110,17 +114,10 @@ func (w *writer) noteServices(c *cluster) {
 			w.note("These keys of the services are not used: %s.", lists.And(node.Unused))
 		}
 	}
-	for _, other := range others {
-		if formingWord.MatchString(strings.Join(slices.Concat([]string{other.Name}, other.Entrypoint, other.Command), " ")) {
-			w.note("If the service %s forms the cluster, put its commands under the key form.", other.Name)
-		}
-	}
 	for _, note := range c.project.Notes {
 		w.note("%s", note)
 	}
 }
-
-var formingWord = lazy.Compile(`(?i)(\b|_)(init|setup|join|bootstrap)`)
 
 func (w *writer) writeImage(c *cluster) {
 	first := c.nodes[0]
@@ -128,8 +125,10 @@ func (w *writer) writeImage(c *cluster) {
 	if first.Build.Context == "" {
 		w.section("The image is that of %s in %s. Pull or build it before a run.", first.Name, c.source)
 	} else {
-		w.section("The image is built as for %s in %s. Add runs to .dockerignore, or the results of each run "+
-			"may cause a new build.", first.Name, c.source)
+		w.section("The image is built as for %s in %s.", first.Name, c.source)
+		if _, hasRuns := below(first.Build.Context, w.path); hasRuns {
+			w.comment("", "Add runs to .dockerignore, or the results of each run may cause a new build.")
+		}
 		image = cmp.Or(image, w.name+":capsize")
 	}
 	origins := lists.Map(c.nodes, func(s compose.Service) string {
@@ -199,7 +198,7 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 
 // commaHint shows the list that most servers need.
 const commaHint = `# A list with commas is '{{range .Others}}{{.Dial "%s"}}{{.Comma}}{{end}}', ` +
-	`and .Peers includes the node itself.`
+	`and .Peers includes the node itself.` + "\n" + `# For id=address, begin each item with {{.Node}}= or {{.Index}}=.`
 
 func (w *writer) writeArguments(c *cluster) {
 	if len(c.arguments) == 0 {

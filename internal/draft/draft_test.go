@@ -103,3 +103,19 @@ func FuzzDraft(f *testing.F) {
 		}
 	})
 }
+
+func TestADraftListsTheFlagsAndTheRoutesOfAProgram(t *testing.T) {
+	drafted, err := draftOf(t, `== go.mod
+== main.go
+package main
+var addr = flag.String("addr", ":80", "where to listen")
+func main() { http.HandleFunc("GET /keys/{key}", nil) }`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`--addr: ":80"`, "routes GET /keys/{key}", "{client: {number: 8080, peer: true}}"} {
+		if !strings.Contains(drafted.Text, want) {
+			t.Errorf("want %q in\n%s", want, drafted.Text)
+		}
+	}
+}

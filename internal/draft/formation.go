@@ -11,30 +11,36 @@ import (
 	"github.com/capsize-raft/capsize/internal/draft/compose"
 )
 
-var programSource = lazy.Compile(
-	`\.(go|py|java|kt|scala|rs|[jt]s|cs|cc?|cpp|h|hpp|exs?|erl|rb)$|entrypoint|^application`)
+var (
+	// sourceComment matches a comment to the end of its line, but not the slashes of a URL.
+	sourceComment = lazy.Compile(`(?m)(^|\s)(//|#|/?\* ).*`)
+	formingWord   = lazy.Compile(`(?i)(\b|_)(init|setup|join|bootstrap)`)
+)
 
-// maxSourceFiles bounds the files that are searched for host names.
-const maxSourceFiles = 1000
+// formingService returns the service that seems to form a cluster of the started nodes, or nil.
+func (c *cluster) formingService() *compose.Service {
+	for _, s := range c.project.Services {
+		words := strings.Join(slices.Concat([]string{s.Name}, s.Entrypoint, s.Command), " ")
+		if !slices.Contains(c.Names, s.Name) && formingWord.MatchString(words) && len(s.Needed(c.nodes)) > 0 {
+			return &s
+		}
+	}
+	return nil
+}
 
 // findBuiltInHosts returns a source file that has the host names of the nodes, or else "". It looks only if no setting
-// tells a node about the others.
+// and no other service tells a node about the others.
 func (w *writer) findBuiltInHosts(c *cluster) string {
 	last := len(c.nodes) - 1
 	namesPeer := func(s setting) bool { return c.Mentions(s.texts[0], last) || c.Mentions(s.texts[last], 0) }
-	if last == 0 || slices.ContainsFunc(c.settings(), namesPeer) {
+	if last == 0 || c.formingService() != nil || slices.ContainsFunc(c.settings(), namesPeer) {
 		return ""
 	}
 	// A program may also compute an address, as in "node%d:80" or f"node{i}:80".
 	computed := regexp.MustCompile(`["'/]` + regexp.QuoteMeta(strings.TrimRight(c.Names[last], "0123456789")) +
 		`(%[dsv]|\$?\{[^{}]*\}|" *\+ *\w+ *\+ *"):`)
-	sources := w.repo.find(programSource.MatchString)
-	for _, file := range sources[:min(len(sources), maxSourceFiles)] {
-		name, isInContext := below(c.nodes[0].Build.Context, file)
-		if !isInContext || helperPath.MatchString(name) {
-			continue
-		}
-		text, _ := compose.ReadText(file) // An unreadable file names no host.
+	for file, text := range w.repo.serverSources(c.nodes[0].Build.Context) {
+		text = sourceComment.ReplaceAllString(text, "")
 		if computed.MatchString(text) || c.Mentions(text, 0) && c.Mentions(text, last) {
 			return w.relative(file)
 		}
@@ -61,7 +67,8 @@ func (w *writer) writeAliases(c *cluster, source string) {
 func (w *writer) writeFormation(c *cluster) {
 	usesIP := func(host string) bool { return net.ParseIP(host) != nil && c.mentions(host) }
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(c.Hosts)), usesIP) {
-		w.section("Compose lets the services reach each other by name, so .Dial gives names too.")
+		w.section("Compose lets the services reach each other by name, so .Dial gives names too. A search then " +
+			"also changes the IP addresses of the nodes, so remove this line if they cannot survive that.")
 		w.line("peers-by-name: true")
 	}
 	if last := c.nodes[len(c.nodes)-1]; slices.ContainsFunc(c.Names, func(name string) bool {
@@ -72,15 +79,22 @@ func (w *writer) writeFormation(c *cluster) {
 	}
 	if len(c.fixed) > 0 {
 		w.Nodes = len(c.nodes)
-		w.note("Pass --nodes %d to a run, because no rule for more nodes was found for %s.", w.Nodes, few(c.fixed))
-		w.section("No rule for %s extends beyond the nodes in %s.", few(c.fixed), c.source)
+		w.note("Pass --nodes %d to a run, because the draft cannot extend %s to more nodes.", w.Nodes, few(c.fixed))
+		w.section("The draft cannot extend %s beyond the nodes in %s.", few(c.fixed), c.source)
 		w.line("cluster-sizes: [%d]", w.Nodes)
 	}
-	if !c.knowsPeers {
+	switch forming := c.formingService(); {
+	case forming != nil:
+		w.section("The service %s seems to form the cluster with the command line %q. A run does not start it, and has "+
+			"other host names and perhaps other ports, so write its steps like this:",
+			forming.Name, strings.Join(slices.Concat(forming.Entrypoint, forming.Command), " "))
+	case !c.knowsPeers:
 		w.section("No setting in %s names another node. Pass the peers in args or env, or join them like this:", c.source)
-		w.line(formHint)
-		w.line("form: %s", gap("the steps that form the cluster; remove this line if the nodes need none"))
+	default:
+		return
 	}
+	w.line(formHint)
+	w.line("form: %s", gap("the steps that form the cluster; remove this line if the nodes need none"))
 }
 
 const formHint = `# form: [{for: others, method: POST, path: '/join?id={{.Node}}&address={{query (.Dial "peer")}}'}]`

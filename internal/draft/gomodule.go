@@ -27,9 +27,14 @@ type goProgram struct {
 	// oneAddressLibrary is a required library whose nodes have one address for all peers, if there is one.
 	oneAddressLibrary string
 	usesGRPC          bool
+	flags             []goFlag
 }
 
+// goFlag is a flag that a file defines. Its details are the source text of its default and its usage.
+type goFlag struct{ file, name, details string }
+
 var (
+	addressFlag       = lazy.Compile(`(?i)addr|port$|listen|bind|^(raft|http|grpc)$`)
 	serverName        = lazy.Compile(`(?i)serve|node|daemon|d$`)
 	helperPath        = lazy.Compile(`(?i)client|cli\b|ctl|bench|test|tool|script|demo|gen\b|load|example|dashboard|board`)
 	oneAddressLibrary = lazy.Compile(`^github\.com/(hashicorp/raft|lni/dragonboat(/v\d+)?)$`)
@@ -58,6 +63,7 @@ func (w *writer) findProgram(c *cluster) *goProgram {
 	}
 	w.Sources = append(w.Sources, source)
 	p.oneAddressLibrary = cmp.Or(lists.Filter(required, oneAddressLibrary.MatchString)...)
+	p.flags = w.flagsOf(p.dir)
 	p.usesGRPC = slices.Contains(required, "google.golang.org/grpc")
 	p.reason = fmt.Sprintf("This is the only main package of %s.", source)
 	if len(dirs) > 1 {
@@ -151,22 +157,35 @@ func (w *writer) writeProcess(p *goProgram) {
 		program := w.writeBuild(p)
 		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("the arguments of a node"))
 	}
-	w.section("A run chooses free ports if it must, so pass them to the node. If clients and peers share one port, " +
-		"remove peer and give client peer: true.")
-	w.line("ports: {client: {number: 8080}, peer: {number: 8081, peer: true}}")
+	peer := w.writeUsualPorts(p)
 	w.section(`Each argument is a template, such as '--id={{.Node}}', '--listen={{.Listen "client"}}' or ` +
 		`'--data={{.Dir}}/data'. A file with template: true can use the same names.`)
-	w.line(commaHint, "peer")
+	w.line(commaHint, peer)
 	if p != nil {
 		w.listFlags(p)
 	}
 	w.line("start: %s", start)
 	w.section("Disk faults reach this directory below the node's. Remove the line if a node stores nothing.")
 	w.line("data: data")
-	w.section(`If the nodes join the first one, pass '{{if .Index}}--join={{(index .Peers 0).Dial "client"}}{{end}}' ` +
-		"and start them in order, or else add the steps that form the cluster:")
+	w.section(`If the nodes join the first one, start them in order, and give the others its address, as in ` +
+		`'{{if .Index}}{{(index .Peers 0).Dial "client"}}{{end}}'. Or add steps, each of which is an HTTP request, ` +
+		"a gRPC method or a command:")
 	w.line("# start-after: serving")
 	w.line(formHint)
+}
+
+// writeUsualPorts writes the ports of a program, which may be nil, and returns the name of the port for peers.
+func (w *writer) writeUsualPorts(p *goProgram) string {
+	w.section("A run chooses free ports if it must, so pass them to the node.")
+	isAddress := func(f goFlag) bool { return addressFlag.MatchString(f.name) }
+	if p != nil && len(lists.Filter(p.flags, isAddress)) == 1 {
+		w.comment("", "The program has only one flag for an address, so clients and peers seem to share a port.")
+		w.line("ports: {client: {number: 8080, peer: true}}")
+		return "client"
+	}
+	w.comment("", "If clients and peers share one port, remove peer and give client peer: true.")
+	w.line("ports: {client: {number: 8080}, peer: {number: 8081, peer: true}}")
+	return "peer"
 }
 
 // writeBuild writes how a Go program gets to the nodes, and returns its name there.
@@ -188,26 +207,33 @@ func (w *writer) writeBuild(p *goProgram) string {
 	return name
 }
 
-// listFlags lists the flags that a program defines in its own package, or in a package for commands or settings.
-func (w *writer) listFlags(p *goProgram) {
+// flagsOf returns the flags that a program defines in its own package, or in a package for commands or settings.
+func (w *writer) flagsOf(main string) (all []goFlag) {
 	const maxFlags, minFlags = 40, 3
-	listed := 0
 	for _, file := range w.repo.find(isGoSource) {
 		dir := filepath.Dir(file)
-		isOwn := dir == p.dir
+		isOwn := dir == main
 		if !isOwn && !slices.Contains([]string{"cmd", "config", "serve"}, filepath.Base(dir)) {
 			continue
 		}
 		text, _ := compose.ReadText(file) // An unreadable file has no flags.
-		flags := flagDefinition.FindAllStringSubmatch(text, maxFlags-listed)
+		flags := flagDefinition.FindAllStringSubmatch(text, maxFlags-len(all))
 		if len(flags) == 0 || !isOwn && (len(flags) < minFlags || !serverFile.MatchString(filepath.Base(file))) {
 			continue
 		}
-		listed += len(flags)
-		w.comment("", "%s defines these flags:", w.relative(file))
 		for _, flag := range flags {
-			w.comment("", "--%s: %s", flag[1], flag[2])
+			all = append(all, goFlag{w.relative(file), flag[1], flag[2]})
 		}
+	}
+	return all
+}
+
+func (w *writer) listFlags(p *goProgram) {
+	for i, flag := range p.flags {
+		if i == 0 || flag.file != p.flags[i-1].file {
+			w.comment("", "%s defines these flags:", flag.file)
+		}
+		w.comment("", "--%s: %s", flag.name, flag.details)
 	}
 }
 

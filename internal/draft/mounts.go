@@ -175,6 +175,7 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 	}
 	if len(volumes) == 0 {
 		w.section("Disk faults need the directory of the durable data, but %s names none, except perhaps for logs.", c.source)
+		w.comment("", "A relative path in the program probably begins at %s", c.absolute("."))
 		w.line("data: %s", gap("an absolute path; remove this line if a node stores nothing"))
 		return
 	}

@@ -49,7 +49,8 @@ func (c *cluster) findPorts(hasGRPC bool) []*port {
 	c.replaceLoopback(c.collectPorts())
 	ports := c.collectPorts()
 	slices.SortStableFunc(ports, func(a, b *port) int { return b.clientScore(hasGRPC) - a.clientScore(hasGRPC) })
-	if len(ports) == 0 || !ports[0].mayServeClients() {
+	isTie := len(ports) > 1 && ports[0].clientScore(hasGRPC) == ports[1].clientScore(hasGRPC)
+	if len(ports) == 0 || isTie || !ports[0].mayServeClients() {
 		ports = slices.Insert(ports, 0, &port{Port: pattern.Port{Numbers: make([]int, len(c.nodes))}})
 	}
 	hasPeer := false
@@ -86,7 +87,6 @@ func (p *port) clientScore(hasGRPC bool) int {
 		{clientWord.MatchString(p.words), 3},
 		{hasGRPC && grpcWord.MatchString(p.words), 6},
 		{hasGRPC && strings.Contains(strings.ToLower(p.words), "http"), -4},
-		{hasGRPC && p.isDialed && !peerWord.MatchString(p.words), 3},
 		{p.isDialed, -2},
 		{peerWord.MatchString(p.words), -3},
 		{sideWord.MatchString(p.words), -10},
@@ -276,13 +276,16 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 	w.section("The ports come from %s. Clients use the one named client, and peer: true marks those that the nodes "+
 		"use among themselves.", c.source)
 	peer := ports[max(0, slices.IndexFunc(ports, func(p *port) bool { return p.Name == "peer" }))]
+	if len(ports) > 1 && len(ports[0].sources) > 0 && !clientWord.MatchString(ports[0].words) {
+		w.note("Check that clients use the port %d, because the nodes have several.", ports[0].Numbers[0])
+	}
 	w.line(commaHint, peer.Name)
 	w.line("ports:")
 	for _, p := range ports {
 		number := strconv.Itoa(p.Numbers[0])
 		switch {
 		case len(p.sources) == 0:
-			number = gap("the port for clients; it may be that of the peers")
+			number = gap("the port for clients; it may repeat the number of another port")
 		case allEqual(p.Numbers):
 			w.comment("  ", "This port occurs in %s.", few(p.sources))
 		default:

@@ -2,6 +2,7 @@ package draft
 
 import (
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -175,4 +176,27 @@ func (w *writer) findCluster(chosen string) (*cluster, error) {
 
 func namesOf(services []compose.Service) []string {
 	return lists.Map(services, func(s compose.Service) string { return s.Name })
+}
+
+var programSource = lazy.Compile(
+	`\.(go|py|java|kt|scala|rs|[jt]s|cs|cc?|cpp|h|hpp|exs?|erl|rb)$|entrypoint|^application`)
+
+// maxSourceFiles bounds the files that are searched for host names and routes.
+const maxSourceFiles = 1000
+
+// serverSources yields the paths and the texts of the source files below a directory, except for tests and tools.
+func (r *repository) serverSources(dir string) iter.Seq2[string, string] {
+	paths := lists.Filter(r.find(programSource.MatchString), func(path string) bool {
+		name, isBelow := below(dir, path)
+		// Many Java packages begin with com.example.
+		return isBelow && !helperPath.MatchString(strings.ReplaceAll(name, "/example/", "/"))
+	})
+	return func(yield func(string, string) bool) {
+		for _, path := range paths[:min(len(paths), maxSourceFiles)] {
+			text, err := compose.ReadText(path)
+			if err == nil && !yield(path, text) {
+				return
+			}
+		}
+	}
 }

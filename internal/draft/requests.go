@@ -41,6 +41,7 @@ var statusURL = lazy.Compile(`https?://[^/\s]+(/[\w/-]*status[\w/-]*)`)
 
 func (w *writer) writeHTTP(c *cluster) {
 	w.section("No file describes the requests of clients, so these are the usual ones for HTTP. " + aboutAnswers)
+	w.listRoutes()
 	w.line("client:")
 	w.line("  # headers: {Content-Type: application/json}")
 	w.line("  get:")
@@ -65,6 +66,25 @@ func (w *writer) writeHTTP(c *cluster) {
 	}
 	w.section("If a node reports its role and term, faults can aim at the leader, and more rules can be tested:")
 	w.line(`# status: {method: GET, path: %s, term: term, leader: '{{eq .Answer.role "leader"}}'}`, path)
+}
+
+// routeDefinition matches how common frameworks register a path, which is its group.
+var routeDefinition = lazy.Compile(`(?i)(?:Handle(?:Func)?|route|Mapping|createContext|[._](?:get|put|post))\(\s*` +
+	`["']((?:[A-Z]+ )?/[\w/{}<>:.*-]*)["']`)
+
+// listRoutes lists the paths that the source seems to serve.
+func (w *writer) listRoutes() {
+	listed := 0
+	for file, text := range w.repo.serverSources(w.repo.root) {
+		var routes []string
+		for _, found := range routeDefinition.FindAllStringSubmatch(text, maxListed-listed) {
+			routes = appendNew(routes, found[1])
+		}
+		if len(routes) > 0 {
+			w.comment("", "%s has the routes %s", w.relative(file), lists.And(routes))
+		}
+		listed += len(routes)
+	}
 }
 
 func (w *writer) writeGRPC(a *api) {
@@ -160,13 +180,14 @@ var successValue = lazy.Compile(`(?i)(^|_)(ok|success|none|no_?error)$`)
 // rulesOfGet returns the rules for the answer to a read. A read has no effect, so it is safe to send it to another
 // node after any refusal.
 func rulesOfGet(answer fields) (rules []string) {
+	rules = refusalRules(answer, false)
 	outer := answer.outer()
 	found := outer.find(foundField, protoreflect.BoolKind)
 	reason := reasonIn(outer)
 	if reason != nil {
 		rules = append(rules, rule(fmt.Sprintf(isKeyMissing, reason.path), "not-found"))
 	}
-	failures := failureRules(outer, notLeader(outer))
+	failures := failureRules(answer, notLeader(outer))
 	if success := outer.find(successField, protoreflect.BoolKind); success != nil && found == nil && reason == nil {
 		failures[len(failures)-1] = rule("not .Answer."+success.path,
 			gap("not-found if only a missing key gives this answer; otherwise not-leader"))
@@ -195,11 +216,35 @@ func rulesOfGet(answer fields) (rules []string) {
 // rulesOfChange returns the rules for the failures of a request that may have an effect. Only an answer which says that
 // the node does not lead counts as a refusal.
 func rulesOfChange(m method) (rules []string) {
-	answer := fieldsOf(m.Output()).outer()
-	if reason := reasonIn(answer); reason != nil {
+	answer := fieldsOf(m.Output())
+	rules = refusalRules(answer, true)
+	if reason := reasonIn(answer.outer()); reason != nil {
 		rules = append(rules, rule(`match "(?i)(not|wrong).?(the.|a.)?leader" .Answer.`+reason.path, notLeader(answer)))
 	}
 	return append(rules, failureRules(answer, "unknown")...)
+}
+
+// refusalRules returns the rule for a flag, a text or a message with which a node sends its client elsewhere. Some
+// servers also redirect a write that they have appended, so only the user can say what that means.
+func refusalRules(answer fields, isWrite bool) []string {
+	for _, f := range answer {
+		name, _, _ := strings.Cut(f.path, ".")
+		isRedirect := redirectField.MatchString(name)
+		isFlag := name == f.path && f.Kind() == protoreflect.BoolKind
+		canBeEmpty := isFlag || name != f.path || f.Kind() == protoreflect.StringKind
+		if !canBeEmpty || !isRedirect && !notLeaderField.MatchString(name) {
+			continue
+		}
+		means := notLeader(answer)
+		if isWrite && isRedirect {
+			means = gap("not-leader if a redirected write never takes effect; otherwise unknown")
+		}
+		if isFlag {
+			return []string{rule(".Answer."+name, means)}
+		}
+		return []string{rule("not (not .Answer."+name+")", means)}
+	}
+	return nil
 }
 
 // reasonIn returns the field that says why a request has failed, or nil.
@@ -218,9 +263,7 @@ func notLeader(answer fields) string {
 // failureRules returns the rules for fields that report a failure although the code is OK. The rule for a field such as
 // "success" comes last.
 func failureRules(answer fields, means string) (rules []string) {
-	if f := answer.find(notLeaderField, protoreflect.BoolKind); f != nil {
-		rules = append(rules, rule(".Answer."+f.path, notLeader(answer)))
-	}
+	answer = answer.outer()
 	if f := answer.find(errorField, protoreflect.StringKind); f != nil {
 		rules = append(rules, rule(`not (eq .Answer.`+f.path+` "" "OK")`, means))
 	}

@@ -213,6 +213,9 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 		return histories.Reply{}, c.notLeader(new(Answer), response, answer)
 	}
 	failure.Unmatched = uint16(response.StatusCode)
+	if response.StatusCode == answers.GRPCUnimplemented {
+		return histories.Reply{}, fmt.Errorf("this port does not serve %s, so check the key ports: %w", r.Method, failure)
+	}
 	if to := response.Header.Get("Location"); to != "" {
 		return histories.Reply{}, fmt.Errorf("no answer rule matches: %w (redirect to %s; if the node did not "+
 			"execute the request, write a rule with %s, means: not-leader)", failure, to, answers.Condition(response.StatusCode))
