@@ -5,6 +5,7 @@ package kernel
 import (
 	"bytes"
 	"errors"
+	"io"
 	"math"
 	"slices"
 	"syscall"
@@ -87,7 +88,7 @@ func (d *disk) record(f *file, c change, from, to int64) error {
 		})
 	} else {
 		var old []byte
-		old, err = d.readOld(f.fd, from, min(to, f.inode.size))
+		old, err = d.readOld(f, from, min(to, f.inode.size))
 		c.parts = []part{{from, to - from, old}}
 	}
 	if err != nil {
@@ -99,13 +100,13 @@ func (d *disk) record(f *file, c change, from, to int64) error {
 
 // readOld returns the bytes between two offsets of a real file, without the sectors of zeros at their end. Those are
 // most of what a database overwrites.
-func (d *disk) readOld(fd int, from, to int64) ([]byte, error) {
+func (d *disk) readOld(f *file, from, to int64) ([]byte, error) {
 	if from >= to {
 		return nil, nil
 	}
 	old := d.bufferOf(to - from)
-	n, err := unix.Pread(fd, old, from)
-	if err != nil {
+	n, err := f.ReadAt(old, from)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	for n >= sectorSize && bytes.Equal(old[n-sectorSize:n], zeroPage[:sectorSize]) {

@@ -26,6 +26,7 @@ type file struct {
 	covered     bool // it is in the data
 	private     bool // the host may change it
 
+	window   window
 	position int64
 	entries  []string // of a directory, when its first entry was read
 }
@@ -121,6 +122,7 @@ func (f *file) close() {
 	if f.inode != nil {
 		f.inode.flush()
 	}
+	f.window.close()
 	_ = unix.Close(f.fd) // nothing is written to a real disk here
 }
 
@@ -315,10 +317,7 @@ func (f *file) write(b []byte, offset int64) (n int, end int64, err error) {
 // store writes to the real file.
 func (f *file) store(b []byte, offset int64) error {
 	end := offset + int64(len(b))
-	err := f.change(change{}, offset, end, func() error {
-		_, err := unix.Pwrite(f.fd, b, offset)
-		return err
-	})
+	err := f.change(change{}, offset, end, func() error { return f.writeReal(b, offset) })
 	if err != nil {
 		return err
 	}

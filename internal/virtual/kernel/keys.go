@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"io"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
@@ -51,5 +52,10 @@ func (f *file) noteKeys(c change, from, to int64) {
 	if c.resizes && from < to {
 		to = keyscan.End
 	}
-	f.process.host.disk.keys.Wrote(f.inode.real, keyscan.Descriptor(f.fd), from, to)
+	var content io.ReaderAt = f
+	if c.resizes {
+		// The whole file may be searched again, and only a descriptor can skip its holes.
+		content = keyscan.Descriptor(f.fd)
+	}
+	f.process.host.disk.keys.Wrote(f.inode.real, content, from, to)
 }
