@@ -37,7 +37,7 @@ func (m *member) emit(e invariants.Event) {
 	e.Incarnation = m.incarnation
 	e.Seq = m.seq
 	e.Time = m.now
-	m.traces[m.node] = append(m.traces[m.node], e)
+	m.traces[m.node] = append(m.traces[m.node], &e)
 }
 
 func (m *member) last() uint64 { return m.initial.Index + uint64(len(m.terms)) }

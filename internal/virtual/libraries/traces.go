@@ -3,8 +3,8 @@ package libraries
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
@@ -24,14 +24,14 @@ type Circumstances struct {
 //
 // If the records show something that one correct Raft group may also cause, such as a member that begins anew, all
 // traces end before it, and ended says why. They are then the complete traces of a shorter run.
-func Traces(records []observed.Record, c Circumstances) (traces map[string][]invariants.Event, ended error) {
+func Traces(records []observed.Record, c Circumstances) (traces map[string][]*invariants.Event, ended error) {
 	first := slices.IndexFunc(records, func(r observed.Record) bool { return r.Kind == observed.Elected })
 	if first < 0 {
 		return nil, nil
 	}
 	g := &group{
 		Circumstances: c, initial: records[first].At, entries: make(map[observed.Position]entry),
-		members: make(map[uint64]*member), traces: make(map[string][]invariants.Event),
+		members: make(map[uint64]*member), traces: make(map[string][]*invariants.Event),
 		votes: make(map[candidacy][]string),
 	}
 	for i := range records { // a configuration can name a member before that has started
@@ -76,7 +76,8 @@ type group struct {
 	members map[uint64]*member // by ID
 	leaders []*member
 	votes   map[candidacy][]string // the names of those who have sent theirs
-	traces  map[string][]invariants.Event
+	// traces holds pointers, because an event is too large to be copied whenever a list grows.
+	traces map[string][]*invariants.Event
 }
 
 // entry is an entry that a leader has appended.
@@ -168,7 +169,7 @@ func (m *member) link(other *member) {
 }
 
 // name returns the name of the member in a trace.
-func (m *member) name() string { return fmt.Sprintf("%s#%d", m.node, m.number) }
+func (m *member) name() string { return m.node + "#" + strconv.Itoa(m.number) }
 
 // endOf returns the end of a log, or else its snapshot, because hashicorp/raft keeps entries that conflict with one.
 func (g *group) endOf(last, snapshot observed.Position) observed.Position {

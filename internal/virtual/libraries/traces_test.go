@@ -103,7 +103,7 @@ func (s *story) check(t *testing.T) (violated invariants.Invariant, ended error)
 	checker := invariants.New(invariants.Options{})
 	for _, node := range slices.Sorted(maps.Keys(traces)) {
 		for _, e := range traces[node] {
-			checker.Add(e)
+			checker.Add(*e)
 		}
 	}
 	report := checker.Finish()

@@ -81,11 +81,11 @@ func (t *test) circumstances() libraries.Circumstances {
 	return c
 }
 
-func writeTrace(file io.Writer, events []invariants.Event) error {
+func writeTrace(file io.Writer, events []*invariants.Event) error {
 	buffer := bufio.NewWriterSize(file, 1<<16)
 	lines := json.NewEncoder(buffer)
-	for i := range events {
-		if err := lines.Encode(&events[i]); err != nil {
+	for _, event := range events {
+		if err := lines.Encode(event); err != nil {
 			return err
 		}
 	}
