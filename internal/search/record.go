@@ -32,6 +32,23 @@ func (s *search) record(o *outcome) {
 	}
 	seen := observe(o, s.lowSettingsOf(o))
 	s.addToComparison(o, seen, nil)
+	// The files are handled without the lock, because no other test can begin or end while it is held.
+	isKept, hasReports := s.addToResult(o, seen, test)
+	if !isKept {
+		discard(o.run.Dir)
+		return
+	}
+	if !hasReports {
+		err := o.redraw()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.noteUnwritten(err)
+	}
+}
+
+// addToResult counts a test. It reports whether its run is kept, and whether that already has its reports.
+func (s *search) addToResult(o *outcome, seen observation, test tally.Test) (isKept, hasReports bool) {
+	violation := s.violationOf(o)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
@@ -65,11 +82,12 @@ func (s *search) record(o *outcome) {
 	}
 	s.reportProgress()
 	if !keepsRun && !showsKnown {
-		discard(o.run.Dir)
-	} else if s.lastRun != o.run.Dir {
-		// The run of a failure has been kept already.
-		s.keep(o)
+		return false, false
 	}
+	// The run of a failure has been kept already.
+	hasReports = s.lastRun == o.run.Dir
+	s.lastRun = o.run.Dir
+	return true, hasReports
 }
 
 // measure adds the times and the coverage of a test.
@@ -95,10 +113,20 @@ func (s *search) measure(o *outcome, seen observation) {
 // keep writes the reports of a run that a person may want to read.
 func (s *search) keep(o *outcome) {
 	s.lastRun = o.run.Dir
-	if _, run, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
-		s.note("a report was not written: %v", err)
-	} else {
+	s.noteUnwritten(o.redraw())
+}
+
+func (o *outcome) redraw() error {
+	_, run, err := harness.Redraw(harness.Directory(o.run.Dir))
+	if err == nil {
 		o.run = run
+	}
+	return err
+}
+
+func (s *search) noteUnwritten(err error) {
+	if err != nil {
+		s.note("a report was not written: %v", err)
 	}
 }
 
