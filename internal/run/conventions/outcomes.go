@@ -75,6 +75,10 @@ func generalCandidates(success *sample, suspects []*sample) (all []rule) {
 	// Other servers have a field only in their errors.
 	isTried := make(map[string]bool)
 	for _, s := range suspects {
+		if s.Status == answers.GRPCOK && s.Request != success.Request {
+			// Another method has other fields.
+			continue
+		}
 		for _, pattern := range s.patterns(hasError) {
 			if !isTried[pattern] {
 				isTried[pattern] = true
