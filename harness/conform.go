@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
@@ -39,17 +40,19 @@ func Conform(
 		if err == nil {
 			r.survey(ctx, d, &learner)
 			findings, err = r.conform(ctx, d, report)
-		} else {
-			err = withLogs(ctx, err, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
 		}
-		// A cluster that does not seem to serve may only lack a rule for its answers.
-		if err == nil || errors.Is(err, context.DeadlineExceeded) {
-			r.survey(ctx, d, &learner)
+		if err != nil || slices.ContainsFunc(findings, func(f conform.Finding) bool { return f.Outcome == conform.Broken }) {
+			err = r.withLogs(ctx, err, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
 		}
-		if !learner.HasAnswers() || !r.plan.hasSystemFile() {
+		if !r.plan.hasSystemFile() {
 			return err
 		}
-		if finding := r.findingOfConventions(&learner); err == nil || finding.Lines != "" {
+		// The failovers have changed the fields that describe a node. And a cluster that does not seem to serve may only
+		// lack a rule for its answers.
+		if err == nil && len(r.plan.system.file.Client.Reads) > 0 || errors.Is(err, context.DeadlineExceeded) {
+			r.survey(ctx, d, &learner)
+		}
+		if finding := r.findingOfConventions(&learner); err == nil && learner.HasAnswers() || finding.Lines != "" {
 			report(finding)
 			findings = append(findings, finding)
 		}
@@ -88,9 +91,9 @@ func (r *run) findingOfConventions(learner *conventions.Learner) conform.Finding
 	return mask.Record(finding)
 }
 
-// withLogs saves the logs of a cluster that did not start, and lets its error name their directory. The error itself
-// has only the last lines, which it may have shortened.
-func withLogs(ctx context.Context, err error, d *deploy.Deployment, runs string) error {
+// withLogs saves the logs of a cluster that did not start or that has broken a guarantee, because a message has only
+// their last lines. It adds their directory to the error, or prints it if there is no error.
+func (r *run) withLogs(ctx context.Context, err error, d *deploy.Deployment, runs string) error {
 	if d.Controller == nil {
 		return err
 	}
@@ -105,12 +108,17 @@ func withLogs(ctx context.Context, err error, d *deploy.Deployment, runs string)
 		path := filepath.Join(dir, node+".log")
 		saveErr := errors.Join(rundir.MakeRuns(runs), os.MkdirAll(dir, 0o755), rundir.WriteFile(path, []byte(log.String())))
 		if saveErr != nil {
-			return errors.Join(err, fmt.Errorf("save the log of %s: %w", node, saveErr))
+			r.progress.Say("the log of %s cannot be saved: %v", node, saveErr)
+			continue
 		}
 		isSaved = true
 	}
 	if !isSaved {
 		return err
+	}
+	if err == nil {
+		r.progress.Say("the logs of the nodes are in %s", dir)
+		return nil
 	}
 	return fmt.Errorf("%w\nthe complete logs are in %s", err, dir)
 }
@@ -140,8 +148,8 @@ func (r *run) conform(
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Starter.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described, Deletes: r.plan.canDelete(), Groups: r.plan.system.groups, Storage: storage, Try: d.Try,
-		Described: r.plan.hasSystemFile(),
-		Log:       func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
+		Described: r.plan.hasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
+		Log: func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.Controller.Block(ctx, pairs)
 			return err

@@ -56,6 +56,8 @@ type Target struct {
 	Try func(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error)
 	// Described is true for the system of a file, whose maintenance and changes of the members are then tested too.
 	Described bool
+	// AmbiguousFollowers is true if followers answer writes with an error that does not prove a failure.
+	AmbiguousFollowers bool
 }
 
 // Outcome is the result of testing a guarantee.
@@ -207,6 +209,7 @@ func (b *bench) openIn(cluster clusters.Cluster, node string) (client, error) {
 	if err != nil {
 		return client{}, fmt.Errorf("open a client of %s: %w", node, err)
 	}
+	kv.movesOn = b.AmbiguousFollowers
 	return client{kv, b.marks}, nil
 }
 

@@ -29,6 +29,8 @@ import (
 // bug that it is told to have.
 type store struct {
 	bug string
+	// onlyLastWrites lets the other nodes answer a write with 409.
+	onlyLastWrites bool
 
 	mu    sync.Mutex
 	keys  map[string]string
@@ -122,6 +124,8 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		term := map[string]int{"n1": 1, "n2": 2}[leader]
 		_, _ = fmt.Fprintf(w, `{"leader": %q, "term": %d}`, leader, term)
+	case r.Method == http.MethodPut && n.store.onlyLastWrites && n.name != "n3":
+		w.WriteHeader(http.StatusConflict)
 	case r.Method == http.MethodPut:
 		keys[key] = string(body)
 		if away {
@@ -340,7 +344,7 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 		"(writes at another port)":          {"", ""},
 		"(loses an answer)":                 {"", ""},
 		"(keeps its connection)":            {"", ""},
-		"own memory":                        {"reads-see-writes", "n1 acknowledged 7000001, but then n2 returned null"},
+		"own memory":                        {"reads-see-writes", "n1 acknowledged 7000001, but then the follower n2 returned null"},
 		"swaps anything":                    {"compare-and-swap", "a compare-and-swap that expected 70000"},
 		"two leaders":                       {"leader-and-term", "n1 and n2 both report that they lead"},
 		"sends again":                       {"one-request time-out-is-unknown", "Disable retries"},
@@ -438,5 +442,31 @@ func TestARelayDropsOneAnswerAndDetectsARetry(t *testing.T) {
 	}
 	if s.keys["k"] != "2" {
 		t.Errorf("the request did not arrive: %v", s.keys)
+	}
+}
+
+func TestAWriteReachesTheLeaderOnlyIfARuleDescribesTheFollowers(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ bug, rule, want string }{
+		{"own memory", "{status: 409, means: not-leader}", "n3 acknowledged 7000001, but then n1 returned"},
+		{"", "{status: 409, means: unknown}", "10 writes"},
+		{"", "{status: 400, means: unknown}", "failed for"},
+	} {
+		s := newStore(t, c.bug)
+		s.mu.Lock()
+		s.onlyLastWrites = true
+		s.mu.Unlock()
+		spec, err := command.Parse("store.yaml", []byte(strings.Replace(file, "ok}]", "ok}, "+c.rule+"]", 1)), ".")
+		if err != nil {
+			t.Fatal(err)
+		}
+		system, err := command.New(t.Context(), spec)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, seen := readsSeeWrites(t.Context(), &bench{Target: Target{System: system, Cluster: s, AmbiguousFollowers: true}})
+		if !strings.Contains(seen, c.want) {
+			t.Errorf("%s: %s", c.rule, seen)
+		}
 	}
 }

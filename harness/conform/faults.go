@@ -189,14 +189,18 @@ func dataStays(ctx context.Context, b *bench) (Outcome, string) {
 			return "", "", err
 		}
 		defer again.close()
-		found, got, err := again.find(ctx, key, value)
-		if err != nil {
-			return "", "", fmt.Errorf("get: %w", err)
-		}
-		if !found {
-			return Broken, fmt.Sprintf("%s was acknowledged, but after a restart of all nodes the key has %s: do the nodes "+
-				"store their data on disk?", b.describePut(key, value), got), nil
-		}
+		// The restart may have used up the time for retries, so the read gets its own.
+		outcome, seen = retry(ctx, func() (Outcome, string, error) {
+			found, got, err := again.find(ctx, key, value)
+			if err != nil {
+				return "", "", fmt.Errorf("get: %w", err)
+			}
+			if !found {
+				return Broken, fmt.Sprintf("%s was acknowledged, but after a restart of all nodes the key has %s: do the "+
+					"nodes store their data on disk?", b.describePut(key, value), got), nil
+			}
+			return outcome, seen, nil
+		})
 		return outcome, seen, nil
 	})
 }

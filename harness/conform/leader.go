@@ -3,10 +3,13 @@ package conform
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -17,13 +20,15 @@ type leaderClient struct {
 	*clients.Clients
 	last   clients.Client // the client that was asked last
 	served string         // its node
+	// movesOn is true if the next operation goes to another node after an indeterminate error that a rule describes.
+	movesOn bool
 }
 
 // openLeaderClient opens a client of node, which must not fail.
 func openLeaderClient(system systems.System, cluster clusters.Cluster, node string) (*leaderClient, error) {
 	c := &clients.Clients{System: system, Cluster: cluster, Home: node}
 	first, err := c.Of(node)
-	return &leaderClient{c, first, node}, err
+	return &leaderClient{Clients: c, last: first, served: node}, err
 }
 
 func (c *leaderClient) ask(
@@ -33,6 +38,10 @@ func (c *leaderClient) ask(
 		reply, err = perform(kv)
 		return err
 	})
+	if c.movesOn && leaders.IsAnswer(err) && answers.UnmatchedStatus(err) == 0 {
+		nodes := c.Cluster.Nodes()
+		c.Home = nodes[(slices.Index(nodes, c.served)+1)%len(nodes)]
+	}
 	return reply, err
 }
 
