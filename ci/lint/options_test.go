@@ -26,6 +26,7 @@ var notSet = map[string]bool{
 	"internal/search.Options.Tests":    true,
 	"internal/search.Options.Collect":  true,
 	"internal/search.Options.Near":     true,
+	"internal/search.Options.Base":     true,
 	"internal/search.Options.Counts":   true,
 	"internal/search.Options.Out":      true,
 	"internal/search.Options.Terminal": true,

@@ -136,6 +136,10 @@ func (l *Learner) refusalRule(s *sample) *rule {
 	others := l.where(s.Request, served, ofMissingKey)
 	// A wrong not-leader accuses a correct system, so the rule must not match the answer of a deposed leader.
 	others = append(others, lists.Filter(l.samples, (*sample).mayHaveActed)...)
+	evidence := "The follower " + s.quote()
+	if s.IsStated && s.Means == unknown {
+		evidence += "\nLeave this rule out if a deposed leader gives the same answer."
+	}
 	for _, refusal := range l.samples {
 		if refusal.situation != atFollower || refusal.Status != s.Status {
 			continue
@@ -147,7 +151,7 @@ func (l *Learner) refusalRule(s *sample) *rule {
 		if class := s.Status / 100; len(patterns) == 0 && s == refusal && (class == 3 || class == 4) {
 			patterns = []string{""}
 		}
-		if r := ruleFor(s, patterns, others, notLeader, "The follower "+s.quote()); r != nil {
+		if r := ruleFor(s, patterns, others, notLeader, evidence); r != nil {
 			return r
 		}
 	}
