@@ -149,21 +149,40 @@ func (s *search) isDue(position uint64) bool {
 	return s.drawnTests%basicEvery == position && !s.set.HasAny(plankey.ChoosesFaults)
 }
 
-const powerFailure = "power-failure"
+const powerFailure, orderlyStop = "power-failure", "term"
 
 // hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
 func (s *search) hasOnlyPowerFailures() bool {
 	return s.timing.testsPowerAlone && s.isDue(powerFailuresAt) && s.system.Works(withDefaults(powerFailure))
 }
 
+// hasOnlyStops reports whether the next test has only orderly stops. In real time a minute has too few faults to leave
+// it to chance whether the code for a shutdown runs, so the first test whose faults are not fixed is such a test.
+func (s *search) hasOnlyStops() bool {
+	position := uint64(groupsAt)
+	if s.system.MaxGroups > 1 {
+		position = busyAt
+	}
+	isDue := s.drawnTests == position && s.isDue(position)
+	return isDue && s.timing.wallClock && s.system.Works(withDefaults(orderlyStop))
+}
+
+// drawOnly draws a test that has a single kind of fault.
+func (s *search) drawOnly(fault string, seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+	plan := s.Plan
+	plan.Nemesis = []string{fault}
+	return plan.Draw(seed, system, s.set.With(plankey.Nemesis).HasNamed)
+}
+
 // drawPlan draws the plan and the faults of the next test, unless that is a basic one.
 func (s *search) drawPlan(seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+	if s.hasOnlyStops() {
+		return s.drawOnly(orderlyStop, seed, system)
+	}
 	if !s.hasOnlyPowerFailures() {
 		return s.Plan.Draw(seed, system, s.set.HasNamed)
 	}
-	plan := s.Plan
-	plan.Nemesis = []string{powerFailure}
-	plan, faults := plan.Draw(seed, system, s.set.With(plankey.Nemesis).HasNamed)
+	plan, faults := s.drawOnly(powerFailure, seed, system)
 	// A file that a node writes only at its first start is durable after its first power failure. So that one hits all
 	// nodes, and loses pages, which leaves such a file empty on some nodes and full of zeros on others.
 	first := slices.IndexFunc(faults.Steps, func(step schedule.Step) bool { return step.When == nil })

@@ -96,6 +96,12 @@ type item struct {
 	line *reports.Rule
 }
 
+// isUrgent reports whether a rule begins directly after the calibration at the latest. A rule with further rounds does,
+// because it takes long, and no drawn test reaches those rounds. So does the only rule with an orderly stop.
+func (it item) isUrgent() bool {
+	return slices.Contains(firstRules, it.Name) || len(it.Sequels) > 0 || it.Name == "open-request-not-denied"
+}
+
 // newChecklist returns the lines of rules that have not run, and their items in the order in which they are to run.
 func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
 	lines := lists.Map(own, func(rule rules.Rule) reports.Rule {
@@ -150,6 +156,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 		}
 		return nil, nil
 	}
+	slices.SortStableFunc(waiting, func(a, b item) int { return lists.TrueFirst(a.isUrgent(), b.isUrgent()) })
 	return waiting, nil
 }
 
@@ -311,7 +318,7 @@ func (s *search) testRule(ctx context.Context, it item, t test) error {
 // recordRule adds the run of a script to the result, and fills in its line of the checklist.
 func (s *search) recordRule(it item, o *outcome) {
 	line := it.line
-	reach := it.ReachIn(o.run.History)
+	reach := it.With(o.faults.Script.May).ReachIn(o.run.History)
 	line.Took = o.took
 	line.Result, line.Why = s.resultOf(o, reach)
 	line.NotTried = o.interrupted && line.Result == reports.RuleNotReached && !o.hasFindings()

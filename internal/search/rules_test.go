@@ -193,3 +193,22 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 		}
 	}
 }
+
+func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T) {
+	rule, _ := rules.Named("follower-catches-up")
+	for _, c := range []struct {
+		isDurable      bool
+		survives, want string
+	}{{false, "", ""}, {true, "", "idle-restart"}, {true, "empty-node", "idle-restart idle-wipe"}} {
+		s := calibratedWith(t, harness.DefaultPlan(), c.isDurable)
+		s.system.Survives = strings.Fields(c.survives)
+		scripted, support := s.scriptTest(rule, 1)
+		if !support.Works {
+			t.Fatal(support.Why)
+		}
+		may := scripted.faults.Script.May
+		if rounds := rule.With(may).Rounds; strings.Join(may, " ") != c.want || rounds != 1+len(may) {
+			t.Errorf("%+v: %d rounds with %q", c, rounds, may)
+		}
+	}
+}

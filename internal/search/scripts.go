@@ -50,18 +50,31 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support sched
 	if rule.Snapshots {
 		s.lowerSnapshots(&plan, minThreshold)
 	}
+	sequels := s.sequelsOf(rule)
 	// The script injects its own faults, so this list only informs a reader of the plan.
-	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault })
+	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
 	reset := moves.Reset.Step()
 	partition, _ := schedule.Named(reset.Fault)
 	resets := s.works(partition, partition.About().WithDefaults(reset.Params))
 	t = test{role: drawn}
 	t.faults.Script, plan.TimeLimit = checklist.Script(rule, election, resets)
+	t.faults.Script.May = sequels
 	t.plan = plan
 	if err := t.options().Validate(plan); err != nil {
 		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
 	}
 	return t, support
+}
+
+// sequelsOf returns the names of the further rounds of a rule that the system and the cluster allow.
+func (s *search) sequelsOf(rule rules.Rule) (names []string) {
+	for _, sequel := range rule.Sequels {
+		isPromised := sequel.Promise == "" || slices.Contains(s.system.Survives, sequel.Promise)
+		if isPromised && s.supportsOption(rule)(sequel.Option) {
+			names = append(names, sequel.Name)
+		}
+	}
+	return names
 }
 
 // nextScriptSeed returns the seed for the test of a cell or of a repeated rule. The caller holds s.mu.

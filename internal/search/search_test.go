@@ -305,6 +305,22 @@ func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
 	}
 }
 
+func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *testing.T) {
+	for _, isDurable := range []bool{true, false} {
+		s := calibratedWith(t, harness.DefaultPlan(), isDurable)
+		s.drawnTests = 2
+		third, err := s.draw()
+		if err != nil || len(third.faults.Steps) == 0 {
+			t.Fatalf("%+v, %v", third, err)
+		}
+		for _, step := range third.faults.Steps {
+			if (step.Fault == "term") != isDurable {
+				t.Errorf("with durable data %t, it has the fault %s", isDurable, step.Fault)
+			}
+		}
+	}
+}
+
 func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 	onlyPowerFailures := func(kind timing, hasData bool) bool {
 		s := calibrated(t, harness.DefaultPlan())

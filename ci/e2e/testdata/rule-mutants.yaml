@@ -30,6 +30,12 @@ mutants:
 - name: next-index-stays
   rules: [follower-catches-up]
   edits: [['min(index - 1, self.log.last())', 'index']]
+- name: only-a-request-sends-entries
+  rules: [follower-catches-up]
+  edits:
+    - ["import random", "import random, time"]
+    - ["self.news.set()", "self.news.set(); self.busy = time.monotonic() + 5 * TICK"]
+    - ["index + BATCH]", "index + BATCH * (time.monotonic() < self.busy)]"]
 - name: previous-term-unchecked
   rules: [log-is-repaired]
   edits: [[" or self.log.entries[index][0] != term", ""]]
@@ -88,6 +94,18 @@ mutants:
 - name: fsync-in-background
   rules: [follower-syncs-first, leader-syncs-first]
   edits: [["os.fsync(self.file.fileno())", "asyncio.get_running_loop().run_in_executor(None, os.fsync, self.file.fileno())"]]
+- name: repeated-append-skips-sync
+  rules: [follower-syncs-first]
+  edits:
+    - - "self.on_vote(message)\n"
+      - |
+        self.on_vote(message)
+                    if answer.get("fits") and self.log.unsaved:
+                        self.log.file.writelines(json.dumps(line).encode() + b"\n" for line in self.log.unsaved)
+                        self.log.file.flush()
+                        self.log.unsaved = []
+                        await asyncio.to_thread(os.fsync, self.log.file.fileno())
+    - ["PATIENCE = 0.5", "PATIENCE = 0.25"]
 - name: vote-forgotten
   rules: [vote-survives-restart]
   edits: [["self.file.truncate(whole)", "self.file.truncate(whole); self.vote = None"]]

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/run/checks/idle"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -45,7 +46,8 @@ func (r *Run) playScript(ctx, working context.Context) error {
 	callers := r.Env.Loop.NewCallers()
 	defer callers.Close(r.Env.Nodes...)
 	scene := r.forScript(script, callers)
-	rule.With(script.May).Describe(&scene)
+	rule = rule.With(script.May)
+	rule.Describe(&scene)
 	player := moves.New(scene)
 	r.Env.Loop.Generator = scriptedReads{r.Env.Loop.Generator, player}
 	r.Env.IsScripted = true
@@ -83,6 +85,7 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 		OnlyLeaderWrites: env.Followers.Get().Refuse, Record: func(e histories.Event) { env.Record(e) },
 		AllVote: env.NeedsMajority(), OtherQuorums: env.OtherQuorums(),
 		CountsAllVotes: r.unasked.CountsAllVotes, ReviewVoters: r.unasked.ReviewNode,
+		Demands: moves.Demands{IdleCatchUp: idle.Check{Env: env}.DemandCatchUp},
 	}
 	if reference, is := r.cluster.(referenceCluster); is {
 		c.Status = func(_ context.Context, node string) histories.Status { return reference.Status(node) }

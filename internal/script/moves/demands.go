@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
 // Demands are the probes that a script can ask for. The checker of quorums demands nothing while a fault has changed
@@ -18,6 +19,8 @@ type Demands struct {
 	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
 	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
 	CatchUp func(ctx context.Context, learner string) (isMet bool)
+	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile.
+	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
 }
 
 // Need is like [Player.Serve] for a majority of the voters that needs one of its nodes. They must be running, and must
@@ -84,4 +87,21 @@ func (s *Player) NeedCatchUp(learner string) {
 		s.Expect(false, "the learner %s was not seen to catch up", learner)
 		s.giveUp(refused) // further attempts would only wait as long
 	}
+}
+
+// NeedIdleCatchUp lets the probes demand that a follower of a connected cluster catches up while nobody writes.
+func (s *Player) NeedIdleCatchUp(follower string) Observation {
+	if !s.isActive() {
+		return Observation{}
+	}
+	s.tell("%s has to catch up while nobody writes", follower)
+	answer := s.cluster.Demands.IdleCatchUp(s.ctx, follower)
+	if answer == follow.Unknown {
+		return Hidden("`state`, or `commit` in `status`, would show whether %s catches up while nobody writes", follower)
+	}
+	if answer == follow.No {
+		s.Expect(false, "%s was not seen to catch up while nobody wrote", follower)
+		s.giveUp(refused) // further attempts would only wait as long
+	}
+	return Seen("%s caught up while nobody wrote", follower)
 }

@@ -463,7 +463,12 @@ func (s *Player) begin(kind Kind, nodes []string) *Fault {
 	if len(nodes) == 1 {
 		s.placeSpareFor(kind, nodes[0])
 	}
-	f := &Fault{kind: kind, nodes: s.membersOf(nodes...)}
+	return s.beginOn(kind, s.membersOf(nodes...))
+}
+
+// beginOn begins a fault on single nodes.
+func (s *Player) beginOn(kind Kind, nodes []string) *Fault {
+	f := &Fault{kind: kind, nodes: nodes}
 	if !s.isActive() {
 		return f
 	}

@@ -167,6 +167,13 @@ func (s *Player) Offer(nodes ...string) (all Writes) {
 	return all
 }
 
+// TryWrite sends one write to a node, and waits for its answer for the time of some elections at most.
+func (s *Player) TryWrite(node string, elections float64) Writes {
+	w := s.offer(node, 1)
+	s.await(s.timeOf(elections), func() bool { return haveEnded(w.requests) })
+	return w
+}
+
 func (s *Player) offer(node string, count int) Writes {
 	w := s.newWrites(node)
 	keys := s.newKeys(count)

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -22,25 +21,3 @@ var Cells = sync.OnceValue(func() []Rule {
 		}
 	})
 })
-
-// Options returns the names of all that the script can do without.
-func (r Rule) Options() []string {
-	if r.Cell == nil {
-		return nil
-	}
-	return lists.Map(r.Cell.AllOptions(), func(o stages.Option) string { return o.Name })
-}
-
-// With returns the rule whose script may use some of its [Rule.Options].
-func (r Rule) With(options []string) Rule {
-	if r.Cell == nil {
-		return r
-	}
-	r.faults = slices.Clone(r.faults)
-	for _, o := range r.Cell.AllOptions() {
-		if slices.Contains(options, o.Name) {
-			r.faults = append(r.faults, o.Fault)
-		}
-	}
-	return r
-}

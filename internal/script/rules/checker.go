@@ -46,7 +46,7 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
 		rule.Snapshots = false // an older release has recorded no evidence, so the run is valid but unconfirmed
 	}
-	reach := rule.ReachIn(run.History)
+	reach := rule.With(c.Script.May).ReachIn(run.History)
 	if reach.Why != "" {
 		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
 		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: table}

@@ -1,6 +1,9 @@
 package rules
 
-import "github.com/capsize-raft/capsize/internal/script/moves"
+import (
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+)
 
 var persistence = []Rule{
 	{
@@ -22,6 +25,7 @@ var persistence = []Rule{
 		Statement: "A follower syncs before it acknowledges",
 		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
+		Sequels:   []Sequel{{Option: stages.Option{Name: "stalled-sync", Fault: moves.StalledSync}, script: stallPastRetry}},
 	},
 	{
 		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst, Repeats: 2,
@@ -105,6 +109,23 @@ func restartAll(s *moves.Player, kind moves.Kind, nodes ...string) {
 func followerSyncsFirst(s *moves.Player) {
 	a, b, c := three(s)
 	onlyCopyLosesPower(s, a, b, c)
+}
+
+// B's fsync stalls while A sends the append again, or a heartbeat after it. Neither has a new entry for which B would
+// wait, and yet B must not acknowledge the first one. A second write would give B such an entry, so there is none.
+func stallPastRetry(s *moves.Player) {
+	const retryLimit = 3 // elections
+	a, b, c := three(s)
+	s.Connect(a, b)
+	stall := s.SetTrap(moves.StalledSync, b, 1)
+	last := s.TryWrite(a, retryLimit)
+	failure := s.Crash(moves.PowerLoss, b)
+	s.Confirm(s.Lacks(last, c), s.Affected(stall))
+	s.Connect(b, c)
+	s.End(stall.Fault)
+	s.AwaitHealed(stall.Fault)
+	s.End(failure)
+	s.Read(s.Serve(b, c))
 }
 
 func leaderSyncsFirst(s *moves.Player) {

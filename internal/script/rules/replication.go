@@ -1,13 +1,21 @@
 package rules
 
-import "github.com/capsize-raft/capsize/internal/script/moves"
+import (
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+)
 
 var replication = []Rule{
 	{
 		Name: "follower-catches-up", Section: "paper 5.3", Script: followerCatchesUp,
-		Early:     true,
 		Statement: "A follower gets every entry that it has missed",
 		Situation: "C lacks many committed writes",
+		// The wipe comes last, because lost data can excuse a later violation.
+		Sequels: []Sequel{
+			{Option: stages.Option{Name: "idle-restart", Fault: moves.Kill}, script: restartWhileIdle},
+			{Option: stages.Option{Name: "idle-wipe", Fault: moves.Wipe}, script: wipeWhileIdle, Promise: traits.EmptyNode},
+		},
 	},
 	{
 		Name: "log-is-repaired", Section: "paper 5.3", Script: logIsRepaired,
@@ -47,6 +55,24 @@ func followerCatchesUp(s *moves.Player) {
 	s.Connect(a, b)
 	s.Confirm(s.Lacks(s.Write(a, backlog), c))
 	s.Inspect(c, b)
+}
+
+// C returns after the last write, so only its answer to a heartbeat can tell A that it lags.
+func restartWhileIdle(s *moves.Player) {
+	a, _, c := three(s)
+	down := s.Inject(moves.Kill, c)
+	s.Write(a, 2*shortTail)
+	s.Wait(1) // for A to give up sending them
+	s.Confirm(missedWhileDown(c, 2*shortTail))
+	s.End(down)
+	s.Confirm(s.NeedIdleCatchUp(c))
+}
+
+// A believes that C has the whole log, and has no new entry that C could reject.
+func wipeWhileIdle(s *moves.Player) {
+	_, _, c := three(s)
+	s.Confirm(s.TookEffect(s.Wipe(c)))
+	s.Confirm(s.NeedIdleCatchUp(c))
 }
 
 // Two terms pass, so the leader's first append to A follows an index at which A has an entry of another term.

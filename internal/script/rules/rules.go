@@ -31,6 +31,7 @@ type Rule struct {
 	Rounds    int // how many different situations the script has, one for each [moves.Player].Round; 0: one
 	Repeats   int // how often it is to reach each of them, if a bug shows only by chance; 0: once
 	Nodes     int // for which the script is written; 0: three
+	Sequels   []Sequel
 
 	Reads     bool // only a system with linearizable reads promises it
 	Snapshots bool // the situation has occurred only if a node has received a snapshot

@@ -1,0 +1,49 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+)
+
+// Sequel is a further round of a rule, which a test plays only if its schedule names it as an option. So it can need
+// more of a system than the rule does, and a saved test keeps the moves with which it has found its bug.
+type Sequel struct {
+	stages.Option
+	// Promise is what the key survives of a system file must list for the round, or "".
+	Promise string
+	script  func(*moves.Player)
+}
+
+func (r Rule) allOptions() []stages.Option {
+	if r.Cell != nil {
+		return r.Cell.AllOptions()
+	}
+	return lists.Map(r.Sequels, func(s Sequel) stages.Option { return s.Option })
+}
+
+// Options returns the names of all that the script can do without.
+func (r Rule) Options() []string {
+	return lists.Map(r.allOptions(), func(o stages.Option) string { return o.Name })
+}
+
+// With returns the rule whose script may use some of its [Rule.Options].
+func (r Rule) With(options []string) Rule {
+	r.faults = slices.Clone(r.faults)
+	for _, o := range r.allOptions() {
+		if slices.Contains(options, o.Name) {
+			r.faults = append(r.faults, o.Fault)
+		}
+	}
+	rounds := slices.Repeat([]func(*moves.Player){r.Script}, max(r.Rounds, 1))
+	for _, sequel := range r.Sequels {
+		if slices.Contains(options, sequel.Name) {
+			rounds = append(rounds, sequel.script)
+		}
+	}
+	r.Rounds = len(rounds)
+	r.Script = func(s *moves.Player) { rounds[s.Round](s) }
+	return r
+}
