@@ -265,7 +265,8 @@ func (p *resolvedPlan) kindsOfKnown() []string {
 
 // rulesOfKnown returns what a known finding may have as its rule.
 func rulesOfKnown() []string {
-	return lists.Map(slices.Concat(rules.All, rules.Cells()), func(rule rules.Rule) string { return rule.Name })
+	all := slices.Concat(rules.All, rules.Cells(), rules.DiskErrorScripts())
+	return lists.Map(all, func(rule rules.Rule) string { return rule.Name })
 }
 
 // faultsOfKnown returns what a known finding may have as its fault.

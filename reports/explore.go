@@ -47,6 +47,9 @@ type Exploration struct {
 	RulesLeftOut int `json:"rulesLeftOut,omitempty"`
 	// Stages has the results of the scripts that interrupt long procedures, if the search has run them.
 	Stages Stages `json:"stages,omitempty"`
+	// DiskErrors has the results of the scripts in which a single operation of a disk fails. The stage of an entry is
+	// the kind of that operation.
+	DiskErrors Stages `json:"diskErrors,omitempty"`
 
 	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
 	Failures    []Failure    `json:"failures,omitempty"`

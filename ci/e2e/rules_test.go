@@ -96,6 +96,21 @@ func TestTheRulesDoNotAccuseTheRaftOfTheTutorial(t *testing.T) {
 	}
 }
 
+func TestASingleDiskErrorAccusesOnlyANodeThatIgnoresIt(t *testing.T) {
+	testenv.Nightly(t)
+	faults := filepath.Join(t.TempDir(), "schedule.yaml")
+	if err := os.WriteFile(faults, []byte("script: {rule: disk-error.append.fsync-1}"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for handling, want := range map[string]int{"os._exit(1)": 0, "pass": 1} {
+		system := tutorialRaft(t, [2]string{"os._exit(1)", handling})
+		c := newChecker(t, "run", "--system", system, "--schedule", faults, "--nodes=3", "--time-limit=2m", "--min-ok=1")
+		if status := c.run(t); status != want {
+			t.Errorf("with %s the exit status is %d, want %d:\n%s", handling, status, want, c.out.String())
+		}
+	}
+}
+
 // mutantAttempts is how often a rule may run until it finds its mutant, because some scripts depend on the order of two
 // timeouts. The test records the number, so that a falling rate of detection shows.
 const mutantAttempts = 3

@@ -136,3 +136,19 @@ func TestOverlappingChangesDoNotAccuseTheReferenceNode(t *testing.T) {
 		}
 	}
 }
+
+func TestASingleDiskErrorIsConfirmedOnlyIfItOccursAndDoesNotAccuseTheReferenceNode(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	occurs := map[string]bool{"disk-error.take-snapshot.create-1": true, "disk-error.append.fsync-24": false}
+	for _, series := range rules.DiskErrors() {
+		occurs["disk-error."+series.Procedure+".fsync-1"] = true
+	}
+	for name, want := range occurs {
+		rule, _ := rules.Named(name)
+		reach := playScript(t, "../../docs/examples/raftnode.yaml", rule, nil, 0)
+		if reach.Why != "" || (len(reach.Evidence) > 0) != want {
+			t.Errorf("%s: %+v", name, reach)
+		}
+	}
+}

@@ -47,6 +47,10 @@ hashicorp-raft-unstored-members: # a leader never stores a demotion, which only 
   new: >-
     if future.req.command == DemoteVoter { future.log.Index = r.getLastIndex() + 1; future.respond(nil) }
     else { r.dispatchLogs([]*logFuture{&future.logFuture}) }
+hashicorp-raft-unsynced-repair: # a follower acknowledges entries that were to replace others, but could not be stored
+  file: raft.go
+  old: "// TODO: leaving r.getLastLog() in the wrong"
+  new: "resp.Success = newEntries[0].Index <= lastLogIdx //"
 hashicorp-raft-verify-leader: # a leader of three confirms itself
   {file: raft.go, old: "v.quorumSize == 1", new: "v.quorumSize <= 2", settings: reads=verify}
 etcd-raft-105: # any new leader answers reads before it has committed an entry

@@ -296,29 +296,38 @@ func (s *search) varyRegisters(plan *harness.Plan, isLarge bool) {
 	}
 }
 
-// recordCell adds the test of a cell to the result. One that did not come to its end counts only if it has a finding,
-// because the table shows what is missing.
+// recordCell adds the test of a cell to the result.
 func (s *search) recordCell(c *cell, o *outcome) {
 	reach := c.ReachIn(o.run.History)
 	failed := s.hasFailed(o)
-	if failed {
-		reach = c.ReachAt(o.run.History, violationTime(o), true)
-	}
 	s.mu.Lock()
-	switch {
-	case reach.Unfit && c.Cell.Forwards:
+	if reach.Unfit && c.Cell.Forwards && !failed {
 		s.leaveOutForwarding(reach.Why)
-	case failed && reach.Why == "":
-		c.line.Add(reports.Interruption{Tests: 1, Failed: 1})
-	case o.decided() && len(reach.Evidence) > 0:
-		c.line.Add(reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])})
-	case o.decided() && reach.Unobserved != "":
-		c.line.Add(reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)})
-	case !o.interrupted:
-		c.line.Add(reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.title()))})
+	} else {
+		c.line.Add(interruptionOf(c.Rule, o, failed))
 	}
 	s.mu.Unlock()
 	s.recordIfTested(o)
+}
+
+// interruptionOf counts the test of a script for its table. One that did not come to its end counts only if it has a
+// finding, because the table shows what is missing.
+func interruptionOf(script rules.Rule, o *outcome, failed bool) reports.Interruption {
+	reach := script.ReachIn(o.run.History)
+	if failed {
+		reach = script.ReachAt(o.run.History, violationTime(o), true)
+	}
+	switch {
+	case failed && reach.Why == "":
+		return reports.Interruption{Tests: 1, Failed: 1}
+	case o.decided() && len(reach.Evidence) > 0:
+		return reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])}
+	case o.decided() && reach.Unobserved != "":
+		return reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)}
+	case !o.interrupted:
+		return reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.title()))}
+	}
+	return reports.Interruption{}
 }
 
 // leaveOutForwarding ends the tests of the cells whose followers must forward writes. The caller holds s.mu.

@@ -200,6 +200,7 @@ func (s *search) startRules(ctx, budget context.Context, items []item) {
 			s.startCell(budget)
 		}
 		s.startLifecycleIfDue(budget)
+		s.startDiskErrorIfDue(budget)
 	}
 }
 

@@ -146,7 +146,8 @@ type search struct {
 	comparisons []*comparison
 
 	// cells has the interruptions of procedures that the search can test.
-	cells []*cell
+	cells      []*cell
+	diskErrors diskErrors
 	// heldRules has the rules that have held, in the order in which they are to be repeated.
 	heldRules []rules.Rule
 	// scriptSeeds counts the seeds that cells and repeated rules have used.
@@ -367,6 +368,7 @@ func (s *search) search(ctx context.Context) error {
 		stop()
 	}
 	s.prepareCells()
+	s.prepareDiskErrors()
 	s.startRules(ctx, budget, waiting)
 	if s.onlyRules == nil {
 		s.startDrawnTests(ctx, budget)
@@ -389,6 +391,7 @@ func (s *search) startDrawnTests(ctx, budget context.Context) {
 			s.startRepetition(budget)
 		}
 		s.startLifecycleIfDue(budget)
+		s.startDiskErrorIfDue(budget)
 	}
 }
 

@@ -29,6 +29,8 @@ type timing struct {
 
 	// testsPerRepetition is the number of other tests for each rule that is repeated.
 	testsPerRepetition int
+	// testsPerDiskError is the number of other tests for each one in which a single operation of a disk fails.
+	testsPerDiskError int
 	// comparedFailures is the number of failed variants that suffice for a comparison.
 	comparedFailures int
 }
@@ -45,6 +47,7 @@ var realTime = timing{
 	absencesAt: []uint64{2, 5},
 	// A rule takes about as long as another test.
 	testsPerRepetition: 8,
+	testsPerDiskError:  6,
 	comparedFailures:   5,
 }
 
@@ -65,6 +68,7 @@ var virtualTime = timing{
 	absencesAt:      []uint64{5, 6},
 	// A rule has few requests, so it takes less than half of the time of another test.
 	testsPerRepetition: 3,
+	testsPerDiskError:  2,
 	comparedFailures:   16,
 }
 

@@ -111,6 +111,7 @@ func addExploration(all, one *reports.Exploration) {
 	all.Spent = max(all.Spent, one.Spent)
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
 	all.Stages = all.Stages.Merge(one.Stages)
+	all.DiskErrors = all.DiskErrors.Merge(one.DiskErrors)
 	all.Notes = lists.Union(all.Notes, one.Notes)
 	all.Warnings = lists.Union(all.Warnings, one.Warnings)
 	all.Advice = lists.Union(all.Advice, one.Advice)

@@ -90,6 +90,10 @@ var hashicorp = Package{
 			edit.Before("raft.go", "r.setLatestConfiguration(configuration, index)", "r.capsizeChanges(future)").
 				OnlyIn("appendConfigurationEntry"),
 		}},
+		{"hashicorp-raft-unsynced-repair", []edit.Edit{
+			edit.Before("raft.go", `r.logger.Error("failed to append to logs"`, "r.capsizeFailsToAppend(newEntries[0])"),
+			edit.Before("raft.go", "if entry.Term != storeEntry.Term", "r.capsizeCompares(entry, storeEntry.Term)"),
+		}},
 		{"hashicorp-raft-verify-leader", []edit.Edit{
 			edit.After("raft.go", "func (r *Raft) verifyLeader(v *verifyFuture) {", "v.capsizeBegan = time.Now();"),
 			edit.Before("raft.go", "v.respond(nil)", "r.capsizeVerifies(v)").OnlyIn("leaderLoop", "verifyLeader"),

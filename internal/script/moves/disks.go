@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
@@ -13,12 +14,24 @@ var (
 		fault: "disk", params: schedule.Params{"kind": "stall", "on": faultspec.OnFsync},
 		begins: "an fsync of %s stalls", ends: FailedSync.ends,
 	}
+	StalledCreation = Kind{
+		fault: "disk", params: schedule.Params{"kind": "stall", "on": faultspec.OnCreate},
+		begins: "%s is held as it creates a file", ends: "%s can create its file",
+	}
 	// Wipe is what [Player.Wipe] needs.
 	Wipe = Kind{
 		fault: "amnesia", params: schedule.Params{faultspec.Rejoin: faultspec.RejoinRequired},
 		begins: "%s starts again without its data",
 	}
 )
+
+// FailedOperation returns the fault that lets a single operation of one kind fail. The first one has the number 1.
+func FailedOperation(on string, number int) Kind {
+	return Kind{
+		fault: "disk", params: schedule.Params{"kind": "error", "on": on, "after": fmt.Sprint(number - 1), "count": "1"},
+		begins: fmt.Sprintf("%s number %d of %%s fails", on, number),
+	}
+}
 
 // Trap is a fault of a disk that waits for an operation which later moves cause.
 type Trap struct {

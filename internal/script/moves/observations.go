@@ -34,6 +34,9 @@ const (
 // IsSeen reports whether the condition was seen to hold.
 func (o Observation) IsSeen() bool { return o.sight == seen && o.text != "" }
 
+// IsRefuted reports whether the contrary of the condition was seen.
+func (o Observation) IsRefuted() bool { return o.sight == refuted }
+
 // Seen returns the observation of something that a script has seen.
 func Seen(format string, args ...any) Observation {
 	return Observation{seen, fmt.Sprintf(format, args...)}

@@ -17,7 +17,7 @@ var Cells = sync.OnceValue(func() []Rule {
 		}
 		return Rule{
 			Name: cell.Name(), Statement: cell.Statement, Script: cell.Play, Repeats: cell.Repeats, Nodes: cell.MinNodes,
-			Cell: &cell, faults: cell.Faults, sizes: sizes,
+			Cell: &cell, faults: cell.Faults, sizes: sizes, isTriedOnce: true,
 		}
 	})
 })

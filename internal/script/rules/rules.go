@@ -43,6 +43,8 @@ type Rule struct {
 
 	faults []moves.Kind // that the script injects besides partitions
 	sizes  []int        // of the clusters on which it plays, if it does not on all from Nodes to seven
+	// isTriedOnce says that an attempt which misses is not repeated, because a search has many similar scripts.
+	isTriedOnce bool
 }
 
 // All has the rules in the order of the checklist.
@@ -66,13 +68,13 @@ func about(topic string, rules []Rule) []Rule {
 
 var byName = sync.OnceValue(func() map[string]Rule {
 	named := make(map[string]Rule)
-	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells()) {
+	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells(), DiskErrorScripts()) {
 		named[r.Name] = r
 	}
 	return named
 })
 
-// Named returns the rule with a name: one of [All], [Random] or [Cells], or [Walk].
+// Named returns the rule with a name: one of [All], [Random], [Cells] or [DiskErrorScripts], or [Walk].
 func Named(name string) (Rule, bool) {
 	r, known := byName()[name]
 	return r, known
@@ -90,9 +92,8 @@ func (r Rule) Describe(c *moves.Cluster) {
 	c.ScriptFaults = r.Faults()
 	if r.Cell == nil {
 		c.ScriptNodes = r.Size()
-	} else {
-		c.SingleTries = true // the search has other cells to try
 	}
+	c.SingleTries = r.isTriedOnce
 }
 
 // Size returns the number of nodes for which the script is written.

@@ -14,5 +14,6 @@ known:
   - {name: 'hashicorp/raft, an uncommitted removal', kind: outage, cause: hashicorp-raft-uncommitted-removal}
   - {name: 'hashicorp/raft, a new member at an old address', kind: outage, cause: hashicorp-raft-old-address}
   - {name: 'hashicorp/raft, members that could not be stored', kind: outage, cause: hashicorp-raft-unstored-members}
+  - {name: 'hashicorp/raft, a repaired log that was not synced', kind: outage, cause: hashicorp-raft-unsynced-repair}
   - {name: 'hashicorp/raft, a stale read after VerifyLeader', kind: stale-read, cause: hashicorp-raft-verify-leader}
   - {name: 'bbolt, pages that are reused after a failed sync', kind: outage, cause: bbolt-unsynced-meta}

@@ -23,6 +23,8 @@ type capsizeBugs struct {
 	// Only the main goroutine uses the rest.
 	electedTerm        uint64
 	rejectedAtSnapshot uint64
+	// The index and the term of the first entry of a failed append, and of the last entry that it was to replace.
+	unstored, replaced [2]uint64
 }
 
 func capsizeVotes(c Configuration, id ServerID) bool {
@@ -199,6 +201,27 @@ func (r *Raft) capsizeExtends(entries []*Log) {
 		if snapshot, _ := r.capsizeSnapshot(); l.Index <= snapshot {
 			r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
 		}
+	}
+}
+
+// capsizeFailsToAppend is called when a follower could not store entries. If it has just deleted its conflicting ones,
+// it still takes the last of those for the end of its log.
+func (r *Raft) capsizeFailsToAppend(first *Log) {
+	if index, term := r.getLastLog(); first.Index <= index {
+		r.capsizeBugs.unstored = [2]uint64{first.Index, first.Term}
+		r.capsizeBugs.replaced = [2]uint64{index, term}
+	}
+}
+
+// capsizeCompares is called before a follower skips an entry that its store already returns. After a failed sync that
+// may be the entry which it could not store.
+func (r *Raft) capsizeCompares(sent *Log, ownTerm uint64) {
+	b := &r.capsizeBugs
+	if sent.Term != ownTerm || b.unstored != [2]uint64{sent.Index, sent.Term} {
+		return
+	}
+	if index, term := r.getLastLog(); b.replaced == [2]uint64{index, term} {
+		b.damage.strikes("hashicorp-raft-unsynced-repair")
 	}
 }
 
