@@ -60,7 +60,7 @@ func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
 	plan.System = "etcd-raft"
 	plan.Settings = []string{"pre-vote=false"}
 	got := drawn(plan)
-	if !strings.Contains(got, "joint=explicit joint=implicit raft-node=true") || strings.Contains(got, "joint=auto") {
+	if !strings.Contains(got, "joint=explicit joint=implicit joint=lasting") || strings.Contains(got, "joint=auto") {
 		t.Errorf("drawn: %s", got)
 	}
 	plan.NodeBinary = "node"

@@ -55,6 +55,10 @@ hashicorp-raft-verify-leader: # a leader of three confirms itself
   {file: raft.go, old: "v.quorumSize == 1", new: "v.quorumSize <= 2", settings: reads=verify}
 etcd-raft-105: # any new leader answers reads before it has committed an entry
   {file: raft.go, old: "if !r.committedEntryInCurrentTerm() {", new: "if r.Term == 0 {"}
+etcd-raft-unstored-term: # a candidate leads with one vote of another node, even before it has its own
+  file: raft.go
+  old: "return r.trk.TallyVotes()"
+  new: "if v && id != r.id { return 1, 0, quorum.VoteWon }; return r.trk.TallyVotes()"
 dragonboat-breaker: # a breaker stays open after a failure, whatever the clock does
   {file: internal/transport/transport.go, old: "breaker.Fail()", new: "breaker.Fail(); if breaker.Successes() > 0 { breaker.Break() }"}
 dragonboat-snapshot-ahead: # the commit index is stored only with a term or a vote, which leads to the very cause of the open bug

@@ -33,6 +33,8 @@ var mutantOfCell = map[string]string{
 	"promote-member.appended.new-leader":      "forwarded-replies-out-of-step",
 	"promote-member.committed.new-leader":     "forwarded-replies-out-of-step",
 	"remove-member.appended.new-leader":       "snapshot-has-previous-configuration",
+	"remove-member.unsent.new-leader":         "snapshot-has-previous-configuration",
+	"remove-member.behind-tail.new-leader":    "snapshot-has-previous-configuration",
 	"remove-member.appended.reelection":       "forwarded-replies-out-of-step",
 	"remove-member.replicated.late-to-leader": "snapshot-has-previous-configuration",
 	"remove-member.acknowledged.new-leader":   "snapshot-has-previous-configuration",

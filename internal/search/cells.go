@@ -63,12 +63,37 @@ func (s *search) prepareCells() {
 		line := &s.result.Stages[i]
 		*line = reports.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
 		line.Why = s.whyUntestable(rule)
+		if s.hasHabit(rule.Cell.Habit) {
+			withHabit := *rule.Cell
+			withHabit.IsLikely = withHabit.IsLikelyWithHabit
+			rule.Cell = &withHabit
+		}
 		if line.Why == "" && i%s.Shards == s.Shard-1 {
 			s.cells = append(s.cells, &cell{Rule: rule, line: line})
 		}
 	}
 	order := rand.New(rand.NewPCG(s.Plan.Seed, firstCellSeed))
 	order.Shuffle(len(s.cells), func(i, j int) { s.cells[i], s.cells[j] = s.cells[j], s.cells[i] })
+}
+
+// hasHabit reports whether the search may give the nodes a habit, which is written as NAME=VALUE.
+func (s *search) hasHabit(habit string) bool {
+	name, value, _ := strings.Cut(habit, "=")
+	return slices.ContainsFunc(s.system.Habits, func(own explore.Setting) bool {
+		return own.Name == name && slices.Contains(own.Values, value)
+	})
+}
+
+// habitsOf draws the habits for the test of a cell. A cell with a habit of its own always has that, and has others only
+// in a varied test, because they may keep it from its stage.
+func (s *search) habitsOf(c *stages.Cell, seed uint64, isVaried bool) []string {
+	drawn := s.system.DrawHabits(seed)
+	if !s.hasHabit(c.Habit) {
+		return drawn
+	}
+	name, _, _ := strings.Cut(c.Habit, "=")
+	others := lists.Filter(drawn, func(habit string) bool { return isVaried && !strings.HasPrefix(habit, name+"=") })
+	return append(others, c.Habit)
 }
 
 // whyUntestable says why the script of a rule or a cell cannot run. It returns "" if it can.
@@ -169,7 +194,7 @@ func (s *search) cellTest(rule rules.Rule, seed uint64, isVaried bool) test {
 	rule.Timed = rule.Cell.CatchesUp
 	t, _ := s.scriptTest(rule, seed)
 	s.varyThresholds(&t.plan, rule, random)
-	t.plan.Settings = append(t.plan.Settings, s.system.DrawHabits(seed)...)
+	t.plan.Settings = append(t.plan.Settings, s.habitsOf(rule.Cell, seed, isVaried)...)
 	least := 0
 	for _, option := range slices.Concat(lists.Filter(rule.Cell.Options, s.supportsOption(rule)), drawn) {
 		t.faults.Script.May = append(t.faults.Script.May, option.Name)

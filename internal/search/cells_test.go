@@ -205,3 +205,20 @@ func TestACellDrawsTheEntriesThatACompactionKeepsToSuitItsStage(t *testing.T) {
 		}
 	}
 }
+
+func TestACellGetsItsHabitAndComesEarlyOnlyIfTheSystemHasThat(t *testing.T) {
+	for _, hasHabit := range []bool{false, true} {
+		s := calibratedWith(t, harness.DefaultPlan(), true)
+		if hasHabit {
+			s.system.Habits = []explore.Setting{{Name: "joint", Values: []string{"auto", "explicit", "lasting"}}}
+		}
+		s.prepareCells()
+		c := s.cells[slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "demote-member.committed.new-leader" })]
+		for seed := range uint64(10) {
+			habits := s.habitsOf(c.Cell, seed, true)
+			if c.Cell.IsLikely != hasHabit || slices.Equal(habits, []string{"joint=lasting"}) != hasHabit {
+				t.Errorf("with the habit %t, it is likely: %t, and has %q", hasHabit, c.Cell.IsLikely, habits)
+			}
+		}
+	}
+}

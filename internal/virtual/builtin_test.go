@@ -118,6 +118,7 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 		{"hashicorp-raft", "untargeted-transfer=true unindexed-changes=true", "starting leadership transfer: id=<nil>"},
 		{"etcd-raft", "joint=implicit pre-vote=mixed tight-limits=true", "initiating automatic transition"},
 		{"etcd-raft", "joint=explicit demote-by-removal=true state-bytes=1500000", ")&&("},
+		{"etcd-raft", "joint=lasting async-storage-writes=true", ")&&("},
 		{"etcd-raft", "raft-node=true repeat-reads=true", "raft.node: "},
 		{"dragonboat", "concurrent-machine=true snappy=true pre-vote=false", "became candidate"},
 	} {

@@ -16,11 +16,12 @@ var file []byte
 var Library = library.Library{
 	Name: "etcd-raft", Module: "go.etcd.io/raft/v3", Node: "systems/etcdraft/node", File: file,
 	Habits: library.Habits{
-		"joint":             {"auto", "implicit", "explicit"},
-		"demote-by-removal": {"false", "true"},
-		"tight-limits":      {"false", "false", "true"},
-		"raft-node":         {"false", "true"},
-		"repeat-reads":      {"false", "false", "true"},
+		"joint":                {"auto", "implicit", "explicit", "lasting"},
+		"async-storage-writes": {"false", "false", "true"},
+		"demote-by-removal":    {"false", "true"},
+		"tight-limits":         {"false", "false", "true"},
+		"raft-node":            {"false", "true"},
+		"repeat-reads":         {"false", "false", "true"},
 	},
 	ReleaseOf: releaseOf,
 }

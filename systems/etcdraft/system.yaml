@@ -8,7 +8,6 @@ trace: trace.jsonl
 vary:
   snapshot-every: [500, 10, 100, 100000]
   message-bytes: [1048576, 1048576, 256]
-  async-storage-writes: [false] # no search draws true, with which the library has known bugs
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}
@@ -18,9 +17,8 @@ start:
   - -trace={{.Dir}}/trace.jsonl
   - -client={{.Listen "client"}}
   - -snapshot-every={{.Setting "snapshot-every"}}
-  # A node that an earlier release of Capsize has built lacks these two flags.
+  # A node that an earlier release of Capsize has built lacks this flag.
   - '{{if ne (.Setting "message-bytes") "1048576"}}-message-bytes={{.Setting "message-bytes"}}{{end}}'
-  - '{{if ne (.Setting "async-storage-writes") "false"}}-async-storage-writes={{.Setting "async-storage-writes"}}{{end}}'
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
 leader-line: 'became leader at term (\d+)'
 expected-errors: 'no leader is known|the leader changed|raft proposal dropped|raft: stopped|no quorum answered'

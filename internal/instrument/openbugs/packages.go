@@ -125,10 +125,13 @@ func aroundAnswer(method, statement, sent string) edit.Edit {
 var etcdRaft = Package{
 	Module: "go.etcd.io/raft/v3", name: "raft", source: "etcdraft.go",
 	shared: []edit.Edit{edit.After("raft.go", "type raft struct {", "capsizeBugs capsizeBugs;")},
-	causes: []cause{{"etcd-raft-105", []edit.Edit{
-		edit.After("rawnode.go", "r := newRaft(config)", "; r.capsizeLoads(config)"),
-		edit.Before("raft.go", "if resp := r.responseToReadIndexReq(m, r.raftLog.committed);", "r.capsizeAnswersRead()"),
-	}}},
+	causes: []cause{
+		{"etcd-raft-105", []edit.Edit{
+			edit.After("rawnode.go", "r := newRaft(config)", "; r.capsizeLoads(config)"),
+			edit.Before("raft.go", "if resp := r.responseToReadIndexReq(m, r.raftLog.committed);", "r.capsizeAnswersRead()"),
+		}},
+		{"etcd-raft-unstored-term", []edit.Edit{edit.Before("raft.go", "r.becomeLeader()", "r.capsizeWinsElection()")}},
+	},
 }
 
 var dragonboat = Package{

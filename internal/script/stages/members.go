@@ -64,6 +64,31 @@ var removeMember = procedure{
 			name: "committed", when: "before the node learns of a removal", reach: committed(toRemove),
 			likely: []string{nodeRestart},
 		},
+		{
+			name: "unsent", when: "while a removal is the only entry that the leader has not sent",
+			reach: func(sc *scene) { sc.holdRemoval(false) }, likely: []string{newLeader}, keepsLog: true,
+		},
+		{
+			name: "behind-tail", when: "while only the leader has some writes and a later removal",
+			reach: func(sc *scene) { sc.holdRemoval(true) }, likely: []string{newLeader}, keepsLog: true,
+		},
+	},
+}
+
+// lastingJoint keeps a joint configuration open for longer than a script needs to interrupt it.
+const lastingJoint = "joint=lasting"
+
+var demoteMember = procedure{
+	name: "demote-member", minNodes: 4, faults: []moves.Kind{moves.Demote}, snapshots: true, catchesUp: true,
+	stages: []stage{
+		{
+			name: "committed", when: "before the node learns of its demotion", reach: demotionUnknown,
+			habit: lastingJoint, likely: []string{newLeader, leaderRestart},
+		},
+		{
+			name: "in-snapshot", when: "after a snapshot has told the node of its demotion", reach: demotionInSnapshot,
+			habit: lastingJoint, likely: []string{newLeader, nodeRestart},
+		},
 	},
 }
 
@@ -119,6 +144,8 @@ func toPromote(sc *scene) *memberChange {
 	sc.Has(sc.node, sc.Change(sc.leader, fewChanges), 1) // some systems promote only a learner that has caught up
 	return &memberChange{member: sc.node, kind: moves.Learners}
 }
+
+func toDemote(sc *scene) *memberChange { return &memberChange{member: sc.node, kind: moves.Demote} }
 
 // toRemove removes the node, or a leader that the interruption strikes.
 func toRemove(sc *scene) *memberChange {
@@ -200,6 +227,53 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 		sc.Watch(releaseLimit, func() bool { return sc.Open(earlier).Count() == 0 })
 		sc.interrupt(hasAppended)
 	}
+}
+
+// holdRemoval lets the conflict with the next leader's log begin at the entry of a removal, or at a tail before it.
+// Unlike [appended] it waits for no follower, so even a leader with a short lease still accepts the change.
+func (sc *scene) holdRemoval(hasTail bool) {
+	sc.prepareChange(toRemove)
+	patience := float64(repeated)
+	if sc.by.forgetsRequests() {
+		sc.loss = replacedByAppend
+		patience = givenUp
+	} else {
+		sc.change.member = sc.node // the leader may have to win again
+	}
+	var appends func() moves.Observation
+	sc.requestChangeAfter(patience, func() {
+		sc.hold(only(sc.leader), sc.Others(sc.leader))
+		if hasTail {
+			sc.Offer(sc.leader)
+			sc.Wait(0.03) // for the leader to append them
+		}
+		appends = sc.Appends(sc.leader)
+	})
+	sc.interrupt(sc.AwaitSeen(appendLimit, appends))
+}
+
+// commitDemotion isolates the node, and lets the others commit its demotion and some changes. It does not wait for the
+// lists of members, which show a joint change only when that has ended.
+func (sc *scene) commitDemotion(isolate func(), changes int) (missed moves.Writes, isCommitted moves.Observation) {
+	sc.prepareChange(toDemote)
+	appends := sc.Appends(sc.bystander())
+	sc.requestChangeAfter(repeated, isolate)
+	isReplicated := sc.AwaitSeen(appendLimit, appends)
+	missed = sc.Change(sc.leader, changes)
+	return missed, moves.All(isReplicated, sc.Lacks(missed, sc.node))
+}
+
+func demotionUnknown(sc *scene) {
+	_, isCommitted := sc.commitDemotion(func() { sc.holdLinks(sc.node) }, fewChanges)
+	sc.interrupt(isCommitted)
+}
+
+// demotionInSnapshot lets the node miss its demotion and a backlog. If the change is a joint one and has not ended, the
+// snapshot has both configurations.
+func demotionInSnapshot(sc *scene) {
+	missed, isCommitted := sc.commitDemotion(func() { sc.ConnectAndReset(sc.Others(sc.node)...) }, backlog)
+	catchUp := sc.beginCatchUp(missed)
+	sc.interrupt(isCommitted, sc.AwaitSeen(catchUpLimit, func() moves.Observation { return sc.GotSnapshot(catchUp) }))
 }
 
 // replicate lets the followers append a change, and holds their acknowledgements with the only brake.

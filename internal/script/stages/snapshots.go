@@ -18,6 +18,15 @@ var sendSnapshot = procedure{
 			name: "installed", when: "before the leader learns that the node has its snapshot", reach: snapshotStored,
 			likely: []string{breakToLeader, lateToLeader, nodePower},
 		},
+		{
+			name: "stalled", when: "while the node cannot sync a snapshot of the leader", reach: snapshotStalled,
+			faults: []moves.Kind{moves.StalledSync}, habit: asyncWrites, likely: []string{reelection, breakToNode},
+		},
+		{
+			name: "cut-short", when: "after the sender of a snapshot has crashed", reach: snapshotCutShort,
+			faults: []moves.Kind{moves.StalledCreation, moves.Kill},
+			habit:  "state-bytes=1500000", likely: []string{nodeRestart},
+		},
 	},
 }
 
@@ -225,6 +234,35 @@ func snapshotBeingStored(sc *scene) {
 		sc.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}
 	sc.strike()
+}
+
+// snapshotCutShort holds the node as it creates the file for a snapshot, and kills the sender. If the snapshot has
+// several parts, or exceeds the buffers of its connection, the node then finds that its data ends early. It gets no
+// other snapshot before the interruption.
+func snapshotCutShort(sc *scene) {
+	missed := sc.fallBehind()
+	sc.awaitSnapshotOfLeader()
+	held := sc.SetTrap(moves.StalledCreation, sc.node, catchUpLimit)
+	catchUp := sc.beginCatchUp(missed)
+	hasBegun := sc.awaitTrap(held, catchUpLimit)
+	sc.Expect(hasBegun.IsSeen(), "%s created no file while it caught up", sc.node)
+	sc.followLeader()
+	down := sc.Inject(moves.Kill, sc.leader)
+	sc.finish(held.Fault)
+	sc.Wait(0.2) // for the node to read what has arrived
+	sc.Confirm(hasBegun, sc.Lags(catchUp))
+	sc.holdLinks(sc.node)
+	sc.restart(down, sc.leader)
+	sc.leader = sc.currentLeader(sc.voters(sc.node)...)
+	sc.strike()
+}
+
+// awaitSnapshotOfLeader makes enough changes for another snapshot, and waits for it, because large ones are rare.
+func (sc *scene) awaitSnapshotOfLeader() {
+	const limit = 15 // elections
+	synced, compacted := sc.Stores(sc.leader, moves.FileSynced, false), sc.Stores(sc.leader, moves.FileReplaces, false)
+	sc.Change(sc.leader, someChanges)
+	sc.Watch(limit, func() bool { return synced().IsSeen() || compacted().IsSeen() })
 }
 
 func snapshotStored(sc *scene) {

@@ -31,6 +31,10 @@ type Cell struct {
 	KeepsLog  bool // a snapshot from the leader would repair what the script is to show
 	Forwards  bool // followers must forward writes, which only a run can tell
 	IsLikely  bool // public reports have bugs in it, so a short search plays it first
+	// Habit is a setting of the nodes on libraries, as NAME=VALUE, that makes the stage last. It may be empty.
+	Habit string
+	// IsLikelyWithHabit replaces IsLikely for a system that has the habit.
+	IsLikelyWithHabit bool
 }
 
 // Name returns the name of the cell's script.
@@ -86,13 +90,15 @@ type stage struct {
 	reachFor map[string]func(*scene)
 	faults   []moves.Kind
 	keepsLog bool
-	likely   []string // the names of the interruptions for [Cell].IsLikely
+	habit    string
+	likely   []string // the names of the interruptions for [Cell].IsLikely, or with a habit for IsLikelyWithHabit
 	// repeats is how often a test plays such a cell, if the stage is quickly reached and its bugs show only by chance.
 	repeats int
 }
 
 var procedures = []procedure{
-	sendSnapshot, takeSnapshot, addMember, promoteMember, removeMember, transfer, replay, forward,
+	sendSnapshot, takeSnapshot, addMember, promoteMember, removeMember, transfer, replay, forward, demoteMember,
+	syncEntries,
 }
 
 // Table returns all cells, by procedure, by stage and by interruption.
@@ -108,12 +114,13 @@ func Table() (cells []Cell) {
 }
 
 func newCell(p procedure, st stage, by interruption) Cell {
+	isLikely := slices.Contains(st.likely, by.name)
 	c := Cell{
 		Procedure: p.name, Stage: st.name, Interruption: by.name,
 		Statement: "The cluster survives " + by.what + " " + st.when,
 		Faults:    slices.Concat(p.faults, st.faults, by.faults), Options: append([]Option{restarts}, p.options...),
 		MinNodes: p.minNodes, Snapshots: p.snapshots, CatchesUp: p.catchesUp, Forwards: p.forwards,
-		KeepsLog: st.keepsLog, IsLikely: slices.Contains(st.likely, by.name),
+		KeepsLog: st.keepsLog, IsLikely: isLikely && st.habit == "", Habit: st.habit, IsLikelyWithHabit: isLikely,
 	}
 	if c.IsLikely {
 		c.Repeats = st.repeats

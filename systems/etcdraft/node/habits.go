@@ -25,7 +25,8 @@ type habits struct {
 func (h *habits) flags() {
 	h.Flags()
 	store.ChoiceFlag(&h.transition, "joint", "auto: only several changes are joint; otherwise all are, and are left "+
-		"by the library (implicit) or by the node (explicit)", "auto", "implicit", "explicit")
+		"by the library (implicit), by the node (explicit), or by the node after two seconds (lasting)",
+		"auto", "implicit", "explicit", "lasting")
 	flag.BoolVar(&h.demoteByRemoval, "demote-by-removal", false, "remove a voter, and let it return as a learner")
 	flag.BoolVar(&h.tightLimits, "tight-limits", false, "limit the entries in flight, uncommitted and being applied")
 	flag.BoolVar(&h.raftNode, "raft-node", false, "use raft.Node, and step messages between Ready and Advance")

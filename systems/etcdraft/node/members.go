@@ -18,6 +18,9 @@ import (
 // not applied the one before.
 const changeLimit = time.Second
 
+// lastingTicks is how long leaders keep a joint configuration open with -joint=lasting.
+const lastingTicks = 20
+
 // step is a part of a change: what happens to one member.
 type step struct {
 	kind raftpb.ConfChangeType
@@ -34,6 +37,7 @@ var transitions = map[string]raftpb.ConfChangeTransition{
 	"auto":     raftpb.ConfChangeTransitionAuto,
 	"implicit": raftpb.ConfChangeTransitionJointImplicit,
 	"explicit": raftpb.ConfChangeTransitionJointExplicit,
+	"lasting":  raftpb.ConfChangeTransitionJointExplicit,
 }
 
 // applyChange applies a change of the members, unless there are others since it was requested. Its context is
@@ -61,6 +65,7 @@ func (n *node) applyChange(e entry) error {
 // setMembers replaces the members by those that the entry at an index made.
 func (n *node) setMembers(at uint64, state *raftpb.ConfState) {
 	n.membersAt, n.members = at, state
+	n.jointTicks = 0
 	listed := &store.Members{At: at}
 	joint := len(state.VotersOutgoing) > 0
 	add := func(id uint64, voter bool) {
@@ -98,7 +103,11 @@ func (n *node) continueChange() {
 	}
 	joint := len(n.members.VotersOutgoing) > 0
 	waits := joint && !leavesAutomatically(n.members) || !joint && n.returning != 0
-	if !waits || n.raft.raw.BasicStatus().RaftState != raft.StateLeader || rand.IntN(meanTicks) > 0 {
+	if !waits || n.raft.raw.BasicStatus().RaftState != raft.StateLeader {
+		return
+	}
+	n.jointTicks++
+	if joint && n.jointTicks <= n.habits.leastJointTicks() || rand.IntN(meanTicks) > 0 {
 		return
 	}
 	change := changeTo(nil, transitions["auto"], nil)
@@ -107,6 +116,13 @@ func (n *node) continueChange() {
 		change = changeTo([]step{{raftpb.ConfChangeAddLearnerNode, n.returning}}, transitions["auto"], wanted)
 	}
 	_ = n.raft.raw.ProposeConfChange(change) // a later tick repeats it
+}
+
+func (h *habits) leastJointTicks() int {
+	if h.transition == "lasting" {
+		return lastingTicks
+	}
+	return 0
 }
 
 var _ store.Operated = (*node)(nil)
@@ -156,7 +172,7 @@ func (n *node) awaitLastPart(ctx context.Context) error {
 	if isComplete() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeLimit)
+	ctx, cancel := context.WithTimeout(ctx, changeLimit+time.Duration(n.habits.leastJointTicks())*tick)
 	defer cancel()
 	return poll(ctx, isComplete)
 }

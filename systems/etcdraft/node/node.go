@@ -56,6 +56,7 @@ type node struct {
 	members      *raftpb.ConfState
 	membersAt    uint64           // index of the entry that made them the members
 	returning    uint64           // the member that was removed in order to return as a learner, or 0
+	jointTicks   int              // for which this node has led the present members
 	applied      uint64           // index of the last applied entry
 	snapshot     uint64           // index of the last snapshot
 	nextSnapshot time.Time        // before which none is due

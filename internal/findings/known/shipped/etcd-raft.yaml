@@ -1,2 +1,3 @@
 known:
   - {name: 'etcd-raft 105, a stale read of a single voter with AsyncStorageWrites', kind: outage, cause: etcd-raft-105}
+  - {name: 'etcd-raft, a leader whose term is not durable', kind: outage, cause: etcd-raft-unstored-term}
