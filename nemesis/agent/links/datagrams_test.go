@@ -80,8 +80,9 @@ func cutFrom(t *testing.T, p *Proxy, node string, send func()) {
 
 func TestADatagramOfAPeerComesFromTheAddressAtWhichThatIsReached(t *testing.T) {
 	n1, n2 := newUDPNodes(t)
-	sendTo(t, n1.socket, n2.link.Listen, "probe")
 	cutFrom(t, n2.proxy, "n1", func() { sendTo(t, n1.socket, n2.link.Listen, "lost") })
+	// The probe follows the cut, because cutFrom ends as soon as any datagram is dropped.
+	sendTo(t, n1.socket, n2.link.Listen, "probe")
 	if used := n1.proxy.Used(); len(used) > 0 {
 		t.Errorf("%v have used a link without sending", used)
 	}
