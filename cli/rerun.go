@@ -71,7 +71,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 		return judgement, report, nil
 	}
 	wanted := variantsOf(&r.plan, maxVariantsTime)
-	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. A wrong fix could pass it, so up to %d variants with other seeds and times "+
+	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. The bug may still be there, so up to %d variants with other seeds and times "+
 		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.count, r.plan.Seed)
 	options := hunt.Exploration{
 		Plan: r.plan, IsSet: func(string) bool { return true }, Near: true, Tests: wanted.count, Budget: wanted.budget,

@@ -23,8 +23,8 @@ clients and operations, as long as the same checker finds the same kind of
 violation. Print the smallest test, with its report and the command that runs
 it. The default is the latest run.
 
-A test that fails only sometimes is repeated, until it fails or has passed so
-often that it would have failed with the probability --confidence.
+If the test fails only sometimes, each smaller test runs several times. A higher
+--confidence means more runs, and a lower risk of missing a failure.
 
 Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 		Args: cobra.MaximumNArgs(1),
@@ -52,7 +52,7 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 		},
 	}
 	cmd.Flags().Float64Var(&options.Confidence, "confidence", 0.95,
-		"probability of a repetition to detect that a smaller test still fails")
+		"required probability of noticing that a smaller test still fails")
 	cmd.Flags().StringVar(&options.Checker, "checker", "",
 		"checker that must find a violation (default: the first one that did)")
 	cmd.Flags().DurationVar(&options.Budget, "budget", 10*time.Minute, "time for all runs; 0 for no limit")
@@ -97,8 +97,8 @@ func showShrunk(cmd *cobra.Command, test shrunkTest, text string) error {
 }
 
 func describeShrunk(result *shrink.Result) string {
-	text := fmt.Sprintf("before  %s\nafter   %s\n        %s fails in run %d of this test, after %d runs in total\n",
-		result.Before, result.After, result.Checker, result.Runs, result.Trials)
+	text := fmt.Sprintf("before  %s\nafter   %s\n        this test failed at attempt %d (checker: %s)\n",
+		result.Before, result.After, result.Runs, result.Checker)
 	if result.Otherwise != "" {
 		text = fmt.Sprintf("test    %s\n        is not made smaller, because it fails again only in another way: %s\n",
 			result.Before, reports.Lines(result.Otherwise))
@@ -108,7 +108,7 @@ func describeShrunk(result *shrink.Result) string {
 			strings.Join(result.OtherKinds, ", "))
 	}
 	if result.BudgetEnded {
-		text += "        the budget ended before every smaller test was tried; shrink this run to continue\n"
+		text += "        the time ran out, so run checker shrink again to look for a smaller test\n"
 	}
 	if len(result.Needs) > 0 {
 		text += fmt.Sprintf("needs   %s\n", reports.Lines(strings.Join(result.Needs, ", ")))

@@ -315,7 +315,7 @@ func (f Failure) Found() string {
 // details returns how a failure was found and shrunk.
 func (f *Failure) details() []Field {
 	fields := []Field{{"found", f.Found()}}
-	if f.Shrunk != "" && f.Rule == "" {
+	if f.Shrunk != "" && f.Shrunk != f.Before && f.Rule == "" {
 		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
 	}
 	if f.Repeated != "" {

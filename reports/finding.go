@@ -121,10 +121,14 @@ func (p precedence) Reason() string {
 	format := map[checkers.PrecedenceKind]string{
 		checkers.ByRealTime: "%s returned before %s started",
 		checkers.WriteRead:  "%s wrote the value that %s observed",
-		checkers.ReadWrite:  "the result of %s is only possible before %s",
+		checkers.ReadWrite:  "the results require %s to take effect before %s",
 		checkers.WriteWrite: "%s must precede %s, whose value was observed later",
 		checkers.ByRevision: "the revision of %s is not after that of %s",
 	}[p.Kind]
+	// A step without values only says that the reverse order is legal, which need not mean that a write was missed.
+	if p.Kind == checkers.ReadWrite && p.Contradicts && p.Values != "" {
+		format = "%s did not see the effect of %s"
+	}
 	if p.Kind == checkers.ByRevision && p.revisions[0] > 0 && p.revisions[1] > 0 {
 		return fmt.Sprintf("the revision of %s (%d) is not after that of %s (%d)", p.Before(), p.revisions[0], p.After(),
 			p.revisions[1])

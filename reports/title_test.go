@@ -12,7 +12,8 @@ func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
 	r := invalidRun(100)
 	v := &checkers.Find[*checkers.LinearizabilityEvidence](r.Results...).Violations[0]
 	v.Anomaly, v.Order = checkers.StaleRead, []checkers.Precedence{
-		{From: 2, To: 3, Kind: checkers.ByRealTime}, {From: 3, To: 1, Kind: checkers.ReadWrite, Contradicts: true},
+		{From: 2, To: 3, Kind: checkers.ByRealTime},
+		{From: 3, To: 1, Kind: checkers.ReadWrite, Values: "100046 unseen", Contradicts: true},
 	}
 	title, _ := TitleOf(r)
 	wants(t, title, "Stale read on n1")
@@ -23,7 +24,7 @@ func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
 	}
 	for _, write := range []func(io.Writer, *Run) error{plainText, WriteSummary, WriteMessage} {
 		text := written(t, write, r)
-		wants(t, text, title, "C returned before D started; but the result of D is only possible before B")
+		wants(t, text, title, "C returned before D started; but D did not see the effect of B")
 		if strings.Count(text, "read → 100045") != 1 || strings.Contains(text, v.Explanation[20:60]) {
 			t.Errorf("the proof is not there once:\n%s", text)
 		}

@@ -116,7 +116,7 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return nil, err
 	}
 	if !fails && s.result.Trials == 0 {
-		return nil, fmt.Errorf("%w, because the time for shrinking ended before one repetition did", ErrNotAgain)
+		return nil, fmt.Errorf("%w, because the time for shrinking ended during the first repetition", ErrNotAgain)
 	}
 	if !fails && s.otherwise != "" {
 		return s.unchanged(harness.Directory(path))

@@ -39,7 +39,7 @@ func (s *search) advice() (advice []string) {
 	unpromised := s.missingPromises()
 	add(described && unpromised != "", unpromised)
 	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
-		"`cluster-sizes` in the system file, so that a supported size that does not start is a failure")
+		"`cluster-sizes` in the system file, so that the search fails if one of these sizes does not start")
 	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+
 		"process is killed and no disk fails")
 	add(!s.described.Durable && !described, "--nemesis with kill, if the nodes keep their data: no process was killed")
@@ -82,8 +82,8 @@ func (s *search) missingPromises() string {
 	if len(missing) == 0 {
 		return ""
 	}
-	return "`survives: [" + strings.Join(missing, ", ") + "]` in the system file, as far as the system promises " +
-		"that: no test had these faults"
+	return "`survives: [" + strings.Join(missing, ", ") + "]` in the system file, if the system should survive " +
+		"these faults; no test had them"
 }
 
 // abilities lists the optional parts of a system file. The part that gives access to the most public bugs comes first.
@@ -95,7 +95,7 @@ var abilities = []struct {
 }{
 	{
 		faults: []string{"remove", "replace", "demote", "move-group"},
-		advice: "`members` in the system file: changes of the members reach more known bugs than any other ability",
+		advice: "`members` in the system file, because many bugs need a change of the members",
 	},
 	{workload: "watch", advice: "`client.watch` in the system file, if the system has watches"},
 	{

@@ -97,10 +97,12 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 		return reports.Lines(err.Error())
 	}
 	f.Before, f.Shrunk = smallest.Before.String(), smallest.After.String()
-	how := fmt.Sprintf("the smallest test failed in run %d, after %s in all", smallest.Runs,
-		reports.Plural(smallest.Trials, "run"))
+	how := "it failed again at once"
+	if smallest.Runs > 1 {
+		how = fmt.Sprintf("it failed again after %d attempts", smallest.Runs)
+	}
 	if smallest.BudgetEnded {
-		how += "; the time ended before every smaller test was tried, and checker shrink continues"
+		how += "; run checker shrink to look for a smaller test"
 	}
 	return how
 }

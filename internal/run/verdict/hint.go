@@ -34,7 +34,7 @@ func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) str
 	switch entry := entries[0]; {
 	case entry.Kind == known.Crash && entry.Match == "":
 		return "No line of the node's output reads like the reason for its exit. To accept this finding,\n" +
-			"add an entry of the kind crash to the list known in the system file, with a match for the line that is."
+			"add an entry of the kind crash to the list known in the system file, and let its match select the reason."
 	case entry.Validate() != nil:
 		return ""
 	case entry.Kind == evidence.AnswersEvent:
