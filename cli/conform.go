@@ -15,10 +15,10 @@ func newConform(status *harness.Status) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "conform",
 		Short: "Test whether a system file or an adapter is correct",
-		Long: `Start a system without faults and test its adapter, a system file or a Go type.
-For example, a timeout must be indeterminate, and no request may be sent twice.
-With a wrong adapter, verdicts on the system are wrong too. If the answers of
-the nodes show that a system file lacks some lines, these are printed last.
+		Long: `Start a system, and test that its system file or Go adapter describes it
+correctly, because a wrong description leads to wrong verdicts. For example, a
+timeout must count as an unknown result, and no request may be sent twice. If a
+system file lacks rules for some answers, the output ends with the lines to add.
 
 Exit status: 0 all guarantees are kept, 1 one is broken, 3 the system could not
 be tested, 64 wrong usage.`,

@@ -24,8 +24,8 @@ the mechanism behind each, and remove the cluster. It starts at most three
 containers or pods. With --cluster ssh a preflight first reports what each host
 lacks. It accepts all flags of "checker run".
 
-Exit status: 0 a run with these flags works, 2 it would lack all its faults or
-one that the flags name, 3 it does not work; the last line has the reason.`,
+Exit status: 0 a run with these flags works, 2 a fault that you named is not
+supported, or no fault is, 3 the run does not work. The last line says why.`,
 		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)

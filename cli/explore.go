@@ -26,10 +26,9 @@ func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 violation or the budget is used up. Repeat and shrink each failure, and print
 its report and the command that runs it. See docs/explore.md.
 
-The tests differ in workload, nodes, clients, settings and faults. A value that
-you set by any flag of checker run, a variable or capsize.yaml is the same in
-all of them, and --nemesis limits the faults that they choose from. Other values
-vary, whatever their default is.
+The tests differ in workload, nodes, clients, settings and faults. Options that
+you set stay fixed, and all others vary. You can set any option of checker run,
+also in the environment or in capsize.yaml. --nemesis lists the allowed faults.
 
 The results are in <runs>/explore/<time>: the page index.html, explore.json,
 junit.xml and summary.md.
@@ -65,8 +64,8 @@ wrong usage.`,
 	f.IntVar(&options.Tests, "variants", 0,
 		"with the --config of a run: run this many tests that differ from it only in their seeds and times")
 	f.DurationVar(&options.Shrink, "shrink", 0,
-		"time for repeating and shrinking failures after that; 0 for none (default: the budget, at most 5m)")
-	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
+		"extra time for repeating and shrinking failures; 0 for none (default: the budget, at most 5m)")
+	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	f.StringVar(&workers.shard, "shard", "",
 		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
 	addJSONFlag(cmd, "print the result as JSON")

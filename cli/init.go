@@ -31,7 +31,7 @@ FILL-IN. Nothing is started. If FILE is itself a compose file, system.yaml is
 drafted from that one. In an empty directory, the file is a general example.
 
 With --client, also create a client program in Python or Go, for a protocol
-other than HTTP. You replace only the calls of your own library in it.
+other than HTTP and gRPC. You only have to add the calls of your own library.
 
 With --ci, also create a workflow in the root of your git repository. It builds
 Capsize from --repository, runs checker rules and checker regress for each pull

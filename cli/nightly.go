@@ -119,8 +119,8 @@ func newMerge(status *harness.Status) *cobra.Command {
 		Use:   "merge DIR...",
 		Short: "Join the parts of a nightly run",
 		Long: `Join the results of checker nightly --shard into one nightly run, with one page,
-junit.xml and summary.md. Each DIR is the --runs directory of a part, or contains
-those of one part or several. The directories of the runs are copied.
+junit.xml and summary.md. Each DIR is the --runs directory of a part, or a
+directory that contains several of them. The directories of the runs are copied.
 
 Exit status: as for checker nightly; at least 2 if a part is missing.`,
 		Args: cobra.MinimumNArgs(1),

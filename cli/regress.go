@@ -32,9 +32,9 @@ func newRegress(status *harness.Status) *cobra.Command {
 		Long: `With --save, turn a failed run into the small directory ` + savedTests + `/NAME in
 the root of your repository. It has relative paths and no secrets, so commit it.
 Without --save, run these tests on the checkout that they are in. Each must be
-valid. Any edit gives the seed of a test another history, so a test that passes
-is followed by many variants with other seeds and times. All tests together get
-about 20 minutes at most, unless --explore sets the time for each test.
+valid. A test can pass by luck after any edit of your program, so it is then
+repeated with other seeds and times. All tests together get about 15 minutes at
+most, unless --explore sets the time for each test.
 
 If there is no such directory, test Capsize itself: run released systems with
 known bugs until a checker detects each bug, and then a control without the bug,
@@ -42,7 +42,7 @@ which must be valid. With --explore, search for each bug without its workload,
 faults and schedule: in virtual time if possible, or else with real processes.
 
 Exit status of saved tests: 0 valid, 1 invalid, 2 unknown, 3 the harness failed.
-Of known bugs: 0 all were detected and all controls are valid, 1 otherwise.`,
+For known bugs it is 0 if all were detected and all controls are valid, or 1.`,
 		Example: `  checker regress --save runs/latest lost-write
   checker regress`,
 		Args: cobra.ArbitraryArgs,

@@ -41,7 +41,7 @@ func searchVariants(
 	if wanted.budget == 0 {
 		return "; --explore 0 has left out its variants, so a bug that needs another timing would pass", nil
 	}
-	fmt.Fprintf(textOutput(cmd), "\n%s, variants, because any change gives its seed another history:\n", test.Name)
+	fmt.Fprintf(textOutput(cmd), "\n%s, variants, because the test may have passed by luck:\n", test.Name)
 	search, err := exploreInChild(cmd, test.Plan, flags, wanted)
 	if err != nil {
 		return "", err

@@ -58,7 +58,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&list, "list", false, "print the rules instead of testing them")
-	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
+	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	addJSONFlag(cmd, "print the result as JSON")
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)

@@ -106,9 +106,9 @@ The default is the latest run.
 Or check a history in a file, compressed or not: a history.jsonl, Jepsen's
 history.edn, history.txt or log, its operations as JSON, the directory of a
 Jepsen test, or the operations of a test with Porcupine in JSON. Nothing is
-written then. The output says how the file was read. If the verdict depends on a
-name whose meaning is not certain, it prints a mapping to complete and to pass
-back with --mapping.`,
+written then. The output says how the file was read. If the meaning of a name in
+the file is unclear, it prints a mapping. Complete that, and pass it with
+--mapping.`,
 		func(cmd *cobra.Command, path string) (*harness.Judgement, *reports.Run, error) {
 			err := options.CheckMemory.UnmarshalText([]byte(memory))
 			if err != nil && memory != "" {

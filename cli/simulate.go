@@ -50,10 +50,7 @@ never ran. See docs/virtual-time.md.
 
 Without --system, simulate --seeds seeds on all processors, and stop at the
 first that is invalid. The same seed gives the same history on every machine.
-Each seed draws the workload, the nodes, the load and the faults, except for
-those that you set. If that test is undecided, the seed runs the test with the
-defaults instead. Unless you set the workload or the faults, the first seeds
-and half of the later ones also run a script of checker rules. See
+Options that you set stay fixed, and each seed chooses the others. See
 docs/simulate.md.
 
 A search writes its page to <runs>/explore/<time>/index.html.

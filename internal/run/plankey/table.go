@@ -52,7 +52,7 @@ var (
 	KubeNamespace = add("kube-namespace", ClusterGroup, onlyReal,
 		"kubernetes: namespace (default: that of the context)")
 	KubePrivileges = add("kube-privileges", ClusterGroup, onlyReal,
-		"kubernetes: the most that pods ask for: restricted, network or privileged (default: network, and privileged for"+
+		"kubernetes: highest privileges of pods: restricted, network or privileged (default: network, and privileged for"+
 			" disk faults)")
 	KubeStorageClass = add("kube-storage-class", ClusterGroup, onlyReal,
 		"kubernetes: storage class of the nodes' volumes (default: an emptyDir)")
@@ -102,7 +102,7 @@ var (
 	Schedule = add("schedule", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
 		"YAML file with the faults to inject, instead of random ones")
 	OptionalFaults = add("optional-faults", FaultGroup, everywhere,
-		"entries of --nemesis that are left out if they cannot happen; otherwise the run does not start")
+		"entries of --nemesis to skip if they are not supported, instead of refusing the run")
 	UpgradeTo = add("upgrade-to", FaultGroup, ExcludesScripts,
 		"release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds that fault "+
 			"to --nemesis")
@@ -131,13 +131,13 @@ var (
 	CheckTimeout = add("check-timeout", CheckGroup, everywhere, "time limit of the checkers")
 	CheckMemory  = add("check-memory", CheckGroup, everywhere, "memory limit of the checkers")
 	Known        = add("known", CheckGroup, InProgram,
-		"findings to count and go past, separated by commas: shipped (the open bugs of a built-in system or library), or "+
+		"known bugs to accept, separated by commas: shipped (the open bugs of a built-in system or library), or "+
 			"a YAML file with a list of entries")
 	IgnoreIndexes = add("ignore-indexes", CheckGroup, InProgram,
-		"do not use last and commit of the statuses; unless it is given, a search sets it when a test has refuted them")
+		"do not check last and commit in the statuses; by default a search sets this if they prove unreliable")
 	LibrarySnapshots = add("library-snapshots", CheckGroup, InProgram,
 		"in virtual time, let hashicorp/raft or dragonboat take a snapshot after this many entries, and compare the state "+
-			"machines; unless it is given, a search sets it in most tests")
+			"machines; by default a search sets this in most tests")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,
 		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven")
 )
