@@ -2,6 +2,9 @@
 // is the earliest finding about a node or, without one, a pattern in the answers of the nodes. If neither shows a
 // mechanism, it is the event that the failed tests of a search have in common. A cause never changes a verdict, does
 // not follow the beginning of its violation, and says how sure it is.
+//
+// An event that was merely near in time gives no advice. For example, a new leader's first commit is named only if the
+// missed write is from an earlier term, and a snapshot only if every node that crashed had its state from one.
 package causes
 
 import (
