@@ -119,7 +119,7 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 		{"etcd-raft", "joint=implicit pre-vote=mixed tight-limits=true", "initiating automatic transition"},
 		{"etcd-raft", "joint=explicit demote-by-removal=true state-bytes=1500000", ")&&("},
 		{"etcd-raft", "joint=lasting async-storage-writes=true", ")&&("},
-		{"etcd-raft", "raft-node=true repeat-reads=true", "raft.node: "},
+		{"etcd-raft", "raft-node=true repeat-reads=true streams=true", "raft.node: "},
 		{"dragonboat", "concurrent-machine=true snappy=true pre-vote=false", "became candidate"},
 	} {
 		t.Run(c.system+" "+c.habits, func(t *testing.T) {

@@ -3,6 +3,7 @@ package etcdraft
 
 import (
 	_ "embed"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/systems"
@@ -22,6 +23,8 @@ var Library = library.Library{
 		"tight-limits":         {"false", "false", "true"},
 		"raft-node":            {"false", "true"},
 		"repeat-reads":         {"false", "false", "true"},
+		// Most tests have streams, which are faster. They are not the default, so that saved tests keep their histories.
+		"streams": append([]string{"false"}, slices.Repeat([]string{"true"}, 15)...),
 	},
 	ReleaseOf: releaseOf,
 }

@@ -20,6 +20,7 @@ type habits struct {
 	tightLimits     bool
 	raftNode        bool
 	repeatReads     bool
+	streams         bool
 }
 
 func (h *habits) flags() {
@@ -31,6 +32,7 @@ func (h *habits) flags() {
 	flag.BoolVar(&h.tightLimits, "tight-limits", false, "limit the entries in flight, uncommitted and being applied")
 	flag.BoolVar(&h.raftNode, "raft-node", false, "use raft.Node, and step messages between Ready and Advance")
 	flag.BoolVar(&h.repeatReads, "repeat-reads", false, "repeat the request of a slow read with the same context")
+	flag.BoolVar(&h.streams, "streams", false, "exchange messages over plain TCP connections instead of HTTP")
 }
 
 // configure changes the settings of a member.

@@ -66,7 +66,12 @@ func run(ctx context.Context, c config) error {
 	members.Handle("POST /raft", n.peers)
 	errs := make(chan error, 3)
 	var forClients *http.Server
-	for address, handler := range map[string]http.Handler{c.listen: members, c.client: store.Handler(n.store, n)} {
+	handlers := map[string]http.Handler{c.listen: members, c.client: store.Handler(n.store, n)}
+	if c.habits.streams {
+		delete(handlers, c.listen)
+		go func() { errs <- n.peers.listenForStreams(c.listen) }()
+	}
+	for address, handler := range handlers {
 		web := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: time.Second}
 		if address == c.client {
 			forClients = web

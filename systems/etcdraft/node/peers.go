@@ -20,13 +20,17 @@ const (
 	sendLimit    = time.Second
 )
 
-// peers sends messages to the other members over HTTP, in order and in batches.
+var dialer = &net.Dialer{Timeout: sendLimit / 2}
+
+// peers sends messages to the other members, in order and in batches.
 type peers struct {
 	raft   *driver
 	trace  *tracer
 	id     uint64 // of this member
 	others store.Links
 	web    *http.Client
+	// hasStreams is true if all members use a [stream] instead of HTTP.
+	hasStreams bool
 	// queues has a queue for each member that was ever sent a message. Only send uses it.
 	queues map[uint64]chan outgoing
 }
@@ -39,9 +43,8 @@ type outgoing struct {
 func newPeers(n *node, others store.Links) *peers {
 	return &peers{
 		raft: n.raft, trace: n.trace, id: n.id, others: others, queues: make(map[uint64]chan outgoing),
-		web: &http.Client{
-			Timeout: sendLimit, Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: sendLimit / 2}).DialContext},
-		},
+		web:        &http.Client{Timeout: sendLimit, Transport: &http.Transport{DialContext: dialer.DialContext}},
+		hasStreams: n.habits.streams,
 	}
 }
 
@@ -68,17 +71,21 @@ func (p *peers) queueOf(ctx context.Context, id uint64) chan<- outgoing {
 	if address, err := p.others.To(id); !known && err == nil {
 		queue = make(chan outgoing, maxQueued)
 		p.queues[id] = queue
-		go p.sendTo(ctx, id, "http://"+address+"/raft", queue)
+		go p.sendTo(ctx, id, address, queue)
 	}
 	return queue
 }
 
-func (p *peers) sendTo(ctx context.Context, id uint64, url string, queue <-chan outgoing) {
+func (p *peers) sendTo(ctx context.Context, id uint64, address string, queue <-chan outgoing) {
+	send := func(ctx context.Context, batch []byte) error { return p.post(ctx, "http://"+address+"/raft", batch) }
+	if p.hasStreams {
+		send = (&stream{address: address}).send
+	}
 	for {
 		select {
 		case first := <-queue:
 			batch, snapshot := nextBatch(first, queue)
-			if err := p.post(ctx, url, batch); err != nil {
+			if err := send(ctx, batch); err != nil {
 				p.raft.reportLoss(ctx, id, snapshot)
 			} else if snapshot {
 				p.raft.reportSnapshot(ctx, id)
@@ -92,7 +99,7 @@ func (p *peers) sendTo(ctx context.Context, id uint64, url string, queue <-chan 
 // nextBatch joins a message and the ones queued behind it, each preceded by its length.
 func nextBatch(next outgoing, queue <-chan outgoing) (batch []byte, snapshot bool) {
 	for {
-		batch = append(binary.LittleEndian.AppendUint32(batch, uint32(len(next.data))), next.data...)
+		batch = appendWithLength(batch, next.data)
 		snapshot = snapshot || next.snapshot
 		if len(batch) >= batchBytes {
 			return batch, snapshot
@@ -103,6 +110,10 @@ func nextBatch(next outgoing, queue <-chan outgoing) (batch []byte, snapshot boo
 			return batch, snapshot
 		}
 	}
+}
+
+func appendWithLength(buffer, data []byte) []byte {
+	return append(binary.LittleEndian.AppendUint32(buffer, uint32(len(data))), data...)
 }
 
 // post sends a batch once.
@@ -120,6 +131,15 @@ func (p *peers) post(ctx context.Context, url string, batch []byte) error {
 		return errors.New(response.Status)
 	}
 	return nil
+}
+
+// listenForStreams receives the batches of the other members for as long as the process runs.
+func (p *peers) listenForStreams(address string) error {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	return serveStreams(listener, func(batch []byte) error { return p.receive(context.Background(), batch) })
 }
 
 // ServeHTTP receives a batch from another member.
