@@ -31,6 +31,7 @@ func init() {
 	literal()
 	branches(1)
 	branches(2)
+	jumps(0)
 	go waits()
 	panics()
 }
@@ -58,6 +59,15 @@ outer:
 	_ = n < 0 && n > zero // ran-in-part
 	return answer(n > 0) ||
 		answer(n < zero) // never-ran
+}
+
+func jumps(n int) {
+	goto loop
+	n-- // never-ran
+loop: // uncertain
+	for range 2 { // uncertain
+		n++
+	}
 }
 
 func waits() {

@@ -3,6 +3,7 @@ package statements
 import (
 	"go/ast"
 	"go/token"
+	"slices"
 )
 
 // Source is a Go file that the user can edit, as it was when the program was built.
@@ -22,6 +23,8 @@ type Layout struct {
 	spans []Span
 	// numbers has the index of each mark.
 	numbers map[Mark]int
+	// gotos has the positions of the goto statements, by their labels.
+	gotos map[string][]token.Pos
 }
 
 // Mark is a place at which a program records that it has come there.
@@ -60,11 +63,21 @@ type Span struct {
 
 // LayoutOf returns the layout of a file. A generated file has no marks.
 func LayoutOf(file *ast.File) *Layout {
-	l := &Layout{numbers: make(map[Mark]int)}
+	l := &Layout{numbers: make(map[Mark]int), gotos: gotosIn(file)}
 	if !ast.IsGenerated(file) {
 		ast.Inspect(file, l.visit)
 	}
 	return l
+}
+
+func gotosIn(file *ast.File) map[string][]token.Pos {
+	gotos := make(map[string][]token.Pos)
+	for n := range ast.Preorder(file) {
+		if branch, is := n.(*ast.BranchStmt); is && branch.Tok == token.GOTO && branch.Label != nil {
+			gotos[branch.Label.Name] = append(gotos[branch.Label.Name], branch.Pos())
+		}
+	}
+	return gotos
 }
 
 // SpansAt returns the smallest and the largest span around a position. Outside of functions there are none.
@@ -92,6 +105,8 @@ func (l *Layout) visit(n ast.Node) bool {
 		if n.Body != nil {
 			l.addSpan(n.Pos(), n.End(), l.entryOfBlock(n.Body))
 		}
+	case *ast.LabeledStmt:
+		l.addLabeled(n)
 	case *ast.SwitchStmt:
 		return l.visitSwitch(n.Body, n.Init, n.Tag)
 	case *ast.TypeSwitchStmt:
@@ -166,6 +181,19 @@ func (l *Layout) addIf(n *ast.IfStmt) {
 	l.spans = append(l.spans, header)
 }
 
+// addLabeled makes a statement uncertain if a goto can jump past its mark. It is then only known whether its function
+// has run.
+func (l *Layout) addLabeled(n *ast.LabeledStmt) {
+	_, span, _ := l.SpansAt(n.Pos())
+	isInFunction := func(at token.Pos) bool { return span.from <= at && at < span.to }
+	if EntryOf(n) != n || !slices.ContainsFunc(l.gotos[n.Label.Name], isInFunction) {
+		return
+	}
+	span.from, span.to = n.Pos(), n.End()
+	span.IsUncertain = true
+	l.spans = append(l.spans, span)
+}
+
 func (l *Layout) addUncertain(from, to token.Pos) {
 	span, _, _ := l.SpansAt(from)
 	span.from, span.to = from, to
@@ -176,7 +204,10 @@ func (l *Layout) addUncertain(from, to token.Pos) {
 // headerOf returns the span of the code that decides whether the body of a statement runs.
 func (l *Layout) headerOf(n ast.Stmt, body *ast.BlockStmt) Span {
 	whole, _, _ := l.SpansAt(n.Pos())
-	return Span{from: n.Pos(), to: body.Lbrace, Begun: whole.Begun, True: l.entryOfBlock(body), False: whole.Begun}
+	return Span{
+		from: n.Pos(), to: body.Lbrace, Begun: whole.Begun, True: l.entryOfBlock(body), False: whole.Begun,
+		IsUncertain: whole.IsUncertain,
+	}
 }
 
 // addOperand adds an operand that may be skipped. It has the results of the condition that it is a part of.
