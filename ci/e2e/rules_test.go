@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -96,17 +97,45 @@ func TestTheRulesDoNotAccuseTheRaftOfTheTutorial(t *testing.T) {
 	}
 }
 
+// These edits give the tutorial's Raft a snapshot after every 30 entries. Without an intact snapshot it has no entries,
+// as if it had compacted its log. The verb is for its handling of a failed fsync.
+const (
+	storesSnapshot = `            if self.last() // 30 > self.synced // 30:
+                with open(self.snapshot + ".new", "wb", buffering=0) as new:
+                    new.write(json.dumps(self.entries).encode())
+                    try:
+                        os.fsync(new.fileno())
+                    except OSError as error:
+                        print(error, flush=True)
+                        %s
+                os.rename(new.name, self.snapshot)
+                os.fsync(os.open(os.path.dirname(self.snapshot), os.O_RDONLY))
+`
+	loadsSnapshot = `        self.snapshot = os.path.join(directory, "snapshot")
+        if os.path.exists(self.snapshot) and not open(self.snapshot, "rb").read().endswith(b"]]"):
+            del self.entries[1:]
+`
+)
+
 func TestASingleDiskErrorAccusesOnlyANodeThatIgnoresIt(t *testing.T) {
 	testenv.Nightly(t)
-	faults := filepath.Join(t.TempDir(), "schedule.yaml")
-	if err := os.WriteFile(faults, []byte("script: {rule: disk-error.append.fsync-1}"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	const afterSync, afterLoad = "            self.unsaved, self.synced =", "        self.file.truncate(whole)"
 	for handling, want := range map[string]int{"os._exit(1)": 0, "pass": 1} {
-		system := tutorialRaft(t, [2]string{"os._exit(1)", handling})
-		c := newChecker(t, "run", "--system", system, "--schedule", faults, "--nodes=3", "--time-limit=2m", "--min-ok=1")
-		if status := c.run(t); status != want {
-			t.Errorf("with %s the exit status is %d, want %d:\n%s", handling, status, want, c.out.String())
+		for procedure, edits := range map[string][][2]string{
+			"append": {{"os._exit(1)", handling}},
+			"take-needed-snapshot": {
+				{afterSync, fmt.Sprintf(storesSnapshot, handling) + afterSync}, {afterLoad, loadsSnapshot + afterLoad},
+			},
+		} {
+			faults := filepath.Join(t.TempDir(), "schedule.yaml")
+			if err := os.WriteFile(faults, []byte("script: {rule: disk-error."+procedure+".fsync-1}"), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			system := tutorialRaft(t, edits...)
+			c := newChecker(t, "run", "--system", system, "--schedule", faults, "--nodes=3", "--time-limit=2m", "--min-ok=1")
+			if status := c.run(t); status != want {
+				t.Errorf("%s with %s has the exit status %d, want %d:\n%s", procedure, handling, status, want, c.out.String())
+			}
 		}
 	}
 }

@@ -38,6 +38,14 @@ var diskProcedures = []struct {
 	{name: "truncate", when: "replaces the end of its log", script: diskError.inTruncation},
 	{name: "campaign", when: "campaigns", script: diskError.inCampaign, faults: electionFaults, isTimed: true},
 	{name: "propose", when: "appends an entry as the leader", script: diskError.inProposal},
+	{
+		name: "take-needed-snapshot", when: "takes a snapshot of entries that the third node lacks",
+		script: diskError.inNeededSnapshot, takes: true,
+	},
+	{
+		name: "install-needed-snapshot", when: "installs a snapshot in order to complete a quorum",
+		script: diskError.inNeededInstallation, installs: true,
+	},
 }
 
 var electionFaults = []moves.Kind{moves.Delay, moves.Pause}
@@ -115,50 +123,92 @@ func (s diskError) inTruncation() {
 	s.readWith(a, c)
 }
 
-// inOwnSnapshot holds B at the first file that it creates, so that the appends before the snapshot are not counted. The
-// writes meanwhile let the compaction go past the previous snapshot, even if B keeps some entries.
+// inOwnSnapshot writes while the snapshot of B is held, so that the compaction goes past the previous snapshot even if
+// B keeps some entries.
 func (s diskError) inOwnSnapshot() {
 	a, b, c := three(s.Player)
-	s.Write(a, longTail)
+	s.failSnapshot(a, b, func(count int) { s.Write(a, count) })
+	s.Inspect(b, c)
+}
+
+// inNeededSnapshot is like [diskError.inOwnSnapshot], but C is absent, so that it cannot repair what B has lost. The
+// writes then need B, which may not answer while its snapshot is held.
+func (s diskError) inNeededSnapshot() {
+	a, b, c := three(s.Player)
+	s.ConnectAndReset(a, b)
+	s.failSnapshot(a, b, func(count int) {
+		for range count {
+			s.TryWrite(a, 0.05)
+		}
+	})
+	s.readWith(b, c)
+}
+
+// failSnapshot lets an operation fail in the next snapshot of a follower, and restarts that node. It holds the node at
+// the first file that it creates, so that the appends before the snapshot are not counted.
+func (s diskError) failSnapshot(leader, node string, write func(count int)) {
+	s.Write(leader, longTail)
 	s.Wait(0.5) // for a snapshot of these writes to end
 	var trap moves.Trap
 	if s.operation == faultspec.OnCreate { // an operation that was held can no longer fail
-		trap = s.SetTrap(s.fault, b, procedureLimit)
+		trap = s.SetTrap(s.fault, node, procedureLimit)
 	}
-	held := s.SetTrap(moves.StalledCreation, b, procedureLimit)
+	held := s.SetTrap(moves.StalledCreation, node, procedureLimit)
 	for written := 0; written < backlog && !s.Affected(held).IsSeen(); written += shortTail {
-		s.Write(a, shortTail)
+		write(shortTail)
 		s.Wait(0.05)
 	}
 	hasBegun := s.AwaitSeen(2, func() moves.Observation { return s.Affected(held) })
-	s.Expect(hasBegun.IsSeen(), "%s created no file during %d writes, so it has taken no snapshot", b, backlog)
-	s.Write(a, 2)
-	s.Wait(0.1) // for B to store them
+	s.Expect(hasBegun.IsSeen(), "%s created no file during %d writes, so it has taken no snapshot", node, backlog)
+	write(2)
+	s.Wait(0.1) // for the node to store them
 	if s.operation != faultspec.OnCreate {
-		trap = s.SetTrap(s.fault, b, 1)
+		trap = s.SetTrap(s.fault, node, 1)
 	}
 	s.End(held.Fault)
 	s.confirmError(trap, 0.5)
-	s.restartAfter(trap, b)
-	s.Inspect(b, c)
+	s.restartAfter(trap, node)
 }
 
 func (s diskError) inInstallation() {
 	a, b, c := three(s.Player)
-	down := s.Inject(moves.Kill, c)
-	s.ConnectAndReset(a, b)
-	missed := s.Write(a, backlog)
-	s.Wait(0.5) // for A to compact its log
-	restartAndAwait(s.Player, down, c)
-	catchUp := s.BeginCatchUp(c, a, missed)
+	catchUp := s.leaveBehind(a, b, c)
 	trap := s.SetTrap(s.fault, c, procedureLimit)
 	s.Connect(a, b, c)
-	s.Watch(procedureLimit, func() bool { return s.Affected(trap).IsSeen() || s.HasCaughtUp(catchUp).IsSeen() })
-	s.confirmError(trap, 0.25)
+	s.confirmErrorIn(catchUp, trap)
 	s.mayContinue(trap, a)
 	s.restartAfter(trap, c)
 	s.Inspect(c, b)
 	s.ConfirmSnapshot(catchUp)
+}
+
+// inNeededInstallation lets C acknowledge a write that follows its snapshot. C must then pass that write on to B.
+func (s diskError) inNeededInstallation() {
+	a, b, c := three(s.Player)
+	catchUp := s.leaveBehind(a, b, c)
+	trap := s.SetTrap(s.fault, c, procedureLimit)
+	s.Connect(a, c)
+	s.confirmErrorIn(catchUp, trap)
+	s.TryWrite(a, 0.5)
+	s.restartAfter(trap, c)
+	s.readWith(c, b)
+	s.ConfirmSnapshot(catchUp)
+}
+
+// leaveBehind lets a node miss so many writes that it needs a snapshot. The node then runs, but has no link.
+func (s diskError) leaveBehind(leader, follower, node string) moves.CatchUp {
+	down := s.Inject(moves.Kill, node)
+	s.ConnectAndReset(leader, follower)
+	missed := s.Write(leader, backlog)
+	s.Wait(0.5) // for the leader to compact its log
+	restartAndAwait(s.Player, down, node)
+	return s.BeginCatchUp(node, leader, missed)
+}
+
+// confirmErrorIn waits for the operation to fail while a node catches up.
+func (s diskError) confirmErrorIn(catchUp moves.CatchUp, trap moves.Trap) {
+	s.Watch(procedureLimit, func() bool { return s.Affected(trap).IsSeen() || s.HasCaughtUp(catchUp).IsSeen() })
+	s.confirmError(trap, 0.25)
 }
 
 func (s diskError) inVote()     { s.inElection(asVoter) }
