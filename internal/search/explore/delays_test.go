@@ -8,11 +8,11 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-func TestSomeTestsDelayGoroutinesThroughoutIfTheSystemHidesRaces(t *testing.T) {
+func TestSomeTestsDelayGoroutinesAfterACalmStartIfTheSystemHidesRaces(t *testing.T) {
 	delayed := func(system System, fixed Test) []Test {
 		return lists.Filter(drawn(system, fixed), func(test Test) bool {
 			return slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool {
-				return s.DelaysGoroutines() && s.At == 0 && s.Duration == test.TimeLimit
+				return s.DelaysGoroutines() && 0 < s.At && s.At <= test.TimeLimit/10 && s.At+s.Duration == test.TimeLimit
 			})
 		})
 	}
