@@ -110,8 +110,12 @@ func (c Case) size() float64 {
 }
 
 func (c Case) String() string {
-	return fmt.Sprintf("faults: %d, nodes: %d, clients: %d, keys: %d, operations per second: %g, time: %s",
-		len(c.Steps), c.Nodes, c.Concurrency, c.Keys, math.Round(10*c.Rate)/10, c.TimeLimit)
+	rate := "unlimited"
+	if c.Rate > 0 {
+		rate = fmt.Sprint(math.Round(10*c.Rate) / 10)
+	}
+	return fmt.Sprintf("faults: %d, nodes: %d, clients: %d, keys: %d, operations per second: %s, time: %s",
+		len(c.Steps), c.Nodes, c.Concurrency, c.Keys, rate, c.TimeLimit)
 }
 
 // shorter returns the case with less time.
