@@ -7,7 +7,8 @@
 // finding counts only if the same test has no violation without the bug.
 //
 // A file of bugs maps each name to a system and an edit, which replaces the first occurrence of a text. The ten bugs of
-// each library were split between development.yaml and set-aside.yaml by a seeded shuffle.
+// each library were split between development.yaml and set-aside.yaml by a seeded shuffle. rare.yaml has further bugs,
+// which are harder to find.
 package main
 
 import (
