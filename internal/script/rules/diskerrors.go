@@ -46,6 +46,7 @@ var diskProcedures = []struct {
 		name: "install-needed-snapshot", when: "installs a snapshot in order to complete a quorum",
 		script: diskError.inNeededInstallation, installs: true,
 	},
+	{name: "propose-batch", when: "appends concurrent writes as the leader", script: diskError.inBatch},
 }
 
 var electionFaults = []moves.Kind{moves.Delay, moves.Pause}
@@ -97,6 +98,24 @@ func (s diskError) inAppend() {
 func (s diskError) inProposal() {
 	a, _, c := three(s.Player)
 	s.failOnlyCopy(a, a, c)
+}
+
+// inBatch lets A go on after the error. Its memory may still have entries that its log lacks, and a restart would hide
+// that. So single writes take the indexes of those entries, and the keys are read before the restart too.
+func (s diskError) inBatch() {
+	a, _, c := three(s.Player)
+	trap := s.SetTrap(s.fault, a, 1)
+	for range shortTail {
+		s.Offer(a)
+	}
+	s.confirmError(trap, 0.25)
+	s.Wait(0.1) // for the other writes to end
+	for range shortTail {
+		s.TryWrite(a, 0.1)
+	}
+	s.Glance(a)
+	s.restartAfter(trap, a)
+	s.readWith(a, c)
 }
 
 // failOnlyCopy lets the disk of a holder fail at a write that it must later pass on to the absent node.
