@@ -18,7 +18,6 @@ func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
 		if err != nil || len(bugs) == 0 {
 			t.Fatalf("%s has no bugs: %v", file, err)
 		}
-		// Subtests would print the names of the bugs that are set aside.
 		for name, b := range bugs {
 			dir := filepath.Join(t.TempDir(), "raft")
 			if err := b.plant(t.Context(), dir); err != nil {
