@@ -8,17 +8,14 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -85,17 +82,6 @@ func setArguments(root *cobra.Command, args []string) {
 			forMaelstrom: "true", unlikeMaelstrom: strings.Join(maelstrom.Differences(args), "\n"),
 		}
 	}
-}
-
-// contextOf returns the context in which a command runs, which decides what Ctrl-C does.
-func contextOf(cmd *cobra.Command) (context.Context, func()) {
-	switch cmd.Name() {
-	case "serve": // it has no run to stop, so the first Ctrl-C ends it without a message
-		return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	case "check": // nothing needs to be healed
-		return endedBySignals()
-	}
-	return interruptible()
 }
 
 // The help lists commands in the order of addCommands, the most useful one first.
@@ -305,74 +291,4 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		}
 		return usageError(cmd, err, "")
 	}
-}
-
-// interruptible returns a context that the first Ctrl-C or SIGTERM cancels: the run stops, heals
-// its faults, and has a verdict within a minute. The second signal exits at once; the agents then
-// heal the faults.
-func interruptible() (context.Context, func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	say := func(text string) {
-		if !childRuns.Load() {
-			fmt.Fprint(os.Stderr, text)
-		}
-	}
-	go handleSignals(signals, cancel, say, func() { os.Exit(int(harness.StatusFailed)) })
-	return ctx, func() {
-		signal.Stop(signals)
-		close(signals)
-		cancel()
-	}
-}
-
-// endedBySignals returns a context for a command that the first Ctrl-C or SIGTERM ends at once.
-func endedBySignals() (context.Context, func()) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	go func() {
-		if _, received := <-signals; received {
-			harness.RemoveTemporary()
-			os.Exit(int(harness.StatusFailed))
-		}
-	}()
-	return context.Background(), func() {
-		signal.Stop(signals)
-		close(signals)
-	}
-}
-
-// printLimit is how long printing may take. A terminal that is stopped by Ctrl-S blocks.
-const printLimit = time.Second
-
-// handleSignals calls stop at the first signal, and exit at the second.
-func handleSignals(signals <-chan os.Signal, stop context.CancelFunc, say func(string), exit func()) {
-	if _, more := <-signals; !more {
-		return
-	}
-	stop()
-	go say("\nStopping. The verdict follows within a minute; press Ctrl-C again to exit now.\n")
-	if _, more := <-signals; !more {
-		return
-	}
-	printed := make(chan struct{})
-	go func() {
-		defer close(printed)
-		say(exitMessage(harness.Leftovers()))
-	}()
-	select {
-	case <-printed:
-	case <-time.After(printLimit):
-	}
-	exit()
-}
-
-// exitMessage names what a run leaves if the program exits now, and the commands that remove it.
-func exitMessage(leftovers []string) string {
-	text := "\nExited early. The agents heal all faults within seconds."
-	if len(leftovers) > 0 {
-		text += "\nTo remove what remains:\n  " + strings.Join(leftovers, "\n  ")
-	}
-	return text + "\n"
 }

@@ -1,10 +1,14 @@
 package e2e
 
 import (
+	"bufio"
 	"encoding/json"
+	"errors"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
@@ -42,6 +46,45 @@ func TestExploreReportsAViolation(t *testing.T) {
 			t.Errorf("%s: %v\n%s", file, err, text)
 		}
 	}
+}
+
+func TestASearchThatLosesItsTerminalKeepsItsFindings(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := newChecker(t, "explore", "--system=maelstrom", "--node-binary="+absolute(t, unreplicated), "--rate=100",
+		"--budget=1h", "--collect", "--parallel=1")
+	// The checker would inherit an ignored SIGHUP if the tests run under nohup.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	reader, writer, err := os.Pipe()
+	c.Stdout, c.Stderr = writer, writer
+	if err := errors.Join(err, c.Start(), writer.Close()); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(reader)
+	awaitLine := func(phrase string) {
+		for lines.Scan() {
+			if strings.Contains(lines.Text(), phrase) {
+				return
+			}
+		}
+		t.Fatalf("the search has ended without printing %q", phrase)
+	}
+	awaitLine("its report is")
+	if err := c.Process.Signal(syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	awaitLine("Stopping")
+	_ = reader.Close()
+
+	status := c.status(t)
+	pages, _ := filepath.Glob(filepath.Join(c.Dir, "runs/explore/*/index.html"))
+	_, err = os.Stat(filepath.Join(c.Dir, "runs/latest/report.html"))
+	if status != 1 || len(pages) != 1 || err != nil {
+		t.Errorf("exit status %d, with the pages %q: %v", status, pages, err)
+	}
+	leftOver(t, c.Dir)
 }
 
 func TestExploreHasNoVerdictOnASystemThatDoesNotStart(t *testing.T) {

@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,12 +20,16 @@ func TestTheFirstSignalStopsAndTheSecondExitsAtOnce(t *testing.T) {
 			if len(stopped) > 0 {
 				t.Errorf("a terminal %s: it stops without a signal", terminal)
 			}
-			began := time.Now()
+			// Neither a copy of the first signal nor a closed terminal is a second request.
 			signals <- os.Interrupt
+			signals <- os.Interrupt
+			time.Sleep(time.Second)
+			signals <- syscall.SIGHUP
 			synctest.Wait()
 			if len(stopped) != 1 || len(exited) > 0 {
 				t.Fatalf("a terminal %s: after the first signal, stopped %d times, exited %d", terminal, len(stopped), len(exited))
 			}
+			began := time.Now()
 			signals <- os.Interrupt
 			if after := (<-exited).Sub(began); after > printLimit {
 				t.Errorf("a terminal %s: it exits %s after the second signal", terminal, after)
