@@ -128,7 +128,7 @@ func New(config probe.Config, cluster Cluster) *Run {
 }
 
 // Test performs all phases after the start. If ctx ends early, it still heals the faults and performs the final reads.
-// If the cause of a known bug ends the test, it only heals the faults.
+// If the cause of a known bug ends the test, no check follows those reads.
 func (r *Run) Test(ctx context.Context) error {
 	ctx, cancel := r.KnownLogs.UntilCause(ctx)
 	defer cancel()
@@ -209,8 +209,11 @@ func (r *Run) work(ctx, working context.Context) error {
 func (r *Run) healAndCheck(ctx context.Context) error {
 	env := r.Env
 	healed, err := r.cluster.Heal(ctx)
-	if err != nil || r.KnownLogs.HasEndedTest() {
+	if err != nil {
 		return err
+	}
+	if r.KnownLogs.HasEndedTest() {
+		return r.readAfterKnownCause(ctx, healed)
 	}
 	if healed {
 		env.Say("all faults healed; final reads on every node")
@@ -222,6 +225,21 @@ func (r *Run) healAndCheck(ctx context.Context) error {
 		env.Recovery.Limit = min(env.RecoveryLimit, BrokenLimit)
 	}
 	runInOrder(ctx, r.checks())
+	return r.finalReads.Err
+}
+
+// knownCauseLimit is how long the final reads may take after the cause of a known bug has ended the test. It is short,
+// because the node that has met the cause may never answer.
+const knownCauseLimit = 5 * time.Second
+
+// readAfterKnownCause performs the final reads on the nodes that still answer, so that the known bug does not hide a
+// write that another bug has lost before. The stopped node never catches up, so reads that may be stale are left out.
+func (r *Run) readAfterKnownCause(ctx context.Context, healed bool) error {
+	if !healed || !r.Env.ReadsAreLatest() {
+		return nil
+	}
+	r.Env.Recovery = probe.Recovery{Healed: true, Limit: min(r.Env.RecoveryLimit, knownCauseLimit)}
+	r.finalReads.Run(ctx)
 	return r.finalReads.Err
 }
 

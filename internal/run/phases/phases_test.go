@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
@@ -72,6 +74,42 @@ func TestNoCheckRepairsWhatALaterOneLooksFor(t *testing.T) {
 				})
 			},
 		},
+	})
+}
+
+func TestTheCauseOfAKnownBugDoesNotHideALostWrite(t *testing.T) {
+	const causeAt = time.Second
+	// No read is answered before the cause, and n3 answers nothing after it.
+	readsOnlyAtTheEnd := func(isLost bool, model consistency.Model) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			c.Env.Consistency = model
+			c.OnRequest = func(r *probetest.Request) error {
+				hasEnded := c.History.Elapsed() >= causeAt
+				if hasEnded && r.Node == "n3" {
+					return probetest.ErrHang
+				}
+				if r.Kind == "get" && !hasEnded {
+					return errFollower
+				}
+				r.IsIgnored = isLost && r.Kind == "get"
+				return nil
+			}
+		}
+	}
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.UseRegisters(100)
+		c.Env.End = time.Minute
+		c.Env.Generator = load.Pace{Rate: 20}.Of(c.Env.Generator)
+		c.Env.Known = known.List{{Kind: known.Outage, Cause: "bug"}}
+		r := New(blindConfig(c), faultless{c})
+		time.AfterFunc(causeAt, func() { r.Logged("n3", "[capsize: the cause of the open bug bug ends the test]", false, 0) })
+		if err := r.Test(ctx); err != nil || c.History.Elapsed() > 2*knownCauseLimit {
+			t.Errorf("the test has ended after %s: %v", c.History.Elapsed(), err)
+		}
+	}, map[string]probetest.Case{
+		"the other nodes have the writes": {Want: "valid", Setup: readsOnlyAtTheEnd(false, consistency.Linearizable)},
+		"they have lost them":             {Want: "invalid", Setup: readsOnlyAtTheEnd(true, consistency.Linearizable)},
+		"their reads may be stale":        {Want: "unknown nothing to check", Setup: readsOnlyAtTheEnd(true, consistency.Sequential)},
 	})
 }
 
