@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -56,6 +57,7 @@ func (s *search) addToResult(o *outcome, seen observation, test tally.Test) (isK
 		// An overloaded machine explains the warnings.
 		test.Warnings = nil
 	}
+	showsWarning := s.noteFirstWarning(o, test.Warnings)
 	s.tally.Heed(test)
 	showsKnown := s.tally.AddKnown(o.judgement.Known, o.report())
 	if s.tally.Tests() == 0 {
@@ -81,13 +83,24 @@ func (s *search) addToResult(o *outcome, seen observation, test tally.Test) (isK
 		keepsRun = s.addUndecided(o)
 	}
 	s.reportProgress()
-	if !keepsRun && !showsKnown {
+	if !keepsRun && !showsKnown && !showsWarning {
 		return false, false
 	}
 	// The run of a failure has been kept already.
 	hasReports = s.lastRun == o.run.Dir
 	s.lastRun = o.run.Dir
 	return true, hasReports
+}
+
+// noteFirstWarning names the report of a test that has the first warning of its kind, and reports whether it has.
+func (s *search) noteFirstWarning(o *outcome, warnings []rundir.Warning) (isFirst bool) {
+	for _, warning := range warnings {
+		if !s.tally.HasWarning(warning.Kind) {
+			s.note("the first test with a warning of the kind %q is in %s", warning.Kind, o.report())
+			isFirst = true
+		}
+	}
+	return isFirst
 }
 
 // measure adds the times and the coverage of a test.
@@ -177,6 +190,10 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	if s.onlyRules == nil {
 		// Only the end of a checklist shows which failure to read first.
 		s.say("found after %s: %s", reports.Duration(added.After), added.Title)
+		if s.Collect {
+			// The page of the search may be hours away.
+			s.say("its report is %s", added.Report)
+		}
 	}
 	if !s.Collect || len(s.result.Failures) >= maxKept+len(s.onlyRules) {
 		s.stop()

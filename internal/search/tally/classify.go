@@ -154,6 +154,11 @@ func (t *Tally) Warn(warnings ...rundir.Warning) {
 	}
 }
 
+// HasWarning reports whether a warning of a kind was recorded.
+func (t *Tally) HasWarning(kind string) bool {
+	return slices.ContainsFunc(t.warnings, func(w rundir.Warning) bool { return w.Kind == kind })
+}
+
 // hasNewField is false if earlier warnings have named all fields of a warning, so that it is only a further example.
 func hasNewField(w rundir.Warning, earlier []rundir.Warning) bool {
 	named := strings.Split(lists.Join(earlier, "\n", func(other rundir.Warning) string { return other.Fields }), "\n")

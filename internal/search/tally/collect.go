@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -36,7 +37,16 @@ func FailureOf(j *rundir.Judgement, violation *checkers.Result) reports.Failure 
 }
 
 // UndecidedOf returns the group of one test without a result. waived is as for [Classify].
+// Tests that a known finding has cut off get groups of their own, so that they do not hide the unexplained ones.
 func UndecidedOf(j *rundir.Judgement, waived ...string) reports.Undecided {
+	group := groupByReason(j, waived)
+	if slices.ContainsFunc(known.Occurred(j.Known), known.Count.CutsOff) {
+		group.Reason += " after a known finding"
+	}
+	return group
+}
+
+func groupByReason(j *rundir.Judgement, waived []string) reports.Undecided {
 	if len(j.Failures) > 0 {
 		first := j.Failures[0]
 		return reports.Undecided{Reason: "harness: " + string(first.Kind), Tests: 1, Example: reports.Lines(first.Text)}
