@@ -165,7 +165,7 @@ func (m *Members) adoptLearner(ctx context.Context, name string, step int, o *ou
 // remove removes a node from the cluster, and ends its process.
 func (m *Members) remove(ctx context.Context, name string, r Request, o *outcome) (done bool, err error) {
 	if o.after.ID != 0 {
-		if err := m.checkVoters("remove", o.after, o.list, r.MinVoters); err != nil {
+		if err := m.checkRemoval(o.after, o.list, r.MinVoters); err != nil {
 			return false, err
 		}
 		list, err := m.change(ctx, "no "+name, notListed(name), clusters.MemberChange{Op: clusters.RemoveMember, Node: name})
@@ -273,49 +273,6 @@ func (m *Members) changeVote(ctx context.Context, promote bool, r Request, o *ou
 	goal, change := fmt.Sprintf("%s as %s", name, state), clusters.MemberChange{Op: op, Node: name}
 	_, err = m.change(ctx, goal, listedAs(name, state, 0), change)
 	return err
-}
-
-// checkVoters rejects a change that takes the vote of a member if too few voters would be left.
-func (m *Members) checkVoters(change string, member clusters.Member, list []clusters.Member, least int) error {
-	if !member.Voter {
-		return nil
-	}
-	left := votersIn(list) - 1
-	if left < least {
-		return fmt.Errorf("%s %s: %d voters would be left, want at least %d (parameter voters)", change, member.Node, left,
-			least)
-	}
-	return m.checkData(change, member, list, left)
-}
-
-// checkNewVoter rejects a further voter while so many others have not joined that they might never get a majority.
-func (m *Members) checkNewVoter(change, name string, list []clusters.Member) error {
-	if m.joinedVoters(list, name) == votersIn(list) { // even a single voter must be able to get a second one
-		return nil
-	}
-	return m.checkData(change, clusters.Member{Node: name}, list, votersIn(list)+1)
-}
-
-// checkData rejects a change after which no majority of that number of voters has its data: the cluster could never
-// serve again. The voter that changes does not count, because it loses its data or its vote, or may have no data yet.
-func (m *Members) checkData(change string, voter clusters.Member, list []clusters.Member, voters int) error {
-	if whole := m.joinedVoters(list, voter.Node); 2*whole <= voters {
-		return fmt.Errorf("%s %s: only %d of %d voters would have their data, no majority", change, voter.Node, whole, voters)
-	}
-	return nil
-}
-
-// joinedVoters counts the voters that have joined, except for one node.
-func (m *Members) joinedVoters(list []clusters.Member, except string) (voters int) {
-	for _, member := range list {
-		if !member.Voter || member.Node == except {
-			continue
-		}
-		if state := m.stateOf(member.Node); state.hasJoined(member.ID) {
-			voters++
-		}
-	}
-	return voters
 }
 
 // describe returns what a node is after it was reconciled, as evidence. A voter must serve.

@@ -176,6 +176,9 @@ func (m *Members) forgetVoter(ctx context.Context, name string, step int) (membe
 	if err := m.checkData("replace", member, list, votersIn(list)); err != nil {
 		return member, err
 	}
+	if err := m.awaitStoredRemoval(ctx, name, list); err != nil {
+		return member, err
+	}
 	return member, m.forget(ctx, name, step)
 }
 
