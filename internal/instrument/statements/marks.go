@@ -63,8 +63,9 @@ type Span struct {
 
 // LayoutOf returns the layout of a file. A generated file has no marks.
 func LayoutOf(file *ast.File) *Layout {
-	l := &Layout{numbers: make(map[Mark]int), gotos: gotosIn(file)}
+	l := &Layout{numbers: make(map[Mark]int)}
 	if !ast.IsGenerated(file) {
+		l.gotos = gotosIn(file)
 		ast.Inspect(file, l.visit)
 	}
 	return l
