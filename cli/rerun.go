@@ -100,16 +100,16 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 // compare says how the history of a repetition relates to that of the failure.
 func (r rerun) compare(report *reports.Run) string {
 	if r.plan.Cluster != virtual.Cluster {
-		return "This run did not fail, but real processes never repeat the history of the failure"
+		return "This run did not fail, but the timing of real processes differs in every run"
 	}
 	failure, err := histories.ReadFile(r.failed.History())
 	switch {
 	case err != nil:
-		return "This run did not fail, and the history of the failure cannot be read for a comparison"
+		return "This run did not fail, and the history of the failed run cannot be read for a comparison"
 	case slices.Equal(replay.RecordOf(failure.Events), replay.RecordOf(report.History)):
-		return "This run did not fail, although its clients had the history of the failure"
+		return "This run did not fail, although its clients got the same answers as in the failed run"
 	}
-	return "This run did not fail, but it no longer has the history of the failure"
+	return "This run did not fail, but its history differs from that of the failed run"
 }
 
 // overrule makes the verdict of the variants the one that is shown. The run directory keeps its own.

@@ -146,7 +146,7 @@ func TestAWrongFixPassesNeitherTheRerunNorTheSavedTest(t *testing.T) {
 	edit(t, dir, "raft.go", bug, bug+" && time.Since(started) > 8*time.Second")
 	edit(t, dir, "raft.go", "var (", "var (\nstarted = time.Now()")
 	out := wantStatus(t, dir, 1, "simulate", "--config", failed)
-	if !strings.Contains(out, "no longer has the history of the failure") {
+	if !strings.Contains(out, "its history differs from that of the failed run") {
 		t.Errorf("the rerun does not say that its history differs:\n%s", out)
 	}
 	regressIn(t, dir, "valid", "--corpus=present", "--repeat=1", "--explore=0")
