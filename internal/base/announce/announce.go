@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 )
 
 type key struct{}
@@ -37,6 +38,18 @@ func Downloads(ctx context.Context, stderr io.Writer) io.Writer {
 		}
 		return stderr.Write(text)
 	})
+}
+
+// silenceLimit is how long the go command may resolve dependencies before that is announced.
+const silenceLimit = 10 * time.Second
+
+// Resolving announces that the go command is resolving dependencies, unless done is called soon. That command prints
+// nothing while it fetches the go.mod files and the checksums of modules.
+func Resolving(ctx context.Context) (done func()) {
+	timer := time.AfterFunc(silenceLimit, func() {
+		sayOnce(ctx, "resolving Go modules, which may take minutes the first time")
+	})
+	return func() { timer.Stop() }
 }
 
 type writerFunc func(text []byte) (int, error)

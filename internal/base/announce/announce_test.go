@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestEachBuildIsAnnouncedOnce(t *testing.T) {
@@ -33,5 +35,20 @@ func TestOnlyTheFirstDownloadIsAnnounced(t *testing.T) {
 		if announced != want || stderr.String() != output {
 			t.Errorf("%q: announced %d times, want %d; passed on %q", output, announced, want, stderr.String())
 		}
+	}
+}
+
+func TestOnlyASlowResolutionIsAnnounced(t *testing.T) {
+	for takes, want := range map[time.Duration]int{time.Second: 0, time.Minute: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			said := make(chan string, 1)
+			done := Resolving(To(t.Context(), func(line string) { said <- line }))
+			time.Sleep(takes)
+			done()
+			time.Sleep(time.Hour)
+			if len(said) != want {
+				t.Errorf("after %s: announced %d times, want %d", takes, len(said), want)
+			}
+		})
 	}
 }

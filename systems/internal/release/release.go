@@ -139,6 +139,8 @@ func (s Source) main() string { return cmp.Or(s.Package, s.Module) }
 
 // require makes a directory a module that requires the release.
 func (s Source) require(ctx context.Context, work *scratch.Dir, dir string) error {
+	done := announce.Resolving(ctx)
+	defer done()
 	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module scratch\n"), 0o644); err != nil {
 		return err
 	}
@@ -273,6 +275,8 @@ var moduleFiles = []string{"go.mod", "go.sum"}
 
 // require writes copies of the node's module files to a directory, which require the version of the library.
 func (n Node) require(ctx context.Context, work *scratch.Dir, dir string) error {
+	done := announce.Resolving(ctx)
+	defer done()
 	for _, name := range moduleFiles {
 		data, err := os.ReadFile(filepath.Join(n.Dir, name))
 		if err != nil {
