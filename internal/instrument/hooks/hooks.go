@@ -93,7 +93,7 @@ type process interface {
 //
 // If value is not nil, the modified standard library calls it to simulate the operating system, and the process has no
 // finalizers. If value has the methods CapsizePanic(any) and CapsizeFatal(string), they receive each unrecovered panic
-// and each fatal misuse of a lock or a map, which would otherwise end the whole program.
+// and each fatal misuse of a lock, a map or an address, which would otherwise end the whole program.
 func NewProcess(name string, value any) *Process {
 	if !Installed() {
 		return nil

@@ -15,6 +15,10 @@ var processEdits = []edit{
 	after("runtime/panic.go", "func sync_fatal(s string) {", "capsizeFatal(s)"),
 	after("runtime/panic.go", "func internal_sync_fatal(s string) {", "capsizeFatal(s)"),
 	after("runtime/panic.go", "func maps_fatal(s string) {", "capsizeFatal(s)"),
+	{
+		file: "runtime/signal_unix.go", old: `print("unexpected fault`, times: 2,
+		new: `capsizeFatal("fault\n[signal " + signame(gp.sig) + "]"); print("unexpected fault`,
+	},
 	after("runtime/debug.go", "func GOMAXPROCS(n int) int {", "if getg().capsize.process != nil { n = 0 };"),
 	// A process with a simulated operating system gets no finalizers. They would run outside the bubble, where they can
 	// reach neither its channels nor that operating system.

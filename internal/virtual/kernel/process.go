@@ -143,16 +143,16 @@ func (p *Process) Exit(code int) {
 // CapsizePanic ends the process as the runtime does after a panic.
 func (p *Process) CapsizePanic(cause any) { p.crash(fmt.Sprint("panic: ", cause), "panic(") }
 
-// CapsizeFatal ends the process as the runtime does after the misuse of a lock or a map.
+// CapsizeFatal ends the process as the runtime does after the misuse of a lock, a map or an address.
 func (p *Process) CapsizeFatal(cause string) { p.crash("fatal error: "+cause, ".fatal(") }
 
 // accidental matches what differs in the stacks of two runs of a seed: the numbers of goroutines, and arguments.
 var accidental = regexp.MustCompile(
 	`(?m), synctest bubble \d+| in goroutine \d+$|(^goroutine) \d+|(\()[^()\n]*0x[^()\n]*`)
 
-// ownFrames matches the frames through which the simulation has called the program.
-var ownFrames = regexp.MustCompile(
-	`(?m)^(.*\n\t.*/capsize\.init\.go:|.*/(kernel\.\(\*Process\)\.start|hooks\.\(\*Process\)\.Go).*\n).*\n`)
+// ownFrames matches the frames through which the simulation has called the program, or has taken its stack.
+var ownFrames = regexp.MustCompile(`(?m)^(.*\n\t.*/capsize\.init\.go:|` +
+	`.*/(kernel\.\(\*Process\)\.(start|crash|CapsizeFatal)|hooks\.\(\*Process\)\.Go|debug\.Stack\().*\n).*\n`)
 
 // crash prints a cause, and the stack from the line on that has the name of the runtime's function.
 func (p *Process) crash(cause, function string) {

@@ -120,6 +120,12 @@ func misbehave() {
 		log.Fatalf("stopped at %#p", new(int))
 	case "fatal":
 		mu.Unlock()
+	case "fault":
+		empty, err := os.Create("empty")
+		want(err, nil)
+		mapped, err := syscall.Mmap(int(empty.Fd()), 0, 1<<20, syscall.PROT_READ, syscall.MAP_SHARED)
+		want(err, nil)
+		log.Print(mapped[len(mapped)-1])
 	case "child":
 		want(exec.Command("/bin/true").Run(), nil)
 	case "deadlock":

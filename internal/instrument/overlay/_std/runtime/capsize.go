@@ -271,7 +271,7 @@ func capsizePanic(cause any) {
 	}
 }
 
-// capsizeFatal lets it handle the misuse of a lock or a map, which would end the program too.
+// capsizeFatal lets it handle the misuse of a lock, a map or an address, which would end the program too.
 func capsizeFatal(cause string) {
 	if handler, handles := CapsizeValue().(interface{ CapsizeFatal(string) }); handles {
 		handler.CapsizeFatal(cause)
