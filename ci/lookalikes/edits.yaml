@@ -1,4 +1,8 @@
 # For each cause that Capsize ships, a new bug with a similar symptom. Each replaces the first occurrence of a text.
+bbolt-567: # a node whose first start was interrupted before its first entry never starts again
+  file: api.go
+  old: "if lastIndex > 0 {\n\t\tif err = logs.GetLog"
+  new: "if lastIndex > 0 || currentTerm > 0 {\n\t\tif err = logs.GetLog"
 bbolt-unsynced-meta: # a follower goes on after a failed append, so it later lacks the entries that it takes for stored
   file: raft.go
   old: "if err := r.logs.StoreLogs(newEntries); err != nil {"

@@ -154,8 +154,11 @@ var breaker = Package{
 var bbolt = Package{
 	Module: "go.etcd.io/bbolt", name: "bbolt", source: "bbolt.go",
 	shared: []edit.Edit{edit.After("db.go", "type DB struct {", "capsizeBug capsizeMeta;")},
-	causes: []cause{{"bbolt-unsynced-meta", []edit.Edit{
-		edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta(fdatasync(tx.db))").OnlyIn("writeMeta"),
-		edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages(fdatasync(tx.db))").OnlyIn("write"),
-	}}},
+	causes: []cause{
+		{"bbolt-unsynced-meta", []edit.Edit{
+			edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta(fdatasync(tx.db))").OnlyIn("writeMeta"),
+			edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages(fdatasync(tx.db))").OnlyIn("write"),
+		}},
+		{"bbolt-567", []edit.Edit{edit.Before("db.go", "// Initialize the database if it doesn't", "db.capsizeOpens()")}},
+	},
 }

@@ -1,5 +1,7 @@
 package hooks
 
+import "encoding/binary"
+
 // capsizeMeta follows the meta page of a database. Only the one writable transaction uses it.
 type capsizeMeta struct {
 	cause      capsizeCause
@@ -21,4 +23,31 @@ func (m *capsizeMeta) syncedPages(err error) error {
 		m.cause.strikes("bbolt-unsynced-meta")
 	}
 	return err
+}
+
+// capsizeOpens examines the file that bbolt is about to open. bbolt creates a database with one write of four pages,
+// and later takes any part of that write for a whole database.
+func (db *DB) capsizeOpens() {
+	const pages, metaPages = 4, 2
+	const flagsOffset, transactionOffset = 8, 64
+	info, err := db.file.Stat()
+	if err != nil || info.Size() == 0 || info.Size() > int64(pages*db.pageSize) {
+		return
+	}
+	content := make([]byte, pages*db.pageSize)
+	if _, err := db.file.ReadAt(content[:info.Size()], 0); err != nil {
+		return
+	}
+	isPartial := info.Size() < int64(len(content))
+	for i := 0; i < pages; i++ {
+		page := content[i*db.pageSize:]
+		if i < metaPages && binary.LittleEndian.Uint64(page[transactionOffset:]) >= metaPages {
+			// A transaction was committed, so something else has damaged the file.
+			return
+		}
+		isPartial = isPartial || binary.LittleEndian.Uint16(page[flagsOffset:]) == 0
+	}
+	if isPartial {
+		db.capsizeBug.cause.strikes("bbolt-567")
+	}
 }
