@@ -143,7 +143,7 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 		"signal":   {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 143"}},
 		"panic":    {harness.StatusInvalid, []string{"exit status 2: panic: on purpose", "testdata/probe/main.go:"}},
 		"fatal":    {harness.StatusInvalid, []string{"exit status 2: fatal error: sync: unlock of unlocked mutex"}},
-		"fault":    {harness.StatusInvalid, []string{"fatal error: fault", "SIGBUS", "at main.misbehave"}},
+		"fault":    {harness.StatusInvalid, []string{"fatal error: fault", "SIGBUS", "node n1]:\nmain.misbehave"}},
 		"deadlock": {harness.StatusInvalid, []string{"goroutines.txt has", "main.misbehave"}},
 		"child":    {harness.StatusFailed, []string{"a child process in os/exec.(*Cmd).Run ("}},
 		"limits": {harness.StatusValid, []string{
