@@ -128,6 +128,10 @@ jobs:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
       with: {go-version: 1.26.8}
+    - name: Install etcd
+      run: |
+        sudo apt-get update -qq
+        sudo apt-get install -y -qq --no-install-recommends etcd-server
     - name: Search correct systems
       run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/false-alarms
     - uses: actions/upload-artifact@v6
