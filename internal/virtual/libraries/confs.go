@@ -27,7 +27,7 @@ func (m *member) use(r *observed.Record) {
 	conf := m.named(r.Conf)
 	logged := m.named(r.Given)
 	if logged == nil {
-		logged = m.entries[m.endOf(r.At, r.Snapshot)].conf
+		logged = m.entries[m.endOf(r.At, m.newestSnapshot(r.Snapshot))].conf
 	}
 	if reflect.DeepEqual(conf, m.conf) && (logged == nil || reflect.DeepEqual(conf, logged)) {
 		return

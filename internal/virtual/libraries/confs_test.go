@@ -40,6 +40,18 @@ func (s *story) campaign(id uint64, details observed.Details) {
 	s.add(id, observed.Record{Kind: observed.Campaigns, Term: 3, Details: &details})
 }
 
+// useAfterOlderSnapshot lets member 2 install the demotion of member 3, and then report an older snapshot.
+func (s *story) useAfterOlderSnapshot(conf *observed.Conf) {
+	s.appendChange(fourth, voters(1, 2, 3))
+	s.commit(1, fourth, 2)
+	s.entry(observed.Applied, 1, pending, "b")
+	s.entry(observed.Applied, 1, fourth, "")
+	s.appendChange(fifth, withLearner3)
+	s.commit(1, fifth, 2)
+	s.detailed(observed.Installs, 2, fifth, observed.Details{Conf: withLearner3})
+	s.detailed(observed.Uses, 2, fourth, observed.Details{Conf: conf, Snapshot: fourth})
+}
+
 func TestWhatALibraryDoesByDesignIsNoViolation(t *testing.T) {
 	for name, then := range map[string]func(*story){
 		"the old voters commit a change that is active once it is appended": func(s *story) {
@@ -70,6 +82,7 @@ func TestWhatALibraryDoesByDesignIsNoViolation(t *testing.T) {
 			s.entry(observed.Applied, 2, pending, "b")
 			s.detailed(observed.Installs, 2, committed, observed.Details{})
 		},
+		"a member keeps the configuration of the newer snapshot": func(s *story) { s.useAfterOlderSnapshot(withLearner3) },
 		"a member compacts its log up to a snapshot of the leader": func(s *story) {
 			s.detailed(observed.Installs, 3, committed, observed.Details{})
 			s.add(3, observed.Record{Kind: observed.Compacts, At: committed})
@@ -131,6 +144,9 @@ func TestTheHooksDecideQuorumsMembersAndSnapshots(t *testing.T) {
 		"a configuration that the log has replaced": {invariants.Membership, func(s *story) {
 			s.appendChange(fourth, withLearner3)
 			s.detailed(observed.Uses, 2, fourth, observed.Details{Conf: voters(1, 2, 3)})
+		}},
+		"a configuration that an installed snapshot has replaced": {invariants.Membership, func(s *story) {
+			s.useAfterOlderSnapshot(voters(1, 2, 3))
 		}},
 		"a joint configuration that a snapshot has lost": {invariants.Membership, func(s *story) {
 			s.uses(3, voters(1, 2), &observed.Conf{Voters: []uint64{1, 2}, Outgoing: []uint64{1, 2, 3}})

@@ -27,6 +27,9 @@ type member struct {
 	conf  *invariants.Conf // that it uses; nil: unknown
 	views map[string]*view // of its followers, in the term that it leads
 
+	// installed is the last snapshot that it has installed since it started.
+	installed observed.Position
+
 	promised uint64          // the highest term of a reply that was sent
 	ballot   observed.Record // the last vote that was sent
 }
@@ -139,6 +142,7 @@ func (m *member) start(found *observed.Member) error {
 		return errOtherStorage
 	}
 	m.incarnation++
+	m.installed = observed.Position{}
 	m.seq = 0
 	m.leads = 0
 	m.conf = nil

@@ -45,7 +45,17 @@ func (m *member) install(r *observed.Record) error {
 	e.Last = m.last()
 	m.emit(e)
 	m.applied = max(m.applied, r.At.Index)
+	m.installed = r.At
 	return nil
+}
+
+// newestSnapshot returns the snapshot that the library reports, unless the member has installed a newer one.
+// hashicorp/raft reports the one that was completed last, which can be an older snapshot of the member's own state.
+func (m *member) newestSnapshot(reported observed.Position) observed.Position {
+	if m.installed.Index > reported.Index {
+		return m.installed
+	}
+	return reported
 }
 
 func (m *member) compact(index uint64) {
