@@ -2,6 +2,7 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/self"
@@ -9,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // The run directory and the other jobs around a run are implemented in internal packages, because simulations share
@@ -72,7 +74,11 @@ func CleanRuns(ctx context.Context, runs string, force bool) (removed []string, 
 }
 
 // CleanTemporary removes the temporary directories of killed checkers on this machine, and returns their paths.
-func CleanTemporary() (removed []string, err error) { return cleanup.Temporary() }
+func CleanTemporary() (removed []string, err error) {
+	removed, err = cleanup.Temporary()
+	simulated, simulatedErr := virtual.CleanScratch()
+	return append(removed, simulated...), errors.Join(err, simulatedErr)
+}
 
 // Leftovers returns a line for each active run of this process: what would remain if the process ended now, and the
 // command that removes it.

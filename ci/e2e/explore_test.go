@@ -87,6 +87,37 @@ func TestASearchThatLosesItsTerminalKeepsItsFindings(t *testing.T) {
 	leftOver(t, c.Dir)
 }
 
+func TestASimulationRemovesOnlyTheFilesOfAKilledOne(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	temporary := t.TempDir()
+	hasFiles := func() bool {
+		found, _ := filepath.Glob(filepath.Join(temporary, "capsize-simulation-*", "n1"))
+		return len(found) > 0
+	}
+	simulation := func(limit string) *checker {
+		c := newChecker(t, "run", "--system=hashicorp-raft", "--cluster=virtual", "--nemesis=none", "--rate=100",
+			"--time-limit", limit)
+		c.Env = append(os.Environ(), "TMPDIR="+temporary)
+		return c
+	}
+	long := simulation("10h")
+	if err := long.Start(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, callLimit, "the nodes have files", hasFiles)
+	simulation("1s").run(t)
+	if !hasFiles() {
+		t.Error("the files of a running simulation are gone")
+	}
+	_ = long.Process.Kill()
+	long.status(t)
+	simulation("1s").run(t)
+	if hasFiles() {
+		t.Error("the files of a killed simulation remain")
+	}
+}
+
 func TestExploreHasNoVerdictOnASystemThatDoesNotStart(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
@@ -37,13 +37,22 @@ type simulator struct {
 // Path returns the file of the program.
 func (p *Program) Path() string { return p.path }
 
+// scratchPrefix begins the name of the directory that has the files of the nodes of one test.
+const scratchPrefix = "capsize-simulation-"
+
+// CleanScratch removes the files of the simulated nodes that killed checkers have left, and returns their directories.
+func CleanScratch() (removed []string, err error) {
+	return scratch.Clean(scratchParent(), scratchPrefix)
+}
+
 // Run performs a job in a simulator of its own. An error means that the simulator has ended instead.
 func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
-	job.Scratch, err = os.MkdirTemp(scratchParent(), "capsize-simulation-")
+	dir, err := scratch.New(scratchParent(), scratchPrefix)
 	if err != nil {
 		return result, fmt.Errorf("make a directory for the simulated nodes: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(job.Scratch) }() // it is in the directory for temporary files
+	defer func() { _ = dir.Remove() }() // The next test removes what remains.
+	job.Scratch = dir.Path
 	if p.delve != "" {
 		return p.debug(ctx, job)
 	}
