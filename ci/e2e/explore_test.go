@@ -7,9 +7,11 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
@@ -87,7 +89,7 @@ func TestASearchThatLosesItsTerminalKeepsItsFindings(t *testing.T) {
 	leftOver(t, c.Dir)
 }
 
-func TestASimulationRemovesOnlyTheFilesOfAKilledOne(t *testing.T) {
+func TestAKilledSimulationEndsAndTheNextOneRemovesItsFiles(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	temporary := t.TempDir()
@@ -112,6 +114,13 @@ func TestASimulationRemovesOnlyTheFilesOfAKilledOne(t *testing.T) {
 	}
 	_ = long.Process.Kill()
 	long.status(t)
+	eventually(t, 20*time.Second, "the simulator has ended", func() bool {
+		environments, _ := filepath.Glob("/proc/[0-9]*/environ")
+		return !slices.ContainsFunc(environments, func(path string) bool {
+			variables, _ := os.ReadFile(path)
+			return strings.Contains(string(variables), "TMPDIR="+temporary)
+		})
+	})
 	simulation("1s").run(t)
 	if hasFiles() {
 		t.Error("the files of a killed simulation remain")

@@ -27,6 +27,9 @@ func Heartbeat(beat func()) {
 
 // Watchdog notices when virtual time stands still. The zero value is ready for use.
 type Watchdog struct {
+	// AtEachCheck, unless it is nil, is called regularly in real time and outside the bubble. It must not block.
+	AtEachCheck func()
+
 	// missed counts the checks since the last heartbeat.
 	missed   atomic.Int64
 	disabled atomic.Bool
@@ -57,6 +60,9 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 			case <-stopped:
 				return
 			case <-looks.C:
+			}
+			if w.AtEachCheck != nil {
+				w.AtEachCheck()
 			}
 			standing := time.Duration(w.missed.Add(1)) * beatEvery
 			if w.disabled.Load() || standing != blockedLimit && standing != busyLimit {

@@ -61,6 +61,13 @@ func Main(variables int, run func()) {
 	debug.SetMemoryLimit(maxHeap)
 
 	p := &process{checker: checker}
+	parent := os.Getppid()
+	p.watchdog.AtEachCheck = func() {
+		// If the checker is killed, nobody else ends a long or endless test.
+		if os.Getppid() != parent {
+			os.Exit(1)
+		}
+	}
 	if slices.Contains(os.Args[1:], virtual.DebuggedArgument) {
 		p.watchdog.Disable()
 	}
