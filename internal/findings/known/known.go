@@ -127,6 +127,9 @@ func (e Entry) FindIn(log []byte) int {
 // accepted too or because the cluster does not serve.
 func (e Entry) CutsOff() bool { return e.Kind == Any || e.Kind == Outage }
 
+// IsCutOff reports whether a test with these counts was cut off by a known finding. See [Entry.CutsOff].
+func IsCutOff(counts []Count) bool { return slices.ContainsFunc(Occurred(counts), Count.CutsOff) }
+
 // String returns the entry as one line of YAML, without its note and its name.
 func (e Entry) String() string {
 	text := "{kind: " + e.Kind

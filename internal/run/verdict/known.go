@@ -69,8 +69,7 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	for _, result := range results {
 		k.keepsDown = k.keepsDown || slices.ContainsFunc(result.Findings(), isOutage)
 	}
-	isStuck := func(c known.Count) bool { return c.Count > 0 && c.CutsOff() }
-	k.keepsDown = k.keepsDown || slices.ContainsFunc(k.counts, isStuck)
+	k.keepsDown = k.keepsDown || known.IsCutOff(k.counts)
 	return k
 }
 

@@ -40,7 +40,7 @@ func FailureOf(j *rundir.Judgement, violation *checkers.Result) reports.Failure 
 // Tests that a known finding has cut off get groups of their own, so that they do not hide the unexplained ones.
 func UndecidedOf(j *rundir.Judgement, waived ...string) reports.Undecided {
 	group := groupByReason(j, waived)
-	if slices.ContainsFunc(known.Occurred(j.Known), known.Count.CutsOff) {
+	if known.IsCutOff(j.Known) {
 		group.Reason += " after a known finding"
 	}
 	return group

@@ -17,11 +17,10 @@ func (t *Tally) AddKnown(counts []known.Count, report string) (isFirst bool) {
 			tests[i].Report = report
 		}
 	}
-	occurred := known.Occurred(counts)
-	if slices.ContainsFunc(occurred, known.Count.CutsOff) {
+	if known.IsCutOff(counts) {
 		t.cutOffTests++
 	}
-	t.addKnown(min(len(occurred), 1), tests)
+	t.addKnown(min(len(known.Occurred(counts)), 1), tests)
 	return len(known.Occurred(t.known)) > before
 }
 
