@@ -57,6 +57,11 @@ var (
 	removed  = deed{"is removed", "was removed"}
 	promoted = deed{"is promoted to a voter", "was promoted"}
 	demoted  = deed{"is demoted to a learner", "was demoted"}
+
+	// The fault churn can end before it has reached each target, and the history does not list the ones that it reached.
+	churnBegins = deed{
+		"becomes a target of churn, which removes and adds its targets in turn", "became a target of churn",
+	}
 )
 
 // memberDeeds says what each fault of the members does when it is injected, and when it is healed.
@@ -67,7 +72,7 @@ var memberDeeds = map[string][2]deed{
 	"demote":         {demoted, promoted},
 	"promote":        {promoted, demoted},
 	"replace":        {{"is replaced by a new member of the same name", "was replaced"}},
-	"churn":          {{"is removed and added again", "was removed and added again"}},
+	"churn":          {churnBegins},
 }
 
 // ChangesOf returns the changes of a node that may have happened until a time, in their order.

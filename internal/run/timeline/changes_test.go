@@ -1,0 +1,18 @@
+package timeline
+
+import (
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestATargetOfChurnIsNotSaidToHaveBeenRemoved(t *testing.T) {
+	for name, want := range map[string]string{"remove": "was removed", "churn": "became a target of churn"} {
+		fault := &histories.Fault{ID: 1, Name: name, Phase: histories.TookEffect, Nodes: []string{"n4", "n5"}}
+		line := New([]histories.Event{{Time: time.Second, Process: histories.Nemesis, Fault: fault}}, five, nil, nil)
+		if changes := line.ChangesOf("n5", time.Minute); len(changes) != 1 || changes[0].Did() != want {
+			t.Errorf("%s: the changes are %+v, want one that says %q", name, changes, want)
+		}
+	}
+}
