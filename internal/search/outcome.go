@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -136,12 +139,23 @@ func (s *search) runWithRetry(ctx context.Context, t test) (*outcome, error) {
 		return first, nil
 	}
 	if !second.mayBeAccident() {
-		s.mu.Lock()
-		s.note("a test ran again after: %s", first.title())
-		s.mu.Unlock()
+		s.noteAccident(first)
 	}
 	discard(first.run.Dir)
 	return second, nil
+}
+
+// noteAccident says why a test was repeated, because its run is not kept. Only the first accident with each title gets
+// a note, since the details of the later ones differ in times and ports.
+func (s *search) noteAccident(o *outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	summary := "a test ran again after: " + o.title()
+	if slices.ContainsFunc(s.result.Notes, func(note string) bool { return strings.HasPrefix(note, summary) }) {
+		return
+	}
+	details := lists.Map(o.judgement.Failures, func(p rundir.Problem) string { return p.Text })
+	s.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), 300)))
 }
 
 // mayBeAccident reports whether the test has failed for a reason that another run need not have.

@@ -547,3 +547,16 @@ func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemHas(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstAccidentOfEachKindIsNotedWithItsCause(t *testing.T) {
+	s := newSearch(Options{Plan: harness.DefaultPlan()})
+	for _, accident := range [][2]string{{"Lost", "n1 is silent"}, {"Lost", "n2 is silent"}, {"Failed", "no space"}} {
+		o := ran(t, accident[0])
+		o.judgement.Failures = []rundir.Problem{{Text: accident[1]}}
+		s.noteAccident(o)
+	}
+	want := []string{"a test ran again after: Lost (n1 is silent)", "a test ran again after: Failed (no space)"}
+	if !slices.Equal(s.result.Notes, want) {
+		t.Errorf("the notes are %q, want %q", s.result.Notes, want)
+	}
+}
