@@ -135,7 +135,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	err = s.calibrate(ctx, func(start time.Duration) {
 		hasServed = true
 		if s.followsLoad {
-			s.testers.load = newLoad(busyTime, memory.Available, start)
+			s.testers.load = newLoad(busyTime, s.stalls.Total, memory.Available, start)
 		}
 		starting.Go(startEarlyRules)
 	})

@@ -20,6 +20,11 @@ const (
 	averagedIntervals = 5
 	// spareShare is the share of the processors below which they have time for a further test.
 	spareShare = 0.9
+	// Even overloaded processors are idle for a moment when several tests wait. A test that began in each such moment
+	// would keep them overloaded. No further test therefore begins if timers were late for more than maxLateShare of about
+	// the last latePeriod.
+	maxLateShare = 0.2
+	latePeriod   = 5 * time.Second
 )
 
 // testers runs tests side by side: a fixed number in any case, and more while the machine has processor time and memory
@@ -108,6 +113,8 @@ func (t *testers) start(test func() error) {
 type load struct {
 	// busy returns the time for which all processors have worked so far.
 	busy func() (time.Duration, error)
+	// late returns the time by which timers have been late so far.
+	late func() time.Duration
 	// available returns the bytes of free memory.
 	available func() int64
 	// reserve is the memory that must stay free for the checkers of the running tests.
@@ -120,15 +127,21 @@ type load struct {
 	worked time.Duration
 	// average is the moving average of the share of the time in which the processors were busy.
 	average float64
+	// lateBefore is the result of late at the last measurement.
+	lateBefore time.Duration
+	// lateShare is the moving average of the share of the time in which timers were late.
+	lateShare float64
 }
 
 // newLoad returns the load for tests whose clusters take some time to start.
-func newLoad(busy func() (time.Duration, error), available func() int64, start time.Duration) *load {
+func newLoad(
+	busy func() (time.Duration, error), late func() time.Duration, available func() int64, start time.Duration,
+) *load {
 	// [load.hasRoom] gets the same error, and handles it.
 	worked, _ := busy()
 	return &load{
-		busy: busy, available: available, reserve: max(memoryPerTest, 2*available()/3),
-		interval: max(minLoadInterval, start/intervalsPerStart), measured: time.Now(), worked: worked,
+		busy: busy, late: late, available: available, reserve: max(memoryPerTest, 2*available()/3),
+		interval: max(minLoadInterval, start/intervalsPerStart), measured: time.Now(), worked: worked, lateBefore: late(),
 	}
 }
 
@@ -146,7 +159,17 @@ func (l *load) hasRoom() bool {
 	share := float64(worked-l.worked) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
 	weight := min(1, float64(elapsed)/float64(averagedIntervals*l.interval))
 	l.average += weight * (share - l.average)
+	l.measureLateness(elapsed)
 	l.measured = time.Now()
 	l.worked = worked
-	return max(share, l.average) < spareShare && l.available() > l.reserve
+	return max(share, l.average) < spareShare && l.lateShare <= maxLateShare && l.available() > l.reserve
+}
+
+// measureLateness adds the time since the last measurement to the average lateness of the timers.
+func (l *load) measureLateness(elapsed time.Duration) {
+	late := l.late()
+	share := float64(late-l.lateBefore) / float64(elapsed)
+	weight := min(1, float64(elapsed)/float64(latePeriod))
+	l.lateShare += weight * (share - l.lateShare)
+	l.lateBefore = late
 }

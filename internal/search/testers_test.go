@@ -28,6 +28,8 @@ func (m *machine) busy() (time.Duration, error) {
 
 func (m *machine) available() int64 { return 12*memoryPerTest - m.memory*m.testers.running.Load() }
 
+func neverLate() time.Duration { return 0 }
+
 // fill returns how many endless tests have begun after five seconds.
 func fill(ctx context.Context, t *testers, await func(context.Context) bool) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -58,7 +60,7 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := c.machine
 				m.testers = newTesters(2)
-				m.testers.load = newLoad(m.busy, m.available, c.start)
+				m.testers.load = newLoad(m.busy, neverLate, m.available, c.start)
 				await, want := m.testers.await, c.want
 				if calibrating {
 					await, want = m.testers.awaitRoom, c.besideCalibration
@@ -73,7 +75,8 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 
 func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, func() int64 { return 64 * memoryPerTest }, 0)
+		busy := func() (time.Duration, error) { return 0, errors.ErrUnsupported }
+		unknown := newLoad(busy, neverLate, func() int64 { return 64 * memoryPerTest }, 0)
 		for _, load := range []*load{nil, unknown} {
 			all := newTesters(3)
 			all.load = load
@@ -95,13 +98,38 @@ func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := machine{share: 0.9, testers: newTesters(2)}
 			if !c.isFixed {
-				m.testers.load = newLoad(m.busy, m.available, 0)
+				m.testers.load = newLoad(m.busy, neverLate, m.available, 0)
 			}
 			for range c.stalled {
 				m.testers.noteStall(false, true)
 			}
 			if got := fill(t.Context(), m.testers, m.testers.await); got != c.want {
 				t.Errorf("%+v: %d at a time", c, got)
+			}
+		})
+	}
+}
+
+func TestAnIdleMomentOfAnOverloadedMachineAdmitsNoTest(t *testing.T) {
+	const busyTime = 10 * time.Second
+	for _, c := range []struct {
+		late, idle time.Duration
+		want       bool
+	}{
+		{late: busyTime / 10, idle: time.Second, want: true},
+		{late: busyTime / 2, idle: time.Second, want: false},
+		{late: busyTime / 2, idle: latePeriod, want: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var late time.Duration
+			m := machine{testers: newTesters(2)}
+			load := newLoad(m.busy, func() time.Duration { return late }, m.available, 0)
+			time.Sleep(busyTime)
+			late = c.late
+			load.hasRoom()
+			time.Sleep(c.idle)
+			if got := load.hasRoom(); got != c.want {
+				t.Errorf("%+v: a test is admitted: %t", c, got)
 			}
 		})
 	}

@@ -36,9 +36,12 @@ func (m *StallMeter) Start() (stop func()) {
 	}
 }
 
+// Total returns the time that all stalls have taken so far.
+func (m *StallMeter) Total() time.Duration { return time.Duration(m.late.Load()) }
+
 // Watch returns a function that reports whether the machine has been overloaded since this call.
 func (m *StallMeter) Watch() (overloaded func() bool) {
 	began := m.Clock.Now()
-	before := m.late.Load()
-	return func() bool { return float64(m.late.Load()-before) > overloadedShare*float64(m.Clock.Now()-began) }
+	before := m.Total()
+	return func() bool { return float64(m.Total()-before) > overloadedShare*float64(m.Clock.Now()-began) }
 }
