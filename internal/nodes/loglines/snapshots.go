@@ -23,6 +23,10 @@ var (
 	ordersSnapshot = lazy.Compile(`(?i)\b(request|signal|command|ask)\w*[^/]{0,30}\bto (take|create|make|save|trigger)\b|` +
 		`\breceiv\w*[^/]{0,20}\b(take|create|trigger|user|manual)[ _-]?snapshot`)
 
+	// componentName matches a field such as "pool-name":"POOL_SNAPSHOT". It names the part of the program that has logged
+	// the line, which does that even if there is no snapshot.
+	componentName = lazy.Compile(`name"?[=:] ?"?[A-Z_]+_SNAPSHOT\b`)
+
 	path          = lazy.Compile(`\S*/(\S*)`)
 	namesError    = lazy.Compile(`(?i)\b(error|panic|fatal|corrupt\w*|no such file)\b`)
 	namesSender   = lazy.Compile(`(?i)\bsen(d|ds|ding|t)\b|snapshot (on|to):? peer\b`)
@@ -85,6 +89,7 @@ func (l SnapshotLine) Action() Action {
 	}
 	// Directories are removed from paths, because a name such as /srv/install/snapshots would look like an action.
 	line := path.ReplaceAllString(l.withoutDenials(), "$1")
+	line = componentName.ReplaceAllString(line, "")
 	switch l = SnapshotLine(line); {
 	case !l.namesSnapshot():
 		return ""
