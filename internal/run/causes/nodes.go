@@ -112,6 +112,9 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 		}
 		switch {
 		case !slices.Contains(silent, name):
+		case n.Up && n.AppliedTerm:
+			// The node may have campaigned in many later terms.
+			roles = append(roles, name+" "+n.Role+histories.InTerm(" with applied term %d", n.Term))
 		case n.Up:
 			roles = append(roles, name+" "+n.Role+histories.InTerm(" in term %d", n.Term))
 		default:

@@ -1,0 +1,22 @@
+package causes
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
+)
+
+func TestAnAppliedTermIsNotCalledTheTermOfItsNode(t *testing.T) {
+	for isApplied, want := range map[bool]string{false: "n1 follower in term 2", true: "n1 follower with applied term 2"} {
+		status := &histories.Status{Up: true, Role: "follower", Term: 2, AppliedTerm: isApplied}
+		history := []histories.Event{{Process: histories.Observer, Node: "n1", Status: status}}
+		nodes := []string{"n1", "n2"}
+		r := Run{Timeline: timeline.New(history, nodes, nil, nil)}
+		if text, _, _ := r.leadership(time.Second, time.Minute, nodes); !strings.Contains(text, want) {
+			t.Errorf("the text is %q, want it to contain %q", text, want)
+		}
+	}
+}
