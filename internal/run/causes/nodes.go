@@ -65,6 +65,10 @@ func (r *Run) stall() Cause {
 	if !found {
 		return Cause{}
 	}
+	if r.deciding.Stall == nil && len(r.Violations) > 0 && r.Violations[0].At < f.Stall.SteadyFrom {
+		// A later outage cannot have caused the wrong answer that the report is about.
+		return Cause{}
+	}
 	c := Cause{Certainty: "possible: concluded from polls of the nodes' status", Checker: f.Checker, At: f.Stall.SteadyTo}
 	from := f.Stall.SteadyFrom
 	silent := f.Stall.Nodes

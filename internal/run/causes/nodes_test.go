@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -17,6 +18,22 @@ func TestAnAppliedTermIsNotCalledTheTermOfItsNode(t *testing.T) {
 		r := Run{Timeline: timeline.New(history, nodes, nil, nil)}
 		if text, _, _ := r.leadership(time.Second, time.Minute, nodes); !strings.Contains(text, want) {
 			t.Errorf("the text is %q, want it to contain %q", text, want)
+		}
+	}
+}
+
+func TestAnOutageAfterAWrongAnswerIsNotItsCause(t *testing.T) {
+	history := []histories.Event{status(0, "n1", "leader", 2)}
+	for from, want := range map[time.Duration]bool{time.Second: true, 20 * time.Second: false} {
+		outage := invalid(&checkers.ServingEvidence{
+			Silent: []checkers.Silence{{From: from, To: time.Minute, Quorum: []string{"n1"}}},
+		})
+		r := Run{
+			Violations: stale("n1"), Timeline: timeline.New(history, []string{"n1"}, nil, nil),
+			findings: checkers.Reported(&checkers.Run{History: history}, outage...),
+		}
+		if cause := r.stall(); (cause.Text != "") != want {
+			t.Errorf("an outage from %s on gives the cause %q", from, cause.Text)
 		}
 	}
 }
