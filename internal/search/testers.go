@@ -21,8 +21,8 @@ const (
 	// spareShare is the share of the processors below which they have time for a further test.
 	spareShare = 0.9
 	// Even overloaded processors are idle for a moment when several tests wait. A test that began in each such moment
-	// would keep them overloaded. No further test therefore begins if timers were late for more than maxLateShare of about
-	// the last latePeriod.
+	// would keep them overloaded. A further test therefore begins only if timers are late for at most maxLateShare of the
+	// time, averaged over latePeriod.
 	maxLateShare = 0.2
 	latePeriod   = 5 * time.Second
 )
@@ -157,19 +157,17 @@ func (l *load) hasRoom() bool {
 	}
 	elapsed := time.Since(l.measured)
 	share := float64(worked-l.worked) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
-	weight := min(1, float64(elapsed)/float64(averagedIntervals*l.interval))
-	l.average += weight * (share - l.average)
-	l.measureLateness(elapsed)
+	l.average = movingAverage(l.average, share, elapsed, averagedIntervals*l.interval)
+	late := l.late()
+	l.lateShare = movingAverage(l.lateShare, float64(late-l.lateBefore)/float64(elapsed), elapsed, latePeriod)
 	l.measured = time.Now()
 	l.worked = worked
+	l.lateBefore = late
 	return max(share, l.average) < spareShare && l.lateShare <= maxLateShare && l.available() > l.reserve
 }
 
-// measureLateness adds the time since the last measurement to the average lateness of the timers.
-func (l *load) measureLateness(elapsed time.Duration) {
-	late := l.late()
-	share := float64(late-l.lateBefore) / float64(elapsed)
-	weight := min(1, float64(elapsed)/float64(latePeriod))
-	l.lateShare += weight * (share - l.lateShare)
-	l.lateBefore = late
+// movingAverage updates an average with a sample that covers the elapsed time. The average looks back about one period.
+func movingAverage(average, sample float64, elapsed, period time.Duration) float64 {
+	weight := min(1, float64(elapsed)/float64(period))
+	return average + weight*(sample-average)
 }
