@@ -26,7 +26,7 @@ start:
   - --initial-cluster={{range $i, $_ := .Members}}{{if $i}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
   - --initial-cluster-state={{if .Joins}}existing{{else}}new{{end}}
   - --snapshot-count={{.Setting "snapshot-count"}}
-  - --pre-vote # the default from v3.5 on; without it, a new voter can lose every election for a minute
+  - --pre-vote # the default from v3.5 on; without it, a new voter can lose dozens of elections in a row
   - --logger=zap
   - --log-outputs=stderr
   - '{{if .Survivor}}--force-new-cluster{{end}}'
