@@ -181,8 +181,8 @@ func (p *resolvedPlan) shippedCaveat() string {
 	if !isBuiltElsewhere || p.Cluster == virtual.Cluster || len(p.knownFindings().Causes()) == 0 {
 		return ""
 	}
-	return "known findings with a cause, such as those of --known shipped, have no effect, because Capsize " +
-		"recognizes a cause only in a program that it builds itself, as checker simulate does"
+	return "the shipped known findings of libraries have no effect, because Capsize " +
+		"recognizes their causes only in a program that it builds itself, as checker simulate does"
 }
 
 // knownFindings returns those of the system file and of the plan.
