@@ -89,6 +89,7 @@ func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {
 				runtime.Gosched()
 			}
 		},
+		"new goroutines": func(_ context.Context, done *atomic.Bool) { retryInNewGoroutines(done.Load) },
 		"atomic": func(_ context.Context, done *atomic.Bool) {
 			for !done.Load() {
 				continue
@@ -120,6 +121,54 @@ func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {
 			}
 		})
 		t.Log(name, time.Since(began))
+	}
+}
+
+// retryInNewGoroutines calls attempt under a lock until it succeeds. Each failed attempt starts the next one.
+func retryInNewGoroutines(attempt func() bool) {
+	var lock sync.Mutex
+	succeeded := make(chan struct{})
+	var try func()
+	try = func() {
+		lock.Lock()
+		defer lock.Unlock()
+		if attempt() {
+			close(succeeded)
+			return
+		}
+		go try()
+	}
+	go try()
+	<-succeeded
+}
+
+func TestHookedChainsOfGoroutinesAreDelayedOnlyIfTheyAreLongAndNeverWait(t *testing.T) {
+	for _, c := range []struct {
+		attempts  int
+		wait      time.Duration
+		isDelayed bool
+	}{
+		{attempts: 900},
+		{attempts: 30000, wait: time.Millisecond},
+		{attempts: 30000, isDelayed: true},
+	} {
+		hooked(t, func(p, _ *Process) {
+			began := time.Now()
+			done := make(chan struct{})
+			remaining := c.attempts
+			p.Go(func() {
+				defer close(done)
+				retryInNewGoroutines(func() bool {
+					time.Sleep(c.wait)
+					remaining--
+					return remaining == 0
+				})
+			})
+			<-done
+			if delay := time.Since(began) - time.Duration(c.attempts)*c.wait; (delay > 0) != c.isDelayed {
+				t.Errorf("%d attempts that each wait for %s were delayed by %s", c.attempts, c.wait, delay)
+			}
+		})
 	}
 }
 

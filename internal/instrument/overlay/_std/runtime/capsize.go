@@ -252,6 +252,7 @@ func capsizeInherit(child, parent *g) {
 		return
 	}
 	capsizeRecordOrigin(child, parent)
+	capsizeInheritSteps(&child.capsize.capsizeSpin, &parent.capsize.capsizeSpin)
 	if parent.capsize.locks == 0 {
 		return
 	}

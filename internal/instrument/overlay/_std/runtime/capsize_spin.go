@@ -12,6 +12,8 @@ type capsizeSpin struct {
 	instant int64 // of the bubble, at which the steps were taken
 	steps   int64
 	sleeps  int64 // in a row
+	// generations counts the ancestors that have each started the next one without waiting for time to pass.
+	generations int64
 	// waitedForLock describes its last wait. The garbage collector overwrites waitreason.
 	waitedForLock bool
 
@@ -29,6 +31,8 @@ const (
 	// library. So a goroutine with a lock sleeps much later.
 	capsizeFreeStepsLocked = 20000
 	capsizeStepsPerSleep   = 32
+	// A chain of goroutines that is longer than this counts as a single busy loop.
+	capsizeFreeGenerations = 1000
 	// Ordinary code must never sleep for a preemption, or its seed would not repeat. On a busy machine it can be
 	// preempted twice at one place, and any real time can pass between two of its instructions.
 	capsizeFreeRepeats     = 3
@@ -43,7 +47,7 @@ func capsizeCount(gp *g) {
 	if s.instant != gp.bubble.now {
 		// A loop that has only waited for a lock is still busy. To find that out again would take thousands of steps.
 		if s.sleeps == 0 || !s.waitedForLock {
-			s.steps, s.sleeps = 0, 0
+			s.steps, s.sleeps, s.generations = 0, 0, 0
 		}
 		s.instant = gp.bubble.now
 	}
@@ -57,6 +61,17 @@ func capsizeCount(gp *g) {
 	s.outside = false
 	s.instant = gp.bubble.now
 	s.steps -= capsizeStepsPerSleep
+}
+
+// capsizeInheritSteps detects a loop that starts a new goroutine for each attempt, as Pebble does when a flush fails.
+// None of those goroutines takes enough steps to be put to sleep, so in a long chain each continues its parent's count.
+func capsizeInheritSteps(child, parent *capsizeSpin) {
+	child.instant = parent.instant
+	child.generations = parent.generations + 1
+	if child.generations > capsizeFreeGenerations {
+		child.steps = parent.steps
+		child.sleeps = parent.sleeps
+	}
 }
 
 // CapsizeResetSteps begins a new count for a sync.Once, so that its lock is never the step at which a goroutine sleeps.
