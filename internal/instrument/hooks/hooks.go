@@ -28,6 +28,7 @@ var patched, _ = any(new(runtime.Frames)).(interface {
 	CapsizeSetOutside(outside bool) (before bool)
 	CapsizeRun(f func())
 	CapsizeWait()
+	CapsizeLastStep() int64
 	CapsizeReset()
 	CapsizeSeed(seed uint64)
 	CapsizeRecordOrigins(record bool)

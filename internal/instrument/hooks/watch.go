@@ -17,6 +17,9 @@ const (
 	// if a goroutine is computing or in a system call, because that can end by itself.
 	blockedLimit = 3 * time.Second
 	busyLimit    = 10 * time.Second
+	// slowLimit is the real time that may pass between two heartbeats while virtual time still advances. Computing takes
+	// no virtual time, so correct nodes that work through a backlog of large messages can need more than busyLimit.
+	slowLimit = 2 * time.Minute
 )
 
 // Heartbeat calls beat regularly in virtual time, until the caller's bubble ends.
@@ -30,8 +33,10 @@ type Watchdog struct {
 	// AtEachCheck, unless it is nil, is called regularly in real time and outside the bubble. It must not block.
 	AtEachCheck func()
 
-	// missed counts the checks since the last heartbeat.
-	missed   atomic.Int64
+	// sinceBeat counts the checks since the last heartbeat, and sinceAdvance those since virtual time last advanced.
+	sinceBeat, sinceAdvance atomic.Int64
+	// lastStep is the argument of the previous check.
+	lastStep atomic.Int64
 	disabled atomic.Bool
 }
 
@@ -39,10 +44,13 @@ type Watchdog struct {
 func (w *Watchdog) Disable() { w.disabled.Store(true) }
 
 // Beat tells the watchdog that virtual time is advancing. Pass it to [Heartbeat].
-func (w *Watchdog) Beat() { w.missed.Store(0) }
+func (w *Watchdog) Beat() {
+	w.sinceBeat.Store(0)
+	w.sinceAdvance.Store(0)
+}
 
 // Standing returns approximately how long virtual time has stood still.
-func (w *Watchdog) Standing() time.Duration { return time.Duration(w.missed.Load()) * beatEvery }
+func (w *Watchdog) Standing() time.Duration { return time.Duration(w.sinceAdvance.Load()) * beatEvery }
 
 // Watch starts the watchdog, and must be called outside the bubble. If the heartbeats cease before stop is called, it
 // calls stalled once, with an explanation and the stacks of the bubble. The responsible goroutines come first.
@@ -64,14 +72,8 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 			if w.AtEachCheck != nil {
 				w.AtEachCheck()
 			}
-			standing := time.Duration(w.missed.Add(1)) * beatEvery
-			if w.disabled.Load() || standing != blockedLimit && standing != busyLimit {
-				continue
-			}
-			goroutines := goroutinesIn(dump())
-			if standing == busyLimit || isBlocked(goroutines) {
-				stalled(fmt.Sprintf("virtual time has stood still for %s, because %s\n\n%s",
-					standing, cause(goroutines), format(goroutines)))
+			if explanation := w.check(timeOfLastStep()); explanation != "" {
+				stalled(explanation)
 				return
 			}
 		}
@@ -80,6 +82,40 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 		close(stopped)
 		w.Beat()
 	}
+}
+
+// timeOfLastStep returns the virtual time in nanoseconds at which a process last ran. Without the hooks it returns 0,
+// so that only the heartbeats show that time advances.
+func timeOfLastStep() int64 {
+	if !Installed() {
+		return 0
+	}
+	return patched.CapsizeLastStep()
+}
+
+// check counts one check, and returns why the test must end, or "" if it may continue.
+func (w *Watchdog) check(lastStep int64) string {
+	if w.lastStep.Swap(lastStep) != lastStep {
+		w.sinceAdvance.Store(0)
+	}
+	standing := time.Duration(w.sinceAdvance.Add(1)) * beatEvery
+	withoutBeat := time.Duration(w.sinceBeat.Add(1)) * beatEvery
+	if w.disabled.Load() {
+		return ""
+	}
+	if withoutBeat == slowLimit {
+		return fmt.Sprintf("virtual time has advanced by less than %s in %s, because the nodes hardly ever wait\n\n%s",
+			beatEvery, slowLimit, format(goroutinesIn(dump())))
+	}
+	if standing != blockedLimit && standing != busyLimit {
+		return ""
+	}
+	goroutines := goroutinesIn(dump())
+	if standing == blockedLimit && !isBlocked(goroutines) {
+		return ""
+	}
+	return fmt.Sprintf("virtual time has stood still for %s, because %s\n\n%s",
+		standing, cause(goroutines), format(goroutines))
 }
 
 // isBlocked reports whether some goroutine holds up virtual time while none is busy. It is not enough that none is

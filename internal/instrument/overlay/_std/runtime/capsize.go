@@ -16,6 +16,8 @@ var capsize struct {
 	spinning   bool // a busy loop was found that only preemption interrupts
 
 	recordsOrigins bool
+	// lastStep is the time of the bubble at the last step of any process.
+	lastStep int64
 }
 
 type capsizeProcess struct {
@@ -67,6 +69,8 @@ func CapsizeValue() any {
 func (*Frames) CapsizeValue() any   { return CapsizeValue() }
 func (*Frames) CapsizeRun(f func()) { synctestRun(f) }
 func (*Frames) CapsizeWait()        { synctestWait() }
+
+func (*Frames) CapsizeLastStep() int64 { return capsize.lastStep }
 
 func (*Frames) CapsizeProcess(name string, value any) any {
 	if gomaxprocs != 1 {
@@ -207,6 +211,7 @@ func capsizeStep(gp *g) {
 	if p == nil || gp.bubble == nil || gp != gp.m.curg || gp.m.locks > 0 {
 		return // the simulator or the runtime itself is at work
 	}
+	capsize.lastStep = gp.bubble.now
 	capsizeCount(gp)
 	if gp.capsize.origin[0] != 0 {
 		capsizeDelay(gp, p)
