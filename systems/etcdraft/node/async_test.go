@@ -31,7 +31,7 @@ func newFollower(t *testing.T) *follower {
 		t.Fatal(err)
 	}
 	f := &follower{node: n, t: t, config: c, sent: make(chan outgoing, maxQueued)}
-	n.peers = &peers{queues: map[uint64]chan outgoing{2: f.sent, 3: f.sent}}
+	n.peers = &peers{queues: map[uint64]*sendQueue{2: {messages: f.sent}, 3: {messages: f.sent}}}
 	f.check(n.handleAll(t.Context()))
 	f.finish()
 	return f

@@ -58,7 +58,7 @@ func TestMessagesForAnEarlierMemberAreIgnored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		queue := make(chan outgoing)
+		queue := new(sendQueue)
 		batch, _ := nextBatch(outgoing{data: data}, queue)
 		ctx, cancel := context.WithCancel(t.Context())
 		received := make(chan int)

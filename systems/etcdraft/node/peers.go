@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/systems/library/store"
@@ -18,6 +19,9 @@ const (
 	batchBytes   = 1 << 20 // a batch of this size is sent without waiting for more
 	maxBodyBytes = 1 << 28 // limit for a received batch, which can include a large snapshot
 	sendLimit    = time.Second
+	// maxQueuedBytes also limits the messages to one member. While the library probes a follower, it sends a full append
+	// for each response to a heartbeat, and a follower that was paused can answer thousands of heartbeats at once.
+	maxQueuedBytes = 32 << 20
 )
 
 var dialer = &net.Dialer{Timeout: sendLimit / 2}
@@ -32,7 +36,13 @@ type peers struct {
 	// hasStreams is true if all members use a [stream] instead of HTTP.
 	hasStreams bool
 	// queues has a queue for each member that was ever sent a message. Only send uses it.
-	queues map[uint64]chan outgoing
+	queues map[uint64]*sendQueue
+}
+
+// sendQueue holds the messages that wait to be sent to one member.
+type sendQueue struct {
+	messages chan outgoing
+	bytes    atomic.Int64
 }
 
 type outgoing struct {
@@ -42,7 +52,7 @@ type outgoing struct {
 
 func newPeers(n *node, others store.Links) *peers {
 	return &peers{
-		raft: n.raft, trace: n.trace, id: n.id, others: others, queues: make(map[uint64]chan outgoing),
+		raft: n.raft, trace: n.trace, id: n.id, others: others, queues: make(map[uint64]*sendQueue),
 		web:        &http.Client{Timeout: sendLimit, Transport: &http.Transport{DialContext: dialer.DialContext}},
 		hasStreams: n.habits.streams,
 	}
@@ -52,12 +62,18 @@ func newPeers(n *node, others store.Links) *peers {
 // later change what they point to.
 func (p *peers) send(ctx context.Context, messages []message) (lost []message, err error) {
 	for _, m := range messages {
+		queue := p.queueOf(ctx, receiverOf(m))
+		if queue.bytes.Load() >= maxQueuedBytes {
+			lost = append(lost, m)
+			continue
+		}
 		data, err := encode(m)
 		if err != nil {
 			return nil, err
 		}
 		select {
-		case p.queueOf(ctx, receiverOf(m)) <- outgoing{data, isSnapshot(m)}:
+		case queue.messages <- outgoing{data, isSnapshot(m)}:
+			queue.bytes.Add(int64(len(data)))
 		default:
 			lost = append(lost, m)
 		}
@@ -65,25 +81,29 @@ func (p *peers) send(ctx context.Context, messages []message) (lost []message, e
 	return lost, nil
 }
 
-// queueOf returns the queue of a member. The first time it starts its sender.
-func (p *peers) queueOf(ctx context.Context, id uint64) chan<- outgoing {
-	queue, known := p.queues[id]
-	if address, err := p.others.To(id); !known && err == nil {
-		queue = make(chan outgoing, maxQueued)
+// queueOf returns the queue of a member. The first time it starts its sender. The queue of a member without an address
+// accepts no message.
+func (p *peers) queueOf(ctx context.Context, id uint64) *sendQueue {
+	if queue, known := p.queues[id]; known {
+		return queue
+	}
+	queue := new(sendQueue)
+	if address, err := p.others.To(id); err == nil {
+		queue.messages = make(chan outgoing, maxQueued)
 		p.queues[id] = queue
 		go p.sendTo(ctx, id, address, queue)
 	}
 	return queue
 }
 
-func (p *peers) sendTo(ctx context.Context, id uint64, address string, queue <-chan outgoing) {
+func (p *peers) sendTo(ctx context.Context, id uint64, address string, queue *sendQueue) {
 	send := func(ctx context.Context, batch []byte) error { return p.post(ctx, "http://"+address+"/raft", batch) }
 	if p.hasStreams {
 		send = (&stream{address: address}).send
 	}
 	for {
 		select {
-		case first := <-queue:
+		case first := <-queue.messages:
 			batch, snapshot := nextBatch(first, queue)
 			if err := send(ctx, batch); err != nil {
 				p.raft.reportLoss(ctx, id, snapshot)
@@ -97,15 +117,16 @@ func (p *peers) sendTo(ctx context.Context, id uint64, address string, queue <-c
 }
 
 // nextBatch joins a message and the ones queued behind it, each preceded by its length.
-func nextBatch(next outgoing, queue <-chan outgoing) (batch []byte, snapshot bool) {
+func nextBatch(next outgoing, queue *sendQueue) (batch []byte, snapshot bool) {
 	for {
+		queue.bytes.Add(-int64(len(next.data)))
 		batch = appendWithLength(batch, next.data)
 		snapshot = snapshot || next.snapshot
 		if len(batch) >= batchBytes {
 			return batch, snapshot
 		}
 		select {
-		case next = <-queue:
+		case next = <-queue.messages:
 		default:
 			return batch, snapshot
 		}
