@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -119,6 +120,11 @@ func (n *node) startAs(learners []bool) (err error) {
 	})
 	if err != nil {
 		return fmt.Errorf("start the library: %w", err)
+	}
+	// NewNodeHost returns neither a host nor an error if it has recovered from a panic with a string, which a disk error
+	// can cause. See https://github.com/lni/dragonboat/pull/374.
+	if n.host == nil {
+		return errors.New("start the library: NewNodeHost has failed without returning an error")
 	}
 	members := make(map[uint64]dragonboat.Target)
 	if n.join == "" {
