@@ -78,6 +78,34 @@ func TestANodeJoinsOnceItIsAMemberAndAnyMemberAnswers(t *testing.T) {
 	}
 }
 
+// After a restart, a node that has joined knows addresses only from its log, including its own. A newcomer with an
+// empty log can answer such a leader only if the leader advertises the address that it has found there.
+func TestARestartedNewcomerAnswersALeaderThatHasJoinedAndRestarted(t *testing.T) {
+	c := startCluster(t, "n1")
+	add := func(name string) Config {
+		config := c.config(name, freeAddress(t))
+		config.Join = c.configs["n1"].ListenClient
+		c.change(fmt.Sprintf(`{"op":"add-learner","name":%q,"address":%q}`, name, config.ListenPeer))
+		// This start stores the node's ID, but ends before the node receives an entry.
+		s, err := Start(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.close(); err != nil {
+			t.Fatal(err)
+		}
+		return config
+	}
+	c.start(add("n2"))
+	waitForLeader(t, c.configs["n2"].ListenClient)
+	c.change(`{"op":"promote","name":"n2"}`)
+	eventually(t, "n2 leads", func() bool {
+		return call(t, "POST", c.url(c.leader(), "/v1/leader"), `{"to":"n2"}`).code == 200
+	})
+	c.start(add("n3"))
+	waitForLeader(t, c.configs["n3"].ListenClient)
+}
+
 func TestANodeThatWaitsToJoinLogsWhyOnceAndCanBeStopped(t *testing.T) {
 	logged := &log{}
 	config := alone(t)

@@ -219,7 +219,9 @@ func (s *Server) updateMembers(members *replica.Members) {
 		if s.trace != nil {
 			s.trace.Name(m.ID, identity(m.ID, m.Name))
 		}
-		if m.ID != s.id {
+		if m.ID == s.id {
+			s.transport.Advertise(m.Address) // After a restart, a node that has joined finds its address only in its log.
+		} else {
 			s.transport.AddPeer(m.ID, s.members.address(m))
 		}
 	}

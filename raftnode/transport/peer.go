@@ -211,7 +211,7 @@ func (p *peer) watch(v version, conn net.Conn) error {
 	if err != nil {
 		return errors.New("the peer closed the connection")
 	}
-	config := p.transport.config
+	config := &p.transport.config
 	if string(reason) == (removedError{config.Self}).Error() && config.Removed != nil {
 		config.Removed()
 	}
@@ -227,6 +227,8 @@ func (p *peer) version() version {
 }
 
 func (p *peer) hello(v version, kind kind) []byte {
+	p.transport.mu.RLock() // The advertised address can change.
+	defer p.transport.mu.RUnlock()
 	config := p.transport.config
 	h := hello{version: v, kind: kind, cluster: config.Cluster, from: config.Self, to: p.id, advertise: config.Advertise}
 	return version2.appendFrame(nil, h.encode())

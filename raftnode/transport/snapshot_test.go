@@ -359,6 +359,30 @@ func TestANewcomerAnswersWhoeverSpeaksToIt(t *testing.T) {
 	eventually(t, "the leader hears the answer", func() bool { newcomer.Send(1, []byte("thanks")); return len(leader.got()) > 0 })
 }
 
+func TestAnAddressThatIsAdvertisedLaterReachesAConnectedPeer(t *testing.T) {
+	l1, l2 := listen(t), listen(t)
+	leader := start(t, 1, l1, map[uint64]string{2: l2.Addr().String()})
+	newcomer := start(t, 2, l2, nil)
+	eventually(t, "the newcomer hears", func() bool {
+		leader.Send(2, []byte("welcome"))
+		return len(newcomer.got()) > 0
+	})
+	if newcomer.peer(1) != nil {
+		t.Fatal("the newcomer knows an address that was never advertised")
+	}
+	leader.Advertise(l1.Addr().String())
+	eventually(t, "the leader hears the answer", func() bool {
+		leader.Send(2, []byte("welcome"))
+		newcomer.Send(1, []byte("thanks"))
+		return len(leader.got()) > 0
+	})
+	connected := leader.peer(2)
+	leader.Advertise(l1.Addr().String())
+	if leader.peer(2) != connected {
+		t.Error("the same address made the leader connect again")
+	}
+}
+
 func FuzzChunks(f *testing.F) {
 	chunk := func(offset byte, data string) []byte {
 		return version3.appendFrame(nil, append([]byte{offset, 0, 0, 0, 0, 0, 0, 0}, data...))

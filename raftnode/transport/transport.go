@@ -34,7 +34,8 @@ type Config struct {
 	Self     uint64
 	Listener net.Listener      // for connections from peers; Close closes it
 	Peers    map[uint64]string // the initial peers, with the address at which this node connects to each
-	// Advertise is the address that this node sends to peers that do not know it; optional.
+	// Advertise is the address that this node sends to peers that do not know it. If it is not known at the start,
+	// call [Transport.Advertise] later.
 	Advertise string
 	// Receive is called with each payload, which it may keep. One goroutine per connection calls
 	// it. If it blocks, the sender notices a slow peer.
@@ -165,6 +166,23 @@ func (t *Transport) RemovePeer(id uint64) {
 		if from == id {
 			_ = conn.Close() // ends its reader
 		}
+	}
+}
+
+// Advertise sets the address that this node sends to peers that do not know it. Only the hello of a connection carries
+// that address, so after a change the transport connects to all peers again.
+func (t *Transport) Advertise(address string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if address == t.config.Advertise {
+		return
+	}
+	t.config.Advertise = address
+	older := t.peers
+	t.peers = make(map[uint64]*peer, len(older))
+	for id, p := range older {
+		p.stop()
+		t.addPeer(id, p.address)
 	}
 }
 
