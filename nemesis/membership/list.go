@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -152,7 +153,10 @@ func (m *Members) present(ctx context.Context) ([]clusters.Member, error) {
 		m.unsure = true
 	}
 	if !m.unsure {
-		return m.await(ctx, "any members", anyList)
+		list, err := m.await(ctx, "any members", anyList)
+		if err != nil || m.ready == nil || !m.lacksKnownMember(list) {
+			return list, err
+		}
 	}
 	node, err := m.anyReady(ctx)
 	if err != nil {
@@ -165,6 +169,17 @@ func (m *Members) present(ctx context.Context) ([]clusters.Member, error) {
 	list, err := m.await(ctx, Describe(known), func(list []clusters.Member) bool { return slices.Equal(list, known) })
 	m.unsure = err != nil
 	return list, err
+}
+
+// lacksKnownMember reports whether a list lacks a node that was last seen as a member and still has its data. A
+// write must confirm such a list, because a node that replays its log can list an early configuration in which it is
+// the only voter, and thus a majority. Trusting that list would erase the data of members that were never removed.
+func (m *Members) lacksKnownMember(list []clusters.Member) bool {
+	return slices.ContainsFunc(m.names, func(name string) bool {
+		state := m.stateOf(name)
+		hasData := state.forgotten != cmp.Or(state.id, unknownMember)
+		return state.listed != Removed && hasData && notListed(name)(list)
+	})
 }
 
 // anyReady returns a node that has answered a write and a read since the call.

@@ -33,6 +33,9 @@ func TestAVoterKeepsItsDataWhileTheOthersCanForgetARemoval(t *testing.T) {
 		list := voters(fiveNodes[:c.voters]...)
 		write := func(context.Context, string) error { return c.writeErr }
 		m := New(views{"n1": list, "n2": list, "n3": list}, fiveNodes[:c.nodes], new(stubs), write)
+		for _, name := range m.names {
+			m.note(name, list)
+		}
 		_, err := m.forgetVoter(t.Context(), "n1", 1)
 		if hasLostData := m.stateOf("n1").forgotten != 0; hasLostData != c.losesData || (err == nil) != c.losesData {
 			t.Errorf("%+v: the data is gone: %t: %v", c, hasLostData, err)
