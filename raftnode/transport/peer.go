@@ -211,7 +211,7 @@ func (p *peer) watch(v version, conn net.Conn) error {
 	if err != nil {
 		return errors.New("the peer closed the connection")
 	}
-	config := &p.transport.config
+	config := &p.transport.config // A copy would read Advertise without its lock.
 	if string(reason) == (removedError{config.Self}).Error() && config.Removed != nil {
 		config.Removed()
 	}

@@ -35,7 +35,7 @@ type Watchdog struct {
 
 	// sinceBeat counts the checks since the last heartbeat, and sinceAdvance those since virtual time last advanced.
 	sinceBeat, sinceAdvance atomic.Int64
-	// lastStep is the argument of the previous check.
+	// lastStep is the virtual time at which a process had last run, as the previous check saw it.
 	lastStep atomic.Int64
 	disabled atomic.Bool
 }
