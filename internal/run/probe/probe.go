@@ -20,8 +20,10 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/activity"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
@@ -139,6 +141,14 @@ func (e *Env) Record(events ...histories.Event) {
 	for _, event := range events {
 		observer.Record(e.History, event)
 	}
+}
+
+// SetAside records that a check treats something as harmless although it looks like a violation. The ground of the
+// excuse decides whether the run can still be valid. [aside.Observation] explains the subject and the detail.
+func (e *Env) SetAside(excuse grounds.Excuse, subject, detail string) {
+	event := aside.Observe(excuse, secrets.Hide(subject), answers.Shorten(secrets.Hide(detail))).Event()
+	event.Since = e.History.Elapsed()
+	e.Record(event)
 }
 
 // NoteError adds an error to the notes of the report. It does nothing if err is nil, or if ctx has ended, because the

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -100,6 +101,8 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(len(run.Messages) > 0, checkers.Messages{})
 	add(len(run.Assertions) > 0, &checkers.Assertions{})
 	add(len(run.Damaged) > 0, checkers.Integrity{})
+	setAside := setAsideIn(run)
+	add(len(setAside) > 0, aside.Checker(setAside))
 	return append(all, o.Registered...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -86,6 +87,8 @@ func undecidedTitle(result *checkers.Result) string {
 		return "The faults did not take effect as planned"
 	case new(checkers.Stats).Name():
 		return "Too few operations succeeded for a verdict"
+	case aside.Name:
+		return "An observation may be a violation, or a habit of the system"
 	}
 	for _, n := range needs {
 		if n.name == result.Checker && n.title != "" {

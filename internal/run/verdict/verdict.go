@@ -86,6 +86,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	tried.addMistake(j, wrong, evidence)
 	Conclude(j)
 	tried.addCaveats(j)
+	noteSetAside(j, setAsideIn(run))
 	setTitle(j, timed)
 	if j.Status == rundir.StatusInvalid {
 		j.Title = WithSharedEvent(j.Title, facts.Shared)

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -18,6 +19,8 @@ type Test struct {
 	Obstacle Verdict
 	// Caveats say how the test was weaker than it seems.
 	Caveats []string
+	// Habits say what a control without faults has set aside.
+	Habits []string
 	// Warnings say what was alarming in it.
 	Warnings []rundir.Warning
 	// Features are judged for the whole search.
@@ -27,7 +30,10 @@ type Test struct {
 // Classify is how every search classifies a test. waived names the needs of a valid run that the search does not have
 // for each test, because it checks them for all tests together.
 func Classify(j *rundir.Judgement, waived ...string) Test {
-	test := Test{Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, Warnings: j.Warnings, Features: j.Features}
+	test := Test{
+		Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, Habits: j.Habits, Warnings: j.Warnings,
+		Features: j.Features,
+	}
 	switch {
 	case checkers.Overall(j.Results) == checkers.Invalid:
 		test.Outcome = Violation
@@ -87,6 +93,8 @@ func doubtOf(result checkers.Result) string {
 	switch {
 	case result.Verdict == checkers.Valid:
 		return ""
+	case result.Checker == aside.Name:
+		return "A test may have a violation: " + result.Summary
 	case mayBeViolation(result):
 		return describeUnproven(result)
 	case faults.Escaped > 0:
@@ -137,6 +145,7 @@ func mayBeViolation(result checkers.Result) bool {
 func (t *Tally) Heed(test Test) {
 	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
 	t.caveats = lists.Union(t.caveats, test.Caveats)
+	t.habits = lists.Union(t.habits, test.Habits)
 	t.Warn(test.Warnings...)
 	t.addFeatures(test.Features)
 }

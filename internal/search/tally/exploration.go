@@ -21,8 +21,13 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.KnownTests = t.knownTests
 	e.CutOffTests = t.cutOffTests
 	e.Caveats = lists.Map(t.caveats, reports.Lines)
+	e.Habits = lists.Map(t.habits, reports.Lines)
 	isNew := func(caveat string) bool { return !slices.Contains(e.Notes, caveat) }
 	e.Notes = append(e.Notes, lists.Filter(e.Caveats, isNew)...)
+	if len(e.Habits) > 1 { // The verdict names only the first.
+		notes := lists.Map(e.Habits, func(habit string) string { return "set aside: " + habit })
+		e.Notes = append(e.Notes, lists.Filter(notes, isNew)...)
+	}
 	for _, w := range t.warnings {
 		if !slices.ContainsFunc(e.FirstWarnings, func(first rundir.Warning) bool { return first.Kind == w.Kind }) {
 			e.FirstWarnings = append(e.FirstWarnings, rundir.Warning{Kind: w.Kind, Text: reports.Lines(w.Text)})
@@ -63,7 +68,7 @@ func Of(e *reports.Exploration) Tally {
 	t.Add(Failed, e.Failed)
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
-	t.Heed(Test{Caveats: e.Caveats, Warnings: e.FirstWarnings, Features: e.Features})
+	t.Heed(Test{Caveats: e.Caveats, Habits: e.Habits, Warnings: e.FirstWarnings, Features: e.Features})
 	t.addKnown(e.KnownTests, e.Known)
 	t.cutOffTests = e.CutOffTests
 	for name, tookEffect := range e.Named {

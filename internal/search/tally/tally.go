@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -57,6 +58,7 @@ type Tally struct {
 	leftOut  []string // sorted
 	warnings []rundir.Warning
 	caveats  []string        // sorted
+	habits   []string        // sorted
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
 	features rundir.Features
 
@@ -101,7 +103,10 @@ func (t *Tally) Merge(other Tally) {
 	for outcome, tests := range other.counts {
 		t.Add(Outcome(outcome), tests)
 	}
-	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats, Warnings: other.warnings, Features: other.features})
+	t.Heed(Test{
+		Obstacle: other.obstacle, Caveats: other.caveats, Habits: other.habits, Warnings: other.warnings,
+		Features: other.features,
+	})
 	t.LeaveOut(other.leftOut...)
 	t.addKnown(other.knownTests, other.known)
 	t.cutOffTests += other.cutOffTests
@@ -153,10 +158,13 @@ func (t *Tally) decide() Verdict {
 	return Verdict{rundir.StatusValid, "No violation in " + tests}
 }
 
-// qualified adds the known findings, and what was left out, to the reason of a verdict.
+// qualified adds the known findings, and what was set aside or left out, to the reason of a verdict.
 func (t *Tally) qualified(v Verdict) Verdict {
 	if t.knownTests > 0 {
 		v.Reason += "; known findings in " + reports.Plural(t.knownTests, "test")
+	}
+	if len(t.habits) > 0 && v.Status == rundir.StatusValid {
+		v.Reason += "; " + aside.DescribeHabits(t.habits)
 	}
 	if len(t.leftOut) > 0 && v.Status != rundir.StatusInvalid {
 		v.Reason += "; left out: " + strings.Join(t.leftOut, "; ")
