@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
 
 // checkersOfStorage compare what a node has with what it had, so they find fault with any node that has lost its data.
@@ -22,7 +23,7 @@ func (x *excuser) breaksPromise(b BrokenAssumption, f *Finding) bool {
 	mayHarm := func(step histories.FaultInterval) bool {
 		return step.Fault.Beyond != "" && slices.Contains(step.Fault.Nodes, b.Node) && !x.isHarmless(step)
 	}
-	isAboutJoining := f.isOn(b.Node) && (f.Class != ClassSafety || x.checker == clusterChecker)
+	isAboutJoining := f.isOn(b.Node) && (f.Class != ClassSafety || x.checker == demands.OneCluster)
 	isAboutStorage := f.damage != anyDamage || slices.Contains(checkersOfStorage, x.checker)
 	return isAboutJoining || !isAboutStorage && !slices.ContainsFunc(x.faults, mayHarm)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
@@ -49,7 +49,7 @@ type excusingCase struct {
 	damage  []BrokenAssumption
 	crash   stop
 	assumes Premise
-	demand  demandScope
+	demand  demands.Scope
 	setup   func(*Run) // may be nil
 	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
 	ofSafety, ofLiveness, ofCrash string
@@ -98,9 +98,9 @@ func excusingCases() []excusingCase {
 	cut := stepOf("partition")
 	cut[0].Fault.Cut = []string{"n1>n2"}
 	return []excusingCase{
-		{rule: ruleKeylessGroup, demand: demandScope{sendsNoRequest: true}, ofLiveness: always},
+		{rule: ruleKeylessGroup, demand: demands.SendsNoRequest, ofLiveness: always},
 		{rule: ruleKeylessGroup},
-		{rule: ruleUnaskedNode, demand: demandScope{metByAnyNode: true}},
+		{rule: ruleUnaskedNode, demand: demands.MetByAnyNode},
 		{rule: "log-ignore", crash: stop{ignored: true}, ofSafety: always, ofCrash: always},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: EIO"), ofCrash: ownDuring},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: two leaders")},
@@ -275,7 +275,8 @@ func TestALaterFaultOrAHarmlessHabitExcusesNothing(t *testing.T) {
 		return Overall(JudgeAll(t.Context(), run, all))
 	}
 	outputs := []string{"panic: EIO", "panic: cannot write", "panic: nil map", "panic: two leaders", "error 17", "stale members"}
-	keys := lists.Filter(slices.Sorted(maps.Keys(probeKinds)), func(key string) bool { return probeKinds[key].class == ClassSafety })
+	ofSafety := lists.Filter(demands.All(), func(d demands.Demand) bool { return d.Class == demands.Safety })
+	keys := lists.Map(ofSafety, func(d demands.Demand) string { return d.Key })
 	keys = append(keys, histories.WriteHealed, histories.LearnerCatchUp, histories.RestoreServes)
 	seen := make(map[Verdict]int)
 	for seed := range uint64(1000) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
 
 // Class is the kind of promise that a [Finding] breaks. It decides which excuses can apply.
@@ -54,7 +55,7 @@ type Finding struct {
 	// this finding, and what a timeout has demanded.
 	stop   *stop
 	damage damageScope
-	demand demandScope
+	demand demands.Scope
 	// evidence lists this finding as its violation at index, so that [Result.About] can narrow it down.
 	evidence Evidence
 	index    int

@@ -7,29 +7,20 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
 
-// demandScope is what a demand for liveness takes for granted. Its zero value is that all faults are healed, and that
-// the nodes of the finding run beside a quorum. This file has the rows of the table of excuses that read it.
-type demandScope struct {
-	duringFaults   bool // the demand has allowed for the faults that were active
-	needsEveryNode bool // it stops other nodes, or asks all of them
-	ofMembers      bool // it is about the change of the members for which healing waits
-	mayCut         bool // it may cut links, which the history does not record
-	choosesNodes   bool // it asks only nodes that the active faults have left as a quorum
-	sendsNoRequest bool // it only waits for a leader, because no key of the group is known
-	metByAnyNode   bool // one node with the right answer is enough, so all of them must have been asked
-}
+// This file has the rows of the table of excuses that read the scope of a demand.
 
 func (*excuser) keylessGroup(f *Finding) string {
-	if !f.demand.sendsNoRequest {
+	if !f.demand.Has(demands.SendsNoRequest) {
 		return ""
 	}
 	return "it may elect one only for a request, and no key of it is known"
 }
 
 func (x *excuser) unaskedNode(f *Finding) string {
-	if f.demand.metByAnyNode && len(x.losses) > 0 && x.losses[0].Since <= f.To {
+	if f.demand.Has(demands.MetByAnyNode) && len(x.losses) > 0 && x.losses[0].Since <= f.To {
 		return "the harness has lost " + x.losses[0].String()
 	}
 	return ""
@@ -62,7 +53,7 @@ func (x *excuser) bypassedCut(f *Finding) string {
 		cuts := slices.ContainsFunc(step.Events, func(e histories.FaultEvent) bool { return len(e.Fault.Cut) > 0 })
 		return cuts && step.Events[0].Time <= f.To && f.From < step.First(histories.Healed).Time
 	}
-	if x.run.LinksUnused && (f.demand.mayCut || slices.ContainsFunc(x.faults, isRelied)) {
+	if x.run.LinksUnused && (f.demand.Has(demands.MayCut) || slices.ContainsFunc(x.faults, isRelied)) {
 		return "the nodes have bypassed the partition, because they do not connect to their .Dial addresses"
 	}
 	return ""
@@ -79,7 +70,9 @@ func (x *excuser) knownOutage(f *Finding) string {
 
 // stoppedNode does not cover an exit at an injected error, because healing restarts that process.
 func (x *excuser) stoppedNode(f *Finding) string {
-	isNeeded := func(down []string) bool { return len(down) > 0 && (f.demand.needsEveryNode || x.needs(f, down)) }
+	isNeeded := func(down []string) bool {
+		return len(down) > 0 && (f.demand.Has(demands.NeedsEveryNode) || x.needs(f, down))
+	}
 	killed := x.downAfter(f, func(exit Finding) bool { return exit.IsExcusedBy(ruleMachine) })
 	if isNeeded(killed) {
 		return "the machine may have killed " + lists.And(killed)
@@ -119,7 +112,7 @@ func servesIn(events []histories.Event, node string) bool {
 
 // needs reports whether a demand cannot be met without some nodes.
 func (x *excuser) needs(f *Finding, down []string) bool {
-	if len(down) == 0 || f.demand.duringFaults {
+	if len(down) == 0 || f.demand.Has(demands.DuringFaults) {
 		return false
 	}
 	return slices.ContainsFunc(down, f.isOn) || 2*len(down) >= len(x.run.Nodes)
@@ -128,7 +121,7 @@ func (x *excuser) needs(f *Finding, down []string) bool {
 // unhealedFault covers every node if an agent has failed. If only the system has stalled the healing, it covers the
 // nodes on which a part of the fault is left, and the others only if these are no minority.
 func (x *excuser) unhealedFault(f *Finding) string {
-	if f.demand.duringFaults {
+	if f.demand.Has(demands.DuringFaults) {
 		return ""
 	}
 	earlier := lists.Filter(x.faults, func(step histories.FaultInterval) bool {
@@ -136,8 +129,8 @@ func (x *excuser) unhealedFault(f *Finding) string {
 	})
 	stuck, pending := unhealed(earlier)
 	agentFailed := slices.ContainsFunc(stuck, func(fault *histories.Fault) bool { return !fault.Stalled })
-	isNeeded := f.demand.needsEveryNode || slices.ContainsFunc(pending, f.isOn)
-	lacksNode := len(pending) > 0 && isNeeded && !f.demand.ofMembers
+	isNeeded := f.demand.Has(demands.NeedsEveryNode) || slices.ContainsFunc(pending, f.isOn)
+	lacksNode := len(pending) > 0 && isNeeded && !f.demand.Has(demands.OfMembers)
 	lacksQuorum := len(pending) > 0 && 2*len(pending) >= len(x.run.Nodes)
 	if !agentFailed && !lacksNode && !lacksQuorum {
 		return ""
@@ -151,7 +144,8 @@ func (x *excuser) unhealedFault(f *Finding) string {
 // after that quorum had failed. The same bug often causes both.
 func wasMeantToLast(step histories.FaultInterval, f *Finding) bool {
 	heal, stuck := step.First(histories.Heal), step.Last(histories.Stuck)
-	return f.demand.choosesNodes && heal.Happened() && heal.Time >= f.To && stuck.Happened() && stuck.Fault.Stalled
+	stalledLater := heal.Happened() && heal.Time >= f.To && stuck.Happened() && stuck.Fault.Stalled
+	return f.demand.Has(demands.ChoosesNodes) && stalledLater
 }
 
 // failsToRestart reports whether a step injects no more errors, and is unhealed only because its node then crashed.

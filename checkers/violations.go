@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
 
 // findingSource is evidence that describes its violations, so that a checker which returns it need not list them again.
@@ -172,7 +173,7 @@ func (e *ServingEvidence) findings(run *Run) []Finding {
 		step := fmt.Sprintf("No %s succeeds at %s from %s to %s", missing, lists.And(s.Quorum), Clock(s.From), Clock(s.To))
 		return Finding{
 			Class: ClassLiveness, Nodes: s.Quorum, From: s.From, To: min(s.To, s.From+e.Bound),
-			Text: alone.judge(len(run.Nodes)).Summary, demand: demandScope{duringFaults: true},
+			Text: alone.judge(len(run.Nodes)).Summary, demand: demands.DuringFaults,
 			Symptom: Symptom{
 				Name: "No service from a quorum", Place: " (" + strings.Join(s.Quorum, " ") + ")", RunKind: "no-service",
 				Seen: s.To, LastStep: step, Stall: stall,

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/mutants"
 )
 
-var updateMutants = flag.Bool("update", false, "write docs/mutants.csv anew")
+var update = flag.Bool("update", false, "write the generated files anew")
 
 // TestTheDocsListEveryMutant compares docs/mutants.csv with the headers of the patches, from which it is generated.
 func TestTheDocsListEveryMutant(t *testing.T) {
@@ -32,7 +32,7 @@ func TestTheDocsListEveryMutant(t *testing.T) {
 	if err := csv.NewWriter(&want).WriteAll(rows); err != nil {
 		t.Fatal(err)
 	}
-	if *updateMutants {
+	if *update {
 		if err := os.WriteFile(path, want.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -8,17 +8,43 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/run/disturb"
+	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
+var (
+	quorumServed = demands.Demand{
+		Key: histories.QuorumServed, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "bare quorums served",
+		Unmet:   "a quorum that can elect a leader does not serve",
+		Excuses: demands.NeedsEveryNode,
+	}
+	answerCurrent = demands.Demand{
+		Key: histories.AnswerCurrent, Checker: demands.Progress, Class: demands.Safety,
+		Unmet: "an answer of NODE is stale",
+	}
+	crashSurvived = demands.Demand{
+		Key: histories.CrashSurvived, Checker: demands.Progress, Class: demands.Safety,
+		Unmet: "the node NODE would not recover from a crash",
+	}
+	membersRestored = demands.Demand{
+		Key: histories.MembersRestored, Checker: demands.Membership, Class: demands.Liveness,
+		Unmet:   "the members could not be changed to make NODE a voter again",
+		Excuses: demands.DuringFaults,
+	}
+)
+
 // demand is something that the cluster must achieve in a [walk], while no node and no link changes.
 type demand struct {
-	key, node string      // of its event
-	what      string      // has not happened if it is not met
-	isOwed    func() bool // Raft promises it in the present state
-	try       func()      // sends its requests; it may be nil
-	isMet     func() bool
+	kind   demands.Demand
+	node   string      // is named in the event
+	what   string      // has not happened if it is not met
+	isOwed func() bool // Raft promises it in the present state
+	try    func()      // sends its requests; it may be nil
+	isMet  func() bool
 }
 
 const (
@@ -50,7 +76,7 @@ func (w *walk) demand(d demand) bool {
 		case w.isOver(), w.now-lastOwed > excusedElections*w.electionTime(), w.now-began > 3*demandLimit:
 			return false
 		case w.now-owedSince > demandLimit:
-			w.violate(d.key, d.node, owedSince, fmt.Errorf("%s, although %s were connected: %s", d.what,
+			w.violate(d.kind, d.node, owedSince, fmt.Errorf("%s, although %s were connected: %s", d.what,
 				hostNames(w.quorum), lists.Join(w.hosts, "; ", (*host).describe)))
 			return false
 		case d.try != nil && w.now >= nextTry:
@@ -59,9 +85,9 @@ func (w *walk) demand(d demand) bool {
 		}
 		w.runUntil(w.now+demandPoll, d.isMet)
 	}
-	if !w.met[d.key+d.node] {
-		w.met[d.key+d.node] = true
-		w.recordProbe(d.key, d.node, began, nil)
+	if !w.met[d.kind.Key+d.node] {
+		w.met[d.kind.Key+d.node] = true
+		w.recordProbe(d.kind, d.node, began, nil)
 	}
 	return true
 }
@@ -74,16 +100,16 @@ func (w *walk) replicatedUpTo(index uint64) (sum uint64) {
 	return sum
 }
 
-func (w *walk) violate(key, node string, since time.Duration, err error) {
+func (w *walk) violate(kind demands.Demand, node string, since time.Duration, err error) {
 	if !w.isOver() {
-		w.recordProbe(key, node, since, err)
+		w.recordProbe(kind, node, since, err)
 	}
 }
 
 // recordProbe records the result of a demand.
-func (c *cluster) recordProbe(key, node string, since time.Duration, err error) {
+func (c *cluster) recordProbe(kind demands.Demand, node string, since time.Duration, err error) {
 	event := histories.Event{
-		Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: key, Node: node, Since: since,
+		Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: kind.Key, Node: node, Since: since,
 	}
 	if err != nil {
 		event.Error = err.Error()
@@ -131,7 +157,7 @@ func (w *walk) askLeaders(request func(leader *host) replica.Request) (try func(
 func (w *walk) demandAnswer(q replica.Request) bool {
 	try, succeeded := w.askLeaders(func(*host) replica.Request { return q })
 	return w.demand(demand{
-		key: histories.QuorumServed, what: fmt.Sprintf("no %v succeeded", q.Command.Op),
+		kind: quorumServed, what: fmt.Sprintf("no %v succeeded", q.Command.Op),
 		isOwed: w.hasQuorum, try: try, isMet: succeeded,
 	})
 }
@@ -149,7 +175,7 @@ func (w *walk) demandChange() {
 		change()
 	}
 	w.demand(demand{
-		key: histories.ChangeEnds, node: "the leader", what: "no update of its address succeeded",
+		kind: disturb.ChangeEnds, node: "the leader", what: "no update of its address succeeded",
 		isOwed: w.hasQuorum, try: try, isMet: succeeded,
 	})
 }
@@ -165,7 +191,7 @@ func (w *walk) demandCatchUp(h *host) {
 	}
 	commit := w.latestLeader().process.replica.Status().Commit
 	hasCaughtUp := w.demand(demand{
-		key: histories.IdleCatchUp, node: h.name, what: fmt.Sprintf("it has not applied entry %d", commit),
+		kind: probe.IdleCatchUp, node: h.name, what: fmt.Sprintf("it has not applied entry %d", commit),
 		isOwed: follows, isMet: func() bool { return h.runs() && h.process.replica.Status().Applied >= commit },
 	})
 	if !hasCaughtUp || !w.chance(3) {
@@ -178,7 +204,7 @@ func (w *walk) demandCatchUp(h *host) {
 		})
 	}
 	w.demand(demand{
-		key: histories.IdleCatchUp, node: h.name, what: "its reads time out",
+		kind: probe.IdleCatchUp, node: h.name, what: "its reads time out",
 		isOwed: follows, try: try, isMet: func() bool { return answered },
 	})
 }
@@ -195,7 +221,7 @@ func (w *walk) demandTransfer(to *host) {
 	w.tell("a transfer of the leadership to %s is requested", to.name)
 	try, _ := w.askLeaders(func(*host) replica.Request { return replica.Request{Kind: replica.Transfer, To: to.name} })
 	w.demand(demand{
-		key: histories.TransferEnds, node: to.name, what: "it does not lead", isOwed: isOwed, try: try, isMet: to.leads,
+		kind: disturb.TransferEnds, node: to.name, what: "it does not lead", isOwed: isOwed, try: try, isMet: to.leads,
 	})
 }
 

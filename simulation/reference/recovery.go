@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/disk"
@@ -73,7 +72,7 @@ func (h *host) beforeOperation(o diskrules.Operation) {
 		return
 	}
 	if err := h.testRecovery(h.disk.Clone()); err != nil {
-		h.cluster.recordProbe(histories.CrashSurvived, h.name, max(h.cluster.now, 0),
+		h.cluster.recordProbe(crashSurvived, h.name, max(h.cluster.now, 0),
 			fmt.Errorf("on a copy of its disk from before a sync of %s, %w", filepath.ToSlash(o.File), err))
 	}
 }

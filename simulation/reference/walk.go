@@ -220,7 +220,7 @@ func (w *walk) send(h *host, q replica.Request, answered func(replica.Reply)) {
 		}
 		revision := reply.Result.Revision
 		if reply.Outcome == replica.Done && q.Kind < replica.Reconfigure && revision < known {
-			w.violate(histories.AnswerCurrent, h.name, sent,
+			w.violate(answerCurrent, h.name, sent,
 				fmt.Errorf("it has revision %d, but an answer before its request had %d", revision, known))
 		}
 		w.revision = max(w.revision, revision)

@@ -17,12 +17,20 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+var writeRestarted = demands.Demand{
+	Key: histories.WriteRestarted, Checker: demands.Progress, Class: demands.Liveness,
+	Met:     "the cluster served after its restart",
+	Unmet:   "no write was accepted after a restart of all nodes",
+	Excuses: demands.NeedsEveryNode,
+}
 
 // Session is a series of steps that share one source of randomness. It is for one goroutine.
 //
@@ -177,7 +185,7 @@ func (s *Session) RestartAll(ctx context.Context) bool {
 		return false
 	}
 	const situation = "all nodes were killed and started again"
-	return s.DemandWrite(ctx, histories.WriteRestarted, "", situation) && s.DemandIdleCatchUp(ctx, situation, s.Nodes...)
+	return s.DemandWrite(ctx, writeRestarted, "", situation) && s.DemandIdleCatchUp(ctx, situation, s.Nodes...)
 }
 
 // Continues reports whether the session can continue after a step of the harness has returned err.
@@ -191,25 +199,25 @@ func (s *Session) Patience() time.Duration { return max(s.DemandLimit(), s.Ready
 
 // Demand records the result of check. The history does not have the steps of a session, so after must describe what has
 // led to the demand. If the machine was overloaded meanwhile, Demand records that too, because it may excuse a failure.
-func (s *Session) Demand(ctx context.Context, key, node, after string, check func() error) bool {
-	event := histories.Event{Key: key, Node: node, Since: s.History.Elapsed()}
+func (s *Session) Demand(ctx context.Context, demand demands.Demand, node, after string, check func() error) bool {
+	of := probe.Subject{Node: node, Since: s.History.Elapsed()}
 	overloaded := s.stalls.Watch()
 	err := check()
 	if ctx.Err() != nil || errors.Is(err, probe.ErrUndecided) {
 		return s.Continues(ctx, err)
 	}
 	if err != nil && overloaded() {
-		s.Demands.Record(histories.Event{Key: histories.Overloaded, Since: event.Since}, nil)
+		s.Record(histories.Event{F: histories.Probed, Key: histories.Overloaded, Since: of.Since})
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", after, err)
 	}
-	return s.Demands.RecordForQuorum(ctx, event, err)
+	return s.Demands.RecordForQuorum(ctx, demand, of, err)
 }
 
 // DemandWrite demands that one of the nodes that are present accepts a write.
-func (s *Session) DemandWrite(ctx context.Context, key, node, after string) bool {
-	return s.Demand(ctx, key, node, after, func() error {
+func (s *Session) DemandWrite(ctx context.Context, demand demands.Demand, node, after string) bool {
+	return s.Demand(ctx, demand, node, after, func() error {
 		return s.Requests.DemandWrite(ctx, s.LeaderFirst(s.Present()), s.Patience())
 	})
 }
@@ -228,7 +236,7 @@ func (s *Session) DemandIdleCatchUp(ctx context.Context, after string, nodes ...
 		return true
 	}
 	return lists.All(nodes, func(node string) bool {
-		return s.Demand(ctx, histories.IdleCatchUp, node, after, func() error {
+		return s.Demand(ctx, probe.IdleCatchUp, node, after, func() error {
 			if s.Can.State != nil {
 				err := s.awaitState(ctx, node)
 				if err != nil || !s.AllServeReads {

@@ -10,11 +10,28 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// The simulation of reference nodes makes these demands too.
+var (
+	TransferEnds = demands.Demand{
+		Key: histories.TransferEnds, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "transfers to NODE ended",
+		Unmet:   "a transfer to NODE does not end",
+		Excuses: demands.NeedsEveryNode,
+	}
+	ChangeEnds = demands.Demand{
+		Key: histories.ChangeEnds, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "changes of NODE ended",
+		Unmet:   "a membership change of NODE does not end",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 // AwaitLeader returns the leader among the nodes that are present. It waits for two polls, because the observer learns
@@ -77,7 +94,7 @@ func (s *Session) Transfer(ctx context.Context, node string, limit time.Duration
 func (s *Session) DemandTransfer(ctx context.Context, node string) bool {
 	var err error
 	if s.hasLed[node] {
-		ended := s.Demand(ctx, histories.TransferEnds, node, "all nodes were up and connected", func() error {
+		ended := s.Demand(ctx, TransferEnds, node, "all nodes were up and connected", func() error {
 			err = s.Transfer(ctx, node, s.Patience())
 			return onlyUnfinished(err)
 		})
@@ -140,7 +157,7 @@ func (s *Session) ChangeVote(ctx context.Context, op clusters.MemberOp, node str
 	}
 	var err error
 	if op == clusters.PromoteMember && len(s.absent) == 0 {
-		ended := s.Demand(ctx, histories.ChangeEnds, node, "it was demoted, and all nodes were up", func() error {
+		ended := s.Demand(ctx, ChangeEnds, node, "it was demoted, and all nodes were up", func() error {
 			err = s.Request(ctx, s.Patience(), change)
 			return onlyUnfinished(err)
 		})

@@ -187,7 +187,7 @@ func TestSlowClientProgramsNeitherCauseNorHideAFailure(t *testing.T) {
 		"all reads are lost": {Want: "invalid", Setup: slowPrograms(1000)},
 	})
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
-		c.Env.Demands.Write(ctx, histories.WriteHealed, "", c.Env.Nodes)
+		c.Env.Demands.Write(ctx, probe.WriteHealed, "", c.Env.Nodes)
 	}, map[string]probetest.Case{
 		"three writes are lost": {Want: "valid", Setup: slowPrograms(3)},
 		"all writes are lost":   {Want: "invalid", Setup: slowPrograms(1000)},

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,8 +9,43 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Several checks make these demands. Any other demand is declared by the check that makes it.
+var (
+	WriteHealed = demands.Demand{
+		Key: histories.WriteHealed, Checker: demands.Writes, Class: demands.Liveness,
+		Met:     "a write was accepted after healing",
+		Unmet:   "no write was accepted after healing",
+		Excuses: demands.NeedsEveryNode,
+	}
+	WriteLeading = demands.Demand{
+		Key: histories.WriteLeading, Checker: demands.Writes, Class: demands.Liveness,
+		Met:     "under the leader NODE",
+		Unmet:   "no write was accepted under the leader NODE",
+		Excuses: demands.NeedsEveryNode,
+	}
+	WriteAbsent = demands.Demand{
+		Key: histories.WriteAbsent, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "writes were accepted without NODE",
+		Unmet:   "no write was accepted while NODE was absent",
+		Excuses: demands.NeedsEveryNode | demands.MayCut,
+	}
+	WriteNeeding = demands.Demand{
+		Key: histories.WriteNeeding, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "quorums served that needed NODE",
+		Unmet:   "no write was accepted by a quorum that needs NODE",
+		Excuses: demands.NeedsEveryNode | demands.MayCut | demands.ChoosesNodes,
+	}
+	IdleCatchUp = demands.Demand{
+		Key: histories.IdleCatchUp, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "NODE caught up without further writes",
+		Unmet:   "the node NODE does not catch up in an idle cluster",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 // ErrUndecided means that a demand could not be made, for a reason that is no evidence against the system.
@@ -17,6 +53,12 @@ var ErrUndecided = errors.New("the probe is incomplete")
 
 // ErrNoClient is the kind of [ErrUndecided] for which a client is to blame.
 var ErrNoClient = fmt.Errorf("%w: a client did not start or did not return", ErrUndecided)
+
+// Subject says of whom a demand was made, and from when on. Node and Group may be empty.
+type Subject struct {
+	Node, Group string
+	Since       time.Duration
+}
 
 // Demands records in the history whether the cluster has met the demands of the checks. Its methods report whether a
 // demand was met, so they report false for an undecided one too. It is safe for concurrent use.
@@ -30,23 +72,23 @@ type Demands struct {
 // AnyUnmet reports whether the cluster has failed a demand so far.
 func (d *Demands) AnyUnmet() bool { return d.anyUnmet.Load() }
 
-// Record records a demand as met if err is nil, and as unmet otherwise. It records nothing for [ErrUndecided]. The
-// event's Key says what was demanded, and its Since says from when.
-func (d *Demands) Record(demand histories.Event, err error) bool {
-	demand.F = histories.Probed
-	if err != nil {
-		demand.Error = ShortText(err)
-	}
+// Record records a demand as met if err is nil, and as unmet otherwise. It records nothing for [ErrUndecided].
+func (d *Demands) Record(demand demands.Demand, of Subject, err error) bool {
 	if errors.Is(err, ErrUndecided) {
 		return false
 	}
-	d.env.Record(demand)
+	event := histories.Event{F: histories.Probed, Key: demand.Key, Node: of.Node, Group: of.Group, Since: of.Since}
+	if err != nil {
+		// An event without a text would count as met.
+		event.Error = cmp.Or(ShortText(err), "the error has no text")
+	}
+	d.env.Record(event)
 	if err == nil {
 		d.env.Activity.Note()
 		return true
 	}
 	// An idle group need not have a leader, so that is no reason to skip later checks.
-	if demand.Key != histories.GroupLed {
+	if !demand.Excuses.Has(demands.SendsNoRequest) {
 		d.anyUnmet.Store(true)
 	}
 	if d.env.AfterUnmetDemand != nil {
@@ -57,8 +99,8 @@ func (d *Demands) Record(demand histories.Event, err error) bool {
 
 // RecordForQuorum is like [Demands.Record] for a demand that depends on which nodes vote. If the system has changed its
 // voters by itself, the demand may have been unfair, so the members are reviewed after a failure.
-func (d *Demands) RecordForQuorum(ctx context.Context, demand histories.Event, err error) bool {
-	met := d.Record(demand, err)
+func (d *Demands) RecordForQuorum(ctx context.Context, demand demands.Demand, of Subject, err error) bool {
+	met := d.Record(demand, of, err)
 	if !met && !errors.Is(err, ErrUndecided) && d.ReviewMembers != nil {
 		d.ReviewMembers(ctx)
 	}
@@ -66,13 +108,15 @@ func (d *Demands) RecordForQuorum(ctx context.Context, demand histories.Event, e
 }
 
 // Eventually repeats a check until it succeeds or the limit is over, and records its last result.
-func (d *Demands) Eventually(ctx context.Context, key, node string, limit time.Duration, check func() error) bool {
-	demand := histories.Event{Key: key, Node: node, Since: d.env.History.Elapsed()}
+func (d *Demands) Eventually(
+	ctx context.Context, demand demands.Demand, node string, limit time.Duration, check func() error,
+) bool {
+	of := Subject{Node: node, Since: d.env.History.Elapsed()}
 	end := d.env.Clock.Now() + limit
 	for {
 		last := d.env.Clock.Now() > end
 		if err := check(); err == nil || last {
-			return d.RecordForQuorum(ctx, demand, err)
+			return d.RecordForQuorum(ctx, demand, of, err)
 		}
 		if !d.env.Sleep(ctx, RetryPause) {
 			return false
@@ -81,28 +125,29 @@ func (d *Demands) Eventually(ctx context.Context, key, node string, limit time.D
 }
 
 // Write demands that one of the nodes accepts a write. The event names subject as the node that it is about.
-func (d *Demands) Write(ctx context.Context, key, subject string, nodes []string) bool {
+func (d *Demands) Write(ctx context.Context, demand demands.Demand, subject string, nodes []string) bool {
 	if d.env.Followers.Get().Refuse {
 		nodes = d.env.LeaderFirst(nodes)
 	}
-	demand := histories.Event{Key: key, Node: subject, Since: d.env.History.Elapsed()}
+	of := Subject{Node: subject, Since: d.env.History.Elapsed()}
 	err := d.env.Requests.DemandWrite(ctx, nodes, d.env.DemandLimit())
 	if errors.Is(err, ErrUndecided) && ctx.Err() == nil {
 		d.env.Note("it is unknown whether the healed cluster accepts writes: %s", ShortText(err))
 	}
-	return d.RecordForQuorum(ctx, demand, err)
+	return d.RecordForQuorum(ctx, demand, of, err)
 }
 
 // WriteWithout demands a write while some nodes are paused. It does not kill them, because a system without a disk
 // would lose its data.
-func (d *Demands) WriteWithout(ctx context.Context, key, subject string, absent ...string) (met bool) {
+func (d *Demands) WriteWithout(ctx context.Context, demand demands.Demand, subject string, absent ...string) bool {
 	var err error
+	met := false
 	for _, node := range absent {
 		d.env.Record(evidence.Request(evidence.SilenceRequested, node))
 		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, true))
 	}
 	if err == nil {
-		met = d.Write(ctx, key, subject, schedule.Without(d.env.Nodes, absent))
+		met = d.Write(ctx, demand, subject, schedule.Without(d.env.Nodes, absent))
 	}
 	for _, node := range absent {
 		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, false))

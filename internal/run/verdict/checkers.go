@@ -94,7 +94,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 		&checkers.Faults{
 			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
 		})
-	add(true, &checkers.Coverage{Demands: demands(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
+	add(true, &checkers.Coverage{Demands: coverageOf(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
 	add(run.Schedule.Script != nil, rules.Checker{Script: run.Schedule.Script})
 	add(facts.GoTest != nil, stops{facts.GoTest}, injections{facts.Planned})
 	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
@@ -128,8 +128,8 @@ func WithFaults(run *checkers.Run) *checkers.Run {
 	return run
 }
 
-// demands returns the coverage that a schedule demands.
-func demands(planned schedule.Schedule) (all []checkers.Demand) {
+// coverageOf returns the coverage that a schedule demands.
+func coverageOf(planned schedule.Schedule) (all []checkers.Demand) {
 	for _, d := range planned.Coverage {
 		demand := checkers.Demand{
 			What: d.String(), Params: d.Params, Leader: d.Leader, Times: d.Times, InForce: d.InForce, Operations: d.Operations,

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -47,8 +48,8 @@ func doubtsAboutVoters(run *judged) (all []doubts.Doubt) {
 	if suspected, _ := statuses.Suspected(run.History); suspected != invariants.CommitSafety {
 		ofCommits = append(ofCommits, statuses.Checker{}.Name())
 	}
-	ofVoters := append([]string{"membership"}, ofCommits...)
-	ofService := []string{"progress", "quorum-serves", "writes-after-healing"}
+	ofVoters := append([]string{demands.Membership}, ofCommits...)
+	ofService := []string{demands.Progress, "quorum-serves", demands.Writes}
 	for i := range run.History {
 		switch e := &run.History[i]; {
 		case e.Process != histories.Observer:

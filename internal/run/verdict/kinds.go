@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
@@ -32,14 +33,14 @@ const anomalyKinds = known.StaleUpdate + `
 	cycle duplicate early-read inconsistent-offset nonmonotonic-poll nonmonotonic-send precommitted-read
 	skipped-messages unknown-message unseen`
 
-// nodeKinds are the kinds of the other violations, except for those of processes and invariants.
+// nodeKinds are the kinds of the other violations, except for those of processes, invariants and demands.
 const nodeKinds = `diverged-state no-recovery no-service one-vote-a-term state-machine-safety
-	writes-after-healing membership progress limits preload restore-and-rebuild fsyncs assertions script
-	answers state-machines one-cluster`
+	fsyncs assertions script answers state-machines`
 
 // Kinds returns the sorted kinds of violations. Those of other checkers than the built-in ones are their names.
 func Kinds(otherCheckers ...string) []string {
 	kinds := slices.Concat(known.ProcessKinds(), strings.Fields(anomalyKinds), strings.Fields(nodeKinds))
+	kinds = append(kinds, demands.Checkers()...)
 	for _, invariant := range invariants.All() {
 		kinds = append(kinds, invariant.Kind())
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -123,11 +124,10 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 }
 
 // checkersOfTheEnd are unknown if a run lacks its last phases.
-var checkersOfTheEnd = []string{
+var checkersOfTheEnd = append(demands.Checkers(),
 	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
-	"writes-after-healing", "membership", "progress", "limits", "preload", "restore-and-rebuild", "answers",
-	"one-cluster", "pairs",
-}
+	"answers", "pairs",
+)
 
 // waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search
 // is not valid if that happens to most of its tests.

@@ -16,9 +16,17 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
+
+var leaderStays = demands.Demand{
+	Key: histories.LeaderStays, Checker: demands.Progress, Class: demands.Liveness,
+	Met:     "no follower was seen to depose the leader",
+	Unmet:   "a follower that returns deposes the leader",
+	Excuses: demands.NeedsEveryNode,
+}
 
 const (
 	rounds = 5
@@ -84,7 +92,7 @@ func round(ctx context.Context, s *disturb.Session, lastValue *int64) bool {
 		_ = s.Transfer(ctx, node, absentTransferTime)
 		situation += ", and was asked to take over as the leader"
 	}
-	if !s.DemandWrite(ctx, histories.WriteAbsent, node, situation) {
+	if !s.DemandWrite(ctx, probe.WriteAbsent, node, situation) {
 		return false
 	}
 	situation += fmt.Sprintf(", and missed up to %d writes", 1+writeBacklog(ctx, s, lastValue))
@@ -133,7 +141,7 @@ func returnToBareQuorum(ctx context.Context, s *disturb.Session, node, situation
 		return false
 	}
 	situation += fmt.Sprintf("; it returned when %s had been %s", lists.And(leaving), how.State)
-	if !s.DemandWrite(ctx, histories.WriteNeeding, node, situation) || !s.BringBack(ctx, leaving...) {
+	if !s.DemandWrite(ctx, probe.WriteNeeding, node, situation) || !s.BringBack(ctx, leaving...) {
 		return false
 	}
 	return s.DemandIdleCatchUp(ctx, situation+", and then all nodes were back", append(leaving, node)...)
@@ -171,7 +179,7 @@ func CheckStableLeader(ctx context.Context, s *disturb.Session) bool {
 	}
 	wait := min(s.ServeWithin/2, longestIsolation)
 	situation := fmt.Sprintf("%d times a follower was isolated for %s without an election", stableTries, wait)
-	return s.Demand(ctx, histories.LeaderStays, "", situation, func() error {
+	return s.Demand(ctx, leaderStays, "", situation, func() error {
 		var elections []string
 		for range stableTries {
 			leader := s.AwaitLeader(ctx)

@@ -18,12 +18,27 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+var (
+	rebuildServes = demands.Demand{
+		Key: histories.RebuildServes, Checker: demands.Emergencies, Class: demands.Liveness,
+		Met:     "the cluster served after each rebuild from NODE",
+		Unmet:   "the cluster did not serve after its rebuild from NODE",
+		Excuses: demands.DuringFaults | demands.NeedsEveryNode,
+	}
+	rebuildKept = demands.Demand{
+		Key: histories.RebuildKept, Checker: demands.Emergencies, Class: demands.Safety,
+		Met:   "each rebuild kept the last write",
+		Unmet: "the rebuild from NODE lost a write",
+	}
 )
 
 // Check performs the faults.
@@ -48,8 +63,8 @@ func (c *Check) FirstProcess(node string) (clusters.Process, bool) {
 func (c *Check) Procedures(operatorOf func(step int) *membership.Operator) map[string]schedule.Procedure {
 	// A step takes this many actions, and one more for each node.
 	const actions = 6
-	demands := 2 * c.Timeouts.LongestDemand(c.DemandLimit())
-	limit := c.OpTimeout + time.Duration(actions+len(c.Nodes))*c.ActionLimit() + demands
+	forDemands := 2 * c.Timeouts.LongestDemand(c.DemandLimit())
+	limit := c.OpTimeout + time.Duration(actions+len(c.Nodes))*c.ActionLimit() + forDemands
 	of := func(how func(*emergency) procedure) schedule.Procedure {
 		var e *emergency
 		return schedule.Procedure{
@@ -90,8 +105,8 @@ type procedure interface {
 	start(ctx context.Context, source string) (started []string, err error)
 	// complete is called when the clients have continued. It can be repeated.
 	complete(ctx context.Context, source string) (proof []string, err error)
-	// probes returns the keys of the demands that the new generation serves, and that it has the last write.
-	probes() (serves, kept string)
+	// probes returns the demands that the new generation serves, and that it has the last write.
+	probes() (serves, kept demands.Demand)
 }
 
 // act calls do within the limit for one action.
@@ -151,11 +166,11 @@ func (e *emergency) startGeneration(ctx context.Context) error {
 	defer e.Loop.Resume()
 	serves, kept := e.how.probes()
 	err = e.Requests.DemandWrite(ctx, started, max(e.ReadyLimit, e.DemandLimit()))
-	if !e.Demands.Record(histories.Event{Key: serves, Node: e.source, Since: since}, err) {
+	if !e.Demands.Record(serves, probe.Subject{Node: e.source, Since: since}, err) {
 		err = fmt.Errorf("the cluster does not serve: %w", err)
 		return &stall.Error{Pending: schedule.Without(e.Nodes, started), Err: err}
 	}
-	e.Demands.Record(histories.Event{Key: kept, Node: e.source, Since: since}, e.demandMark(ctx, started))
+	e.Demands.Record(kept, probe.Subject{Node: e.source, Since: since}, e.demandMark(ctx, started))
 	return nil
 }
 
@@ -204,7 +219,7 @@ func (e *emergency) startAs(ctx context.Context, node string, process clusters.P
 // rebuild is the [procedure] that makes the source the only member, and lets the other nodes join it.
 type rebuild struct{ *emergency }
 
-func (rebuild) probes() (serves, kept string) { return histories.RebuildServes, histories.RebuildKept }
+func (rebuild) probes() (serves, kept demands.Demand) { return rebuildServes, rebuildKept }
 
 func (b rebuild) saveSourceData(_ context.Context, source string) (lost []string, proof string, err error) {
 	return probe.Except(b.Nodes, source), "all other nodes were killed", nil

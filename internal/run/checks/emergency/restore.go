@@ -8,8 +8,23 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+)
+
+var (
+	restoreServes = demands.Demand{
+		Key: histories.RestoreServes, Checker: demands.Emergencies, Class: demands.Liveness,
+		Met:     "the cluster served after each restore from a backup of NODE",
+		Unmet:   "the cluster did not serve after its restore from a backup of NODE",
+		Excuses: demands.DuringFaults | demands.NeedsEveryNode,
+	}
+	restoreKept = demands.Demand{
+		Key: histories.RestoreKept, Checker: demands.Emergencies, Class: demands.Safety,
+		Met:   "each restore kept the last write",
+		Unmet: "the restore from a backup of NODE lost a write",
+	}
 )
 
 // restore is the [procedure] that restores all nodes from a backup.
@@ -23,7 +38,7 @@ type restore struct {
 // backupTries is how often a backup is attempted, since an election may interrupt it.
 const backupTries = 3
 
-func (*restore) probes() (serves, kept string) { return histories.RestoreServes, histories.RestoreKept }
+func (*restore) probes() (serves, kept demands.Demand) { return restoreServes, restoreKept }
 
 func (s *restore) file(node string) string { return path.Join(s.Hosts.Host(node).Dir(), s.name) }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/application"
@@ -26,6 +27,13 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
+
+var readsAnswered = demands.Demand{
+	Key: histories.ReadsAnswered, Checker: demands.Progress, Class: demands.Liveness,
+	Met:     "the reads were answered after each failover",
+	Unmet:   "a read gets no answer after a failover",
+	Excuses: demands.NeedsEveryNode,
+}
 
 // Check compares the answers.
 type Check struct {
@@ -44,7 +52,7 @@ func (c Check) Run(ctx context.Context) bool {
 	if !Applies(c.Workload) || !c.Recovery.Healed || !c.Recovery.ReadsAnswered || !c.MayProbe(ctx) {
 		return true
 	}
-	if !c.Demands.Write(ctx, histories.WriteHealed, "", c.Nodes) {
+	if !c.Demands.Write(ctx, probe.WriteHealed, "", c.Nodes) {
 		return false
 	}
 	c.Say("comparing the answers of the reads")
@@ -122,7 +130,7 @@ func (f *steps) compare(ctx context.Context, finding evidence.ApplicationFinding
 
 // compareAfter gives the nodes the time to start, and to elect a leader, before it demands an answer.
 func (f *steps) compareAfter(ctx context.Context, step application.Step) (isSame bool) {
-	served := f.Demand(ctx, histories.ReadsAnswered, "", step.Describe(), func() (err error) {
+	served := f.Demand(ctx, readsAnswered, "", step.Describe(), func() (err error) {
 		for end := f.Clock.Now() + f.Patience(); ; {
 			isSame, err = f.answers.Compare(ctx, step)
 			if err == nil || errors.Is(err, probe.ErrUndecided) || f.Clock.Now() > end {
@@ -244,7 +252,7 @@ func (f *steps) catchUpRunning(ctx context.Context) bool {
 
 func (f *steps) compareAfterAbsence(ctx context.Context, how disturb.Absence, node string) bool {
 	began := f.Now()
-	if !f.TakeAway(ctx, how, node) || !f.DemandWrite(ctx, histories.WriteAbsent, node, f.DescribeAbsent()) {
+	if !f.TakeAway(ctx, how, node) || !f.DemandWrite(ctx, probe.WriteAbsent, node, f.DescribeAbsent()) {
 		return false
 	}
 	if how != disturb.Killed {

@@ -11,10 +11,18 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+var writeChanged = demands.Demand{
+	Key: histories.WriteChanged, Checker: demands.Progress, Class: demands.Liveness,
+	Met:     "writes were accepted after changes of NODE",
+	Unmet:   "no write was accepted after a change of NODE",
+	Excuses: demands.NeedsEveryNode,
+}
 
 // Check demands a write after each change of the voters.
 func Check(ctx context.Context, s *disturb.Session) bool {
@@ -53,5 +61,5 @@ func Check(ctx context.Context, s *disturb.Session) bool {
 // demandWithVoters demands a write after the vote of a node was changed, and that the node gets it.
 func demandWithVoters(ctx context.Context, s *disturb.Session, node string, voters int) bool {
 	situation := fmt.Sprintf("after a change of %s, %d of the %d nodes voted", node, voters, len(s.Nodes))
-	return s.DemandWrite(ctx, histories.WriteChanged, node, situation) && s.DemandIdleCatchUp(ctx, situation, node)
+	return s.DemandWrite(ctx, writeChanged, node, situation) && s.DemandIdleCatchUp(ctx, situation, node)
 }

@@ -15,12 +15,20 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/onecluster"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+var clusterFormed = demands.Demand{
+	Key: histories.ClusterFormed, Checker: demands.OneCluster, Class: demands.Liveness,
+	Met:     "the cluster formed after the faults of its first start",
+	Unmet:   "the cluster did not form after the faults of its first start",
+	Excuses: demands.NeedsEveryNode,
+}
 
 // Nemesis performs the [schedule.StartSteps] of a run, and records them through the run's observer.
 type Nemesis interface {
@@ -60,7 +68,7 @@ func (c *Check) Start(ctx context.Context, launcher launch.Launcher, steps []sch
 	err := c.form(ctx, lateLauncher{launcher, c, nemesis}, steps, written)
 	_, nodesHaveFailed := errors.AsType[*launch.NodeError](err)
 	if ctx.Err() == nil && (err == nil || nodesHaveFailed) {
-		c.Demands.Record(histories.Event{Key: histories.ClusterFormed, Since: c.HealedAt}, err)
+		c.Demands.Record(clusterFormed, probe.Subject{Since: c.HealedAt}, err)
 	}
 	if err != nil {
 		return err

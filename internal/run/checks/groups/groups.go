@@ -16,10 +16,24 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/systems"
+)
+
+var (
+	writeKept = demands.Demand{
+		Key: histories.WriteKept, Checker: demands.Writes, Class: demands.Safety,
+		Unmet: "a write from before the faults was lost",
+	}
+	groupLed = demands.Demand{
+		Key: histories.GroupLed, Checker: demands.Writes, Class: demands.Liveness,
+		Met:     "a leader was found",
+		Unmet:   "no leader was found after healing",
+		Excuses: demands.NeedsEveryNode | demands.SendsNoRequest,
+	}
 )
 
 // Check makes the demands on the groups.
@@ -52,7 +66,7 @@ func (c *Check) Prepare(ctx context.Context) {
 func (c *Check) DemandWrites(ctx context.Context) {
 	var undecided sync.Once
 	writers := c.startWriters(ctx, func(ctx context.Context, sender *probe.Client, group string, nodes []string) bool {
-		demand := histories.Event{Key: histories.WriteHealed, Group: group, Since: c.History.Elapsed()}
+		of := probe.Subject{Group: group, Since: c.History.Elapsed()}
 		// Only the last answer decides whether the value is missing, because an earlier one may have been stale.
 		var missing atomic.Bool
 		err := sender.Demand(ctx, nodes, c.DemandLimit(), func(ctx context.Context, client systems.KV) error {
@@ -62,9 +76,9 @@ func (c *Check) DemandWrites(ctx context.Context) {
 			undecided.Do(func() { c.Note("it is unknown whether every group accepts writes: %s", probe.ShortText(err)) })
 		}
 		if err != nil && missing.Load() {
-			demand.Key = histories.WriteKept
+			return c.Demands.Record(writeKept, of, err)
 		}
-		return c.Demands.Record(demand, err)
+		return c.Demands.Record(probe.WriteHealed, of, err)
 	})
 	defer writers.Stop()
 	writers.AwaitWithin(ctx, c.longest(c.DemandLimit()))
@@ -122,13 +136,13 @@ func (c *Check) DemandLeaders(ctx context.Context) {
 			leader, _ := o.Leaders.Leader(group)
 			return leader != ""
 		})
-		demand := histories.Event{Key: histories.GroupLed, Group: group, Since: since}
+		of := probe.Subject{Group: group, Since: since}
 		switch {
 		case isLed:
-			c.Demands.Record(demand, nil)
+			c.Demands.Record(groupLed, of, nil)
 		case ctx.Err() == nil && slices.Contains(o.GroupNames(), group):
 			// The group still exists, so it was not just deleted during the wait.
-			c.Demands.Record(demand, errors.New("no node reports that it leads"))
+			c.Demands.Record(groupLed, of, errors.New("no node reports that it leads"))
 		}
 	}
 }

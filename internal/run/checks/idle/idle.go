@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -36,7 +35,7 @@ func (c Check) DemandCatchUp(ctx context.Context, node string) follow.Answer {
 			continue
 		}
 		hasReached := c.Progress.Toward(ctx, node, goal, source.ofNode)
-		if c.Demands.Eventually(ctx, histories.IdleCatchUp, node, c.DemandLimit(), hasReached) {
+		if c.Demands.Eventually(ctx, probe.IdleCatchUp, node, c.DemandLimit(), hasReached) {
 			return follow.Yes
 		}
 		return follow.No

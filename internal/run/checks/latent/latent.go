@@ -14,9 +14,17 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
+
+var readsAgain = demands.Demand{
+	Key: histories.ReadsAgain, Checker: demands.Progress, Class: demands.Liveness,
+	Met:     "NODE answered the final reads again",
+	Unmet:   "the node NODE no longer answers the final reads",
+	Excuses: demands.NeedsEveryNode,
+}
 
 // CheckIdle demands that every node catches up after healing although nobody writes, because the next write could
 // repair a node that is stuck.
@@ -55,7 +63,7 @@ func ReadFromEachLeader(ctx context.Context, s *disturb.Session) bool {
 		}
 		left = probe.Except(left, leader)
 		situation := leader + " had become the leader"
-		if !demandReads(ctx, s, leader, situation) || !s.DemandWrite(ctx, histories.WriteLeading, leader, situation) {
+		if !demandReads(ctx, s, leader, situation) || !s.DemandWrite(ctx, probe.WriteLeading, leader, situation) {
 			return false
 		}
 	}
@@ -80,7 +88,7 @@ func changeLeader(ctx context.Context, s *disturb.Session, leader, next string, 
 		return true
 	}
 	return s.ForceElection(ctx, s.AnyAbsence(), wanted, func() bool {
-		if !s.DemandWrite(ctx, histories.WriteAbsent, leader, s.DescribeAbsent()) {
+		if !s.DemandWrite(ctx, probe.WriteAbsent, leader, s.DescribeAbsent()) {
 			return false
 		}
 		// Without this wait, the observer could mistake the returning leader for the current one.
@@ -97,7 +105,7 @@ func demandReads(ctx context.Context, s *disturb.Session, node, situation string
 	}
 	// A watch of changes that were compacted is refused, which is an answer too.
 	answers := func() int { return int(s.Outcomes.OK.Load() + s.Outcomes.Refused.Load()) }
-	return s.Demand(ctx, histories.ReadsAgain, node, situation, func() error {
+	return s.Demand(ctx, readsAgain, node, situation, func() error {
 		for ops := s.Loop.FinalReads(); len(ops) > 0; {
 			before := answers()
 			limited, cancel := s.Clock.WithTimeout(ctx, s.Patience())

@@ -14,10 +14,25 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/systems"
+)
+
+var (
+	limitServes = demands.Demand{
+		Key: histories.LimitServes, Checker: demands.Limits, Class: demands.Liveness,
+		Met:     "requests were answered at the limits of NODE",
+		Unmet:   "a request within the limit of NODE is not served",
+		Excuses: demands.NeedsEveryNode,
+	}
+	limitKept = demands.Demand{
+		Key: histories.LimitKept, Checker: demands.Limits, Class: demands.Safety,
+		Met:   "the results were right for NODE",
+		Unmet: "a request at the limit of NODE has a wrong result",
+	}
 )
 
 // prober sends the requests. Each request has keys of its own, so it is known what a read must return. Like the methods
@@ -58,7 +73,7 @@ func Check(ctx context.Context, s *disturb.Session) bool {
 	if s.Spare() > 0 && s.Groups.Count <= 1 && s.Random.IntN(2) == 0 {
 		absent = []string{disturb.Pick(s.Random, s.Nodes)}
 		if !s.TakeAway(ctx, s.AnyAbsence(), absent...) ||
-			!s.DemandWrite(ctx, histories.WriteAbsent, absent[0], s.DescribeAbsent()) {
+			!s.DemandWrite(ctx, probe.WriteAbsent, absent[0], s.DescribeAbsent()) {
 			return false
 		}
 	}
@@ -102,7 +117,7 @@ func (l *prober) send(
 ) (outcome histories.Type, continues bool) {
 	nodes := l.LeaderFirst(l.Present())
 	if isWithin {
-		return histories.OK, l.Demand(ctx, histories.LimitServes, e.limit, e.request, func() error {
+		return histories.OK, l.Demand(ctx, limitServes, e.limit, e.request, func() error {
 			return l.Requests.Demand(ctx, nodes, l.Patience(), request)
 		})
 	}
@@ -110,7 +125,7 @@ func (l *prober) send(
 	if !returned {
 		return histories.Info, l.Continues(ctx, probe.ErrNoClient)
 	}
-	return outcomes[0], l.DemandWrite(ctx, histories.LimitServes, e.limit, "a small write after "+e.request)
+	return outcomes[0], l.DemandWrite(ctx, limitServes, e.limit, "a small write after "+e.request)
 }
 
 // sendEach sends each of count requests to the leader once, from several clients at a time. A request that is not sent
@@ -164,10 +179,10 @@ func (l *prober) verifyAll(ctx context.Context, since string) bool {
 // verify demands that one of the nodes answers the reads of an expectation, and that the answer is right.
 func (l *prober) verify(ctx context.Context, e expectation, nodes []string, situation string) bool {
 	read, caught := probe.CatchWrong(e.check)
-	answered := l.Demand(ctx, histories.LimitServes, e.limit, situation, func() error {
+	answered := l.Demand(ctx, limitServes, e.limit, situation, func() error {
 		return l.Requests.Demand(ctx, nodes, l.Patience(), read)
 	})
-	return answered && l.Demand(ctx, histories.LimitKept, e.limit, situation, caught)
+	return answered && l.Demand(ctx, limitKept, e.limit, situation, caught)
 }
 
 // checkWhole returns an error unless all parts of a request have taken effect or none has, as its outcome allows.

@@ -209,7 +209,7 @@ func (l *prober) probeBatch(ctx context.Context) bool {
 	for _, i := range checked {
 		l.expect(e, checkPut(keys[i], int64(i+1), size, outcomes[i]))
 	}
-	return l.DemandWrite(ctx, histories.LimitServes, e.limit, "a small write after "+e.request)
+	return l.DemandWrite(ctx, limitServes, e.limit, "a small write after "+e.request)
 }
 
 // probeRange fills a range, reads it, and deletes it with one request.
@@ -309,7 +309,7 @@ func (l *prober) probeFormerOwner(ctx context.Context) bool {
 	if _, can := l.client.(locks.Locks); !can {
 		return true
 	}
-	return l.Demand(ctx, histories.LimitKept, "locks", "a client released a lock that was taken from it", func() error {
+	return l.Demand(ctx, limitKept, "locks", "a client released a lock that was taken from it", func() error {
 		for range tries {
 			if !l.formerOwnerFrees(ctx) {
 				return nil

@@ -58,7 +58,7 @@ func (c *Check) writeAtLoneLeader(ctx context.Context, s *disturb.Session) bool 
 	}
 	hasty := c.acknowledgedAlone(ctx, s)
 	// A paused follower finds the entries in its connections later, so only another fault can show the loss.
-	if hasty == nil || !s.DemandWrite(ctx, histories.WriteHealed, "", "the followers were paused") {
+	if hasty == nil || !s.DemandWrite(ctx, probe.WriteHealed, "", "the followers were paused") {
 		return true
 	}
 	how := disturb.Isolated
@@ -88,7 +88,7 @@ func (c *Check) writeAtLoneLeader(ctx context.Context, s *disturb.Session) bool 
 	if !s.TakeAway(ctx, how, leader) || !s.BringBack(ctx, followers...) {
 		return false
 	}
-	if !s.DemandWrite(ctx, histories.WriteAbsent, leader, s.DescribeAbsent()) || !s.BringBack(ctx, leader) {
+	if !s.DemandWrite(ctx, probe.WriteAbsent, leader, s.DescribeAbsent()) || !s.BringBack(ctx, leader) {
 		return false
 	}
 	c.Run(ctx)

@@ -13,10 +13,38 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/membership"
+)
+
+var (
+	membersChanged = demands.Demand{
+		Key: histories.MembersChanged, Checker: demands.Membership, Class: demands.Safety,
+		Met:     "each change of NODE had the requested result",
+		Unmet:   "a change of NODE had the wrong result",
+		Excuses: demands.MetByAnyNode,
+	}
+	membersLed = demands.Demand{
+		Key: histories.MembersLed, Checker: demands.Membership, Class: demands.Liveness,
+		Met:     "the members were right under the leader NODE",
+		Unmet:   "the members are wrong under the leader NODE",
+		Excuses: demands.NeedsEveryNode | demands.ChoosesNodes,
+	}
+	membersHealed = demands.Demand{
+		Key: histories.MembersHealed, Checker: demands.Membership, Class: demands.Liveness,
+		Met:     "the final members were right on NODE",
+		Unmet:   "the members on NODE are wrong",
+		Excuses: demands.NeedsEveryNode,
+	}
+	learnerCatchUp = demands.Demand{
+		Key: histories.LearnerCatchUp, Checker: demands.Membership, Class: demands.Liveness,
+		Met:     "the learner NODE caught up",
+		Unmet:   "the learner NODE does not catch up",
+		Excuses: demands.NeedsEveryNode | demands.OfMembers,
+	}
 )
 
 // ChangeGrace is how long the nodes get to list an acknowledged change, before a write is sent to prove that one of
@@ -83,8 +111,8 @@ func (c *Check) demandChange(ctx context.Context, changes []clusters.MemberChang
 		}
 	}
 	nodes := slices.Compact(lists.Map(changes, func(c clusters.MemberChange) string { return c.Node }))
-	demand := histories.Event{Key: histories.MembersChanged, Node: strings.Join(nodes, " and "), Since: since}
-	c.Demands.RecordForQuorum(ctx, demand, err)
+	of := probe.Subject{Node: strings.Join(nodes, " and "), Since: since}
+	c.Demands.RecordForQuorum(ctx, membersChanged, of, err)
 }
 
 // AfterHealing demands that the remaining learners catch up, and that every node lists the requested members. The
@@ -102,7 +130,7 @@ func (c *Check) AfterHealing(ctx context.Context) bool {
 	changed := c.Requested.Changed()
 	for _, node := range nodes {
 		check := func() error { return c.checkList(ctx, node, c.Nodes) }
-		if len(changed) > 0 && !c.Demands.Eventually(ctx, histories.MembersHealed, node, c.DemandLimit(), check) {
+		if len(changed) > 0 && !c.Demands.Eventually(ctx, membersHealed, node, c.DemandLimit(), check) {
 			return false
 		}
 	}
@@ -118,7 +146,7 @@ func (c *Check) AfterHealing(ctx context.Context) bool {
 		return c.Change(ctx, clusters.MemberChange{Op: op, Node: nodes[at]}) == nil
 	}
 	c.Record(evidence.Request(evidence.DemotionRequested, nodes[at]))
-	return change(clusters.DemoteMember) && c.Demands.Write(ctx, histories.WriteHealed, "", nodes) &&
+	return change(clusters.DemoteMember) && c.Demands.Write(ctx, probe.WriteHealed, "", nodes) &&
 		c.DemandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
 }
 
@@ -141,7 +169,7 @@ func (c *Check) DemandUnder(ctx context.Context, leader string, followers []stri
 	}
 	isTracked := func(node string) bool { return c.HasUntrackedChange == nil || !c.HasUntrackedChange(node) }
 	known := lists.Filter(c.Nodes, isTracked)
-	return c.Demands.Eventually(ctx, histories.MembersLed, leader, c.RecoveryLimit, func() error {
+	return c.Demands.Eventually(ctx, membersLed, leader, c.RecoveryLimit, func() error {
 		if err := c.checkList(ctx, leader, known); err != nil && !errors.Is(err, probe.ErrUndecided) {
 			return err
 		}
@@ -162,7 +190,7 @@ func (c *Check) DemandCatchUp(ctx context.Context, learner string) bool {
 		goal := slices.Max(applied.OfEach(ctx, c.Nodes))
 		if goal > 0 {
 			hasReached := c.Progress.Toward(ctx, learner, goal, applied)
-			return c.Demands.Eventually(ctx, histories.LearnerCatchUp, learner, c.DemandLimit(), hasReached)
+			return c.Demands.Eventually(ctx, learnerCatchUp, learner, c.DemandLimit(), hasReached)
 		}
 	}
 	return true

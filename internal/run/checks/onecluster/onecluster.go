@@ -19,9 +19,24 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/systems"
+)
+
+var (
+	oneCluster = demands.Demand{
+		Key: histories.OneCluster, Checker: demands.OneCluster, Class: demands.Safety,
+		Met:   "the nodes had each other's writes",
+		Unmet: "the nodes have formed more than one cluster",
+	}
+	nodeJoined = demands.Demand{
+		Key: histories.NodeJoined, Checker: demands.OneCluster, Class: demands.Liveness,
+		Met:     "NODE caught up",
+		Unmet:   "the node NODE started empty and does not join the cluster",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 // Check makes the demands on the healed cluster.
@@ -67,7 +82,7 @@ func (c Check) demandJoined(ctx context.Context, node string) bool {
 			continue
 		}
 		hasReached := c.Progress.Toward(ctx, node, slices.Min(indexes), indexOf)
-		return c.Demands.Eventually(ctx, histories.NodeJoined, node, c.DemandLimit(), func() error {
+		return c.Demands.Eventually(ctx, nodeJoined, node, c.DemandLimit(), func() error {
 			err := hasReached()
 			if err != nil {
 				// Other checks judge whether writes succeed.
@@ -84,7 +99,7 @@ func (c Check) demandJoined(ctx context.Context, node string) bool {
 func (c Check) demandVote(ctx context.Context, node string) bool {
 	others := c.LeaderFirst(probe.Except(c.Nodes, node))
 	spare := (len(c.Nodes)-1)/2 - c.NeverLeading()
-	return c.Demands.WriteWithout(ctx, histories.WriteNeeding, node, others[len(others)-spare:]...)
+	return c.Demands.WriteWithout(ctx, probe.WriteNeeding, node, others[len(others)-spare:]...)
 }
 
 // Writes gives each node a key of its own to write. If the nodes are one cluster, all of them can read all these keys.
@@ -144,7 +159,7 @@ func (s *Writes) writeAt(node string) probe.Request {
 // DemandShared writes at each node that accepts it, and demands that no node denies one of these writes. It reports
 // false if one does.
 func (s *Writes) DemandShared(ctx context.Context) bool {
-	demand := histories.Event{Key: histories.OneCluster, Since: s.History.Elapsed()}
+	of := probe.Subject{Since: s.History.Elapsed()}
 	for _, node := range lists.Filter(s.Nodes, s.lacksWrite) {
 		// A follower may refuse the write.
 		_ = s.Requests.Demand(ctx, []string{node}, 0, s.writeAt(node))
@@ -161,14 +176,14 @@ func (s *Writes) DemandShared(ctx context.Context) bool {
 				result = nil
 			}
 			if errors.Is(err, errDenied) {
-				demand.Node = writer + " " + reader
-				return s.Demands.Record(demand, fmt.Errorf("%s has acknowledged a write of the key %s, but %s %w",
+				of.Node = writer + " " + reader
+				return s.Demands.Record(oneCluster, of, fmt.Errorf("%s has acknowledged a write of the key %s, but %s %w",
 					writer, s.prefix+writer, reader, err))
 			}
 		}
 	}
 	if ctx.Err() == nil {
-		s.Demands.Record(demand, result)
+		s.Demands.Record(oneCluster, of, result)
 	}
 	return true
 }

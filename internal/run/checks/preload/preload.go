@@ -16,9 +16,23 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+)
+
+var (
+	preloadKept = demands.Demand{
+		Key: histories.PreloadKept, Checker: demands.Preload, Class: demands.Safety,
+		Met:   "a sample of the preloaded values was intact on NODE",
+		Unmet: "a preloaded value is lost or damaged on NODE",
+	}
+	preloadServes = demands.Demand{
+		Key: histories.PreloadServes, Checker: demands.Preload, Class: demands.Liveness,
+		Unmet:   "a preloaded value cannot be read from NODE",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 const (
@@ -100,16 +114,17 @@ func (c Check) demandSamples(ctx context.Context, mustServe func(node string) bo
 			nodes = nodes[:1]
 		}
 		sample := c.sample(rand.New(rand.NewPCG(c.ProbeSeed, uint64(position))))
-		demand := histories.Event{Key: histories.PreloadKept, Node: node, Since: c.History.Elapsed()}
+		of := probe.Subject{Node: node, Since: c.History.Elapsed()}
 		right, err := c.Requests.ReadBack(ctx, nodes, sample, c.DemandLimit())
 		total.Add(int64(right))
 		if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
 			c.Note("only %s were read from %s: %s", words.Plural(right, "preloaded value"), node, probe.ShortText(err))
 		}
+		demand := preloadKept
 		if err != nil && !probe.IsWrong(err) {
-			demand.Key = histories.PreloadServes
+			demand = preloadServes
 		}
-		c.Demands.Record(demand, err)
+		c.Demands.Record(demand, of, err)
 		return nil
 	})
 	c.Say("%s of preloaded keys returned the right value", words.Plural(int(total.Load()), "read"))

@@ -14,10 +14,29 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/replicas"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
+)
+
+var (
+	groupEmptied = demands.Demand{
+		Key: histories.GroupEmptied, Checker: demands.Membership, Class: demands.Safety,
+		Met:   "a deletion left no value behind",
+		Unmet: "a value from before the deletion is still there",
+	}
+	recreatedKept = demands.Demand{
+		Key: histories.RecreatedKept, Checker: demands.Membership, Class: demands.Safety,
+		Met:   "the writes after a deletion were kept",
+		Unmet: "a write from after the deletion was lost",
+	}
+	recreatedServes = demands.Demand{
+		Key: histories.RecreatedServes, Checker: demands.Membership, Class: demands.Liveness,
+		Unmet:   "no read was answered after healing",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 // Check performs the fault, one step at a time.
@@ -134,15 +153,13 @@ func (c *Check) fill(ctx context.Context, nodes []string) (written []probe.Value
 // AfterHealing reads the group through every node of the healed cluster.
 func (c *Check) AfterHealing(ctx context.Context) {
 	for i := 0; i < len(c.Nodes) && c.exists; i++ {
-		demand := histories.Event{
-			Key: histories.RecreatedServes, Group: c.Can.GroupChanges.Scratch, Since: c.History.Elapsed(),
-		}
+		of := probe.Subject{Group: c.Can.GroupChanges.Scratch, Since: c.History.Elapsed()}
 		err := c.verify(ctx, c.NodesFrom(i), c.DemandLimit())
 		if err == nil {
 			continue
 		}
 		if !probe.IsWrong(err) && !c.isUnsure {
-			c.Demands.Record(demand, err)
+			c.Demands.Record(recreatedServes, of, err)
 		}
 		return
 	}
@@ -150,17 +167,17 @@ func (c *Check) AfterHealing(ctx context.Context) {
 
 // verify reads both the deleted and the current values, and records what the answers show.
 func (c *Check) verify(ctx context.Context, nodes []string, limit time.Duration) error {
-	check := func(key string, values []probe.Value) error {
-		demand := histories.Event{Key: key, Node: nodes[0], Group: c.Can.GroupChanges.Scratch, Since: c.History.Elapsed()}
+	check := func(demand demands.Demand, values []probe.Value) error {
+		of := probe.Subject{Node: nodes[0], Group: c.Can.GroupChanges.Scratch, Since: c.History.Elapsed()}
 		right, err := c.Requests.ReadBack(ctx, nodes, values, limit)
 		if probe.IsWrong(err) || err == nil && right > 0 {
-			c.Demands.Record(demand, err)
+			c.Demands.Record(demand, of, err)
 		}
 		return err
 	}
-	err := check(histories.GroupEmptied, c.deleted)
+	err := check(groupEmptied, c.deleted)
 	if err != nil || c.isUnsure {
 		return err
 	}
-	return check(histories.RecreatedKept, c.kept)
+	return check(recreatedKept, c.kept)
 }

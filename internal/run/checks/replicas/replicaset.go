@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -19,6 +20,12 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
+
+var replicasKept = demands.Demand{
+	Key: histories.ReplicasKept, Checker: demands.Membership, Class: demands.Safety,
+	Met:   "changes of the replicas lasted",
+	Unmet: "the members have changed without a request",
+}
 
 // replicaSet changes the replicas of one Raft group. It always compares the listed members with its goal before it
 // sends a request, so it does not matter what became of earlier requests. It is for one step at a time.
@@ -238,17 +245,17 @@ func (s *replicaSet) demandKept(ctx context.Context) {
 	if !s.isSettled || s.isUnsure || mayMove {
 		return
 	}
-	demand := histories.Event{Key: histories.ReplicasKept, Group: s.group, Since: s.settledAt}
+	of := probe.Subject{Group: s.group, Since: s.settledAt}
 	for written := 0; ; written++ {
 		count := s.countLists(ctx, s.voters)
 		switch {
 		case count.same > 0:
-			s.Demands.Record(demand, nil)
+			s.Demands.Record(replicasKept, of, nil)
 			return
 		case len(count.others) < len(s.voters):
 			return
 		case written == writes:
-			s.recordUnasked(demand, count.others)
+			s.recordUnasked(of, count.others)
 			return
 		}
 		if !s.Sleep(ctx, members.ChangeGrace) || s.writeToGroup(ctx, s.group, s.voters) != nil {
@@ -258,13 +265,13 @@ func (s *replicaSet) demandKept(ctx context.Context) {
 }
 
 // recordUnasked records that the voters have changed, and a doubt if the system may move its replicas by itself.
-func (s *replicaSet) recordUnasked(demand histories.Event, listed []string) {
+func (s *replicaSet) recordUnasked(of probe.Subject, listed []string) {
 	s.isUnsure = true
 	err := fmt.Errorf("the voters were %s after the last change, but %s", lists.And(s.voters), strings.Join(listed, "; "))
-	s.Demands.Record(demand, err)
+	s.Demands.Record(replicasKept, of, err)
 	if s.MayManageMembers() {
 		text := "nobody has asked for the change of group " + s.group
-		s.Record(histories.Event{F: evidence.MembersUnasked, Since: demand.Since, Error: text})
+		s.Record(histories.Event{F: evidence.MembersUnasked, Since: of.Since, Error: text})
 	}
 }
 

@@ -13,11 +13,27 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
+)
+
+var (
+	keyReadable = demands.Demand{
+		Key: histories.KeyReadable, Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "each key whose final reads had failed answered",
+		Unmet:   "a key cannot be read after healing",
+		Excuses: demands.NeedsEveryNode,
+	}
+	keyWritable = demands.Demand{
+		Key: histories.KeyWritable, Checker: demands.Writes, Class: demands.Liveness,
+		Met:     "each key whose last updates had failed accepted one",
+		Unmet:   "a key accepts no write after healing",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 // Check makes the demands on the keys.
@@ -43,13 +59,15 @@ func (c *Check) Run(ctx context.Context) {
 	read := func(key string) workloads.Op { return workload.FinalReadsOf(key)[0] }
 	// Each try has a value of its own, because a correct system may reject an element that it has already.
 	write := func(key string) workloads.Op { return workload.UpdateOf(key, c.Old.Keys.UnusedValue()) }
-	if c.demandEach(ctx, histories.KeyReadable, c.Old.Keys.Unreadable(), read) {
-		c.demandEach(ctx, histories.KeyWritable, c.Old.Keys.Unwritable(), write)
+	if c.demandEach(ctx, keyReadable, c.Old.Keys.Unreadable(), read) {
+		c.demandEach(ctx, keyWritable, c.Old.Keys.Unwritable(), write)
 	}
 }
 
 // demandEach demands an operation on each of the keys, records the result, and reports whether the demand was met.
-func (c *Check) demandEach(ctx context.Context, kind string, keys []oldkeys.Key, opOf func(string) workloads.Op) bool {
+func (c *Check) demandEach(
+	ctx context.Context, kind demands.Demand, keys []oldkeys.Key, opOf func(string) workloads.Op,
+) bool {
 	if len(keys) == 0 {
 		return true
 	}
@@ -98,20 +116,20 @@ func (c *Check) newKeyProber(opOf func(string) workloads.Op) *keyProber {
 	return p
 }
 
-func (p *keyProber) demandAll(ctx context.Context, kind string, keys []oldkeys.Key) error {
+func (p *keyProber) demandAll(ctx context.Context, kind demands.Demand, keys []oldkeys.Key) error {
 	began := p.History.Elapsed()
 	isOver := p.Timeouts.Begin(p.DemandLimit())
 	for i, key := range keys {
 		if isOver() {
 			return fmt.Errorf("%w: the time sufficed for %d of %d keys", probe.ErrUndecided, i, len(keys))
 		}
-		demand := histories.Event{Key: kind, Since: p.History.Elapsed()}
+		of := probe.Subject{Since: p.History.Elapsed()}
 		if err := p.demand(ctx, key.Name); err != nil {
-			p.Demands.Record(demand, err)
+			p.Demands.Record(kind, of, err)
 			return err
 		}
 	}
-	p.Demands.Record(histories.Event{Key: kind, Since: began}, nil)
+	p.Demands.Record(kind, probe.Subject{Since: began}, nil)
 	return nil
 }
 

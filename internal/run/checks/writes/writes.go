@@ -15,10 +15,18 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
+
+var writeStopped = demands.Demand{
+	Key: histories.WriteStopped, Checker: demands.Writes, Class: demands.Liveness,
+	Met:     "with NODE stopped in turn",
+	Unmet:   "no write was accepted while NODE was stopped",
+	Excuses: demands.NeedsEveryNode,
+}
 
 // Check makes the demands. Its methods report whether they were met.
 type Check struct {
@@ -40,7 +48,7 @@ func (c *Check) IsDue(ctx context.Context) bool {
 
 // AfterHealing demands that some node accepts a write.
 func (c *Check) AfterHealing(ctx context.Context) bool {
-	return c.Demands.Write(ctx, histories.WriteHealed, "", c.Nodes)
+	return c.Demands.Write(ctx, probe.WriteHealed, "", c.Nodes)
 }
 
 // WithEachNode demands writes that depend on each node, if the user has asked for that or a node has stayed behind.
@@ -64,7 +72,7 @@ func (c *Check) withoutEach(ctx context.Context) bool {
 		return true
 	}
 	for _, node := range slices.Backward(c.LeaderFirst(c.Nodes)) {
-		if !c.Demands.WriteWithout(ctx, histories.WriteStopped, node, node) {
+		if !c.Demands.WriteWithout(ctx, writeStopped, node, node) {
 			return false
 		}
 	}
@@ -74,7 +82,7 @@ func (c *Check) withoutEach(ctx context.Context) bool {
 // underEach demands a write while each node in turn leads.
 func (c *Check) underEach(ctx context.Context) bool {
 	return lists.All(c.Traits.MayLead(c.Nodes), func(node string) bool {
-		return !c.transfer(ctx, node) || c.Demands.Write(ctx, histories.WriteLeading, node, c.Nodes)
+		return !c.transfer(ctx, node) || c.Demands.Write(ctx, probe.WriteLeading, node, c.Nodes)
 	})
 }
 
@@ -94,10 +102,10 @@ func (c *Check) transfer(ctx context.Context, node string) bool {
 // FromQuorum is for a script whose connected quorum has been silent for some time. It asks each node of the quorum for
 // a write once more, and records the result.
 func (c *Check) FromQuorum(ctx context.Context, needed string, quorum []string, silence time.Duration) {
-	demand := histories.Event{Key: histories.WriteNeeding, Node: needed, Since: c.History.Elapsed() - silence}
+	of := probe.Subject{Node: needed, Since: c.History.Elapsed() - silence}
 	err := c.Requests.DemandWrite(ctx, quorum, 0)
 	if err != nil {
 		err = fmt.Errorf("only %s were connected: %w", lists.And(quorum), err)
 	}
-	c.Demands.RecordForQuorum(ctx, demand, err)
+	c.Demands.RecordForQuorum(ctx, probe.WriteNeeding, of, err)
 }
