@@ -79,7 +79,8 @@ type Limits struct {
 	Timeout time.Duration // 0: none
 	Memory  uint64        // resident bytes of the whole process; 0: no limit
 	Dir     string        // the run directory; empty: no pictures
-	// RequireComplete makes a result unknown that would be valid but incomplete: see [Result.Incomplete].
+	// RequireComplete makes a result unknown that would be valid but incomplete: see [Result.Incomplete]. It
+	// also gives Porcupine all registers of a large history instead of a sample.
 	RequireComplete bool
 }
 

@@ -16,6 +16,10 @@ type LinearizabilityEvidence struct {
 	Methods    map[string]int `json:"methods,omitempty"`
 	Undecided  []Undecided    `json:"undecided,omitempty"`
 	Violations []Violation    `json:"violations,omitempty"` // one for each key with a violation, the earliest first
+	// Confirmed counts the linearizable registers for which Porcupine has found an order too. ConfirmedBeginnings counts
+	// further ones that are so long that it has checked only their first operations.
+	Confirmed           int `json:"confirmed,omitempty"`
+	ConfirmedBeginnings int `json:"confirmed_beginnings,omitempty"`
 	// Satisfied and Violated are the consistency models that the history satisfies, and those that it violates, whichever
 	// was required.
 	Satisfied []string `json:"satisfied,omitempty"`

@@ -80,9 +80,12 @@ func (c *Checker) decideByResults(b *budget, operations []histories.Operation) d
 	return c.tailored(operations).search(b, operations)
 }
 
+// checkValues is the fast method for registers. It is a variable so that a test can give it a bug.
+var checkValues = registers.Check
+
 // decideRegister decides a register by its unique values if possible, else by a search.
 func decideRegister(b *budget, ops []registers.Op, at []int) decision {
-	verdict := registers.Check(ops)
+	verdict := checkValues(ops)
 	if verdict.Outcome == registers.Ambiguous {
 		verdict = checkRepeated(ops, verdict.Value)
 	}

@@ -32,8 +32,8 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	open := make(map[string]*window)
 	informative := 0
 	budget := newBudget(ctx, c.Limits)
-	slices.SortStableFunc(keys, func(a, b *fileKey) int { return cmp.Compare(a.counted, b.counted) })
-	for _, k := range keys {
+	bySize := func(a, b *fileKey) int { return cmp.Compare(a.counted, b.counted) }
+	for _, k := range slices.SortedStableFunc(slices.Values(keys), bySize) {
 		evidence.Operations += k.counted
 		evidence.Failed += k.failed
 		informative += k.informative
@@ -48,6 +48,7 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 		switch k.ops = nil; d.outcome {
 		case search.Linearizable:
 			evidence.Methods[string(d.method)]++
+			k.isAccepted = true
 		case search.Unknown:
 			evidence.Undecided = append(evidence.Undecided,
 				checkers.Undecided{Key: k.name, Operations: k.counted, Reason: d.reason})
@@ -56,11 +57,15 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 		}
 	}
 	budget.close()
-	if len(open) == 0 {
-		return result(evidence, informative), nil
-	}
-	if c.promisesLess() { // a weaker model needs all keys
+	if len(open) > 0 && c.promisesLess() { // a weaker model needs all keys
 		return c.checkPart(ctx, run, path, func(*histories.Event) bool { return true })
+	}
+	confirmed, err := c.confirmFile(ctx, path, keys)
+	if err != nil {
+		return checkers.Result{}, err
+	}
+	if len(open) == 0 {
+		return confirmed.addTo(result(evidence, informative)), nil
 	}
 	part, err := c.checkPart(ctx, run, path, func(e *histories.Event) bool {
 		return e.Process < 0 || open[e.Key].includes(e)
@@ -76,7 +81,10 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 		evidence.Methods[method] += keys
 	}
 	evidence.Undecided, evidence.Violations = append(evidence.Undecided, found.Undecided...), found.Violations
-	return result(evidence, informative), nil // the loaded part of a violated key is not enough for weaker models
+	confirmed.keys += found.Confirmed
+	confirmed.beginnings += found.ConfirmedBeginnings
+	// The loaded part of a violated key is not enough for weaker models, so they are not decided.
+	return confirmed.addTo(result(evidence, informative)), nil
 }
 
 // undecided returns the event up to which a key must be loaded, or -1 if it is decided.
@@ -84,7 +92,7 @@ func (k *fileKey) undecided(ctx context.Context) int {
 	if k.incomplete || ctx.Err() != nil {
 		return math.MaxInt
 	}
-	verdict := registers.Check(k.ops)
+	verdict := checkValues(k.ops)
 	switch {
 	case verdict.Outcome == registers.Linearizable:
 		return -1
@@ -162,6 +170,13 @@ type fileKey struct {
 	failed      int            // the operations that no linearization contains
 	highest     int64          // revision of the operations that have ended
 	incomplete  bool           // ops is not enough to decide the key
+
+	// The remaining fields are for the second check, by Porcupine.
+	position   int               // This many keys appear earlier in the file.
+	isAccepted bool              // The first pass has found the key linearizable.
+	events     []histories.Event // They are nil unless the key is in the sample, or in the loaded part.
+	kept       int               // The events begin this many operations.
+	isCut      bool              // The key has further operations.
 }
 
 // openOperation is an operation without a completion.
@@ -179,11 +194,13 @@ type gatherer struct {
 	open    map[int]*openOperation // by process
 	free    []*openOperation
 	total   int // operations with a completion
+	sample  fileSample
 }
 
 // gather reads a file and returns its keys in the order in which they appear.
 func (c *Checker) gather(ctx context.Context, path string) ([]*fileKey, error) {
 	g := &gatherer{byName: make(map[string]*fileKey), open: make(map[int]*openOperation)}
+	g.sample = fileSample{scope: c.newConfirmation().scope, stride: 1}
 	err := scan(ctx, path, func(s *histories.Scanner, e *histories.Event) {
 		g.scanner = s
 		switch {
@@ -207,10 +224,11 @@ func (c *Checker) gather(ctx context.Context, path string) ([]*fileKey, error) {
 func (g *gatherer) begin(e *histories.Event) {
 	k := g.byName[e.Key]
 	if k == nil {
-		k = &fileKey{name: e.Key}
+		k = &fileKey{name: e.Key, position: len(g.keys)}
 		g.byName[e.Key] = k
 		g.keys = append(g.keys, k)
 	}
+	g.sample.add(k, e)
 	var u *openOperation
 	if n := len(g.free); n > 0 {
 		u, g.free = g.free[n-1], g.free[:n-1]
@@ -227,6 +245,7 @@ func (g *gatherer) end(e *histories.Event) {
 		return
 	}
 	delete(g.open, e.Process)
+	g.sample.add(u.key, e)
 	op := histories.OperationOf(u.invoke, *e)
 	g.total++
 	g.add(u, &op)

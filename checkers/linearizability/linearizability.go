@@ -6,8 +6,9 @@
 // The packages below contain the methods: registers and ordered decide in linear time, search decides
 // the rest. A [Live] checks a run while it is in progress.
 //
-// For a linearizable key there is an order that the package's independent Replay accepts. For a violated
-// key there is a core: operations that have no linearization by themselves, which Porcupine confirms.
+// For a linearizable key there is an order that the package's independent Replay accepts, and Porcupine
+// checks accepted registers again. For a violated key there is a core: operations that have no
+// linearization by themselves, which Porcupine confirms.
 // The core is small unless values repeat or the object is known by its model alone: see
 // docs/checkers.md.
 package linearizability
@@ -100,12 +101,21 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 	}
 	var defect string
 	if evidence.Violations, defect = c.explainAll(ctx, c.explainTime(whole), run, violated); defect != "" {
-		return checkers.Result{
-			Verdict: checkers.Unknown, Defect: defect, Evidence: evidence,
-			Summary: "the checker has a bug, which is no evidence about the system: " + defect,
-		}
+		return defective(evidence, defect)
 	}
-	return c.weigh(whole, run, result(evidence, informative), keys)
+	weighed := c.weigh(whole, run, result(evidence, informative), keys)
+	if c.Object != Register {
+		return weighed
+	}
+	return c.confirm(whole, keys).addTo(weighed)
+}
+
+// defective returns the result of a check in which Porcupine has contradicted a fast method.
+func defective(e *checkers.LinearizabilityEvidence, defect string) checkers.Result {
+	return checkers.Result{
+		Verdict: checkers.Unknown, Defect: defect, Evidence: e,
+		Summary: "the checker has a bug, which is no evidence about the system: " + defect,
+	}
 }
 
 // result makes the result from the evidence and the number of informative operations.

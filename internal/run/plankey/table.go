@@ -139,5 +139,6 @@ var (
 		"in virtual time, let hashicorp/raft or dragonboat take a snapshot after this many entries, and compare the state "+
 			"machines; by default a search sets this in most tests")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,
-		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven")
+		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven; "+
+			"also let Porcupine confirm all keys of a large history")
 )
