@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // BrokenAssumption is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that
@@ -71,8 +71,15 @@ var damageScopes = map[invariants.Invariant]damageScope{
 	invariants.LinearizableReads: anyCorruption,
 }
 
+// damage covers what can follow from a fault that breaks an assumption of Raft.
+//
+// A node that forgets its vote by itself looks like one that had amnesia. So the damage explains nothing that came
+// before it, and nothing that its scope excludes, such as the second vote of another node.
 func (x *excuser) damage(f *Finding) string { return x.afterDamage(f, x.spreadsTo) }
 
+// detectedDamage covers the crashes and timeouts with which a system refuses flipped bits.
+//
+// A system that misses the flipped bit and returns a wrong value has broken its promise, so no wrong answer is covered.
 func (x *excuser) detectedDamage(f *Finding) string { return x.afterDamage(f, x.isRefusedIn) }
 
 func (x *excuser) afterDamage(f *Finding, explains func(BrokenAssumption, *Finding) bool) string {
@@ -111,9 +118,6 @@ func (x *excuser) spreadsTo(b BrokenAssumption, f *Finding) bool {
 	return f.damage == anyDamage
 }
 
-// checksumError matches the words with which a node refuses damaged data, such as the snapshot of another node.
-var checksumError = lazy.Compile(`(?i)checksum|\bcrc|(hash|digest) mismatch|\bcorrupt(ion)?\b`)
-
 // isRefusedIn reports whether a finding may be the refusal of damage that checksums have detected. A damaged file
 // remains, whereas a damaged packet is gone once it was refused.
 func (x *excuser) isRefusedIn(b BrokenAssumption, f *Finding) bool {
@@ -127,7 +131,7 @@ func (x *excuser) isRefusedIn(b BrokenAssumption, f *Finding) bool {
 		}
 		return slices.ContainsFunc(garbling, func(w stepWindow) bool { return w.delayed().overlaps(span) })
 	}
-	return f.Class == ClassLiveness || f.isOn(b.Node) || slices.ContainsFunc(f.stop.output, checksumError.MatchString)
+	return f.Class == ClassLiveness || f.isOn(b.Node) || crashes.NamesDamage(f.stop.output)
 }
 
 // garblingSteps returns all steps like the one that has done some damage, if it acts on packets.
@@ -141,7 +145,7 @@ func (x *excuser) garblingSteps(b BrokenAssumption) []stepWindow {
 // hasOutlived reports whether a finding is a bug such as a nil dereference, on a node that has served since the packets
 // of another one were last garbled. Wrong data may still make that node fail an assertion.
 func (x *excuser) hasOutlived(b BrokenAssumption, f *Finding) bool {
-	if f.Class != ClassCrash || len(f.Nodes) != 1 || f.isOn(b.Node) || f.stop.cause() != programError {
+	if f.Class != ClassCrash || len(f.Nodes) != 1 || f.isOn(b.Node) || !f.stop.cause().Is(crashes.ProgramError) {
 		return false
 	}
 	healed := -1

@@ -4,22 +4,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 )
-
-// factsOfRows has the statement of the user, or the observation, on which a row rests if it makes a finding valid.
-// Every other row is a guess.
-var factsOfRows = map[string]string{
-	"log-ignore":      "the user has named the line",
-	"injected-error":  "the process names an error while that is injected",
-	"removal":         "the history has the removal and the exit status",
-	"join-error":      "the user has named the line",
-	"lost-connection": "the line names the broken connection",
-	"wrong-setup":     "no operation has begun, so the run is not valid for another reason",
-	"exact-trace":     "complete traces have decided the invariant",
-	"ended-lease":     "the history has the fault, and the user has not promised a lock without a lease",
-	"known":           "the user has listed the finding",
-	"known-end":       "a hook has stopped a node",
-}
 
 // judgeCase returns what the table makes of a finding during the cause of a case, and of some others before it.
 func judgeCase(c excusingCase, class Class, earlier ...Finding) Result {
@@ -34,8 +20,12 @@ func judgeCase(c excusingCase, class Class, earlier ...Finding) Result {
 func TestAGuessGivesAtBestUnknown(t *testing.T) {
 	for _, c := range excusingCases() {
 		for _, class := range everyClass {
-			if factsOfRows[c.rule] == "" && judgeCase(c, class).EffectiveVerdict() == Valid {
-				t.Errorf("%s rests on no fact, but makes a finding of %s valid", c.rule, class)
+			result := judgeCase(c, class)
+			if excuse := result.Findings()[0].Excuse; excuse != nil {
+				isGuess := excuse.Ground == grounds.Guess
+				if isGuess != (result.EffectiveVerdict() == Unknown) || isGuess != (excuse.Remedy != "") {
+					t.Errorf("%+v makes a finding of %s %s", excuse, class, result.EffectiveVerdict())
+				}
 			}
 			guess := excusingCase{setup: func(r *Run) { r.Doubts = []doubts.Doubt{{Rule: c.rule, Reason: "it may be"}} }}
 			if judgeCase(guess, class).EffectiveVerdict() == Valid {

@@ -22,9 +22,13 @@ var updateDocs = flag.Bool("update", false, "write the table of excuses to docs/
 
 func TestTheDocsHaveTheTableOfExcuses(t *testing.T) {
 	const path, begin, end = "../docs/verdicts.md", "<!-- begin excuses -->\n", "<!-- end excuses -->"
-	table := "| excuse | applies if | counts as |\n|---|---|---|\n"
+	table := "| excuse | applies if | ground | counts as |\n|---|---|---|---|\n"
 	for _, r := range excuseRules {
-		table += fmt.Sprintf("| `%s` | %s | `%s` |\n", r.name, r.what, r.verdict)
+		what := r.what
+		if remedy := r.excuse.Remedy(); remedy != "" {
+			what += " To decide it, " + remedy + "."
+		}
+		table += fmt.Sprintf("| `%s` | %s | %s | `%s` |\n", r.excuse.Name(), what, r.excuse.Ground(), r.verdict())
 	}
 	page, err := os.ReadFile(path)
 	if err != nil {
@@ -65,6 +69,16 @@ func garbled() []histories.Event {
 	return events
 }
 
+// delayedDisk returns a step of the kind stall or slow, under which a process gets no error.
+func delayedDisk(kind, delay string) []histories.Event {
+	events := stepOf("disk")
+	for _, e := range events {
+		e.Fault.Params = map[string]string{"kind": kind, "delay": delay}
+		e.Fault.MayEnd = false
+	}
+	return events
+}
+
 func stalledEvent(seconds float64, name string, pending ...string) histories.Event {
 	e := stepEvent(seconds, name, histories.Stuck)
 	e.Fault.Stalled = true
@@ -92,6 +106,9 @@ func excusingCases() []excusingCase {
 	flipped := func(fault string) []BrokenAssumption {
 		return []BrokenAssumption{{Node: "n1", At: second(10), Faults: fault, Corrupts: true, Detectable: true}}
 	}
+	thread := func(message string) stop {
+		return stop{line: &LogLine{Number: 1, Text: "thread 'a' panicked at a.rs:1:1:", After: []string{message}}}
+	}
 	const always, fromThen, ownFromThen, ownDuring = "xxx xxx", "-xx -xx", "-xx ---", "-x- ---"
 	killed := &histories.Exit{Signal: "SIGKILL"}
 	oddPanic := stop{line: &LogLine{Number: 1, Text: "panic: no way", Ended: "exit status 2"}}
@@ -108,7 +125,17 @@ func excusingCases() []excusingCase {
 		{rule: "unclear-stop", events: stepOf("disk"), crash: says("error 17"), ofCrash: ownDuring},
 		{rule: "removal", events: stepOf("remove"), crash: stop{exit: &histories.Exit{}}, ofCrash: ownDuring},
 		{rule: "join-error", events: append(stepOf("remove"), statusEvent(21, true)), crash: says("stale members"), ofCrash: ownDuring},
-		{rule: "lost-connection", crash: stop{line: &LogLine{Number: 1, Text: "thread 'a' panicked at BrokenPipe"}}, ofCrash: always},
+		{rule: "watchdog", events: delayedDisk("stall", "20ms"), crash: says("disk stall detected"), ofCrash: ownDuring},
+		{rule: "watchdog", events: delayedDisk("slow", "1m"), crash: says("disk stall detected"), ofCrash: ownDuring},
+		{rule: "watchdog", events: delayedDisk("stall", "20ms"), crash: says("panic: assertion failed: no disk stall")},
+		{rule: "watchdog", events: delayedDisk("stall", "20ms"), crash: says("panic: cannot write the log")},
+		{rule: "watchdog", events: delayedDisk("stall", "20ms"), crash: says("")},
+		{rule: "watchdog", events: stepOf("partition"), crash: says("disk stall detected")},
+		{rule: ruleUnclearStall, events: delayedDisk("slow", "20ms"), crash: says("disk stall detected"), ofCrash: ownDuring},
+		{rule: "lost-connection", events: []histories.Event{stepEvent(1, "pause", histories.Inject)}, crash: thread("BrokenPipe"), ofCrash: always},
+		{rule: "lost-connection", events: cut, crash: thread("assertion failed: timeout > 0")},
+		{rule: "possible-disconnection", crash: thread("BrokenPipe"), ofCrash: always},
+		{rule: "possible-disconnection", events: cut, crash: thread("UnexpectedEof"), ofCrash: always},
 		{rule: "wrong-setup", crash: stop{line: &LogLine{Number: 1, Text: "panic: bad -lisen", Ended: "exit status 2"}}, ofCrash: always},
 		{rule: "wrong-setup", crash: oddPanic, setup: func(r *Run) { r.SetupFailed = true }, ofCrash: always},
 		{rule: "wrong-setup", crash: oddPanic},
@@ -132,7 +159,7 @@ func excusingCases() []excusingCase {
 		{rule: doubts.Mistake, setup: doubting(doubts.Mistake), ofSafety: ownDuring, ofLiveness: ownDuring},
 		{rule: doubts.MistakenStart, setup: doubting(doubts.MistakenStart), ofCrash: ownDuring},
 		{rule: RuleEndedLease, events: stepOf("clock"), assumes: SteadyClocks, ofSafety: "-x- -x-"},
-		{rule: RuleEndedLease, events: stepOf("pause"), assumes: NoFaultYet, ofSafety: fromThen},
+		{rule: "possible-lease-end", events: stepOf("pause"), assumes: NoFaultYet, ofSafety: fromThen},
 		{rule: RuleEndedLease, events: stepOf("pause"), assumes: SteadyClocks},
 		{rule: RuleEndedLease, events: stepOf("clock")},
 		{rule: "not-ready", crash: stop{inSetup: true}, ofCrash: always},
@@ -169,8 +196,8 @@ func runWith(damage []BrokenAssumption, events ...histories.Event) *Run {
 func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 	cases := excusingCases()
 	for _, rule := range excuseRules {
-		if !slices.ContainsFunc(cases, func(c excusingCase) bool { return c.rule == rule.name }) {
-			t.Errorf("the excuse %s has no case", rule.name)
+		if !slices.ContainsFunc(cases, func(c excusingCase) bool { return c.rule == rule.excuse.Name() }) {
+			t.Errorf("the excuse %s has no case", rule.excuse.Name())
 		}
 	}
 	for i, c := range cases {

@@ -40,7 +40,7 @@ func (c *Exits) Check(_ context.Context, run *Run) Result {
 	first := processEnd(result, mostSevere(exits)[0])
 	result.Summary = fmt.Sprintf("at %s %s", Clock(first.Time), first.Text)
 	if first.Excused != "" {
-		result.Summary = first.Excused + ": " + result.Summary
+		result.Summary = first.Excused + mostSevere(exits)[0].advice() + ": " + result.Summary
 	}
 	return result
 }
@@ -117,7 +117,7 @@ func (r *Run) ExcuseForExit(node string, now time.Duration, exit *histories.Exit
 	x := newExcuser(&run)
 	f := &x.exits[len(x.exits)-1]
 	for _, rule := range excuseRules {
-		if rule.allowsExit && f.IsExcusedBy(rule.name) {
+		if rule.allowsExit && f.IsExcusedBy(rule.excuse.Name()) {
 			return rule.reason(x, f)
 		}
 	}

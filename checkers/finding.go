@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 )
 
 // Class is the kind of promise that a [Finding] breaks. It decides which excuses can apply.
@@ -69,6 +70,11 @@ type Excuse struct {
 	Reason string `json:"reason"`
 	// Verdict is valid if the finding is allowed or known, and unknown if something else than the system may be its cause.
 	Verdict Verdict `json:"verdict" mask:"-"`
+	// Ground is "fact", "statement" or "control" if the verdict is valid, and otherwise "guess". It is empty in the
+	// results of earlier releases.
+	Ground grounds.Ground `json:"ground,omitempty" mask:"-"`
+	// Remedy says how the user can settle a guess.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // Findings returns the violations of a result, with those that are excused.

@@ -34,7 +34,8 @@ func (*Fsyncs) Name() string { return "fsyncs" }
 const maxUnsyncedRows = 20
 
 // Check judges the entries between the first and the last fsync of a record, since a record can begin late or end
-// early. It skips a node whose host or disk layer was lost, or whose files are damaged.
+// early. It skips a node whose host or disk layer was lost, or whose files are damaged. The run has recorded either
+// fact, and is not valid because of it.
 func (c *Fsyncs) Check(ctx context.Context, run *Run) Result {
 	var found syncFindings
 	var problems error

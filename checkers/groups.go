@@ -79,7 +79,7 @@ func inGroup(group string) string {
 
 // allowedValues returns a function that says how many leaders or votes a term may have in the lines of logs, and how
 // many entries an index. A line that does not name its group, or the group's incarnation, may be of any of them.
-// declared is the number of groups according to the system.
+// So more than one is allowed only if the history has recorded several groups, or the system has declared them.
 func allowedValues(run *Run, declared int) func(group string) int {
 	counts := make(map[string]int)
 	for _, group := range histories.SplitGroups(run.History).Names() {

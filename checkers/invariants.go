@@ -57,6 +57,9 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 // countMajorities are the invariants that only a system with ordinary quorums has.
 var countMajorities = []invariants.Invariant{invariants.VoteQuorum, invariants.CommitRule, invariants.LinearizableReads}
 
+// exactTrace covers what statuses suggest if the traces refute it, because a poll can mix the fields of two moments.
+//
+// A node whose trace is cut may have violated the invariant after its end, so the traces of all nodes must be complete.
 func (x *excuser) exactTrace(*Finding) string {
 	if slices.Contains(x.run.RefutedByTraces, x.checker) {
 		return "the traces of all nodes satisfy this invariant"

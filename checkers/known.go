@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // ExitText returns the text by which an exit is recognized as a known finding: its status, and its output from the line
@@ -16,24 +16,25 @@ func ExitText(exit *histories.Exit) string {
 	if exit == nil {
 		return ""
 	}
-	lines := lists.Map(exit.Tail, uncoloured)
-	first, crashed := causeIndex(lines)
-	isReason := first >= 0 && isTrouble(lines[first])
-	if !crashed && !isReason {
-		first = 0
-	}
-	return strings.Join(append([]string{exit.String()}, lines[first:]...), "\n")
+	return strings.Join(append([]string{exit.String()}, crashes.FromReason(exit.Tail)...), "\n")
 }
 
 // Finding returns the kind and the text by which a line is recognized as a known finding.
 func (l *LogLine) Finding() (kind, text string) {
-	return strings.ReplaceAll(l.Kind, " ", "-"), strings.Join(append([]string{l.Text}, l.After...), "\n")
+	return strings.ReplaceAll(l.Kind, " ", "-"), strings.Join(l.lines(), "\n")
 }
+
+// lines returns the line together with those that follow it.
+func (l *LogLine) lines() []string { return append([]string{l.Text}, l.After...) }
 
 func (r *Run) isKnownExit(exit *histories.Exit) bool {
 	return r.Known != nil && r.Known(known.Crash, ExitText(exit))
 }
 
+// known covers a finding that the user has listed.
+//
+// A new bug can have the same symptom as a known one. So an entry that has a cause covers nothing from before that
+// cause, and a checker that cannot see past the finding does not return valid.
 func (x *excuser) known(f *Finding) string {
 	if f.Kind == "" {
 		return ""
@@ -65,6 +66,9 @@ func (f Finding) IsExplainedBy(o known.Occurrence) bool {
 }
 
 // knownEnd covers the timeouts that follow when a node is stopped at the cause of a known bug.
+//
+// A cluster that had stopped serving earlier has a bug of its own, so a timeout that ended before the stop still
+// counts.
 func (x *excuser) knownEnd(f *Finding) string {
 	for i := range x.run.History {
 		if e := &x.run.History[i]; e.Process == histories.Observer && e.F == known.EndEvent && e.Since <= f.To {

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // loggedCrashes turns the forbidden lines in the log of one node into findings.
@@ -69,7 +70,7 @@ func (c *loggedCrashes) finding(line *LogLine, previous string, number int) Find
 	case printed && exit.IsExcusedBy(RuleKnown): // the exit has more of the stack, which the entry may need
 		f.stop.knownText = exit.stop.knownText
 		f.stop.repeatsExit = true
-	case printed && exit.stop.cause() == namedError: // likewise for the cause of an exception
+	case printed && exit.stop.cause().Is(crashes.InjectedError): // likewise for the cause of an exception
 		f.stop.output = exit.stop.output
 	}
 	switch {
@@ -103,7 +104,7 @@ func (c *loggedCrashes) takeExit(line *LogLine) (exit Finding, found bool) {
 func isPrintedIn(tail []string, line *LogLine) bool {
 	for _, text := range append(lists.Filter(line.After, EndsProcess), line.Text) {
 		for _, printed := range tail {
-			start, _, isCut := strings.Cut(uncoloured(printed), "…")
+			start, _, isCut := strings.Cut(crashes.Plain(printed), "…")
 			isShortened := isCut && start != "" && strings.HasPrefix(text, start)
 			if isShortened || start == text {
 				return true

@@ -1,6 +1,10 @@
 package checkers
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+)
 
 // LinePattern selects lines of a log by regular expressions.
 type LinePattern struct {
@@ -17,11 +21,11 @@ func (l *Logs) Patterns() (patterns []LinePattern) {
 		}
 		patterns = append(patterns, LinePattern{pattern, strings.Join(except, "|"), words})
 	}
-	for _, c := range crashes {
-		if c.kind == failedAssertion {
-			add(c.pattern.String(), c.words, "(?:"+harmless.String()+")")
+	for _, p := range crashes.Patterns() {
+		if except := p.Except(); except != nil {
+			add(p.Line.String(), p.Words, "(?:"+except.String()+")")
 		} else {
-			add(c.pattern.String(), c.words)
+			add(p.Line.String(), p.Words)
 		}
 	}
 	if l.Pattern != nil {

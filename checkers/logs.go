@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // Logs searches the output of the nodes for panics, data races and failed assertions. A panic has the same
@@ -54,7 +56,6 @@ func (*Logs) Name() string { return "logs" }
 const (
 	maxLogLines   = 20
 	logLinesAfter = 5
-	logLineBytes  = 4 << 10
 )
 
 // Check reads the logs. Without logs the result is skipped.
@@ -86,7 +87,7 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	var last *LogLine // it is judged when the lines after it are known
 	var previous, beforeLast string
 	var ignored *LogLine // only the first one is listed, because a node may print thousands
-	crashes, lastCrash := 0, 0
+	crashCount, lastCrash := 0, 0
 	finish := func() {
 		if last != nil {
 			found.add(logged.finding(last, beforeLast, lastCrash))
@@ -94,11 +95,11 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	}
 	err := eachLine(ctx, run.Logs[node], func(number int, text string) {
 		found.evidence.Lines++
-		plain := uncoloured(text)
-		c := crashIn(plain)
-		switch kind := l.wrong(text, c); {
-		case last != nil && number-last.Number <= logLinesAfter:
-			last.After = append(last.After, plain) // the lines of a panic do not count as further ones
+		plain := crashes.Plain(text)
+		report := crashes.Match(plain)
+		switch kind := l.wrong(text, report); {
+		case last != nil && last.isContinuedBy(number, report):
+			last.After = append(last.After, plain)
 		case kind == "":
 		case l.ignores(text):
 			ignored = cmp.Or(ignored, &LogLine{Node: node, Number: number, Text: plain, Kind: kind})
@@ -106,12 +107,12 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 			finish()
 			last = &LogLine{Node: node, Number: number, Text: plain, Kind: kind, Ended: abort.status()}
 			beforeLast = previous
-			lastCrash = crashes
+			lastCrash = crashCount
 		}
-		if c != nil && c.ends {
-			crashes++
+		if report.EndsProcess() {
+			crashCount++
 		}
-		if c != nil {
+		if report != "" {
 			previous = ""
 		} else if plain != "" {
 			previous = plain
@@ -120,7 +121,7 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	finish()
 	kind, cause := abort.crash()
 	if last == nil && kind != "" {
-		f := logged.finding(&LogLine{Node: node, Text: cause, Kind: kind, Ended: abort.status()}, "", 0)
+		f := logged.finding(&LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}, "", 0)
 		f.stop.ignored = l.ignores(cause)
 		found.add(f)
 	}
@@ -130,6 +131,13 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 		found.add(f)
 	}
 	return err
+}
+
+// isContinuedBy reports whether a later line belongs to the same finding, as the next lines of a panic do. A data race
+// is a finding of its own, because the excuse of a panic before it must not cover it.
+func (l *LogLine) isContinuedBy(number int, report crashes.Report) bool {
+	beginsRace := report == crashes.DataRace && l.Kind != string(crashes.DataRace)
+	return number-l.Number <= logLinesAfter && !beginsRace
 }
 
 func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.MatchString(line) }
@@ -160,7 +168,7 @@ func eachLine(ctx context.Context, path string, do func(number int, text string)
 		return err
 	}
 	defer func() { _ = file.Close() }() // only read
-	lines := bufio.NewReaderSize(file, logLineBytes)
+	lines := bufio.NewReaderSize(file, crashes.MaxLineBytes)
 	for number := 1; ; number++ {
 		line, cut, err := lines.ReadLine()
 		text := strings.ToValidUTF8(string(line), "\uFFFD")
@@ -180,11 +188,11 @@ func eachLine(ctx context.Context, path string, do func(number int, text string)
 	}
 }
 
-// wrong returns the kind of a forbidden line, "" for any other. c is the crash that the line reports, if any.
-func (l *Logs) wrong(line string, c *crash) (kind string) {
+// wrong returns the kind of a forbidden line, or "" for any other.
+func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
 	switch {
-	case c != nil:
-		return c.kind
+	case report != "":
+		return string(report)
 	case l.Pattern != nil && l.Pattern.MatchString(line):
 		return "line forbidden by the plan"
 	}
@@ -205,7 +213,7 @@ func (l *logFindings) result() Result {
 	case Invalid:
 		result.Summary = found[0].Text + andMore(len(found)+e.More-1, "line")
 	case Unknown:
-		result.Summary = found[0].Excuse.Reason + ": " + found[0].Text
+		result.Summary = found[0].Excuse.Reason + found[0].advice() + ": " + found[0].Text
 	default:
 		result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", plural(e.Lines, "line"),
 			plural(len(e.Nodes), "log"))
@@ -218,7 +226,7 @@ func (l *logFindings) result() Result {
 }
 
 func (l *LogLine) summary() string {
-	text := headed(append([]string{l.Text}, l.After...))
+	text := crashes.Headline(l.lines())
 	switch {
 	case l.Ended == "":
 		return fmt.Sprintf("log of %s, line %d: %s", l.Node, l.Number, text)

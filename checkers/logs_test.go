@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 func logged(t *testing.T, text string) *Run {
@@ -23,18 +24,18 @@ func logged(t *testing.T, text string) *Run {
 func TestWordsThatNoCorrectProgramPrints(t *testing.T) {
 	ending := []histories.Event{{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "disk", Nodes: []string{"n1"}, MayEnd: true}}}
 	for text, want := range map[string]struct{ plain, mayEnd Verdict }{
-		"panic: runtime error: index out of range":                    {Invalid, Invalid},
-		"panic: x\n\ngoroutine 1 [running]:\nmain":                    {Invalid, Invalid},
-		"WARNING: DATA RACE":                                          {Invalid, Invalid},
-		"fatal error: all goroutines are asleep":                      {Invalid, Invalid},
-		`{"level":"panic","msg":"tocommit(9) is out of range"}`:       {Invalid, Invalid},
-		"server: wal.c:17: write: Assertion `n > 0' failed.":          {Invalid, Unknown},
-		"panic: sync: input/output error":                             {Invalid, Valid},
-		"thread 'main' panicked at src/main.rs:3":                     {Invalid, Invalid},
-		"put key=panic: value=fatal error: ok":                        {Valid, Valid},
-		"the client said: WARNING: DATA RACE":                         {Valid, Valid},
-		"election lost: no assertion was made, and nothing failed":    {Valid, Valid},
-		strings.Repeat("x", 3*logLineBytes) + "panic: in a long line": {Valid, Valid},
+		"panic: runtime error: index out of range":                              {Invalid, Invalid},
+		"panic: x\n\ngoroutine 1 [running]:\nmain":                              {Invalid, Invalid},
+		"WARNING: DATA RACE":                                                    {Invalid, Invalid},
+		"fatal error: all goroutines are asleep":                                {Invalid, Invalid},
+		`{"level":"panic","msg":"tocommit(9) is out of range"}`:                 {Invalid, Invalid},
+		"server: wal.c:17: write: Assertion `write(fd, entry, n) == n' failed.": {Invalid, Unknown},
+		"panic: sync: input/output error":                                       {Invalid, Valid},
+		"thread 'main' panicked at src/main.rs:3":                               {Invalid, Invalid},
+		"put key=panic: value=fatal error: ok":                                  {Valid, Valid},
+		"the client said: WARNING: DATA RACE":                                   {Valid, Valid},
+		"election lost: no assertion was made, and nothing failed":              {Valid, Valid},
+		strings.Repeat("x", 3*crashes.MaxLineBytes) + "panic: in a long line":   {Valid, Valid},
 	} {
 		run := logged(t, text)
 		if r := (&Logs{}).Check(context.Background(), run); r.Verdict != want.plain || want.plain == Invalid && !strings.Contains(r.Summary, "n1, line 2: ") {

@@ -12,6 +12,9 @@ import (
 
 // This file has the rows of the table of excuses that read the scope of a demand.
 
+// keylessGroup covers a group that got no request, because a correct system may let an idle group sleep.
+//
+// A group that cannot elect a leader looks the same, so this is only a guess. It does not cover a group with a key.
 func (*excuser) keylessGroup(f *Finding) string {
 	if !f.demand.Has(demands.SendsNoRequest) {
 		return ""
@@ -19,6 +22,9 @@ func (*excuser) keylessGroup(f *Finding) string {
 	return "it may elect one only for a request, and no key of it is known"
 }
 
+// unaskedNode covers a change of the members that only the lost node may have listed.
+//
+// A change that the system has dropped looks the same, so this is only a guess. It covers nothing before the loss.
 func (x *excuser) unaskedNode(f *Finding) string {
 	if f.demand.Has(demands.MetByAnyNode) && len(x.losses) > 0 && x.losses[0].Since <= f.To {
 		return "the harness has lost " + x.losses[0].String()
@@ -26,6 +32,9 @@ func (x *excuser) unaskedNode(f *Finding) string {
 	return ""
 }
 
+// lostHost covers the crashes and timeouts that follow when the harness has lost a host.
+//
+// A lost host cannot make another node crash or give a wrong answer, so those findings still count.
 func (x *excuser) lostHost(f *Finding) string {
 	for _, loss := range x.losses {
 		isAffected := f.Class == ClassLiveness || f.isOn(loss.Node) // the other nodes may have needed the lost one
@@ -36,6 +45,9 @@ func (x *excuser) lostHost(f *Finding) string {
 	return ""
 }
 
+// overload covers a timeout that began while the machine was overloaded.
+//
+// A deadlock that began at that time looks the same, so this is only a guess. It covers no crash and no wrong answer.
 func (x *excuser) overload(f *Finding) string {
 	for i := range x.run.History {
 		e := &x.run.History[i]
@@ -48,6 +60,8 @@ func (x *excuser) overload(f *Finding) string {
 
 // bypassedCut covers a demand that relies on a partition. If the old leader still reaches its followers, they are right
 // to elect no other.
+//
+// A cluster that cannot elect a leader after a real cut is not covered, because its nodes have used the cut links.
 func (x *excuser) bypassedCut(f *Finding) string {
 	isRelied := func(step histories.FaultInterval) bool {
 		cuts := slices.ContainsFunc(step.Events, func(e histories.FaultEvent) bool { return len(e.Fault.Cut) > 0 })
@@ -59,6 +73,9 @@ func (x *excuser) bypassedCut(f *Finding) string {
 	return ""
 }
 
+// knownOutage covers the timeouts of a node that exits with a known finding at every start.
+//
+// The other nodes must serve without it as long as they are a quorum, so their timeouts are not covered then.
 func (x *excuser) knownOutage(f *Finding) string {
 	healed, _ := lastHeal(x.run.History)
 	down := x.downAfter(f, func(exit Finding) bool { return exit.IsExcusedBy(RuleKnown) && exit.To >= healed })
@@ -68,7 +85,9 @@ func (x *excuser) knownOutage(f *Finding) string {
 	return ""
 }
 
-// stoppedNode does not cover an exit at an injected error, because healing restarts that process.
+// stoppedNode covers the timeouts that follow from an exit which is undecided itself, if nothing restarted the node.
+//
+// A node that cannot start again after an injected error times out too. It is not covered, because healing restarts it.
 func (x *excuser) stoppedNode(f *Finding) string {
 	isNeeded := func(down []string) bool {
 		return len(down) > 0 && (f.demand.Has(demands.NeedsEveryNode) || x.needs(f, down))
@@ -76,6 +95,10 @@ func (x *excuser) stoppedNode(f *Finding) string {
 	killed := x.downAfter(f, func(exit Finding) bool { return exit.IsExcusedBy(ruleMachine) })
 	if isNeeded(killed) {
 		return "the machine may have killed " + lists.And(killed)
+	}
+	stalled := x.downAfter(f, func(exit Finding) bool { return exit.IsExcusedBy(ruleUnclearStall) })
+	if isNeeded(stalled) {
+		return "a watchdog may have ended " + lists.And(stalled)
 	}
 	if damaged := x.downAfter(f, Finding.followsDamage); isNeeded(damaged) {
 		return lists.And(damaged) + " exited after a fault that a correct system may not survive"
@@ -120,6 +143,8 @@ func (x *excuser) needs(f *Finding, down []string) bool {
 
 // unhealedFault covers every node if an agent has failed. If only the system has stalled the healing, it covers the
 // nodes on which a part of the fault is left, and the others only if these are no minority.
+//
+// A healthy majority that waits for a node which cannot rejoin has a bug, and is therefore not covered.
 func (x *excuser) unhealedFault(f *Finding) string {
 	if f.demand.Has(demands.DuringFaults) {
 		return ""

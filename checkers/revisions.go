@@ -158,7 +158,8 @@ func twoRevisions(list []statement) (clashes []clash) {
 				first = i
 			}
 		}
-		if writes == 1 && first >= 0 { // else it may have been written again
+		// A value may have several revisions only if the history has recorded several attempts to write it.
+		if writes == 1 && first >= 0 {
 			for _, t := range list[first:end] {
 				if t.revision > 0 && t.revision != list[first].revision {
 					clashes = append(clashes, clash{oneValue, list[first], t})

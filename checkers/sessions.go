@@ -29,7 +29,8 @@ func (s *Sessions) CheckFile(ctx context.Context, run *Run, path string) (Result
 }
 
 // compareSessions compares the operations of each process, and counts those with a revision. It adds each key that a
-// client may have deleted to deleted, and takes a read that finds nothing there for one without a revision.
+// client may have deleted to deleted, and takes a read that finds nothing there for one without a revision. That rests
+// on the recorded delete: if a key was never deleted, a read that finds nothing counts as older than every write.
 func compareSessions(run *Run, all source, deleted map[string]bool) (_ sessions.Result, known int, err error) {
 	checker := sessions.New(sessions.Options{OneOrder: true})
 	several := allowedValues(run, 0)("") > 1

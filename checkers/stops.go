@@ -2,128 +2,69 @@ package checkers
 
 import (
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
-// stop is what is known of a crash: an exit, or a line of a log with which a process ends. This file has the rows of
-// the table of excuses that read it.
+// This file has the rows of the table of excuses that read the last output of a process.
+
+// stop is what is known of a crash, which is an exit or a line of a log with which a process ends.
 type stop struct {
-	output      []string        // the last lines of the process, or those around the line
-	exit        *histories.Exit // nil for a line, and for an exit without a status
-	line        *LogLine        // nil for an exit
-	knownText   string          // see [Finding.KnownText]
-	inSetup     bool            // the process exited before the cluster was ready
-	repeatsExit bool            // it is the line of an exit that is a known finding, which counts once
-	ignored     bool            // it is a line that [Logs].Ignore matches
-	untimed     bool            // it may have happened at any time
+	output      []string        // output has the last lines of the process, or the lines around line.
+	exit        *histories.Exit // exit is nil for a line, and for an exit without a status.
+	line        *LogLine        // line is nil for an exit.
+	knownText   string          // knownText is the result of [Finding.KnownText].
+	inSetup     bool            // inSetup is true if the process exited before the cluster was ready.
+	repeatsExit bool            // repeatsExit is true for the line of an exit that is a known finding, which counts once.
+	ignored     bool            // ignored is true for a line that --log-ignore matches.
+	untimed     bool            // untimed is true if the crash may have happened at any time.
 }
 
-// stopCause is why a process has stopped, according to its output.
-type stopCause int
-
-const (
-	namedError    stopCause = iota // it names an error of the operating system that faults inject
-	failedStorage                  // it says in words of its own that its storage has failed
-	noReason                       // it neither crashed nor reported an error
-	unclearReason                  // it exited with another error, or crashed right after it had logged the injected one
-	otherCrash                     // it panicked, or an assertion failed, for another reason
-	programError                   // such as a nil dereference, with which no program stops on purpose
-)
-
-const (
-	failureWords = `\b(fail\w*|cannot|can't|could not|couldn't|unable|err(or)?|short|partial|incomplete)\b`
-	storageWords = `\b(p?writ(e|ev|ing)|f?(data)?sync(ing)?|flush(ing)?|sav(e|ing)|persist(ing)?|renam(e|ing)|fallocate` +
-		`|disk|wal|files?|storage|database|backend|io error)\b`
-)
-
-var (
-	// storageFailure also matches SIGBUS, which is how a process learns that a mapped file cannot be read or written.
-	storageFailure = lazy.Compile(`(?i)` + failureWords + `.*` + storageWords + `|` + storageWords + `.*` + failureWords +
-		`|\b(to|cannot|not) (open|read|create|store)\b|IOException|IOError|OSError|WriteZero|SQLITE_(IOERR|FULL)` +
-		`|disk (is )?full|SIGBUS|Bus error`)
-	programErrors = lazy.Compile(`runtime error: |nil pointer|nil map|closed channel|interface conversion|concurrent map` +
-		`|index out of (range|bounds)|SIG(SEGV|ILL|FPE)|Segmentation fault|Null(Pointer|Reference)Exception|OutOfBounds` +
-		`|\b(Attribute|Index|Key|Type|Name|UnboundLocal)Error\b|Option::unwrap|with overflow|double free|Sanitizer: `)
-	// stackLine matches a line of a stack trace, and sourceFile a place in the source. Their names are no message.
-	stackLine  = lazy.Compile(`^\s+(at |\d+: |#\d|@ |/|File "|\.\.\. )|^(goroutine \d|stack backtrace|note: |created by )|^\S+\(.*\)$`)
-	sourceFile = lazy.Compile(`\S+\.(c|cc|cpp|h|rs|go|zig):\d+`)
-	// outOfRange matches the most common failed assertion of a log, however the program ends with it.
-	outOfRange = lazy.Compile(`out of (range|bound)`)
-	// followsPanic matches how a thread of Rust learns that another one has panicked, which is judged by its own line.
-	followsPanic = lazy.Compile(`\b(Poison|Send|Recv|Join)Error\b`)
-	// aborted matches what a shell says of a program that has called abort.
-	aborted = lazy.Compile(`^Aborted\b|: line \d+: +\d+ Aborted\b`)
-	// hostFailure matches the errors of a machine without memory or disk space.
-	hostFailure = lazy.Compile(`no space left on device|cannot allocate memory`)
-)
-
-func (s *stop) cause() stopCause {
-	lines := lists.Filter(lists.Map(s.output, uncoloured), isMessage)
-	at, crashed := causeIndex(lines)
-	message := messageAt(lines, at)
-	signal := ""
-	if s.exit != nil {
-		signal = s.exit.Signal
+func (s *stop) cause() crashes.Cause {
+	if s.exit == nil {
+		return crashes.Read(s.output, "")
 	}
-	exceptions := lists.Filter(lines, uncaught.MatchString) // Python prints the cause of one before it
-	namesError := func(lines []string) bool { return slices.ContainsFunc(lines, faultspec.NamesInjectedError) }
-	switch {
-	case crashed && faultspec.NamesInjectedError(message):
-		return namedError
-	case signal == "SIGBUS" || strings.Contains(strings.Join(lines, "\n"), "SIGBUS"):
-		return failedStorage
-	case programErrors.MatchString(signal), crashed && programErrors.MatchString(message):
-		return programError
-	case crashed && namesError(lines[at:]), !crashed && namesError(lines), namesError(exceptions):
-		return namedError
-	case storageFailure.MatchString(message):
-		return failedStorage
-	case followsPanic.MatchString(message):
-		return noReason
-	case outOfRange.MatchString(message), crashed && !namesError(lines[max(0, at-1):at]):
-		return otherCrash
-	case crashed, isTrouble(message):
-		return unclearReason
-	}
-	return noReason
-}
-
-// isMessage reports whether a line has words of the program.
-func isMessage(line string) bool {
-	isFrame := stackLine.MatchString(line) && !uncaught.MatchString(line)
-	return line != "" && !isFrame && !aborted.MatchString(line)
-}
-
-// messageAt returns the message that begins at a line, without the names of source files; "" if the index is -1.
-func messageAt(lines []string, at int) string {
-	if at < 0 {
-		return ""
-	}
-	message := headed(lines[at:])
-	if at+1 < len(lines) && strings.Contains(lines[at+1], "what():") { // of an exception in C++
-		message += lines[at+1]
-	}
-	return sourceFile.ReplaceAllString(message, "")
+	return crashes.Read(s.output, s.exit.Signal)
 }
 
 const diskFault = "disk"
 
-// allowsStop reports whether a correct process may stop for a cause while a fault with MayEnd is active. Runtimes have
-// too many ways to report exhausted resources to list them, and without memory or with damaged files they may crash
-// anywhere.
-func allowsStop(f *histories.Fault, cause stopCause) bool {
+// failsCalls reports whether a fault with MayEnd makes calls to the disk fail, and damages no data.
+func failsCalls(f *histories.Fault) bool { return f.Name == diskFault && f.Params["kind"] != "flip" }
+
+// limitsCalls reports whether a fault makes the calls fail that need a file descriptor or a thread.
+func limitsCalls(f *histories.Fault) bool { return f.Name == "files" || f.Name == "processes" }
+
+// allowsStop reports whether a correct process may stop in this way while a fault with MayEnd is active.
+//
+// Runtimes have too many ways to report exhausted resources to list them, and without memory or with damaged files they
+// may crash anywhere. But no fault allows an assertion about the state to fail, unless that is how the node refuses
+// damaged data.
+func allowsStop(f *histories.Fault, s *stop) bool {
+	cause := s.cause()
+	damagesData := f.Beyond != "" || !limitsCalls(f) && f.Name != "memory" && f.Name != "failpoint"
 	switch {
-	case f.Name == diskFault && f.Params["kind"] != "flip":
-		return cause == namedError || cause == failedStorage || cause == noReason
-	case f.Name == "files" || f.Name == "processes":
-		return cause != programError
+	case failsCalls(f):
+		return cause.Is(crashes.InjectedError, crashes.FailedStorage, crashes.Stall, crashes.NoMessage)
+	case cause.Kind == crashes.FailedAssertion:
+		return damagesData && crashes.NamesDamage(s.output)
+	case cause.Kind == crashes.WrongState:
+		return damagesData
+	case cause.Kind == crashes.ProgramError:
+		return !limitsCalls(f)
 	}
 	return true
+}
+
+// refutesStop reports whether the output shows a bug that a fault with MayEnd does not explain.
+func refutesStop(f *histories.Fault, s *stop) bool {
+	if failsCalls(f) {
+		return s.cause().Is(crashes.OtherCrash, crashes.WrongState, crashes.FailedAssertion, crashes.ProgramError)
+	}
+	return limitsCalls(f) && s.cause().Is(crashes.ProgramError)
 }
 
 // stoppingSteps returns the steps under which the process of a finding may stop at some time.
@@ -133,34 +74,89 @@ func (x *excuser) stoppingSteps(f *Finding) []stepWindow {
 	})
 }
 
+// injectedError covers a process that stops on purpose because a fault makes its calls fail.
+//
+// A node that ignores a failed write, and then fails the assertion that its commit index lies within its storage, also
+// stops during the fault and mentions its storage. That is the bug for which the fault exists, so the output must
+// report the failure itself, and claim nothing about the state of the node.
 func (x *excuser) injectedError(f *Finding) string {
 	for _, w := range x.stoppingSteps(f) {
-		cause := f.stop.cause()
 		isWithin := !f.stop.untimed && w.mayStop.overlaps(f.span())
-		isAllowed := isWithin && allowsStop(w.fault, cause)
-		if isAllowed || cause == namedError {
+		if isWithin && allowsStop(w.fault, f.stop) || f.stop.cause().Is(crashes.InjectedError) {
 			return "under " + stepName(w.fault)
 		}
 	}
 	return ""
 }
 
+// shortestStall is the shortest delay of a slow disk for which a watchdog may end a process.
+const shortestStall = 500 * time.Millisecond
+
+// stallsDisk reports whether a fault blocks operations of the disk for long enough to alarm a watchdog.
+func stallsDisk(f *histories.Fault) bool {
+	if f.Name != diskFault {
+		return false
+	}
+	delay, err := time.ParseDuration(f.Params["delay"])
+	return f.Params["kind"] == "stall" || f.Params["kind"] == "slow" && err == nil && delay >= shortestStall
+}
+
+// watchdog covers a process that exits on purpose because a fault stalls its disk.
+//
+// A race that needs a slow fsync also crashes a node during the stall, and a watchdog that fires on a working disk
+// takes a healthy node down. So the output must be that of a watchdog, and the disk of that node must be stalled at the
+// time.
+func (x *excuser) watchdog(f *Finding) string {
+	for _, w := range x.steps {
+		isWithin := f.isOn(w.node) && !f.stop.untimed && w.overlaps(f.span())
+		if isWithin && stallsDisk(w.fault) && f.stop.cause().Is(crashes.Stall) {
+			return "by its watchdog under " + stepName(w.fault)
+		}
+	}
+	return ""
+}
+
+// unclearStall covers the exit of a watchdog if the disk was only slow, or had just been healed.
+//
+// A watchdog that fires without any fault of the disk is not covered.
+func (x *excuser) unclearStall(f *Finding) string {
+	for _, w := range x.steps {
+		isSlowed := x.run.Faults.Of(w.fault.Name).SlowsStorage && f.isOn(w.node) && w.delayed().overlaps(f.span())
+		if isSlowed && f.stop.cause().Kind == crashes.Stall {
+			return "its watchdog may have noticed " + stepName(w.fault)
+		}
+	}
+	return ""
+}
+
+// unclearStop covers a stop during a fault whose output fits both a deliberate stop and a bug.
+//
+// A nil dereference right after the logged error is no such case, because no program stops in that way on purpose.
 func (x *excuser) unclearStop(f *Finding) string {
 	for _, w := range x.stoppingSteps(f) {
-		switch cause := f.stop.cause(); {
-		case !w.mayStop.overlaps(f.span()):
-		case cause == unclearReason:
-			return "its last words do not name the error of " + stepName(w.fault) + ", which may still be the cause"
-		case f.stop.untimed && allowsStop(w.fault, cause): // healing may have killed the process while it crashed
+		switch {
+		case !w.mayStop.overlaps(f.span()), refutesStop(w.fault, f.stop):
+		case allowsStop(w.fault, f.stop): // Healing may have killed the process while it crashed.
 			return "it has no time, and a process may exit under " + stepName(w.fault)
+		default:
+			return "its last words do not show that it stopped at the error of " + stepName(w.fault) +
+				", which may still be the cause"
 		}
 	}
 	if f.stop.untimed && x.run.HistoryCut {
 		return "it may belong to a fault in the missing end of the history"
 	}
+	if line := f.stop.line; line != nil && x.joiningStep(f) != nil {
+		if _, isDamaged := x.run.Damaged[x.run.Logs[line.Node]]; isDamaged {
+			return "the node was joining the cluster, and its damaged log may lack the line with an allowed error"
+		}
+	}
 	return ""
 }
 
+// removal covers a node that ends in order because it was removed from the cluster.
+//
+// A node that panics when it applies its own removal exits at the same moment, but not with the status 0.
 func (x *excuser) removal(f *Finding) string {
 	if exit := f.stop.exit; exit == nil || exit.Code != 0 || exit.Signal != "" {
 		return ""
@@ -177,19 +173,31 @@ func (x *excuser) removal(f *Finding) string {
 	return ""
 }
 
+// joinError covers a node that exits with an error which the user allows while it joins the cluster again.
+//
+// A member that exits with the same error after it has answered is not covered, nor is any other error of a joining
+// node.
 func (x *excuser) joinError(f *Finding) string {
-	matches := x.run.JoinErrors != nil && slices.ContainsFunc(f.stop.output, x.run.JoinErrors.MatchString)
-	if line := f.stop.line; line != nil && !matches {
-		_, matches = x.run.Damaged[x.run.Logs[line.Node]] // the line with the error may be missing
-	}
-	for _, w := range x.joins {
-		if matches && f.isOn(w.node) && w.overlaps(f.span()) {
-			return "while it joined the cluster after " + stepName(w.fault)
-		}
+	isAllowed := x.run.JoinErrors != nil && slices.ContainsFunc(f.stop.output, x.run.JoinErrors.MatchString)
+	if step := x.joiningStep(f); step != nil && isAllowed {
+		return "while it joined the cluster after " + stepName(step)
 	}
 	return ""
 }
 
+// joiningStep returns the step after which the node of a finding was joining the cluster, or nil.
+func (x *excuser) joiningStep(f *Finding) *histories.Fault {
+	for _, w := range x.joins {
+		if f.isOn(w.node) && w.overlaps(f.span()) {
+			return w.fault
+		}
+	}
+	return nil
+}
+
+// ignoredLine covers a line of a log that the user allows.
+//
+// A pattern that is too wide can match a real panic, but the exit of that process is a finding of its own.
 func (*excuser) ignoredLine(f *Finding) string {
 	if f.stop != nil && f.stop.ignored {
 		return "--log-ignore allows the line"
@@ -197,50 +205,81 @@ func (*excuser) ignoredLine(f *Finding) string {
 	return ""
 }
 
-func (*excuser) lostConnection(f *Finding) string {
-	line := f.stop.line
-	if line == nil || line.Number == 0 {
-		return ""
-	}
-	otherThread := strings.HasPrefix(line.Text, "thread '") && !strings.HasPrefix(line.Text, "thread 'main'")
-	ofThread := otherThread || line.Kind == "uncaught exception"
-	if _, text := line.Finding(); ofThread && disconnected.MatchString(text) {
+// lostConnection covers a thread that has died of the error of its connection, after the run has broken connections.
+//
+// A thread that fails an assertion about its election timeout has the word "timeout" too, and a thread that reads a
+// torn file gets an early end of its input. So the message must name an error that only a connection has.
+func (x *excuser) lostConnection(f *Finding) string {
+	if _, isCertain := f.stop.lostConnection(); isCertain && x.breaksConnections(f.To) {
 		return "a thread ended with its connection"
 	}
 	return ""
 }
 
+// possibleDisconnection covers the rest of the threads whose crash has the words of a lost connection.
+//
+// It does not cover a failed assertion or an error such as a nil dereference, whatever words they have.
+func (*excuser) possibleDisconnection(f *Finding) string {
+	if mayBe, _ := f.stop.lostConnection(); mayBe {
+		return "a thread may have ended only because its connection broke"
+	}
+	return ""
+}
+
+func (s *stop) lostConnection() (mayBe, isCertain bool) {
+	if s.line == nil || s.line.Number == 0 {
+		return false, false
+	}
+	return crashes.LostConnection(s.line.lines())
+}
+
+// breaksConnections reports whether a fault had begun by some time, or a client had given up a request.
+func (x *excuser) breaksConnections(by time.Duration) bool {
+	return slices.ContainsFunc(x.run.History, func(e histories.Event) bool {
+		return e.Time <= by && (e.Fault != nil || e.Process >= 0 && e.Type == histories.Info)
+	})
+}
+
+// wrongSetup covers a crash at the start that reads like a mistake in the command or the environment of the node.
+//
+// A bug in the code that creates an empty log can crash with the same words, such as "index out of range", and on every
+// node alike. So this is only a guess.
 func (x *excuser) wrongSetup(f *Finding) string {
 	line := f.stop.line
-	if line != nil && x.run.SetupFailed {
-		return "every node exited in the same way before the cluster served"
-	}
-	if line == nil || line.Ended == "" || line.Number == 0 {
+	switch {
+	case line == nil:
 		return ""
-	}
-	switch _, text := line.Finding(); {
-	case arguments.MatchString(text), line.Kind != failedAssertion && configErrorPattern.MatchString(text):
+	case x.run.SetupFailed:
+		return "every node exited in the same way before the cluster served"
+	case line.Ended == "" || line.Number == 0:
+		return ""
+	case crashes.BlamesSetup(crashes.Report(line.Kind), line.lines()):
 		return "an error about the process's arguments or environment"
-	case fatalLevel.MatchString(line.Text):
+	case crashes.IsRefusal(line.Text):
 		return "the process refused to start"
 	}
 	return ""
 }
 
+// notReady covers an exit before the first operation, which the harness reports as a failure of the setup.
+//
+// A node that fails an assertion at its start exits then too, but the line in its log is a finding of its own.
 func (*excuser) notReady(f *Finding) string {
-	if f.stop.inSetup { // the harness reports a failure of the setup
+	if f.stop.inSetup {
 		return "the cluster was not ready yet"
 	}
 	return ""
 }
 
-// machine covers SIGKILL, because the kernel sends it if it lacks memory.
+// machine covers an exit for lack of memory or disk space, and SIGKILL, which the kernel sends if it lacks memory.
+//
+// A node that leaks memory or never compacts its log ends in the same way, so this is only a guess.
 func (*excuser) machine(f *Finding) string {
 	exit := f.stop.exit
 	if exit == nil {
 		return ""
 	}
-	isExhausted := slices.ContainsFunc(exit.Tail, hostFailure.MatchString) && f.stop.cause() == namedError
+	isExhausted := crashes.NamesExhaustedHost(exit.Tail) && f.stop.cause().Is(crashes.InjectedError)
 	if isExhausted || exit.Signal == "SIGKILL" {
 		return "the machine may have killed it"
 	}

@@ -29,20 +29,55 @@ func TestTheOutputDecidesWhetherAFailingDiskExplainsAStop(t *testing.T) {
 		"OSError: [Errno 5] x\nTraceback:\n    raise Stop\nStopError: bye":      Valid,
 		"unexpected fault address 0x1\nfatal error: fault\n[signal SIGBUS: x]":  Valid,
 
-		"fatal: the peer is unknown":           Unknown,
-		"sync: input/output error\npanic: bye": Unknown,
+		"panic: cannot find entry 12 in storage": Unknown,
+		"fatal: the peer is unknown":             Unknown,
+		"sync: input/output error\npanic: bye":   Unknown,
 
 		"sync: input/output error\npanic: runtime error: invalid memory address or nil pointer dereference": Invalid,
 		"panic: tocommit(9) is out of range [lastIndex(3)]":                                                 Invalid,
 		"panic: a gap\n\ngoroutine 1 [running]:\nwal.write(0x1)\n\t/disk/error.go:3":                        Invalid,
 		rust + "assertion failed: applied <= commit":                                                        Invalid,
 		"OSError: [Errno 5] x\nAttributeError: None has no attribute 'close'":                               Invalid,
+		"panic: assertion failed: commit index 12 is beyond the last entry 9 in storage":                    Invalid,
 		"tocommit is out of range":                    Invalid,
 		"no space left on device\nSegmentation fault": Invalid,
 	} {
 		run := excusedRun(t, output, slices.Insert(stepOf("disk"), 1, exitEvent(15, 2, strings.Split(output, "\n")...)))
 		if results := JudgeAll(t.Context(), run, []Checker{new(Exits), new(Logs)}); results[0].Verdict != want || Overall(results) != want {
 			t.Errorf("%q: exits is %s and logs is %s, want %s", output, results[0].Verdict, results[1].Verdict, want)
+		}
+	}
+}
+
+func TestNoFaultMakesAnAssertionAboutTheStateValid(t *testing.T) {
+	for _, c := range []struct {
+		fault, output string
+		want          Verdict
+	}{
+		{"files", "panic: assertion failed: applied <= commit", Unknown},
+		{"files", "panic: accept failed", Valid},
+		{"files", "panic: nil map", Invalid},
+		{"memory", "panic: tocommit(9) is out of range", Unknown},
+		{"memory", "panic: nil map", Valid},
+		{"failpoint", "panic: assertion failed: applied <= commit", Unknown},
+		{"file", "panic: assertion failed: applied <= commit", Unknown},
+		{"file", "panic: assertion failed: crc == checksum(record)", Valid},
+		{"file", "panic: tocommit(9) is out of range", Valid},
+	} {
+		events := stepOf(c.fault)
+		events[0].Fault.MayEnd = true
+		run := runWith(nil, append(events, exitEvent(15, 2, c.output))...)
+		if r := new(Exits).Check(t.Context(), run); r.Verdict != c.want {
+			t.Errorf("%q under %s: %s", c.output, c.fault, r.Verdict)
+		}
+	}
+}
+
+func TestTheExcuseOfAPanicDoesNotCoverADataRaceRightAfterIt(t *testing.T) {
+	for log, want := range map[string]Verdict{"panic: EIO\nstarting": Valid, "panic: EIO\nWARNING: DATA RACE": Invalid} {
+		run := excusedRun(t, log, slices.Insert(stepOf("disk"), 1, exitEvent(15, 2, "panic: EIO")))
+		if r := new(Logs).Check(t.Context(), run); r.Verdict != want {
+			t.Errorf("%q: %s: %s", log, r.Verdict, r.Summary)
 		}
 	}
 }

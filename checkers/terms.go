@@ -102,8 +102,10 @@ func termsOf(nodes map[string]*reportedTerms, node string) *reportedTerms {
 
 // reportedTerms has the reported terms of a node that must be persistent.
 //
-// The last term before an exit may be lost: etcd's library, for example, increments the term in memory first, and
-// persists it before the node answers in it. So a term counts when it is termStored old.
+// A status is no promise of Raft: etcd's library, for example, increments the term in memory first, and persists it
+// only before the node sends a message in it. So a term counts only if the run has recorded that the node reported it
+// for termStored, and that no fault delayed its disk meanwhile. A node that never stores its term is still caught,
+// because it also loses the older terms. Only traces show the loss of a term that is younger.
 type reportedTerms struct {
 	member     uint64       // the ID of the node as a member, where the system has such
 	generation uint64       // of the cluster

@@ -86,7 +86,11 @@ func (failDisk) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error)
 		}
 		met := sumRuleStats(reply.Met, p.Disk)
 		line := fmt.Sprintf("%s: disk healed; %d of %d operations were affected", node, met.Fired, met.Matched)
-		if met.Fired == 0 || !p.MayEnd() {
+		if met.Fired == 0 {
+			return line, nil
+		}
+		if !p.MayEnd() {
+			i.processes.AdoptExit(ctx, node, p.ID) // A watchdog may have ended the process at the end of a stall.
 			return line, nil
 		}
 		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)

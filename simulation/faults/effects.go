@@ -174,10 +174,16 @@ func (n *Nemesis) continueHealing(s *step) {
 }
 
 // restartAffected restarts the processes that a failing disk has met. A correct one may have exited, or may refuse to
-// write until it is restarted.
+// write until it is restarted. After a stall it restarts only a process that has ended, as it does if it has a
+// watchdog.
 func (n *Nemesis) restartAffected(s *step) {
-	if n.cluster.Runs != nil && n.cluster.Affected != nil && s.Planned.MayEnd() {
-		n.restarts = append(n.restarts, n.affected(s)...)
+	if n.cluster.Runs == nil || n.cluster.Affected == nil {
+		return
+	}
+	for _, node := range n.affected(s) {
+		if s.Planned.MayEnd() || !n.cluster.Runs(node) {
+			n.restarts = append(n.restarts, node)
+		}
 	}
 }
 

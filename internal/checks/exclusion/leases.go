@@ -90,11 +90,16 @@ func judgeOverlaps(run *checkers.Run, found *checkers.Findings, overlaps []check
 	if len(overlaps) == 0 {
 		return found.Result()
 	}
-	judged := checkers.ApplyExcuses(run, checkers.Result{Verdict: checkers.Invalid}.WithFindings(overlaps...)).Findings()
-	for _, f := range judged {
-		if f.IsExcusedBy(checkers.RuleEndedLease) {
+	all := checkers.Result{Verdict: checkers.Invalid}.WithFindings(slices.Clone(overlaps)...)
+	judged := checkers.ApplyExcuses(run, all).Findings()
+	var undecided []checkers.Finding
+	for i, f := range judged {
+		switch {
+		case f.IsExcusedBy(checkers.RuleEndedLease):
 			found.Count(endedEarly, 1)
-		} else {
+		case f.IsExcusedBy("possible-lease-end"):
+			undecided = append(undecided, overlaps[i])
+		default:
 			found.AddOrder(f.Conflict.Kind, f.Conflict.Core, nil, f.Text)
 		}
 	}
@@ -103,6 +108,10 @@ func judgeOverlaps(run *checkers.Run, found *checkers.Findings, overlaps []check
 		return result
 	}
 	const maxListed = 20
+	if len(undecided) > 0 {
+		overlap := checkers.Result{Verdict: checkers.Invalid, Summary: undecided[0].Text}
+		return checkers.ApplyExcuses(run, overlap.WithFindings(undecided[:min(len(undecided), maxListed)]...))
+	}
 	return result.WithFindings(judged[:min(len(judged), maxListed)]...)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // maxPatternRunes limits how many characters of a line a suggested pattern quotes.
@@ -38,17 +39,13 @@ var (
 	hidden = lazy.Compile(`\S*` + secrets.Redacted + `\S*`)
 	// goFrame matches a function in a stack trace of Go.
 	goFrame = lazy.Compile(`^([\w./-]+\.[\w.()*\[\]]+)\([^()]*\)$`)
-	// ofRuntime matches the messages of Go's runtime. Many different bugs share them, so a pattern for such a message
-	// also names the function that failed.
-	ofRuntime = lazy.Compile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
-		`|^fatal error: `)
 )
 
 // Suggest returns an entry for findings of the given kind whose text resembles line, apart from numbers, times and
 // paths. after holds the lines that follow it, in which a stack trace may name the function that failed.
 func Suggest(kind, line string, after []string) Entry {
 	pattern := patternOf(line)
-	if function := failedFunction(after); function != "" && ofRuntime.MatchString(line) {
+	if function := failedFunction(after); function != "" && crashes.IsOfGoRuntime(line) {
 		pattern = "(?s)" + pattern + ".*" + regexp.QuoteMeta(function+"(")
 	}
 	return Entry{Kind: kind, Match: pattern}

@@ -16,7 +16,8 @@ import (
 type Holders struct {
 	Lease time.Duration // 0: none
 	// IsUnstated is true if the system may have any lease or session. Only a grant that no usable lock would give up is
-	// checked then: one that is younger than shortestLease, before the first fault.
+	// checked then, which is one that is younger than shortestLease. After a fault, a second holder leaves the run
+	// unknown.
 	IsUnstated bool
 }
 
@@ -42,13 +43,14 @@ func (h Holders) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		return thefts[lock].overlap(from, to)
 	})
 	result := locks.LeaseChecker(lease).Check(ctx, run)
-	if h.IsUnstated && result.Verdict != checkers.Invalid {
+	if h.IsUnstated && result.Verdict != checkers.Invalid && !result.HasUndecidedFinding() {
 		return checkers.Result{
 			Verdict: checkers.Valid, Skip: true, Needs: checkers.NeedLease,
 			Summary: checkers.NotChecked + "the system file does not say how long a lock is held",
-		}.WithFindings(result.Findings()...)
+		}
 	}
-	if len(thefts) > 0 && result.Verdict == checkers.Unknown { // all grants were thefts, which the other checkers judge
+	// If all grants were thefts, there was nothing to check here, and the other checkers judge them.
+	if len(thefts) > 0 && result.Verdict == checkers.Unknown && !result.HasUndecidedFinding() {
 		result.Verdict = checkers.Valid
 		result.Skip = true
 	}

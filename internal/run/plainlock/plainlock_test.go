@@ -46,6 +46,14 @@ func parse(steps string) (h history) {
 	return h
 }
 
+func TestASecondHolderAfterAFaultIsUnknownUntilTheLeaseIsStated(t *testing.T) {
+	run := &checkers.Run{History: parse("0 acquire 1 ok,1 kill,50 acquire 2 ok")}
+	result := checkers.JudgeAll(t.Context(), run, []checkers.Checker{Holders{IsUnstated: true}})[0]
+	if result.Verdict != checkers.Unknown || !strings.Contains(result.Summary, "`client.lock.lease`") {
+		t.Errorf("%s: %s", result.Verdict, result.Summary)
+	}
+}
+
 func TestTwoHoldersAreAViolationUnlessTheFirstCanHaveLostTheLock(t *testing.T) {
 	leased, unstated := Holders{Lease: time.Second}, Holders{IsUnstated: true}
 	for _, c := range []struct {
@@ -67,7 +75,7 @@ func TestTwoHoldersAreAViolationUnlessTheFirstCanHaveLostTheLock(t *testing.T) {
 		{leased, "900 renew 1 info", 1800, true},
 		{unstated, "1 acquire 3 fail", 50, false},
 		{unstated, "1 acquire 3 fail", 500, true},
-		{unstated, "1 kill", 50, true},
+		{unstated, "1 kill", 500, true},
 	} {
 		steps := fmt.Sprintf("0 acquire 1 ok,%s,%d acquire 2 ok", c.between, c.second)
 		result := c.holders.Check(t.Context(), &checkers.Run{History: parse(steps)})

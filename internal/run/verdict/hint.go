@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -183,10 +184,6 @@ func entryForMessage(kind, line string) known.Entry {
 	return entry
 }
 
-// lastWords matches the line with which a program ends on purpose. Its stack may follow, or older lines that it had
-// buffered, as C does with its standard output.
-var lastWords = lazy.Compile(`(?i)fatal|panic|^F\d{4} |^\S+\.(c|cc|cpp|h):\d+\W+err`)
-
 var unindented = lazy.Compile(`^\S`)
 
 // maxSuggestedLines is how many different lines an entry may describe.
@@ -201,7 +198,7 @@ func entryForExit(status string, output []string) known.Entry {
 		entry.Match = `\A` + regexp.QuoteMeta(status) + `\z`
 		return entry
 	}
-	if checkers.EndsProcess(output[0]) || lastWords.MatchString(output[0]) {
+	if crashes.IsFatal(output[0]) {
 		return suggestFrom(known.Crash, output)
 	}
 	if _, isCrash := checkers.CauseOf(output); isCrash { // the program may have survived an exception

@@ -110,7 +110,8 @@ func doubtOf(result checkers.Result) string {
 // routineExcuses are those that a search of a correct system meets by design: it overloads its machine, tries clusters
 // that cannot start or heal in time, goes past known findings, and flips bits that checksums must reject.
 var routineExcuses = []string{
-	checkers.RuleOverload, "not-ready", "unhealed-fault", checkers.RuleKnownOutage, "stopped-node", "detected-damage",
+	checkers.RuleOverload, "not-ready", "wrong-setup", "unhealed-fault", checkers.RuleKnownOutage, "stopped-node",
+	"detected-damage",
 	"lost-host",                     // a failure of the harness, which counts by itself
 	doubts.DisturbedWitness,         // likewise, because the exit is a finding of its own
 	"keyless-group", "unasked-node", // The harness could not make the demand in full, so it has seen no violation.

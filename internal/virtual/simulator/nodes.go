@@ -16,14 +16,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -110,16 +109,11 @@ func (n *node) wasAskedToStop() bool {
 // shows the beginning.
 func (n *node) exit(code int) (exit *histories.Exit, cause string) {
 	tail := lists.Map(n.lastLines(), withoutAddresses)
-	first := slices.IndexFunc(tail, func(line string) bool {
-		return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
-	})
-	if first > 0 && faultspec.NamesInjectedError(tail[first-1]) { // a logger prints the error, and panics without it
-		first--
-	}
+	first := crashes.GoCrashStart(tail)
 	if first < 0 {
 		first = max(0, len(tail)-shown)
 	}
-	cause, _ = checkers.CauseOf(tail)
+	cause, _ = crashes.Reason(tail)
 	return &histories.Exit{Code: code, Tail: tail[first:min(len(tail), first+shown)]}, cause
 }
 

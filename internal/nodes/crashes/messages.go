@@ -1,0 +1,117 @@
+package crashes
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+)
+
+// This file has the patterns for the words that the author of a program chooses, whatever its runtime is.
+
+const (
+	failureWord = `(fail\w*|cannot|can't|could not|couldn't|unable|err(or)?|short|partial|incomplete)`
+	storageVerb = `(p?writ(e|ev|ing)|f?(data)?sync(ing)?|flush(ing)?|sav(e|ing)|persist(ing)?|renam(e|ing)|fallocate)`
+	storageNoun = `(disk|wal|files?|storage|database|backend|io error)`
+	storageWord = `(` + storageVerb + `|` + storageNoun + `)`
+
+	// failedOperation matches "cannot write", "failed to open" and "error while saving".
+	failedOperation = `\b(cannot|can't|(could|can) ?not|couldn't|(unable|fail\w*) to|err(or)?( while| when| on| in| during)?` +
+		`|failed) (\w+ly )?(` + storageVerb + `|open(ing)?|read(ing)?|creat(e|ing)|stor(e|ing)|append(ing)?|truncat(e|ing))\b`
+	// operationFailed matches "fsync failed", "write to the log has failed" and "disk error".
+	operationFailed = `\b` + storageVerb + `(\(\))?( (of|to|on|for))?( [^\s:,;]+){0,3}:? (fail(ed|s|ure)|error)\b` +
+		`|(^|[^\w\s]\s*|\b(the|a|fatal|unrecoverable|log|raft|my|our) )` + storageNoun +
+		`( (has|is|read|append|commit|operation))? (fail(ed|s|ure|ing)|error)\b`
+	// shortWrite matches the report of a write that took only some of its bytes.
+	shortWrite = `\b(short|partial|incomplete) p?write|\bWriteZero\b|\bwrote (only )?\d+ (of|bytes)`
+	// storageError matches the types and codes with which runtimes and libraries report a failure of the storage.
+	storageError = `IOException|IOError|OSError|\bio error\b|SQLITE_(IOERR|FULL)|disk (is )?full`
+
+	storagePhrase = failedOperation + `|` + operationFailed + `|` + shortWrite + `|` + storageError
+)
+
+var (
+	// storageFailure matches a phrase which says that an operation of the storage has failed.
+	storageFailure = lazy.Compile(`(?i)` + storagePhrase)
+	// storageAndFailure matches a message that merely has both kinds of words, and may be about anything.
+	storageAndFailure = lazy.Compile(`(?i)\b` + failureWord + `\b.*\b` + storageWord + `\b|\b` + storageWord + `\b.*\b` +
+		failureWord + `\b|\b(to|cannot|not) (open|read|create|store)\b`)
+	busError = lazy.Compile(`SIGBUS|\bBus error\b`)
+)
+
+func reportsStorage(message string) bool { return storageFailure.MatchString(message) }
+
+var (
+	// stateClaim matches the words with which a program compares its state with what that should be.
+	stateClaim = lazy.Compile(`(?i)\s([<>]=?|[!=]=)\s|\w([<>!=]=)\w|\b(beyond|behind|ahead of|exceeds|past the)\b` +
+		`|\b(greater|less|lower|higher|larger|smaller|newer|older|shorter) than\b|\bout of (range|bounds?|order|sync)\b` +
+		`|\b(mismatch|inconsisten|diverge|conflict|regress|decreas|violat|duplicate|non-?contiguous|non-?monotonic)` +
+		`|\b(differs?|gap|hole|missing|not found|went back\w*|backwards?|twice|impossible|illegal state)\b` +
+		`|\b(not (match|equal|contiguous|monotonic|consistent)|(must|should) (not|never|equal|match))\b` +
+		`|\bexpected\b.*\b(got|found|but)\b|\bgot\b.*\b(want|expected)\b`)
+	// measurement matches a comparison of times or of byte counts, which describes a stall or a short write.
+	measurement = lazy.Compile(`(?i)([<>]=?|exceeds|beyond|greater than)[^,;:]{0,40}?` +
+		`(\d ?(ms|s|secs?|seconds?)\b|timeout|deadline|threshold)|(` + shortWrite + `).*`)
+	// outOfRange matches the most common failed check of a log, however the program ends with it.
+	outOfRange = lazy.Compile(`out of (range|bound)`)
+)
+
+// claimsWrongState reports whether a message says more than that an operation has failed.
+func claimsWrongState(message string) bool {
+	return stateClaim.MatchString(measurement.ReplaceAllString(message, ""))
+}
+
+const (
+	waitedTooLong = `\b(stuck|hung|hangs?|hanging|blocked|frozen|unresponsive|time[d ]*out|too (slow|long)|deadline exceeded` +
+		`|(took|taking|takes) (more|longer|over|\d)|(not|n't) (respond|return|complete|finish)\w*|no progress` +
+		`|(slowness|latency|duration)\b.*\b(detected|exceed\w*))`
+	waitedFor = `\b(` + storageWord + `|writes|i/?o|append)\b`
+)
+
+// stallReport matches the message of a watchdog. A timeout alone is none, because it may be about a peer or a lock.
+var stallReport = lazy.Compile(`(?i)\bstall(s|ed)?\b.*(\bdetected\b|\d ?(ms|s|seconds?)\b|` + waitedFor + `)` +
+	`|(\bdetected\b|` + waitedFor + `).*\bstall(s|ed)?\b` +
+	`|\bwatchdog\b.*(` + waitedTooLong + `|\b(expired|fired|triggered|stall))` +
+	`|` + waitedFor + `.*` + waitedTooLong + `|` + waitedTooLong + `.*` + waitedFor)
+
+// ofNetwork matches a message about a connection, which has writes and timeouts too.
+var ofNetwork = lazy.Compile(`(?i)\b(tcp|udp|dial|socket|connection|rpc|peer)\b`)
+
+func isStallReport(line string) bool {
+	return stallReport.MatchString(line) && !routineLevel.MatchString(line) && !ofNetwork.MatchString(line) &&
+		!claimsWrongState(line)
+}
+
+var (
+	// trouble matches the errors that programs print before they exit.
+	trouble = lazy.Compile(`(?i)error|fatal|fail|panic|abort|cannot|could not|unable|unknown|unrecognized|invalid` +
+		`|missing|required|denied|refused|in use|no such|not (found|defined|exist)|exception|\berr(no)?\b` +
+		`|out of (range|bounds|memory)|corrupt|(?-i:\bE(CONN[A-Z]+|NO[A-Z]{3,}|IO|PIPE|INVAL|ACCES|PERM|BADF)\b)`)
+	// survived matches a line after which a program goes on, although it may have the words of an error.
+	survived = lazy.Compile(`(?i)\b(retrying|will retry)\b|\blevel["']?[=:] ?["']?(trace|debug|info)` +
+		`|(?-i:^[^a-z]*\b(TRACE|DEBUG|INFO)\b)`)
+	// routineLevel matches a line that a logger does not report as an error.
+	routineLevel = lazy.Compile(`(?i:` + belowError + `)|` + belowError + `|^[IW]\d{4} `)
+	// fatalWord matches the line with which a program ends on purpose.
+	fatalWord = lazy.Compile(`(?i)fatal|panic|^F\d{4} |^\S+\.(c|cc|cpp|h):\d+\W+err`)
+)
+
+const belowError = `\blevel["']?[=:] ?["']?(trace|debug|info|notice|warn)|^[^a-z]*\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING)\b`
+
+func isTrouble(line string) bool { return trouble.MatchString(line) && !survived.MatchString(line) }
+
+// IsFatal reports whether a line is one with which a program ends, by a crash or on purpose. Its stack may follow, or
+// older lines that it had buffered, as C does with its standard output.
+func IsFatal(line string) bool { return EndsProcess(line) || fatalWord.MatchString(line) }
+
+var (
+	checksumError = lazy.Compile(`(?i)checksum|\bcrc|(hash|digest) mismatch|\bcorrupt(ion)?\b`)
+	exhaustedHost = lazy.Compile(`no space left on device|cannot allocate memory`)
+)
+
+// NamesDamage reports whether some lines have the words with which a node refuses damaged data.
+func NamesDamage(lines []string) bool { return slices.ContainsFunc(lines, checksumError.MatchString) }
+
+// NamesExhaustedHost reports whether some lines have the error of a machine without memory or disk space.
+func NamesExhaustedHost(lines []string) bool {
+	return slices.ContainsFunc(lines, exhaustedHost.MatchString)
+}
