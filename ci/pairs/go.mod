@@ -5,6 +5,7 @@ go 1.25
 require (
 	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-boltdb/v2 v2.2.2
+	go.etcd.io/bbolt v1.3.5
 )
 
 require github.com/hashicorp/go-msgpack v0.5.5 // indirect
@@ -20,6 +21,5 @@ require (
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	github.com/mattn/go-colorable v0.1.12 // indirect
 	github.com/mattn/go-isatty v0.0.14 // indirect
-	go.etcd.io/bbolt v1.3.5 // indirect
 	golang.org/x/sys v0.13.0 // indirect
 )

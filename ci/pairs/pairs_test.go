@@ -17,6 +17,9 @@ import (
 
 var checker = flag.String("checker", "", "the checker; without it, the tests only check that their edits apply")
 
+// runs is the directory of the results, which the nightly job keeps after a failure.
+var runs = filepath.Join("..", "..", "runs", "pairs")
+
 // ownRequests replaces the key client in the file of the tutorial.
 const ownRequests = `client:
   changes:
@@ -67,10 +70,10 @@ func TestChangesAndReadsReachNineTenthsOfTheRules(t *testing.T) {
 }
 
 func TestAnAnswerBeforeTheCommitIsFoundBesideAHabit(t *testing.T) {
-	for _, settings := range []string{"hasty=title,habit=evicts", "hasty=post,habit=needs-title"} {
+	for _, settings := range []string{"bug-table=title,habit=evicts", "bug-table=post,habit=needs-title"} {
 		for _, workload := range []string{"application", "pairs"} {
 			output := run(t, 1, "simulate", "--system=board.yaml", "--known=shipped", "--seeds=30", "--workload", workload,
-				"--shrink=0", "--settings", settings)
+				"--shrink=0", "--settings", "bug=early-answer,"+settings)
 			if !strings.Contains(output, "Lost write") {
 				t.Errorf("%s, %s: %s", settings, workload, output)
 			}
@@ -100,12 +103,17 @@ func tutorial(t *testing.T, b bug) []string {
 	}
 }
 
-func run(t *testing.T, status int, args ...string) string {
+func requireChecker(t *testing.T) {
 	t.Helper()
 	if *checker == "" {
 		t.Skip("very slow: the nightly job runs this test with -checker")
 	}
-	args = append(args, "--runs", filepath.Join("..", "..", "runs", "pairs"))
+}
+
+func run(t *testing.T, status int, args ...string) string {
+	t.Helper()
+	requireChecker(t)
+	args = append(args, "--runs", runs)
 	command := exec.CommandContext(t.Context(), *checker, args...)
 	output, err := command.CombinedOutput()
 	if command.ProcessState.ExitCode() != status {

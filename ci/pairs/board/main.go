@@ -1,91 +1,63 @@
-// Command board is a message board on hashicorp/raft. Its flags choose habits that look like lost changes, although the
-// program is correct. Every node serves reads from its own state.
+// Command board is a message board on hashicorp/raft. One flag chooses a habit that looks like lost changes, although
+// the program is correct, and another chooses a bug that looks like such a habit. Unless the habit says otherwise, every
+// node serves reads from its own state.
+//
+// Each argument has the addresses of one node, as PEER=CLIENT.
 package main
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
-)
-
-var (
-	id          = flag.Int("id", 0, "the position of this node among the addresses in the arguments, beginning with 1")
-	client      = flag.String("client", "", "the address for clients")
-	habit       = flag.String("habit", "none", "what happens to posts; board.yaml has the values")
-	errorStatus = flag.Int("error-status", http.StatusServiceUnavailable, "the status of a change that may have failed")
-	hasty       = flag.String("hasty", "none", "the change that is answered before its commit, which is a bug")
+	"go.etcd.io/bbolt"
 )
 
 func main() {
 	flag.Parse()
-	b := &board{Titles: make(map[string]string)}
-	node := startRaft(b)
-	http.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, map[string]any{"leads": node.State() == raft.Leader})
-	})
-	http.HandleFunc("GET /{table}/{key}", func(w http.ResponseWriter, r *http.Request) {
-		if *habit == "consumes" && r.PathValue("table") == "posts" {
-			propose(w, node, command{Action: "take", Key: r.PathValue("key")})
-			return
-		}
-		answer(w, http.StatusOK, b.read(r.PathValue("table"), r.PathValue("key")))
-	})
-	http.HandleFunc("POST /{action}/{key}", func(w http.ResponseWriter, r *http.Request) {
-		propose(w, node, command{r.PathValue("action"), r.PathValue("key"), r.FormValue("text"), time.Now().UTC()})
-	})
-	server := http.Server{Addr: *client, ReadHeaderTimeout: time.Minute}
-	check(server.ListenAndServe())
+	s := &server{board: newBoard(), clientAddresses: make(map[raft.ServerID]string)}
+	var members raft.Configuration
+	for i, addresses := range flag.Args() {
+		peer, client, _ := strings.Cut(addresses, "=")
+		member := raft.Server{ID: raft.ServerID(fmt.Sprint("n", i+1)), Address: raft.ServerAddress(peer)}
+		members.Servers = append(members.Servers, member)
+		s.clientAddresses[member.ID] = client
+	}
+	self := members.Servers[*id-1]
+	s.node = startRaft(s.board, self, members)
+	go s.cleanUp()
+	web := http.Server{Addr: s.clientAddresses[self.ID], Handler: s.routes(), ReadHeaderTimeout: time.Minute}
+	check(web.ListenAndServe())
 }
 
-func startRaft(b *board) *raft.Raft {
+func startRaft(b *board, self raft.Server, members raft.Configuration) *raft.Raft {
 	config := raft.DefaultConfig()
-	config.LocalID = raft.ServerID(fmt.Sprint("n", *id))
+	config.LocalID = self.ID
 	config.LogLevel = "info"
-	store := must(boltdb.NewBoltStore("data/log"))
+	skipsSync := *bug == "no-fsync"
+	_, err := os.Stat("data/log")
+	b.isRestarted = err == nil
+	options := boltdb.Options{Path: "data/log", NoSync: skipsSync, BoltOptions: &bbolt.Options{NoGrowSync: skipsSync}}
+	store := must(boltdb.New(options))
 	snapshots := must(raft.NewFileSnapshotStore("data", 2, os.Stderr))
-	transport := must(raft.NewTCPTransport(flag.Arg(*id-1), nil, 2, time.Second, os.Stderr))
+	transport := must(raft.NewTCPTransport(string(self.Address), nil, 2, time.Second, os.Stderr))
 	if !must(raft.HasExistingState(store, store, snapshots)) {
-		var members raft.Configuration
-		for i, address := range flag.Args() {
-			member := raft.Server{ID: raft.ServerID(fmt.Sprint("n", i+1)), Address: raft.ServerAddress(address)}
-			members.Servers = append(members.Servers, member)
+		if skipsSync && b.isRestarted {
+			noteEffect()
 		}
 		check(raft.BootstrapCluster(config, store, store, snapshots, transport, members))
 	}
-	return must(raft.NewRaft(config, b, store, store, snapshots, transport))
-}
-
-func propose(w http.ResponseWriter, node *raft.Raft, c command) {
-	if node.State() != raft.Leader {
-		answer(w, http.StatusMisdirectedRequest, nil)
-		return
+	var machine raft.FSM = b
+	if *bug == "drops-from-batch" {
+		machine = droppingBoard{b}
 	}
-	future := node.Apply(must(json.Marshal(c)), time.Second)
-	switch {
-	case c.Action == *hasty:
-		answer(w, http.StatusOK, nil)
-	case c.Action == "post" && *habit == "accepts":
-		answer(w, http.StatusAccepted, nil)
-	case future.Error() != nil:
-		answer(w, *errorStatus, map[string]any{"error": future.Error().Error()})
-	case future.Response() == nil:
-		answer(w, http.StatusNotFound, nil)
-	default:
-		answer(w, http.StatusOK, future.Response())
-	}
-}
-
-func answer(w http.ResponseWriter, status int, content any) {
-	w.WriteHeader(status)
-	// An error means that the client is gone.
-	_ = json.NewEncoder(w).Encode(content)
+	return must(raft.NewRaft(config, machine, store, store, snapshots, transport))
 }
 
 func check(err error) {
