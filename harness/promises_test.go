@@ -17,7 +17,7 @@ func TestAdaptersAndFilesCanPromiseAStableLeader(t *testing.T) {
 		describedPlan(t, systemFile):                                                       false,
 		describedPlan(t, systemFile+"stable-leader: true\n"):                               true,
 	} {
-		if got := mustResolve(t, *plan).phasesPlan().StableLeader; got != want {
+		if got := (&run{plan: mustResolve(t, *plan)}).phasesPlan().StableLeader; got != want {
 			t.Errorf("%s %s: %t", mustResolve(t, *plan).systemName(), plan.NodeArgs, got)
 		}
 	}

@@ -75,10 +75,8 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 	if p.LibrarySnapshots != 0 {
 		r.Note("--library-snapshots has no effect on real processes, so lower the settings of the program itself")
 	}
-	phasesPlan := p.phasesPlan()
-	phasesPlan.Failovers = r.failovers()
 	plan := deploy.Plan{
-		Plan: phasesPlan,
+		Plan: r.phasesPlan(),
 		System: probe.System{
 			Workload: workload, Generator: p.paced(workload.NewGenerator(p.Seed, p.Concurrency)),
 			Groups: probe.GroupsOf(p.system.groups, p.placement()),

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -50,6 +51,9 @@ type RunOptions struct {
 	OmitReports bool
 	// OmitFailovers compares the answers of an application only between its nodes, for a run that only measures it.
 	OmitFailovers bool
+
+	// questions is nil unless the run is a control. It is a pointer so that options can be compared.
+	questions *[]aside.Observation
 }
 
 // RunResult is a run that was judged.
@@ -62,6 +66,9 @@ type RunResult struct {
 	// HasNewLimits is true if the run has found that the nodes do not start with something that
 	// [RunOptions.Describe] has offered until now, such as disk faults. It has then run without that.
 	HasNewLimits bool
+
+	// seed is never 0, unlike the seed of a plan that leaves it to chance.
+	seed uint64
 }
 
 // runner is a way to run a plan: with real processes, or as a program in virtual time.
@@ -93,9 +100,13 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err 
 	})
 	if err == nil && result.Judgement.AllLead {
 		if formsCluster(ctx, given) {
-			result, err = o.judgeAsCluster(ctx, result)
+			result.Facts.FormsCluster = true
+			result, err = o.judgeAgain(ctx, result)
 		}
 		rundir.LinkLatest(given.Runs, result.Report.Dir) // the control has moved the link
+	}
+	if err == nil {
+		result, err = o.controlGuesses(ctx, given, result)
 	}
 	result.HasNewLimits = isRepeated
 	return result, err
@@ -181,7 +192,7 @@ func (o RunOptions) judge(ctx context.Context, dir Directory) (RunResult, error)
 		return RunResult{}, err
 	}
 	judgement, err := run.saveJudgement(ctx)
-	result := RunResult{Judgement: judgement, Facts: run.Facts}
+	result := RunResult{Judgement: judgement, Facts: run.Facts, seed: run.plan.Seed}
 	if o.OmitReports || err != nil {
 		result.Report = publish.Report(run.Run, judgement)
 		return result, err
@@ -314,7 +325,8 @@ func (r *run) reportProblem(err error) {
 }
 
 // phasesPlan returns the values of the plan that the phases of a run need.
-func (p *resolvedPlan) phasesPlan() probe.Plan {
+func (r *run) phasesPlan() probe.Plan {
+	p := r.plan
 	promises := p.system.promises
 	plan := probe.Plan{
 		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
@@ -323,6 +335,10 @@ func (p *resolvedPlan) phasesPlan() probe.Plan {
 		OwnNodes: p.system.isReference || p.system.isLibrary, IgnoreIndexes: p.IgnoreIndexes,
 		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Preload: p.preload(),
 		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
+		Failovers: r.failovers(),
+	}
+	if r.options.questions != nil {
+		plan.Questions = *r.options.questions
 	}
 	if promises.Consistency == consistency.Eventual {
 		plan.Convergence = consistency.Convergence

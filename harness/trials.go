@@ -21,8 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// This file makes the further runs that tell a wrong setup from a wrong system: the starts that package trials asks
-// for, and the control of a run in which all nodes led.
+// This file makes the further starts that tell a wrong setup from a wrong system.
 
 // startRecords has a *trials.Record for each system that this process has run, so that the tests of a search share it.
 var startRecords sync.Map
@@ -135,25 +134,6 @@ func (r *run) discard() {
 	_ = os.RemoveAll(string(r.Dir)) // what remains only takes space
 }
 
-// controlTimeLimit is enough for each node to be read after some writes.
-const controlTimeLimit = time.Second
-
-// formsCluster reports whether a run of the same setup without faults is valid. Nodes that are no cluster all lead in
-// every run, whereas a node that votes twice has that effect only if the candidates campaign at the same time.
-func formsCluster(ctx context.Context, plan Plan) bool {
-	plan.Seed++
-	plan.Nemesis = []string{"none"}
-	plan.Schedule = ""
-	plan.UpgradeTo = ""
-	plan.TimeLimit = controlTimeLimit
-	plan.MinOK = 1
-	control, err := RunOptions{Installed: true, OmitReports: true}.runOnce(ctx, plan)
-	if control.Report != nil {
-		_ = os.RemoveAll(control.Report.Dir) // what remains only takes space
-	}
-	return err == nil && control.Judgement.Status == StatusValid
-}
-
 // controlStart returns the result of a run, unless its cluster did not form under the faults of its first start and
 // does not form without them either. The setup is wrong then, so it returns the run that shows that.
 func (o RunOptions) controlStart(ctx context.Context, plan Plan, first RunResult) (RunResult, error) {
@@ -189,19 +169,4 @@ func (o RunOptions) controlStart(ctx context.Context, plan Plan, first RunResult
 
 func (r *RunResult) hasFailedStart() bool {
 	return slices.ContainsFunc(r.Facts.Failures, func(p rundir.Problem) bool { return p.Kind == rundir.NodeFailed })
-}
-
-// judgeAsCluster records that the nodes of a run are a cluster, and judges it again.
-func (o RunOptions) judgeAsCluster(ctx context.Context, first RunResult) (RunResult, error) {
-	dir := Directory(first.Report.Dir)
-	first.Facts.FormsCluster = true
-	if err := first.Facts.Save(dir); err != nil {
-		return first, err
-	}
-	result, err := o.judge(ctx, dir)
-	if result.Report == nil {
-		return first, err
-	}
-	result.Code = first.Code
-	return result, err
 }

@@ -220,12 +220,11 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 	p := r.plan
 	job := virtual.Job{
-		Plan: p.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
+		Plan: r.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
 		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
 		History: r.Dir.History(), NodeDir: make(map[string]string), StrictNames: p.StrictNames,
 		Start: p.system.file.VirtualStart(), LibrarySnapshots: p.LibrarySnapshots,
 	}
-	job.Failovers = r.failovers()
 	if p.hasSystemFile() {
 		job.System = r.Dir.System()
 	}

@@ -59,8 +59,8 @@ type Exploration struct {
 	Notes       []string     `json:"notes,omitempty"`
 	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
 	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
-	// Habits says what the tests have set aside, because the system does the same without faults.
-	Habits []string `json:"habits,omitempty"`
+	// SetAside says what looked like a violation, but also happens without faults or breaks no promise of the system.
+	SetAside []string `json:"setAside,omitempty"`
 	// FirstWarnings has the first warning of each kind, and Caveats has the notes which say that a test checked less than
 	// it seems. Even a short output shows both.
 	FirstWarnings []rundir.Warning `json:"firstWarnings,omitempty"`

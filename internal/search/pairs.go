@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
@@ -54,12 +55,13 @@ func withUnjudgedPairs(line checklist.Line, o *outcome) checklist.Line {
 	if line.Result != checklist.Held {
 		return line
 	}
-	if found := pairs.Events(o.run.History, pairs.Unjudged, pairs.Full); len(found) > 0 {
-		return checklist.Line{Result: checklist.NotReached, Why: found[0].Error}
-	}
 	rule, _ := rules.Named(o.rule())
-	if found := pairs.Events(o.run.History, pairs.Stale, pairs.StaleAsStated); len(found) > 0 && rule.Reads {
-		return checklist.Line{Result: checklist.NotApplicable, Why: found[0].Error}
+	for _, seen := range pairs.SetAsideIn(o.run.History, o.facts.Controls) {
+		switch {
+		case seen.Excuse == pairs.StaleRead.Name() && !rule.Reads:
+		case seen.Excuse == pairs.StaleRead.Name(), seen.QualifiesVerdict():
+			return checklist.Line{Result: checklist.NotApplicable, Why: aside.Prefix + seen.String()}
+		}
 	}
 	return line
 }

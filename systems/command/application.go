@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
@@ -26,6 +27,8 @@ type OwnRequest struct {
 	// ShownBy names the read that must keep showing the value of a change, or is "none" if the value need not stay. By
 	// default, Capsize finds that out.
 	ShownBy string `yaml:"shown-by,omitempty"`
+	// Retention limits the promise of a change, for an application that drops old values on purpose.
+	Retention *Retention `yaml:"retention,omitempty"`
 	// Fresh says whether a read must show every change that was acknowledged before it began. By default it must only if
 	// the file has "consistency: linearizable".
 	Fresh *bool `yaml:"fresh,omitempty"`
@@ -33,6 +36,15 @@ type OwnRequest struct {
 	about     requests.Request
 	step      SequenceStep // with the default rules
 	usesGroup bool
+}
+
+// Retention says which values of a change an application keeps at least. If both fields are set, it keeps a value only
+// while both conditions hold.
+type Retention struct {
+	// Count promises that a value stays until so many further changes have been sent, of any name.
+	Count int `yaml:"count,omitempty"`
+	// Time promises that a value stays for so long after its change was sent.
+	Time time.Duration `yaml:"time,omitempty"`
 }
 
 // ownView is the data of the templates of an [OwnRequest].
@@ -123,7 +135,26 @@ func (r *OwnRequest) compile(spec *Spec) error {
 	r.about.UsesValue = r.Program || uses(".Value")
 	r.about.Ignore = r.Ignore
 	r.about.Unordered = r.Unordered
-	return r.compilePromises(spec, where)
+	if err := r.compilePromises(spec, where); err != nil {
+		return err
+	}
+	return r.compileRetention(where + ".retention")
+}
+
+func (r *OwnRequest) compileRetention(where string) error {
+	switch kept := r.Retention; {
+	case kept == nil:
+		return nil
+	case r.about.IsRead:
+		return fmt.Errorf("%s: only a change has this key", where)
+	case !r.about.MayBeShown():
+		return fmt.Errorf("%s: the change must send .Value and must not have `shown-by: none`, because no read shows its "+
+			"values otherwise", where)
+	case kept.Count < 0 || kept.Time < 0 || *kept == Retention{}:
+		return fmt.Errorf("%s: want a positive count, a positive time or both, as in {count: 100, time: 30s}", where)
+	}
+	r.about.Retention = requests.Retention(*r.Retention)
+	return nil
 }
 
 // compilePromises validates the keys shown-by and fresh.

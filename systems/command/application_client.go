@@ -41,6 +41,24 @@ func (c *programClient) Send(ctx context.Context, name, key string, value int64)
 	return c.own().send(ctx, name, key, value)
 }
 
+// CopyKept implements [requests.Keeper].
+func (c *client) CopyKept(from, to string, edit func(string) string) {
+	c.system.copyKept(from, to, edit)
+}
+
+// CopyKept implements [requests.Keeper].
+func (c *programClient) CopyKept(from, to string, edit func(string) string) {
+	c.system.copyKept(from, to, edit)
+}
+
+func (s *System) copyKept(from, to string, edit func(string) string) {
+	values := s.keptByKey.of(from)
+	for name, value := range values {
+		values[name] = edit(value)
+	}
+	s.keptByKey.set(to, values)
+}
+
 // perform performs an operation of the workload. A read returns a digest of its answer, or 0 if it found nothing.
 func (c ownClient) perform(ctx context.Context, f, key string, value histories.Value) (histories.Reply, error) {
 	parts, isNamed := value.Ints()

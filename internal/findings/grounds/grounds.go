@@ -43,6 +43,13 @@ func ByControl(name string) Excuse { return Excuse{name: name, ground: Control} 
 // question, as in "add `shown-by: get` to the change put". It names a line of the system file if there is one.
 func ByGuess(name, remedy string) Excuse { return Excuse{name: name, ground: Guess, remedy: remedy} }
 
+// Unless returns the excuse with a remedy, for an observation that would be judged if the system file promised more.
+// The verdict line names such an observation, because the user may not know that the promise is missing.
+func (e Excuse) Unless(remedy string) Excuse {
+	e.remedy = remedy
+	return e
+}
+
 // Name identifies the excuse in run directories and in the manual.
 func (e Excuse) Name() string { return e.name }
 
@@ -54,5 +61,5 @@ func (e Excuse) Ground() Ground {
 	return e.ground
 }
 
-// Remedy says how the user can settle a guess. It is empty for the other grounds.
+// Remedy says how the user can have the observation judged. Every guess has one.
 func (e Excuse) Remedy() string { return e.remedy }

@@ -32,6 +32,7 @@ type Request struct {
 	UsesValue bool
 	// ShownBy names the read that must keep showing the value of a change. It may also be empty, or [NoRead].
 	ShownBy   string
+	Retention Retention
 	Freshness Freshness
 	// Keeps names the values that this request saves from its answer. Needs names the values that other requests must
 	// have saved for the same key before this one can be sent.
@@ -47,6 +48,20 @@ const NoRead = "none"
 
 // MayBeShown reports whether a request is a change that can be part of a pair.
 func (r Request) MayBeShown() bool { return !r.IsRead && r.UsesValue && r.ShownBy != NoRead }
+
+// Retention says which values of a change an application keeps at least. A field that is 0 sets no limit.
+type Retention struct {
+	Count int
+	Time  time.Duration
+}
+
+// IsStated reports whether the system file has the key.
+func (r Retention) IsStated() bool { return r != Retention{} }
+
+// Keeps reports whether a value of some age must still exist after a number of newer changes.
+func (r Retention) Keeps(age time.Duration, newer int) bool {
+	return (r.Count == 0 || newer < r.Count) && (r.Time == 0 || age < r.Time)
+}
 
 // Freshness says whether a read must show every change that was acknowledged before it began.
 type Freshness int
@@ -77,6 +92,12 @@ type Answer struct {
 type Client interface {
 	// Send sends a request once. A read ignores the value. If the node has answered with an error, Send returns both.
 	Send(ctx context.Context, name, key string, value int64) (Answer, error)
+}
+
+// Keeper is a [Client] that keeps parts of its answers for later requests.
+type Keeper interface {
+	// CopyKept gives the key to the values that were kept for the key from, each changed by edit.
+	CopyKept(from, to string, edit func(string) string)
 }
 
 // ErrNotKept means that a request was not sent, because it needs a value that no earlier answer has provided.

@@ -96,7 +96,7 @@ func (c *Comparison) Record(ctx context.Context) bool {
 			place := d.recorded.String() + d.Place("")
 			now[place] = true
 			if before[place] {
-				c.leaveOut(d, "it changes without faults")
+				c.leaveOutChanging(d)
 			}
 		}
 		before = now
@@ -186,9 +186,6 @@ func (c *Comparison) readAgain(ctx context.Context, wait time.Duration) (changed
 func (c *Comparison) differences(recorded *answer, now answer) (found []difference) {
 	for _, one := range jsondiff.Compare(recorded.document, now.document) {
 		d := difference{Difference: one, recorded: recorded, node: now.node, leader: now.leader}
-		if why := c.describesNode(d); why != "" {
-			c.leaveOut(d, why)
-		}
 		if c.counts(d) {
 			found = append(found, d)
 		}
@@ -284,7 +281,7 @@ func (c *Comparison) compareOn(ctx context.Context, nodes func() []string) (foun
 			before := len(found)
 			for _, d := range c.differences(recorded, now) {
 				d.at = firstSeen[recorded]
-				if c.mayBeOwnValue(d) {
+				if c.describesNode(d) != "" {
 					c.deferred = append(c.deferred, d)
 				} else {
 					found = append(found, d)

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/jsondiff"
@@ -31,6 +32,8 @@ type Cluster interface {
 	Sleep(ctx context.Context, d time.Duration) bool
 	// Record adds an event of the observer to the history.
 	Record(histories.Event)
+	// SetAside records an observation with its excuse.
+	SetAside(excuse grounds.Excuse, subject, detail string)
 }
 
 // Comparison demands that the steps of a failover change no answer. It is for one goroutine.
@@ -56,8 +59,8 @@ type Comparison struct {
 	steps    int             // that have changed no answer
 	values   int             // the largest number that one of them has compared
 
-	// owners has the fields that may describe a node.
-	owners map[nodeField]*owners
+	// fields has the fields that may describe a node.
+	fields map[nodeField]*fieldHistory
 	// deferred has the differences in such fields. The end of the round decides whether they count.
 	deferred []difference
 }
@@ -117,7 +120,7 @@ const firstValue = 1_000_000_000
 func (w *Workload) NewComparison(cluster Cluster, patience time.Duration, random *rand.Rand) *Comparison {
 	c := &Comparison{
 		cluster: cluster, nodes: cluster.Present(), requests: w.requests, patience: patience, random: random,
-		written: firstValue, leftOut: make(map[string]bool), owners: make(map[nodeField]*owners),
+		written: firstValue, leftOut: make(map[string]bool), fields: make(map[nodeField]*fieldHistory),
 	}
 	for number := range w.keys {
 		c.keys = append(c.keys, key{name: keyName(number)})
@@ -227,7 +230,7 @@ func (c *Comparison) watch(ctx context.Context, suspect difference, wait time.Du
 			return false
 		}
 		for _, d := range changed {
-			c.leaveOut(d, "it changes without faults")
+			c.leaveOutChanging(d)
 		}
 	}
 	return true
@@ -240,10 +243,16 @@ func (c *Comparison) counts(d difference) bool {
 	return !isIgnored && !c.leftOut[d.field()]
 }
 
-func (c *Comparison) leaveOut(d difference, why string) {
+// leaveOutChanging leaves out a field that has changed while the cluster was left alone. A bug may change the same
+// field in a step, so the verdict line names it.
+func (c *Comparison) leaveOutChanging(d difference) {
+	c.leaveOut(d, grounds.ByControl("changing-field"), "it changes by itself")
+}
+
+func (c *Comparison) leaveOut(d difference, excuse grounds.Excuse, why string) {
 	if c.counts(d) {
 		c.leftOut[d.field()] = true
-		c.Note(evidence.AnswersLeftOut, "%s is not compared, because %s", d.field(), why)
+		c.cluster.SetAside(excuse, d.field()+" is not compared, because "+why, "")
 	}
 }
 

@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -19,6 +21,7 @@ import (
 type service struct {
 	now       time.Duration
 	items     map[string]item
+	changes   int
 	restarts  int
 	restarted time.Duration
 	events    []histories.Event
@@ -48,10 +51,17 @@ func (s *service) Record(e histories.Event) {
 	s.events = append(s.events, e)
 }
 
+func (s *service) SetAside(excuse grounds.Excuse, subject, _ string) {
+	s.Record(histories.Event{Error: subject + ", by " + string(excuse.Ground())})
+}
+
 func (s *service) Send(_ context.Context, node, name, key string, value int64) (requests.Answer, error) {
 	s.now += time.Millisecond
 	i, exists := s.items[key]
 	answer := map[string]any{"value": i.value}
+	if name != "get" {
+		s.changes++
+	}
 	switch {
 	case name == "put":
 		s.items[key] = item{value, s.now, s.restarts}
@@ -114,15 +124,19 @@ func TestAnAnswerIsAccusedOnlyIfAStepChangesIt(t *testing.T) {
 		verdict checkers.Verdict
 		says    string
 	}{
-		"a clock":          {clock, checkers.Valid, "now of the read get is not compared"},
+		"a clock":          {clock, checkers.Valid, "now of the read get is not compared, because it changes by itself, by control"},
 		"an ignored field": {with("term", func(s *service, _ string, _ item) any { return s.restarts }), checkers.Valid, ""},
 		"the applied index": {
-			with("applied_index", func(s *service, _ string, _ item) any { return len(s.items) + s.restarts }),
+			with("applied_index", func(s *service, _ string, _ item) any { return s.changes + s.restarts }),
 			checkers.Valid, "an index in the log",
 		},
 		"an item's own index": {
 			with("applied_index", func(s *service, _ string, i item) any { return i.value + int64(s.restarts) }),
 			checkers.Invalid, "applied_index",
+		},
+		"data that is only named like a term": {
+			with("current_term", func(s *service, _ string, _ item) any { return s.changes + s.restarts }),
+			checkers.Invalid, "current_term",
 		},
 		"a process ID": {
 			with("pid", func(s *service, node string, _ item) any { return int(node[1]) + s.restarts }),
@@ -199,9 +213,9 @@ func TestARequestWaitsForTheValueThatItNeeds(t *testing.T) {
 // overview is a cluster whose only read has no key. Its steps let each node lead, and give n3 the snapshot of n1.
 type overview struct {
 	service
-	elections, changes int
-	hasSentSnapshot    bool
-	field              func(o *overview, node string) any
+	elections       int
+	hasSentSnapshot bool
+	field           func(o *overview, node string) any
 }
 
 func (o *overview) Present() []string {
@@ -227,7 +241,10 @@ func TestAFieldOfTheNodeIsLeftOutButDataThatDiffersOnEachNodeIsNot(t *testing.T)
 			return map[bool]string{true: "Leader", false: "Follower"}[node == o.Present()[0]]
 		}, true},
 		"the local time of the last change": {func(o *overview, node string) any { return 1000*o.changes + int(node[1]) }, false},
-		"a value that one node has lost":    {func(_ *overview, node string) any { return node == "n2" }, false},
+		"the node that has applied the last change": {func(o *overview, node string) any {
+			return "n" + strconv.Itoa(1+(o.changes+int(node[1]))%3)
+		}, false},
+		"a value that one node has lost": {func(_ *overview, node string) any { return node == "n2" }, false},
 		"a random value in the snapshot": {func(o *overview, node string) any {
 			if node == "n3" && o.hasSentSnapshot {
 				node = "n1"

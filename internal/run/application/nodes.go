@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
@@ -27,31 +28,6 @@ var (
 // IsLogIndex reports whether a field is named like a node's commit index or applied index, which every election raises.
 func IsLogIndex(path jsondiff.Path) bool { return indexName.MatchString(path.Name()) }
 
-// describesNode returns why the two values of a difference cannot be data. It is empty if they can.
-func (c *Comparison) describesNode(d difference) string {
-	isNode := func(value string) bool { return slices.Contains(c.nodes, strings.Trim(value, `"`)) }
-	switch {
-	case !MayDescribeNode(d.Path):
-		return ""
-	case isNode(d.A) && isNode(d.B):
-		return "it names a node"
-	case roleValue.MatchString(d.A) && roleValue.MatchString(d.B),
-		leaderFlag.MatchString(d.Path.Name()) && (d.A == "true" || d.B == "true"):
-		return "it is the role of the node that answers"
-	case termName.MatchString(d.Path.Name()) && hasRisen(d) && !c.owners[nodeFieldOf(d.recorded, d.Path)].isData:
-		return "it is the term of the node that answers"
-	case IsLogIndex(d.Path) && hasRisen(d) && !c.owners[nodeFieldOf(d.recorded, d.Path)].isData:
-		return "it is an index in the log of the node that answers"
-	}
-	return ""
-}
-
-func hasRisen(d difference) bool {
-	before, errBefore := strconv.Atoi(strings.Trim(d.A, `"`))
-	after, errAfter := strconv.Atoi(strings.Trim(d.B, `"`))
-	return d.Kind == jsondiff.Value && errBefore == nil && errAfter == nil && after > before
-}
-
 // nodeField is a field in the answers of one read, to all keys.
 type nodeField struct{ read, field string }
 
@@ -59,14 +35,20 @@ func nodeFieldOf(a *answer, path jsondiff.Path) nodeField {
 	return nodeField{a.request.Name, jsondiff.Difference{Path: path}.Field("")}
 }
 
-// owners tells a field that describes a node from data. All nodes have the same data at some time, at the latest when
-// one gets the snapshot of another, whereas no two nodes ever have the same ID, and no two leaders the same term.
-type owners struct {
+// fieldHistory is what the answers have shown of a field that may describe a node. It tells such a field from data. All
+// nodes have the same data at some time, at the latest when one gets the snapshot of another, whereas no two nodes ever
+// have the same ID, and no two leaders the same term.
+type fieldHistory struct {
 	// byNode has the node that has answered with each value, and byLeader has only the answers of leaders.
 	byNode, byLeader map[string]string
 	// These are set once two nodes, or two leaders, have had the same value.
 	nodesShare, leadersShare bool
-	isData                   bool
+	// latest is the value in the latest answer.
+	latest string
+	// isData is set once the value has differed between two keys, or has been refuted as a node's own in another way.
+	isData bool
+	// followsChanges is set once changes have altered the value.
+	followsChanges bool
 }
 
 func (c *Comparison) noteOwnValues(a answer) {
@@ -76,57 +58,101 @@ func (c *Comparison) noteOwnValues(a answer) {
 		}
 		return owner[value] != a.node
 	}
-	eachNodeField(&a, func(field nodeField, value string) {
-		o := c.owners[field]
-		if o == nil {
-			o = &owners{byNode: make(map[string]string), byLeader: make(map[string]string)}
-			c.owners[field] = o
+	eachNodeField(&a, func(path jsondiff.Path, value string) {
+		field := nodeFieldOf(&a, path)
+		h := c.fields[field]
+		if h == nil {
+			h = &fieldHistory{byNode: make(map[string]string), byLeader: make(map[string]string)}
+			c.fields[field] = h
 		}
-		o.nodesShare = o.nodesShare || isShared(o.byNode, value)
-		o.leadersShare = o.leadersShare || a.node == a.leader && isShared(o.byLeader, value)
+		h.nodesShare = h.nodesShare || isShared(h.byNode, value)
+		h.leadersShare = h.leadersShare || a.node == a.leader && isShared(h.byLeader, value)
+		h.latest = value
 	})
 }
 
-func eachNodeField(a *answer, visit func(field nodeField, value string)) {
+func eachNodeField(a *answer, visit func(path jsondiff.Path, value string)) {
 	jsondiff.Scalars(jsondiff.Path{}, a.document, func(path jsondiff.Path, value string) {
 		if MayDescribeNode(path) {
-			visit(nodeFieldOf(a, path), value)
+			visit(path, value)
 		}
 	})
 }
 
-// noteData marks the fields for which a node has had several values in some answers, as for different keys.
-func (c *Comparison) noteData(answers []answer) {
+// varying returns the fields for which a node has had several values in some answers.
+func (c *Comparison) varying(answers []answer) (found []*fieldHistory) {
 	type place struct {
 		nodeField
 		node string
 	}
 	values := make(map[place]string)
 	for _, a := range answers {
-		eachNodeField(&a, func(field nodeField, value string) {
-			if earlier, has := values[place{field, a.node}]; has && earlier != value {
-				c.owners[field].isData = true
+		eachNodeField(&a, func(path jsondiff.Path, value string) {
+			at := place{nodeFieldOf(&a, path), a.node}
+			if earlier, has := values[at]; has && earlier != value {
+				found = append(found, c.fields[at.nodeField])
 			}
-			values[place{field, a.node}] = value
+			values[at] = value
 		})
 	}
+	return found
 }
 
-// mayBeOwnValue reports whether all answers so far allow that a difference is in a value of the node or its leader.
-func (c *Comparison) mayBeOwnValue(d difference) bool {
-	o := c.owners[nodeFieldOf(d.recorded, d.Path)]
-	if o == nil || o.isData || d.Kind != jsondiff.Value {
-		return false
+// noteData marks the fields that differ between the answers to different keys.
+func (c *Comparison) noteData(answers []answer) {
+	for _, h := range c.varying(answers) {
+		h.isData = true
 	}
-	hasSeveralNodes := func(owner map[string]string) bool {
-		return len(lists.Set(slices.Collect(maps.Values(owner)))) > 1
-	}
-	isLeadersValue := o.byLeader[d.A] == d.recorded.leader && o.byLeader[d.B] == d.leader
-	return !o.nodesShare && hasSeveralNodes(o.byNode) || !o.leadersShare && isLeadersValue && hasSeveralNodes(o.byLeader)
 }
 
-// decideDeferred leaves out the deferred fields that no change affects, and that the steps have not shown to be data.
-// A time that Apply has taken from the clock differs on each node too, but the next change moves it.
+// describesNode returns what a field says about a node, if all answers so far allow that its two values are no data. It
+// returns "" otherwise. A name alone is never enough: the field must also have behaved as its name says.
+//
+// The counter-example is a value that Apply takes from its node, such as the local time. It differs on each node too,
+// but it also differs between keys, or the next change moves it, or a snapshot copies it to another node.
+func (c *Comparison) describesNode(d difference) string {
+	h := c.fields[nodeFieldOf(d.recorded, d.Path)]
+	if h == nil || h.isData || d.Kind != jsondiff.Value {
+		return ""
+	}
+	isNode := func(value string) bool { return slices.Contains(c.nodes, strings.Trim(value, `"`)) }
+	onlyRises := isLess(d.A, d.B) && !isLess(h.latest, d.B)
+	isLeadersValue := h.byLeader[d.A] == d.recorded.leader && h.byLeader[d.B] == d.leader
+	switch {
+	case IsLogIndex(d.Path) && onlyRises:
+		return "it is an index in the log of the node that answers"
+	case h.followsChanges:
+		return ""
+	case isNode(d.A) && isNode(d.B):
+		return "it names a node"
+	case roleValue.MatchString(d.A) && roleValue.MatchString(d.B),
+		leaderFlag.MatchString(d.Path.Name()) && (d.A == "true" || d.B == "true"):
+		return "it is the role of the node that answers"
+	case termName.MatchString(d.Path.Name()) && onlyRises:
+		return "it is the term of the node that answers"
+	case !h.nodesShare && hasSeveralNodes(h.byNode):
+		return "it depends only on the node that answers"
+	case !h.leadersShare && isLeadersValue && hasSeveralNodes(h.byLeader):
+		return "it depends only on the node that leads"
+	}
+	return ""
+}
+
+func isLess(a, b string) bool {
+	first, errFirst := strconv.Atoi(strings.Trim(a, `"`))
+	second, errSecond := strconv.Atoi(strings.Trim(b, `"`))
+	return errFirst == nil && errSecond == nil && first < second
+}
+
+func hasSeveralNodes(owner map[string]string) bool {
+	return len(lists.Set(slices.Collect(maps.Values(owner)))) > 1
+}
+
+func (c *Comparison) leaveOutNodeField(d difference, why string) {
+	c.leaveOut(d, grounds.ByFact("node-field"), why)
+}
+
+// decideDeferred leaves out the deferred fields that still describe a node after the steps, and after further changes.
 func (c *Comparison) decideDeferred(ctx context.Context, isComplete bool) {
 	deferred := lists.Filter(c.deferred, func(d difference) bool { return d.after != "" && c.counts(d) })
 	c.deferred = nil
@@ -135,21 +161,21 @@ func (c *Comparison) decideDeferred(ctx context.Context, isComplete bool) {
 	}
 	isTested := isComplete && c.noteChangedFields(ctx)
 	for _, d := range deferred {
-		if !c.mayBeOwnValue(d) {
-			c.owners[nodeFieldOf(d.recorded, d.Path)].isData = true
+		if c.describesNode(d) == "" {
+			c.fields[nodeFieldOf(d.recorded, d.Path)].isData = true
 		}
 	}
 	for _, d := range deferred {
-		switch {
-		case !c.mayBeOwnValue(d) || isComplete && !isTested:
+		switch why := c.describesNode(d); {
+		case why == "" || isComplete && !isTested:
 			c.found = append(c.found, d)
 		case isTested:
-			c.leaveOut(d, "it depends only on the node that answers or leads")
+			c.leaveOutNodeField(d, why)
 		}
 	}
 }
 
-// noteChangedFields marks the fields that changes affect as data, and reports whether the cluster has served.
+// noteChangedFields marks the fields that changes affect, and reports whether the cluster has served.
 func (c *Comparison) noteChangedFields(ctx context.Context) bool {
 	if !c.readAll(ctx) {
 		return false
@@ -158,57 +184,44 @@ func (c *Comparison) noteChangedFields(ctx context.Context) bool {
 	if !c.Change(ctx) || !c.Record(ctx) {
 		return false
 	}
-	c.noteData(slices.Concat(before, c.recorded))
+	for _, h := range c.varying(slices.Concat(before, c.recorded)) {
+		h.followsChanges = true
+	}
 	return true
 }
 
-// minAnswersOfNode is the number of answers with one value that shows that a field does not belong to their data.
-const minAnswersOfNode = 2
-
-// surveyNodes finds the nodes that answer reads. It leaves out the fields that describe the answering node, which have
-// one value in all answers of a node, and another value on each node.
+// surveyNodes finds the nodes that answer reads. A field that describes a node in the answers to several keys is left
+// out at once, because a restart may give one node the value that another had, as with the ID of a process.
 func (c *Comparison) surveyNodes(ctx context.Context) {
-	var byNode []map[jsondiff.Path][]string
+	var all []answer
 	for _, node := range c.cluster.Present() {
-		if values, answers := c.valuesOn(ctx, node); answers {
+		before := len(all)
+		for _, recorded := range c.recorded {
+			got, err := c.ask(ctx, recorded.read, node)
+			if err != nil {
+				break
+			}
+			all = append(all, got)
+		}
+		if len(all) > before {
 			c.readers = append(c.readers, node)
-			byNode = append(byNode, values)
 		}
 	}
 	if len(c.readers) < 2 {
 		c.readers = nil
 		return
 	}
+	// A follower may still be catching up, so its answers do not prove that a field is data.
+	varying := c.varying(all)
+	answersWith := make(map[jsondiff.Path]int)
 	for i := range c.recorded {
-		jsondiff.Scalars(jsondiff.Path{}, c.recorded[i].document, func(path jsondiff.Path, _ string) {
-			var seen []string
-			for _, values := range byNode {
-				own := values[path]
-				if len(own) < minAnswersOfNode || slices.Min(own) != slices.Max(own) || slices.Contains(seen, own[0]) {
-					return
-				}
-				seen = append(seen, own[0])
-			}
-			d := difference{Difference: jsondiff.Difference{Path: path}, recorded: &c.recorded[i]}
-			c.leaveOut(d, "it depends only on the node that answers")
-		})
-	}
-}
-
-// valuesOn returns the values that may describe a node in all of its answers, and whether it has given any.
-func (c *Comparison) valuesOn(ctx context.Context, node string) (values map[jsondiff.Path][]string, answers bool) {
-	values = make(map[jsondiff.Path][]string)
-	for _, recorded := range c.recorded {
-		got, err := c.ask(ctx, recorded.read, node)
-		if err != nil {
-			break
-		}
-		answers = true
-		jsondiff.Scalars(jsondiff.Path{}, got.document, func(path jsondiff.Path, text string) {
-			if MayDescribeNode(path) {
-				values[path] = append(values[path], text)
+		eachNodeField(&c.recorded[i], func(path jsondiff.Path, _ string) {
+			d := difference{Difference: jsondiff.Difference{Path: path, Kind: jsondiff.Value}, recorded: &c.recorded[i]}
+			h := c.fields[nodeFieldOf(d.recorded, path)]
+			answersWith[path]++
+			if why := c.describesNode(d); why != "" && answersWith[path] > 1 && !slices.Contains(varying, h) {
+				c.leaveOutNodeField(d, why)
 			}
 		})
 	}
-	return values, answers
 }

@@ -8,7 +8,7 @@ package aside
 import (
 	"context"
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -30,6 +30,8 @@ type Observation struct {
 	Subject string
 	// Detail is the evidence of this run, such as a quoted answer. It may be empty.
 	Detail string
+	// Question is empty unless a control can settle a guess. It is [SameRun], or a text that its check understands.
+	Question string
 }
 
 // Observe returns the observation that an excuse sets aside.
@@ -41,38 +43,39 @@ func Observe(excuse grounds.Excuse, subject, detail string) Observation {
 
 // Event returns the observation as an event of the observer.
 func (o Observation) Event() histories.Event {
-	texts := lists.Map([]string{o.Excuse, o.Subject, o.Remedy}, histories.Word)
+	texts := lists.Map([]string{o.Excuse, o.Subject, o.Remedy, o.Question}, histories.Word)
 	return histories.Event{F: Name, Key: string(o.Ground), Value: histories.Ints(texts...), Error: o.Detail}
 }
 
 // In returns the observations of a history. One that is repeated with another detail is returned only once.
 func In(history []histories.Event) (all []Observation) {
+	isKnown := make(map[string]bool)
 	for i := range history {
 		e := &history[i]
 		if e.Process != histories.Observer || e.F != Name {
 			continue
 		}
-		o := observationOf(e)
-		isSame := func(other Observation) bool { return other.Excuse == o.Excuse && other.Subject == o.Subject }
-		if !slices.ContainsFunc(all, isSame) {
+		o := Observation{Ground: grounds.Ground(e.Key), Detail: e.Error}
+		readTexts(e.Value, &o.Excuse, &o.Subject, &o.Remedy, &o.Question)
+		if !isKnown[o.ID()] {
+			isKnown[o.ID()] = true
 			all = append(all, o)
 		}
 	}
 	return all
 }
 
-func observationOf(e *histories.Event) Observation {
-	o := Observation{Ground: grounds.Ground(e.Key), Detail: e.Error}
-	texts, _ := e.Value.Ints()
-	for i, field := range []*string{&o.Excuse, &o.Subject, &o.Remedy} {
+// readTexts sets the fields to the texts of a value, as far as it has some.
+func readTexts(value histories.Value, fields ...*string) {
+	texts, _ := value.Ints()
+	for i, field := range fields {
 		if i < len(texts) {
 			*field, _ = histories.TextOf(texts[i])
 		}
 	}
-	return o
 }
 
-// String describes the observation with its evidence, and says how to settle a guess.
+// String describes the observation with its evidence, and says how to have it judged.
 func (o Observation) String() string {
 	text := o.Subject
 	if o.Detail != "" {
@@ -84,10 +87,25 @@ func (o Observation) String() string {
 	return text
 }
 
-// DescribeHabits returns the end of a verdict line, given the subjects that a control has set aside.
-func DescribeHabits(subjects []string) string {
-	text := "set aside, because it also happens without faults: " + subjects[0]
-	if others := len(subjects) - 1; others > 0 {
+// Summary returns the subject, and says so if a control has set it aside.
+func (o Observation) Summary() string {
+	if o.Ground == grounds.Control {
+		return o.Subject + ", also without faults"
+	}
+	return o.Subject
+}
+
+// QualifiesVerdict reports whether the line of a valid verdict must name the observation. A control only shows that a
+// behaviour needs no fault, so a bug may still hide behind it. The same is true where the user has promised nothing.
+func (o Observation) QualifiesVerdict() bool { return o.Ground == grounds.Control || o.Remedy != "" }
+
+// Prefix begins each note about an observation, and the part of a verdict line that names one.
+const Prefix = "set aside: "
+
+// Describe returns the end of a verdict line, given the summaries of the observations that qualify it.
+func Describe(summaries []string) string {
+	text := Prefix + summaries[0]
+	if others := len(summaries) - 1; others > 0 {
 		text += fmt.Sprintf(" (and %d more)", others)
 	}
 	return text
@@ -110,6 +128,6 @@ func (c Checker) Check(context.Context, *checkers.Run) checkers.Result {
 			return checkers.Result{Verdict: checkers.Unknown, Summary: o.String(), Evidence: table}
 		}
 	}
-	summary := lists.Join(c, "; ", func(o Observation) string { return o.Subject })
+	summary := strings.Join(lists.Union(lists.Map(c, Observation.Summary), nil), "; ")
 	return checkers.Result{Verdict: checkers.Valid, Summary: summary, Evidence: table}
 }

@@ -17,7 +17,7 @@ const (
 	AnswersDiffer     = "different"    // it is not confirmed yet
 	AnswerChanged     = "confirmed"    // it is a violation
 	AnswerChangedOnce = "not-repeated" // it may be one
-	AnswersLeftOut    = "left-out"     // a field varies without faults
+	AnswersLeftOut    = "left-out"     // only in the runs of earlier releases; see package aside
 	AnswersUntested   = "untested"     // a situation was not reached
 	AnswersRestored   = "restored"     // the steps have included a restart from snapshots
 	AnswersComplete   = "complete"

@@ -16,39 +16,58 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
-// shows reports whether the answer to a read has a value outside of the fields that the read ignores.
-func shows(read requests.Request, answer requests.Answer, value int64) bool {
-	// A change is sent again if a node says that it does not lead. If that node has applied it too, a sum has it twice.
-	has := func(text string) bool { return hasNumber(text, value) || hasNumber(text, 2*value) }
-	if !answer.Found {
-		return false
-	}
-	if len(read.Ignore) == 0 && has(string(answer.Data)) {
-		return true
-	}
-	document, _ := jsondiff.Parse(answer.Data)
-	return jsondiff.HasText(document, func(path jsondiff.Path, text string) bool {
-		// The bytes before an error are enough, so it does not matter whether the text is padded.
-		decoded, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
-		return (has(text) || has(string(decoded))) && !slices.ContainsFunc(read.Ignore, path.IsWithin)
-	})
+// maxMultiple is the largest multiple of a value that is recognized in a sum.
+const maxMultiple = 8
+
+// sighting says how an answer has a value.
+type sighting struct {
+	// copies counts the numbers that are the value or a multiple of it.
+	copies int
+	// multiple is the largest factor among those numbers. A sum has a factor above 1 if a change was applied repeatedly.
+	multiple int
 }
 
-// hasNumber reports whether a text has a number that is not a part of a longer one.
-func hasNumber(text string, number int64) bool {
-	digits := strconv.FormatInt(number, 10)
-	isDigit := func(at int) bool { return at >= 0 && at < len(text) && '0' <= text[at] && text[at] <= '9' }
-	for from := 0; ; from++ {
-		offset := strings.Index(text[from:], digits)
-		if offset < 0 {
-			return false
+// find looks for a value in the answer to a read, outside of the fields that the read ignores.
+func find(read requests.Request, answer requests.Answer, value int64) (found sighting) {
+	if !answer.Found {
+		return found
+	}
+	if len(read.Ignore) == 0 {
+		found.add(string(answer.Data), value)
+	}
+	if found.copies > 0 {
+		return found
+	}
+	document, _ := jsondiff.Parse(answer.Data)
+	jsondiff.HasText(document, func(path jsondiff.Path, text string) bool {
+		if !slices.ContainsFunc(read.Ignore, path.IsWithin) {
+			// The bytes before an error are enough, so it does not matter whether the text is padded.
+			decoded, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
+			found.add(text, value)
+			found.add(string(decoded), value)
 		}
-		from += offset
-		if !isDigit(from-1) && !isDigit(from+len(digits)) {
-			return true
+		// Every text must be counted.
+		return false
+	})
+	return found
+}
+
+// add counts the multiples of a value in a text, unless they are a part of a longer number.
+func (s *sighting) add(text string, value int64) {
+	for digits := range strings.FieldsFuncSeq(text, func(r rune) bool { return r < '0' || r > '9' }) {
+		number, err := strconv.ParseInt(digits, 10, 64)
+		if err == nil && digits[0] != '0' && number%value == 0 && number/value <= maxMultiple {
+			s.copies++
+			s.multiple = max(s.multiple, int(number/value))
 		}
 	}
 }
+
+// errorWords matches an answer that says in so many words that its request has not succeeded.
+var errorWords = lazy.Compile(`(?i)"(ok|success)"\s*:\s*false|"(code|status)"\s*:\s*[45]\d\d\b|` +
+	`"err(or|ors|no)?"\s*:\s*("[^"]|\[\s*[^\]\s]|\{\s*"|true|-?[1-9])|` +
+	`\b(error|failed|timeout|timed out|unavailable|no leader|not[ _-]?(the |a )?leader|leadership lost)\b` +
+	`($|[^"]|"\s*($|[^:\s]))`)
 
 // quote returns the beginning of an answer for a message.
 func quote(answer requests.Answer) string {
@@ -61,22 +80,48 @@ func quote(answer requests.Answer) string {
 type Form struct {
 	// facts holds what was true of every answer, and fields holds the fields that any of them had.
 	facts, fields map[string]bool
+	// hasErrorWords is true if any answer has matched errorWords, so that these words prove nothing.
+	hasErrorWords bool
 }
 
 // Add widens the form so that it fits an answer.
 func (f *Form) Add(answer requests.Answer) {
-	other := formOf(answer)
+	other := FormOf(answer)
 	if f.facts == nil {
 		*f = other
 		return
 	}
 	maps.DeleteFunc(f.facts, func(fact string, _ bool) bool { return !other.facts[fact] })
 	maps.Copy(f.fields, other.fields)
+	f.hasErrorWords = f.hasErrorWords || other.hasErrorWords
+}
+
+// FormOf returns the form of a single answer.
+func FormOf(answer requests.Answer) Form {
+	f := outlineOf(answer)
+	f.hasErrorWords = errorWords.Match(answer.Data)
+	return f
+}
+
+func outlineOf(answer requests.Answer) Form {
+	f := Form{facts: map[string]bool{fmt.Sprint(answer.Status, answer.Found): true}, fields: make(map[string]bool)}
+	document, _ := jsondiff.Parse(answer.Data)
+	f.describe("", document, 0)
+	return f
+}
+
+func fitsAny(forms []Form, answer requests.Answer) bool {
+	return slices.ContainsFunc(forms, func(f Form) bool { return f.Fits(answer) })
+}
+
+// reportsError reports whether an answer has words for an error that none of the form's own answers had.
+func (f Form) reportsError(answer requests.Answer) bool {
+	return !f.hasErrorWords && errorWords.Match(answer.Data)
 }
 
 // Fits reports whether an answer is like the answers that were added.
 func (f Form) Fits(answer requests.Answer) bool {
-	other := formOf(answer)
+	other := outlineOf(answer)
 	return isSubset(f.facts, other.facts) && isSubset(other.fields, f.fields)
 }
 
@@ -87,13 +132,6 @@ func isSubset(part, whole map[string]bool) bool {
 		}
 	}
 	return true
-}
-
-func formOf(answer requests.Answer) Form {
-	f := Form{facts: map[string]bool{fmt.Sprint(answer.Status, answer.Found): true}, fields: make(map[string]bool)}
-	document, _ := jsondiff.Parse(answer.Data)
-	f.describe("", document, 0)
-	return f
 }
 
 var (

@@ -24,9 +24,49 @@ func TestAValueIsShownAnywhereButNotInsideALongerNumber(t *testing.T) {
 		`{"time":946681201000001}`:            false,
 		`{"seen":{"last":"user-1201000001"}}`: false,
 	} {
-		if got := shows(requests.Request{Ignore: []string{"seen"}}, ok(text), FirstOfDiscovery.Value()); got != want {
+		if got := find(requests.Request{Ignore: []string{"seen"}}, ok(text), FirstOfDiscovery.Value()).copies > 0; got != want {
 			t.Errorf("%s: %t", text, got)
 		}
+	}
+}
+
+func TestAValueIsCountedInListsAndInSums(t *testing.T) {
+	for text, want := range map[string]sighting{
+		`["a-1201000001"]`:                 {copies: 1, multiple: 1},
+		`["a-1201000001", "a-1201000001"]`: {copies: 2, multiple: 1},
+		`{"sum":3603000003}`:               {copies: 1, multiple: 3},
+		`{"sum":0}`:                        {},
+	} {
+		if got := find(requests.Request{}, ok(text), FirstOfDiscovery.Value()); got != want {
+			t.Errorf("%s: %+v", text, got)
+		}
+	}
+}
+
+func TestOnlyWordsThatAnAcknowledgementLacksReportAnError(t *testing.T) {
+	for _, test := range []struct {
+		usual, answer string
+		want          bool
+	}{
+		{`{"id":1}`, `{"error":"no quorum"}`, true},
+		{`{"ok":true}`, `{"ok": false}`, true},
+		{`{"code":200}`, `{"code":503}`, true},
+		{`{"id":1}`, `{"message":"not the leader"}`, true},
+		{"done", "timeout", true},
+		{`{"id":1,"error":""}`, `{"id":0,"error":""}`, false},
+		{`{"id":1,"errors":[]}`, `{"id":0,"errors":[]}`, false},
+		{`{"id":1,"timeout":30}`, `{"id":0,"timeout":30}`, false},
+		{"1 stored, 0 failed", "0 stored, 0 failed", false},
+	} {
+		if got := FormOf(ok(test.usual)).reportsError(ok(test.answer)); got != test.want {
+			t.Errorf("%+v: %t", test, got)
+		}
+	}
+}
+
+func TestAValueIsReplacedInAnEncodedID(t *testing.T) {
+	if got := replaceValue("di0xMjAxMDAwMDAx", 1201000001, 1201000002); got != "di0xMjAxMDAwMDAy" {
+		t.Error(got)
 	}
 }
 
@@ -56,8 +96,9 @@ func FuzzAnAnswerFitsItsOwnFormAndShowsAnAddedValue(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		var form Form
 		form.Add(ok(text))
-		shows(requests.Request{}, ok(text), 17)
-		if !form.Fits(ok(text)) || !shows(requests.Request{}, ok(text+" 17"), 17) {
+		find(requests.Request{}, ok(text), 17)
+		replaceValue(text, 17, 18)
+		if !form.Fits(ok(text)) || find(requests.Request{}, ok(text+" 17"), 17).copies == 0 {
 			t.Error(text)
 		}
 	})

@@ -2,15 +2,12 @@ package pairs
 
 import (
 	"context"
-	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 // These are the keys of the events about pairs. The field F of such an event is the name of the workload, and its field
@@ -22,18 +19,18 @@ const (
 	// Remark is for the reader of one run, whereas a search repeats a Caveat.
 	Remark = "remark"
 	Caveat = "caveat"
-	// Unjudged means that a pair has not behaved like a register, but that a correct application may do the same.
+	// Unjudged and Stale occur only in the runs of earlier releases, for what package aside records today.
 	Unjudged = "not-judged"
-	// Stale means that a read without a promise has lagged, and StaleAsStated that the system file allows that.
-	Stale         = "stale"
-	StaleAsStated = "stale-as-stated"
+	Stale    = "stale"
 	// Full means that the healed cluster serves, but accepts no further value.
 	Full = "full"
-	// Suspected means that no habit explains the reads of a register. The value of the event is the register's number,
-	// and the reads without a value count from the time Since.
+	// Suspected means that the reads of a register break its promise. The event has a [Suspicion] as its value, and the
+	// reads without a value count from the time Since.
 	Suspected = "suspected"
 	// MayHaveExpired means that a clock fault may explain a suspected register, although no value was seen to expire.
 	MayHaveExpired = "may-have-expired"
+	// Repeated means that a read has shown a change more often than it was sent.
+	Repeated = "repeated"
 	// Alone means that a leader has acknowledged a change without its followers.
 	Alone = "alone"
 	// Complete and Incomplete say whether the values were read back.
@@ -73,58 +70,4 @@ func (readBack) Doubts(run *checkers.Run) []doubts.Doubt {
 		Rule: doubts.FullApplication, Checkers: []string{new(checkers.QuorumServes).Name()},
 		Reason: "the application may only have been full; if so, give that answer a rule with `means: refused`",
 	}}
-}
-
-// Registers is the ordinary checker of registers, applied to the suspected ones. It cannot judge a run while that is
-// active, because only the end of the run shows whether a value has merely expired.
-type Registers struct{}
-
-// Name is "linearizability".
-func (Registers) Name() string { return new(linearizability.Checker).Name() }
-
-// Doubts returns a doubt about values that may have expired.
-func (r Registers) Doubts(run *checkers.Run) (all []doubts.Doubt) {
-	for _, e := range Events(run.History, MayHaveExpired) {
-		all = append(all, doubts.Doubt{Rule: doubts.PossibleExpiry, Checkers: []string{r.Name()}, Reason: e.Error})
-	}
-	return all
-}
-
-// Check leaves out the reads that prove nothing, by treating them as failed.
-func (Registers) Check(ctx context.Context, run *checkers.Run) checkers.Result {
-	suspicions := make(map[string]*histories.Event)
-	for _, e := range Events(run.History, Suspected) {
-		n, _ := e.Value.Int()
-		suspicions[Number(n).Key()] = e
-	}
-	view := *run
-	view.History = slices.Clone(run.History)
-	var pairing histories.Pairing
-	for i := range view.History {
-		e := &view.History[i]
-		invoke := pairing.Add(e)
-		if invoke == nil || suspicions[invoke.Key] == nil {
-			continue
-		}
-		// A refused write has simply failed, because it has compared no value.
-		e.Refused = false
-		n, _ := NumberOf(invoke.Key)
-		isMiss := e.Value.IsNil() && invoke.Time >= suspicions[invoke.Key].Since
-		isEvidence := invoke.F == register.Read && (isMiss || e.Value.Equal(histories.Int(n.Value())))
-		if invoke.F != register.Write && !isEvidence {
-			e.Type = histories.Fail
-		}
-	}
-	checker := linearizability.Checker{
-		Object: linearizability.Register, Keys: func(key string) bool { return suspicions[key] != nil },
-	}
-	result := checker.Check(ctx, &view)
-	// The reader needs to know which requests stand behind the write and the read.
-	if found, has := result.Evidence.(*checkers.LinearizabilityEvidence); has && len(found.Violations) > 0 {
-		for i, v := range found.Violations {
-			found.Violations[i].Explanation += "; " + suspicions[v.Key].Error
-		}
-		result.Summary = found.Violations[0].Explanation
-	}
-	return result
 }

@@ -7,17 +7,11 @@
 package pairs
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 )
 
@@ -47,10 +41,13 @@ func (n Number) Value() int64 { return requests.PairValue(int64(n)) }
 // EarlierValue returns the value for the request at a position before the change.
 func (n Number) EarlierValue(position int) int64 { return n.Value() + int64(position+1)*10_000_000 }
 
-// Step is a request, with the form of the answers that it has got without faults.
+// Step is a request, with the answers that it has got without faults.
 type Step struct {
 	requests.Request
+	// Form fits the acknowledgements.
 	Form Form
+	// OfFollowers has the forms of the answers with which other nodes have declined the request.
+	OfFollowers []Form
 }
 
 // Pair is a change with a read that shows its value. It is not modified once a workload uses it.
@@ -63,8 +60,16 @@ type Pair struct {
 	SharedKey string
 	// Absent has the forms of the answers to a read without the value.
 	Absent []Form
+	// Present is the form of the answers to a read with the value. It matters only if IsEchoed is true, which means that
+	// the read repeats an ID that is made from the value, whether or not the application has that value.
+	Present  Form
+	IsEchoed bool
+	// Copies is how often an answer has the value if the change was applied once.
+	Copies int
 	// Sample is a register that was written without faults, and that anybody may read.
 	Sample Number
+	// Ledger is nil during the discovery.
+	Ledger *Ledger
 }
 
 func (p *Pair) String() string {
@@ -84,102 +89,4 @@ func (p *Pair) KeyOf(n Number) string {
 		return p.SharedKey
 	}
 	return n.Key()
-}
-
-// unproven is the error of a change whose answer proves neither that it had an effect nor that it had none.
-type unproven struct{ error }
-
-func (u unproven) Unwrap() error { return u.error }
-
-// unacknowledged is an answer that shows that the node serves, but that is no acknowledgement.
-type unacknowledged struct{ text string }
-
-func (u unacknowledged) Error() string { return u.text }
-func (unacknowledged) Unwrap() error   { return unproven{new(histories.Refusal)} }
-
-// unusual is the kind of [unacknowledged] answer that the rules of the system file take for a success.
-type unusual struct{ unacknowledged }
-
-// Write sends the earlier requests and the change.
-func (p *Pair) Write(ctx context.Context, client requests.Client, n Number) error {
-	if err := p.Prepare(ctx, client, n); err != nil {
-		return err
-	}
-	return p.Complete(ctx, client, n)
-}
-
-// Prepare sends the earlier requests.
-func (p *Pair) Prepare(ctx context.Context, client requests.Client, n Number) error {
-	for i, step := range p.Earlier {
-		if err := p.send(ctx, client, step, n, n.EarlierValue(i)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Complete sends the change for a prepared register. It returns nil only for an acknowledgement.
-func (p *Pair) Complete(ctx context.Context, client requests.Client, n Number) error {
-	err := p.send(ctx, client, p.Change, n, n.Value())
-	if _, isUnusual := errors.AsType[unusual](err); !isUnusual {
-		return err
-	}
-	// The answer may only name a new leader, for example. If so, the value is there.
-	if sight, _ := p.Look(ctx, client, n); sight == Shown {
-		return nil
-	}
-	return err
-}
-
-// send takes an answer for an acknowledgement if it has its usual form, because some applications report errors with
-// the status 200. For a named pair, the file's own rules decide.
-func (p *Pair) send(ctx context.Context, client requests.Client, step Step, n Number, value int64) error {
-	answer, err := client.Send(ctx, step.Name, p.KeyOf(n), value)
-	switch {
-	case p.IsNamed() && !answer.IsAssumed:
-		return err
-	case err != nil && answers.IsFull(answer.Status):
-		return unacknowledged{err.Error()}
-	case err != nil:
-		return unproven{err}
-	case answer.Status == http.StatusAccepted:
-		return unacknowledged{step.Name + " was only accepted, with the status 202"}
-	case !step.IsRead && !step.Form.Fits(answer):
-		return unusual{unacknowledged{step.Name + " got an unusual answer: " + quote(answer)}}
-	}
-	return nil
-}
-
-// Sight is what a read has seen of a value.
-type Sight int
-
-const (
-	// Unclear means that the answer lacks the value, but may be an error.
-	Unclear Sight = iota
-	// Missing means that the answer is like the answer for a key without a value.
-	Missing
-	// Shown means that the answer has the value.
-	Shown
-)
-
-// Look reads a register once.
-func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sight, error) {
-	answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(n), 0)
-	switch {
-	case errors.Is(err, requests.ErrNotKept) && n != p.Sample:
-		// The change was never answered, so nobody can ask for its value. The caller still wants to know if the node serves.
-		_, err := p.Look(ctx, client, p.Sample)
-		return Missing, err
-	case errors.Is(err, answers.ErrTooLong):
-		return Unclear, nil
-	case err != nil && !errors.As(err, new(answers.Error)):
-		return Unclear, err
-	case err == nil && shows(p.Read, answer, n.Value()):
-		return Shown, nil
-	case slices.ContainsFunc(p.Absent, func(f Form) bool { return f.Fits(answer) }):
-		return Missing, nil
-	case err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
-		return Missing, nil
-	}
-	return Unclear, err
 }

@@ -25,9 +25,8 @@ type Workload struct {
 	Pairs []*Pair
 
 	used atomic.Int64
-	// prepared and unproven are sets of numbers.
-	prepared, unproven sync.Map
-	firstUnusual       atomic.Pointer[unusual]
+	// prepared is a set of numbers.
+	prepared sync.Map
 }
 
 // Name is "pairs".
@@ -50,8 +49,8 @@ func (w *Workload) Fits(client any) error {
 	return nil
 }
 
-// Checkers returns the checker that demands that the values were read back. A run in which some were missing also gets
-// the checker [Registers].
+// Checkers returns the checker that demands that the values were read back. A run in which some were wrong also gets
+// [CheckersOfSuspects].
 func (*Workload) Checkers(checkers.Limits) []checkers.Checker { return []checkers.Checker{readBack{}} }
 
 // Of returns the pair of a register that an operation uses.
@@ -80,9 +79,6 @@ func (w *Workload) Unused(p *Pair) Number {
 		}
 	}
 }
-
-// Used returns at least the number of registers that the checks have taken.
-func (w *Workload) Used() int { return int(w.used.Load()) }
 
 // Perform performs an operation once.
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
@@ -113,40 +109,17 @@ func (w *Workload) read(ctx context.Context, c requests.Client, n Number, isServ
 	switch sight, err := w.Of(n).Look(ctx, c, n); {
 	case sight == Shown:
 		return histories.Reply{Value: histories.Int(n.Value())}, nil
-	case err != nil || sight == Missing || isServing:
+	case err != nil || sight == Missing || isServing && !w.Of(n).IsEchoed:
 		return histories.Reply{}, err
 	}
 	return histories.Reply{Value: histories.Int(histories.Word("unclear"))}, nil
 }
 
 func (w *Workload) write(ctx context.Context, client requests.Client, n Number) error {
-	send := w.Of(n).Write
 	if _, isPrepared := w.prepared.Load(n); isPrepared {
-		send = w.Of(n).Complete
+		return w.Of(n).Complete(ctx, client, n)
 	}
-	err := send(ctx, client, n)
-	if errors.As(err, new(unproven)) {
-		w.unproven.Store(n, true)
-	}
-	if answer, isUnusual := errors.AsType[unusual](err); isUnusual {
-		w.firstUnusual.CompareAndSwap(nil, &answer)
-	}
-	return err
-}
-
-// IsFailureProven reports whether the system file promises that the failed write of a register has had no effect.
-func (w *Workload) IsFailureProven(n Number) bool {
-	_, isUnproven := w.unproven.Load(n)
-	return !isUnproven
-}
-
-// FirstUnusual describes the first answer that the rules take for a success, but that did not count as one. It returns
-// "" if there was none.
-func (w *Workload) FirstUnusual() string {
-	if answer := w.firstUnusual.Load(); answer != nil {
-		return answer.text
-	}
-	return ""
+	return w.Of(n).Write(ctx, client, n)
 }
 
 // Probe shows whether a node serves changes or reads, with requests that remove no value. A refusal is service too.

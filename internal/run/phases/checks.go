@@ -26,6 +26,10 @@ func (r *Run) checks() []check {
 	env := r.Env
 	stuckKeys := &stuckkeys.Check{Env: env, Old: r.oldKeys}
 	allDemandsMet := func(context.Context) bool { return !env.Demands.AnyUnmet() }
+	if len(env.Questions) > 0 {
+		// The run is the control of another one, and has already answered its questions.
+		return nil
+	}
 	return []check{
 		// These two settle which nodes have to answer the final reads.
 		step(r.replicas.RestoreAll),

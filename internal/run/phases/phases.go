@@ -193,6 +193,11 @@ func (r *Run) prepare(ctx context.Context) error {
 // work runs the script of the schedule, or else the clients of the workload. It then collects the evidence that healing
 // would destroy.
 func (r *Run) work(ctx, working context.Context) error {
+	if len(r.Env.Questions) > 0 {
+		// The clients would fill the application before the control could count its changes.
+		r.changes.Answer(ctx)
+		return nil
+	}
 	run := r.clients.Run
 	if r.cluster.Script() != nil {
 		run = r.playScript

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/load"
@@ -79,6 +80,8 @@ type Plan struct {
 	ProbeSeed uint64
 	// Failovers are the faults across which the answers of an application are compared.
 	Failovers []string
+	// Questions makes the run a control. It then answers the questions of these observations instead of testing.
+	Questions []aside.Observation
 	// MembersMayDiffer is true if the nemesis changes the members without telling the check of the members.
 	MembersMayDiffer bool
 

@@ -146,9 +146,18 @@ func (e *Env) Record(events ...histories.Event) {
 // SetAside records that a check treats something as harmless although it looks like a violation. The ground of the
 // excuse decides whether the run can still be valid. [aside.Observation] explains the subject and the detail.
 func (e *Env) SetAside(excuse grounds.Excuse, subject, detail string) {
-	event := aside.Observe(excuse, secrets.Hide(subject), answers.Shorten(secrets.Hide(detail))).Event()
+	e.AskControl(excuse, subject, detail, "")
+}
+
+// AskControl is like [Env.SetAside] for a guess that a second run without faults can settle. It returns the ID of the
+// observation.
+func (e *Env) AskControl(guess grounds.Excuse, subject, detail, question string) (id string) {
+	o := aside.Observe(guess, secrets.Hide(subject), answers.Shorten(secrets.Hide(detail)))
+	o.Question = question
+	event := o.Event()
 	event.Since = e.History.Elapsed()
 	e.Record(event)
+	return o.ID()
 }
 
 // NoteError adds an error to the notes of the report. It does nothing if err is nil, or if ctx has ended, because the

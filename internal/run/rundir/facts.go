@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -42,6 +43,8 @@ type Facts struct {
 	SetupFailed bool `json:"setupFailed,omitempty"`
 	// FormsCluster: all nodes led the same term, but a control run of the same setup was valid.
 	FormsCluster bool `json:"formsCluster,omitempty"`
+	// Controls has what a second run without faults has shown about the observations that this run has set aside.
+	Controls []aside.Answer `json:"controls,omitempty"`
 	// DirectClients: each answer in the history comes from the node that its event names.
 	DirectClients bool `json:"directClients,omitempty"`
 	// LeaderUnreported: no status, trace or log says which node leads a term.

@@ -45,6 +45,9 @@ func (s Status) Worse(t Status) Status {
 	return s
 }
 
+// KindInterrupted is the kind of a run that is unknown and was stopped early.
+const KindInterrupted = "interrupted"
+
 // Judgement is verdict.json.
 type Judgement struct {
 	Verdict  string `json:"verdict" mask:"-"` // Status in words
@@ -71,8 +74,8 @@ type Judgement struct {
 	// Caveats repeats those of Notes that weaken the verdict, without the details of this run, so that a search can show
 	// each of them once.
 	Caveats []string `json:"caveats,omitempty"`
-	// Habits says what looked like a violation, but was set aside because the system does the same without faults.
-	Habits []string `json:"habits,omitempty"`
+	// SetAside says what looked like a violation, but also happens without faults or breaks no promise of the system.
+	SetAside []string `json:"setAside,omitempty"`
 	// Warnings are what is alarming about the system, although it proves no violation. An invalid run has none.
 	Warnings []Warning `json:"warnings,omitempty"`
 	// Mistake says what the run has shown to be wrong with the setup, such as the system file or a client program. The

@@ -63,7 +63,7 @@ func (t *trial) noteUncompared(j *rundir.Judgement) {
 // notePairs names the requests behind a violation, or else which lost changes and stale reads the run would not
 // have noticed.
 func (t *trial) notePairs(j *rundir.Judgement) {
-	if suspected := pairs.Events(t.events, pairs.Suspected); len(suspected) > 0 {
+	if suspected := pairs.Suspicions(t.events, t.Facts.Controls); len(suspected) > 0 {
 		j.Notes = append(j.Notes, suspected[0].Error)
 	}
 	keys := []string{pairs.Remark, pairs.Caveat, pairs.Unjudged, pairs.Stale, pairs.Full, pairs.Incomplete}
@@ -76,8 +76,4 @@ func (t *trial) notePairs(j *rundir.Judgement) {
 			j.Caveats = append(j.Caveats, e.Error)
 		}
 	}
-}
-
-func hasEventOfPairs(run *rundir.Run, key string) bool {
-	return run.History != nil && len(pairs.Events(run.History.Events, key)) > 0
 }

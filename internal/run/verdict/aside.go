@@ -1,38 +1,43 @@
 package verdict
 
 import (
+	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/aside"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// setAsideIn returns what a run has set aside before there was a finding.
+// setAsideIn returns what a run has set aside before there was a finding, with the answers of its controls.
 func setAsideIn(run *rundir.Run) []aside.Observation {
 	if run.History == nil {
 		return nil
 	}
-	return aside.In(run.History.Events)
+	return pairs.SetAsideIn(run.History.Events, run.Facts.Controls)
 }
 
-// noteSetAside tells the reader of a run without a violation what was not judged. A control only shows that a behaviour
-// needs no fault, and a bug may still hide behind that behaviour, so the headline names it too.
+// noteSetAside tells the reader of a run without a violation what was not judged.
 func noteSetAside(j *rundir.Judgement, all []aside.Observation) {
 	if j.Status == rundir.StatusInvalid {
 		return
 	}
+	var noted []string
 	for _, o := range all {
-		if !strings.Contains(j.Headline, o.String()) {
-			j.Notes = append(j.Notes, "set aside: "+o.String())
+		if !strings.Contains(j.Headline, o.String()) && !slices.Contains(noted, o.Summary()) {
+			noted = append(noted, o.Summary())
+			j.Notes = append(j.Notes, aside.Prefix+o.String())
 		}
-		if o.Ground == grounds.Control {
-			j.Habits = append(j.Habits, o.Subject)
-		} else if o.Ground.Suffices() {
-			j.Caveats = append(j.Caveats, "set aside: "+o.Subject)
+		switch {
+		case !o.Ground.Suffices():
+		case o.QualifiesVerdict():
+			j.SetAside = lists.Union(j.SetAside, []string{o.Summary()})
+		default:
+			j.Caveats = append(j.Caveats, aside.Prefix+o.Summary())
 		}
 	}
-	if j.Status == rundir.StatusValid && len(j.Habits) > 0 {
-		j.Headline = strings.TrimSuffix(j.Headline, ".") + "; " + aside.DescribeHabits(j.Habits) + "."
+	if j.Status == rundir.StatusValid && len(j.SetAside) > 0 {
+		j.Headline = strings.TrimSuffix(j.Headline, ".") + "; " + aside.Describe(j.SetAside) + "."
 	}
 }

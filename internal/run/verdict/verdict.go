@@ -37,9 +37,7 @@ func withTimeline(run *checkers.Run, keys *follow.Record) *judged {
 func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	facts := &run.Facts
 	events := run.History.Events
-	if hasEventOfPairs(run, pairs.Suspected) {
-		o.Workload = append(slices.Clip(o.Workload), pairs.Registers{})
-	}
+	o.Workload = slices.Concat(o.Workload, pairs.CheckersOfSuspects(events, facts.Controls))
 	listed := o.Known
 	evidence := input(run, o)
 	timed := withTimeline(evidence, run.Keys)
@@ -104,7 +102,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 		j.Title, j.Kind = "Not started: a fault that was asked for cannot happen", "refused"
 	case j.Status == rundir.StatusUnknown && facts.Interrupted:
 		j.Headline = "Stopped early: " + j.Headline
-		j.Title, j.Kind = "Stopped early: the run is too incomplete for a verdict", "interrupted"
+		j.Title, j.Kind = "Stopped early: the run is too incomplete for a verdict", rundir.KindInterrupted
 	case j.Status == rundir.StatusUnknown && j.Mistake != "":
 		j.Title = wrong.title
 	case j.Status == rundir.StatusFailed && len(losses) > 0:

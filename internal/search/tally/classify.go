@@ -19,8 +19,8 @@ type Test struct {
 	Obstacle Verdict
 	// Caveats say how the test was weaker than it seems.
 	Caveats []string
-	// Habits say what a control without faults has set aside.
-	Habits []string
+	// SetAside has the observations that the verdict must name although they are no violation.
+	SetAside []string
 	// Warnings say what was alarming in it.
 	Warnings []rundir.Warning
 	// Features are judged for the whole search.
@@ -31,7 +31,7 @@ type Test struct {
 // for each test, because it checks them for all tests together.
 func Classify(j *rundir.Judgement, waived ...string) Test {
 	test := Test{
-		Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, Habits: j.Habits, Warnings: j.Warnings,
+		Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, SetAside: j.SetAside, Warnings: j.Warnings,
 		Features: j.Features,
 	}
 	switch {
@@ -79,6 +79,10 @@ func obstacleOf(j *rundir.Judgement) Verdict {
 		return Verdict{rundir.StatusUnknown, words.Capitalized(j.Mistake)}
 	}
 	for _, result := range j.Results {
+		if result.Checker == aside.Name && j.Kind == rundir.KindInterrupted {
+			// The end of the search has kept a control from settling the guess.
+			continue
+		}
 		if doubt := doubtOf(result); doubt != "" {
 			return Verdict{rundir.StatusUnknown, doubt}
 		}
@@ -146,7 +150,7 @@ func mayBeViolation(result checkers.Result) bool {
 func (t *Tally) Heed(test Test) {
 	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
 	t.caveats = lists.Union(t.caveats, test.Caveats)
-	t.habits = lists.Union(t.habits, test.Habits)
+	t.setAside = lists.Union(t.setAside, test.SetAside)
 	t.Warn(test.Warnings...)
 	t.addFeatures(test.Features)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -21,11 +22,11 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.KnownTests = t.knownTests
 	e.CutOffTests = t.cutOffTests
 	e.Caveats = lists.Map(t.caveats, reports.Lines)
-	e.Habits = lists.Map(t.habits, reports.Lines)
+	e.SetAside = lists.Map(t.setAside, reports.Lines)
 	isNew := func(caveat string) bool { return !slices.Contains(e.Notes, caveat) }
 	e.Notes = append(e.Notes, lists.Filter(e.Caveats, isNew)...)
-	if len(e.Habits) > 1 { // The verdict names only the first.
-		notes := lists.Map(e.Habits, func(habit string) string { return "set aside: " + habit })
+	if len(e.SetAside) > 1 { // The verdict names only the first.
+		notes := lists.Map(e.SetAside, func(summary string) string { return aside.Prefix + summary })
 		e.Notes = append(e.Notes, lists.Filter(notes, isNew)...)
 	}
 	for _, w := range t.warnings {
@@ -68,7 +69,7 @@ func Of(e *reports.Exploration) Tally {
 	t.Add(Failed, e.Failed)
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
-	t.Heed(Test{Caveats: e.Caveats, Habits: e.Habits, Warnings: e.FirstWarnings, Features: e.Features})
+	t.Heed(Test{Caveats: e.Caveats, SetAside: e.SetAside, Warnings: e.FirstWarnings, Features: e.Features})
 	t.addKnown(e.KnownTests, e.Known)
 	t.cutOffTests = e.CutOffTests
 	for name, tookEffect := range e.Named {

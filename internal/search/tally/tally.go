@@ -58,7 +58,7 @@ type Tally struct {
 	leftOut  []string // sorted
 	warnings []rundir.Warning
 	caveats  []string        // sorted
-	habits   []string        // sorted
+	setAside []string        // sorted
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
 	features rundir.Features
 
@@ -104,7 +104,7 @@ func (t *Tally) Merge(other Tally) {
 		t.Add(Outcome(outcome), tests)
 	}
 	t.Heed(Test{
-		Obstacle: other.obstacle, Caveats: other.caveats, Habits: other.habits, Warnings: other.warnings,
+		Obstacle: other.obstacle, Caveats: other.caveats, SetAside: other.setAside, Warnings: other.warnings,
 		Features: other.features,
 	})
 	t.LeaveOut(other.leftOut...)
@@ -163,8 +163,8 @@ func (t *Tally) qualified(v Verdict) Verdict {
 	if t.knownTests > 0 {
 		v.Reason += "; known findings in " + reports.Plural(t.knownTests, "test")
 	}
-	if len(t.habits) > 0 && v.Status == rundir.StatusValid {
-		v.Reason += "; " + aside.DescribeHabits(t.habits)
+	if len(t.setAside) > 0 && v.Status == rundir.StatusValid {
+		v.Reason += "; " + aside.Describe(t.setAside)
 	}
 	if len(t.leftOut) > 0 && v.Status != rundir.StatusInvalid {
 		v.Reason += "; left out: " + strings.Join(t.leftOut, "; ")

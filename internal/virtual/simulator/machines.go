@@ -48,4 +48,7 @@ func (t *test) recordMachine(o machines.Observation) {
 		Value: evidence.ApplicationFinding{LookAt: o.LookAt, Fields: strings.Join(o.Fields, "\n")}.Value(),
 		Since: max(0, o.Time.Sub(t.origin)-origin),
 	})
+	for _, guess := range o.Guesses() {
+		t.observed(guess.Event())
+	}
 }

@@ -81,7 +81,7 @@ func (c *Check) writeAtLoneLeader(ctx context.Context, s *disturb.Session) bool 
 		return false
 	}
 	if done, _ := callers.Call(ctx, write, c.AnswerTimeout, func() {}); done.Type == histories.OK {
-		c.wasAcknowledgedAlone = true
+		c.alone = n
 		c.record(pairs.Alone, "%s acknowledged the change %s while all other nodes were %s, and was then replaced", leader,
 			hasty.Change.Name, how.State)
 	}
@@ -133,7 +133,9 @@ func (c *Check) acknowledgedAlone(ctx context.Context, s *disturb.Session) *pair
 		}
 		return nil
 	})
-	if first := slices.IndexFunc(trials, func(t *trial) bool { return t.err == nil }); isAlone && first >= 0 {
+	// An unusual answer may be an acknowledgement too, so its value must be looked for.
+	isAnswered := func(t *trial) bool { return t.err == nil || pairs.IsUnusual(t.err) }
+	if first := slices.IndexFunc(trials, isAnswered); isAlone && first >= 0 {
 		return trials[first].pair
 	}
 	return nil

@@ -1,6 +1,7 @@
 package lostchanges
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,276 +12,229 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-// maxSuspects bounds the registers that are examined together, and that the checker gets.
-const maxSuspects = 5
+const (
+	// maxSuspects bounds the registers that the checker gets for one reason.
+	maxSuspects = 5
+	// maxRefused bounds the registers that are read back although every node has refused them in its usual way.
+	maxRefused = 100
+)
 
 // audit reads the values of one pair back from the healed cluster.
 type audit struct {
 	*Check
 	client *client
-	pair   *pair
-	// newest is written after all other values, so a node that shows it has caught up and serves reads.
-	newest pairs.Number
+	// callers sends the requests that belong in the history.
+	callers *clientloop.Callers
+	pair    *pair
+	began   time.Duration
+
+	// newest is written after all other values, so a node that shows it has caught up and serves reads. It is 0 if the
+	// application accepts or shows no new value. writeErr says why it accepts none.
+	newest   pairs.Number
+	writeErr error
+	// hasOldest is true if a value of the discovery was still shown.
+	hasOldest bool
+	// shown holds the values that were read back, and missing holds the others, beginning with the youngest.
+	shown   []pairs.Record
+	missing []*loss
 	// found counts the acknowledged values that were read back.
 	found int
+	// hasViolation is true once a register was suspected without a condition.
+	hasViolation bool
 }
 
-// run returns nil if the pair has behaved like a register, as far as it promises that.
-func (a *audit) run(ctx context.Context) error {
-	if err := a.judgeDenied(); err != nil {
-		return err
-	}
-	err := a.writeNewest(ctx)
-	if errors.Is(err, errNoNewValue) && a.pair.IsNamed() {
-		err = a.recordNewValue(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	stale := a.own(state.wasStale)
-	missing, err := a.readAll(ctx)
-	if err != nil {
-		return err
-	}
-	began := a.History.Elapsed()
-	lost, err := a.keepMissing(ctx, missing)
-	switch {
-	case err != nil:
-		return err
-	case len(lost) > 0:
-		return a.judgeLost(ctx, lost, began)
-	case len(stale) == 0:
-	case a.pair.Read.Freshness == requests.Fresh:
-		return a.judgeStale(ctx, stale)
-	case a.pair.Read.Freshness == requests.Unstated:
-		a.record(pairs.Stale, "without `fresh: true`, stale answers of the read %s did not count", a.pair.Read.Name)
-	default:
-		a.record(pairs.StaleAsStated, "the read %s has `fresh: false`", a.pair.Read.Name)
-	}
-	return nil
+// judge records what the audit has found.
+func (a *audit) judge(ctx context.Context) {
+	a.judgeEffects(ctx)
+	a.judgeUnacknowledged()
+	a.judgeMissing(ctx)
+	a.judgeLaggingNodes(ctx)
+	a.judgeStale(ctx)
 }
 
-// own returns the registers of the pair for which a condition holds.
-func (a *audit) own(holds func(state) bool) []state {
-	return a.Registers.where(func(s state) bool { return holds(s) && a.workload.Of(s.number) == a.pair.Pair })
+// close keeps later audits from judging the pair.
+func (a *audit) close() {
+	a.open = lists.Filter(a.open, func(other *pair) bool { return other != a.pair })
 }
 
-// judgeDenied looks for values that were shown although their writes have failed.
-func (a *audit) judgeDenied() error {
-	shown := a.own(func(s state) bool { return s.isDenied && s.existsSince > 0 })
-	proven := lists.Filter(shown, func(s state) bool { return a.workload.IsFailureProven(s.number) })
-	if len(proven) > 0 {
-		return a.suspect(proven, func(state) time.Duration { return histories.Forever })
-	}
-	if len(shown) > 0 {
-		a.record(pairs.Unjudged, "the change %s took effect although it was rejected, which counts as a violation only if "+
-			"it has `shown-by: %s` and a rule for that answer in `answers`", a.pair.Change.Name, a.pair.Read.Name)
-	}
-	return nil
-}
-
-// judgeLost passes values that have been missing since a time to the checker, unless a habit explains them.
-func (a *audit) judgeLost(ctx context.Context, lost []state, since time.Duration) error {
-	if !a.pair.IsNamed() {
-		lost = lists.Filter(lost, func(s state) bool { return !a.isShownElsewhere(ctx, s.number) })
-		if len(lost) == 0 {
-			return errMoved
-		}
-		if err := a.control(ctx, lost); err != nil {
-			return err
-		}
-		if err := a.awaitLate(ctx, lost, since); err != nil {
-			return err
-		}
-	}
-	// A read that precedes the last sight of the value may only have been stale.
-	return a.suspect(lost, func(s state) time.Duration { return min(s.lastShown, since) })
-}
-
-func (a *audit) judgeStale(ctx context.Context, stale []state) error {
-	if !a.pair.IsNamed() {
-		if err := a.control(ctx, stale); err != nil {
-			return err
-		}
-	}
-	return a.suspect(stale, func(state) time.Duration { return 0 })
-}
-
-// suspect passes registers to the checker. Their reads without a value count from the time that since returns.
-func (a *audit) suspect(all []state, since func(state) time.Duration) error {
-	text := fmt.Sprintf("the write is the change %s, and the read is %s", a.pair.Change.Name, a.pair.Read.Name)
-	if !a.pair.IsNamed() {
-		text += "; if that read need not keep the value, give the change `shown-by` with another read, or with none"
-		if a.clocksMayExplain() {
-			a.record(pairs.MayHaveExpired, "a fault had changed a clock, which may have let the value expire; add "+
-				"`shown-by: %s` to the change %s if its values never expire, and otherwise `shown-by: none`",
-				a.pair.Read.Name, a.pair.Change.Name)
-		}
-	}
-	for _, s := range all[:min(len(all), maxSuspects)] {
-		a.Record(histories.Event{
-			F: requests.Pairs, Key: pairs.Suspected, Value: histories.Int(int64(s.number)),
-			Since: min(since(s), a.History.Elapsed()),
-			Error: text,
-		})
-	}
-	return errSuspected
-}
-
-// write writes a new value of a pair. Each try has a new register, because an earlier try may still take effect.
-func (a *audit) write(ctx context.Context, p *pairs.Pair) (n pairs.Number, err error) {
-	send := func(ctx context.Context, client requests.Client) error {
-		n = a.workload.Unused(p)
-		return p.Write(ctx, client, n)
-	}
-	a.client.server, err = a.client.offer(ctx, a.client.server, a.DemandLimit(), send)
-	if err == nil || ctx.Err() != nil {
-		return n, err
-	}
-	// From now on the checks send any change, which tells a full application from one that does not serve.
-	a.isFull.Store(true)
-	if a.Requests.DemandWrite(ctx, a.Nodes, 0) == nil {
-		return 0, errFull
-	}
-	return 0, err
-}
-
-func (a *audit) writeNewest(ctx context.Context) (err error) {
-	if a.isFull.Load() {
-		return errFull
-	}
-	a.newest, err = a.write(ctx, a.pair.Pair)
-	if err != nil {
-		return err
-	}
-	err = a.client.await(ctx, a.pair.Pair, a.newest, consistency.Convergence)
-	if errors.Is(err, errNotShown) {
-		return errNoNewValue
-	}
-	return err
-}
-
-// recordNewValue is for a named pair that no longer shows new values, which breaks its promise. It adds such a write to
-// the history as the proof, and lets an old value show which nodes serve.
-func (a *audit) recordNewValue(ctx context.Context) error {
-	callers := a.Loop.NewCallers()
-	defer callers.Close(a.Nodes...)
-	write := pairs.WriteOp(a.workload.Unused(a.pair.Pair))
-	write.Node = a.client.server
-	a.newest = a.pair.Sample
-	_, err := callers.Call(ctx, write, a.client.Timeout, func() {})
-	return err
-}
-
-// readers returns the nodes that show the newest value, and reports whether no other node answers without it.
-func (a *audit) readers(ctx context.Context) (nodes []string, isAll bool) {
-	isAll = true
-	for _, node := range a.Nodes {
-		sight, err := a.client.look(ctx, node, a.pair.Pair, a.newest)
-		if sight == pairs.Shown {
-			nodes = append(nodes, node)
-		}
-		isAll = isAll && (err != nil || sight != pairs.Missing)
-	}
-	return nodes, isAll
-}
-
-// readAll reads each value at one node, and returns the values that need a closer look. A slow system gets a sample,
-// which begins with the values that nobody has seen yet.
-func (a *audit) readAll(ctx context.Context) (missing []state, err error) {
-	var readers []string
-	a.WaitUntil(ctx, showTime, func() (isAll bool) {
-		readers, isAll = a.readers(ctx)
-		return isAll
+// records returns the registers of the pair that no earlier audit has given up, beginning with the oldest.
+func (a *audit) records() []pairs.Record {
+	return lists.Filter(a.ledger.Records(), func(r pairs.Record) bool {
+		isOwn := a.workload.Of(r.Number) == a.pair.Pair && r.Key == a.pair.KeyOf(r.Number)
+		return isOwn && r.Began() >= a.pair.judgedUntil
 	})
-	readers = append(readers, a.client.server)
-	all := a.own(state.mustExist)
-	rand.New(rand.NewPCG(a.ProbeSeed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	slices.SortStableFunc(all, func(x, y state) int { return lists.TrueFirst(x.lastShown == 0, y.lastShown == 0) })
+}
+
+// writeNewest sets the field newest, and reports whether a value was acknowledged but is not shown.
+func (a *audit) writeNewest(ctx context.Context) (isHidden bool) {
+	a.newest = 0
+	n, err := a.client.write(ctx, a.workload, a.pair.Pair)
+	a.writeErr = err
+	if err != nil {
+		return false
+	}
+	err = a.client.await(ctx, a.pair.Pair, n, consistency.Convergence)
+	if err == nil {
+		a.newest = n
+	}
+	return errors.Is(err, errNotShown)
+}
+
+// readers returns the nodes that have caught up, and those that answer without the newest value. If there is no such
+// value, every node that gives a clear answer counts as caught up.
+func (a *audit) readers(ctx context.Context) (current, lagging []string) {
+	current, lagging = a.readersOf(ctx, cmp.Or(a.newest, a.pair.Sample))
+	if len(current) == 0 && a.newest != 0 {
+		// The value may have expired.
+		a.writeNewest(ctx)
+		current, lagging = a.readersOf(ctx, cmp.Or(a.newest, a.pair.Sample))
+	}
+	if a.newest == 0 {
+		return append(current, lagging...), nil
+	}
+	return current, lagging
+}
+
+// readersOf returns the nodes that show a value, and the nodes that answer without it.
+func (a *audit) readersOf(ctx context.Context, n pairs.Number) (with, without []string) {
+	return a.readersAmong(ctx, a.Nodes, n)
+}
+
+func (a *audit) readersAmong(ctx context.Context, nodes []string, n pairs.Number) (with, without []string) {
+	for _, node := range nodes {
+		switch sight, err := a.client.look(ctx, node, a.pair.Pair, n); {
+		case sight == pairs.Shown:
+			with = append(with, node)
+		case sight == pairs.Missing && err == nil:
+			without = append(without, node)
+		}
+	}
+	return with, without
+}
+
+// readBack reads each value at one node. A slow system gets a sample, which begins with the values that nobody has seen
+// yet.
+func (a *audit) readBack(ctx context.Context) {
+	if a.writeNewest(ctx) {
+		// The history needs a value that can be missed.
+		a.recordWrite(ctx)
+	}
+	var readers []string
+	a.WaitUntil(ctx, showTime, func() bool {
+		current, lagging := a.readers(ctx)
+		readers = current
+		return len(lagging) == 0
+	})
+	if len(readers) == 0 {
+		readers = []string{a.client.server}
+	}
 	end := a.Clock.Now() + a.RecoveryLimit
-	for i, s := range all {
-		if a.Clock.Now() > end && !s.isMissedAtEnd {
+	for i, r := range a.worthReading() {
+		s := a.Registers.of(r.Number)
+		if a.Clock.Now() > end && !s.isMissedAtEnd || ctx.Err() != nil {
 			continue
 		}
-		sight, _ := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, s.number)
-		if sight != pairs.Shown || s.isMissedAtEnd {
-			missing = append(missing, s)
-		} else if s.isAcknowledged {
-			a.found++
-		}
-	}
-	return missing, ctx.Err()
-}
-
-// keepMissing returns some values that a node still lacks after it has had the time to catch up.
-func (a *audit) keepMissing(ctx context.Context, missing []state) ([]state, error) {
-	callers := a.Loop.NewCallers()
-	defer callers.Close(a.Nodes...)
-	for some := range slices.Chunk(missing, maxSuspects) {
-		if lost, err := a.watch(ctx, callers, some); len(lost) > 0 || err != nil {
-			return lost, err
-		}
-	}
-	return nil, nil
-}
-
-// watch reads values on each node that has caught up, until all show them or their time is over. These reads are in the
-// history, because they are the proof.
-func (a *audit) watch(ctx context.Context, callers *clientloop.Callers, open []state) ([]state, error) {
-	const pause = consistency.Convergence / 5
-	for began := a.Clock.Now(); ; {
-		waited := a.Clock.Now() - began
-		isOver := waited > max(a.RecoveryLimit, consistency.Convergence)+pause
-		readers, _ := a.readers(ctx)
-		var lost, left []state
-		for _, s := range open {
-			switch shown, missed := a.readOn(ctx, callers, readers, s.number); {
-			case missed > 0 && (isOver || missed == len(readers) && waited > consistency.Convergence+pause/2):
-				lost = append(lost, s)
-			case missed > 0 || shown == 0:
-				left = append(left, s)
-			case s.isAcknowledged:
-				a.found++
-			}
-		}
-		open = left
+		sight, _ := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, r.Number)
 		switch {
-		case len(lost) > 0 || len(open) == 0:
-			return lost, nil
-		case isOver || !a.Sleep(ctx, pause):
-			return nil, a.explainSilence(ctx, open)
-		}
-	}
-}
-
-// explainSilence returns why no node has said whether it has some values. The newest value may have expired meanwhile,
-// or the application may answer with an error for a value that has.
-func (a *audit) explainSilence(ctx context.Context, open []state) error {
-	if err := a.control(ctx, open); err != nil {
-		return err
-	}
-	return fmt.Errorf("no node answers the read of %s; if its error means that the value is missing, add a rule with "+
-		"`means: not-found`", open[0].number.Key())
-}
-
-// readOn counts the nodes that show a value, and the nodes that answer without it.
-func (a *audit) readOn(ctx context.Context, c *clientloop.Callers, nodes []string, n pairs.Number) (shown, missed int) {
-	for _, node := range nodes {
-		op := workloads.Op{F: register.Read, Key: n.Key(), Node: node, Final: true}
-		switch done, err := c.Call(ctx, op, a.client.Timeout, func() {}); {
-		case err != nil || done.Type != histories.OK:
-		case done.Output.IsNil():
-			missed++
+		case !s.mustExist():
+		case sight != pairs.Shown || s.isMissedAtEnd:
+			a.missing = append(a.missing, &loss{Record: r, state: s, missedAt: a.Clock.Now()})
 		default:
-			shown++
+			a.addShown(r)
 		}
 	}
-	return shown, missed
+	slices.SortFunc(a.missing, func(x, y *loss) int { return cmp.Compare(y.Began(), x.Began()) })
+	a.hasOldest = len(a.missing) > 0 && lists.All(a.pair.oldest, func(n pairs.Number) bool {
+		return a.client.await(ctx, a.pair.Pair, n, 0) == nil
+	})
+}
+
+func (a *audit) addShown(r pairs.Record) {
+	a.shown = append(a.shown, r)
+	if a.Registers.of(r.Number).isAcknowledged {
+		a.found++
+	}
+}
+
+// worthReading returns the registers that must have their values, and those that must not or need not have them.
+func (a *audit) worthReading() []pairs.Record {
+	var all, refused []pairs.Record
+	for _, r := range a.records() {
+		switch {
+		case a.Registers.of(r.Number).mustExist(), !r.IsAcknowledged() && r.UpTo(pairs.Rejected) > 0:
+			all = append(all, r)
+		case !r.IsAcknowledged() && r.UpTo(pairs.RejectedAsStated) > 0:
+			refused = append(refused, r)
+		}
+	}
+	// Most refusals come from followers, at once. A node that has proposed the change takes longer.
+	slices.SortStableFunc(refused, func(x, y pairs.Record) int { return cmp.Compare(longest(y), longest(x)) })
+	all = append(all, refused[:min(len(refused), maxRefused)]...)
+	rand.New(rand.NewPCG(a.ProbeSeed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	slices.SortStableFunc(all, func(x, y pairs.Record) int { return lists.TrueFirst(x.Multiple == 0, y.Multiple == 0) })
+	return all
+}
+
+// longest returns the duration of the slowest attempt.
+func longest(r pairs.Record) time.Duration {
+	return slices.Max(lists.Map(r.Sends, func(s pairs.Send) time.Duration { return s.Ended - s.Began }))
+}
+
+// recordWrite writes a new value, and adds that to the history.
+func (a *audit) recordWrite(ctx context.Context) (n pairs.Number, isAcknowledged bool) {
+	n = a.workload.Unused(a.pair.Pair)
+	write := pairs.WriteOp(n)
+	write.Node = a.client.server
+	return n, a.call(ctx, write).Type == histories.OK
+}
+
+// recordReads reads a register at some nodes, and adds that to the history as the proof of a finding. It reports whether
+// a node has answered without the value.
+func (a *audit) recordReads(ctx context.Context, nodes []string, n pairs.Number) (isMissed bool) {
+	for _, node := range nodes {
+		done := a.call(ctx, workloads.Op{F: register.Read, Key: n.Key(), Node: node, Final: true})
+		isMissed = isMissed || done.Type == histories.OK && done.Output.IsNil()
+	}
+	return isMissed
+}
+
+func (a *audit) call(ctx context.Context, op workloads.Op) histories.Operation {
+	done, err := a.callers.Call(ctx, op, a.client.Timeout, func() {})
+	if err != nil {
+		done.Type = histories.Info
+	}
+	return done
+}
+
+// suspect passes a register to the checker. Its reads without a value count from a time of the history.
+func (a *audit) suspect(s pairs.Suspicion, since time.Duration) {
+	a.hasViolation = a.hasViolation || s.Guess == ""
+	text := fmt.Sprintf("the write is the change %s, and the read is %s", a.pair.Change.Name, a.pair.Read.Name)
+	if !a.pair.IsNamed() && !a.pair.Change.Retention.IsStated() {
+		text += "; if that read need not keep the value, give the change `retention`, or `shown-by` with another read or none"
+	}
+	if a.clocksMayExplain(s.Register) {
+		a.Record(histories.Event{
+			F: a.workload.Name(), Key: pairs.MayHaveExpired, Value: s.Value(), Since: a.History.Elapsed(),
+			Error: fmt.Sprintf("a fault had changed a clock, which may have let the value expire; add `shown-by: %s` to "+
+				"the change %s if its values never expire, and otherwise `shown-by: none`", a.pair.Read.Name, a.pair.Change.Name),
+		})
+	}
+	a.Record(histories.Event{
+		F: a.workload.Name(), Key: pairs.Suspected, Value: s.Value(), Since: min(since, a.History.Elapsed()), Error: text,
+	})
+}
+
+// clocksMayExplain reports whether a wrong clock may have let a value expire early. The clocks are right again when the
+// lone leader gets its change.
+func (a *audit) clocksMayExplain(n pairs.Number) bool {
+	retention := a.pair.Change.Retention
+	neverExpires := retention.Time == 0 && (a.pair.IsNamed() || retention.IsStated())
+	return a.Observer.ClockChanged.Load() && n != a.alone && !neverExpires
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 )
@@ -263,6 +262,7 @@ func (d *discovery) verifyAll(ctx context.Context, candidates []*pairs.Pair) (fo
 // verify writes some values, learns the forms of the answers, and reads the values back. It takes a copy of the pair.
 func (d *discovery) verify(ctx context.Context, p pairs.Pair) (*pair, error) {
 	p.Earlier = slices.Clone(p.Earlier)
+	p.IsEchoed = false
 	var written []pairs.Number
 	for range samples {
 		n, err := d.writeSample(ctx, &p)
@@ -273,10 +273,15 @@ func (d *discovery) verify(ctx context.Context, p pairs.Pair) (*pair, error) {
 	}
 	p.Sample = written[0]
 	d.learnAbsence(ctx, &p)
-	if !lists.All(written, func(n pairs.Number) bool { return d.await(ctx, &p, n, showTime/4) == nil }) {
+	if errors.Is(d.learnEcho(ctx, &p), pairs.ErrAlwaysShown) {
+		return nil, fmt.Errorf("has an ID that the read %s repeats in the same way for a value that was never written",
+			p.Read.Name)
+	}
+	d.learnFollowers(ctx, &p)
+	if !lists.All(written, func(n pairs.Number) bool { return d.learnPresence(ctx, &p, n, showTime/4) == nil }) {
 		return nil, fmt.Errorf("has values of which the read %s does not show %d at the same time", p.Read.Name, samples)
 	}
-	return &pair{&p, written[1:]}, nil
+	return &pair{Pair: &p, oldest: written[1:]}, nil
 }
 
 // writeSample writes a new value. Its answers count as usual only if the value appears.
@@ -290,7 +295,7 @@ func (d *discovery) writeSample(ctx context.Context, p *pairs.Pair) (n pairs.Num
 	if err != nil {
 		return 0, err
 	}
-	if err := d.await(ctx, p, n, showTime); err != nil {
+	if err := d.learnPresence(ctx, p, n, showTime); err != nil {
 		return 0, err
 	}
 	for i := range p.Earlier {
@@ -298,32 +303,4 @@ func (d *discovery) writeSample(ctx context.Context, p *pairs.Pair) (n pairs.Num
 	}
 	p.Change.Form.Add(got[len(p.Earlier)])
 	return n, nil
-}
-
-// learnAbsence learns how the read answers for a new key, and for a key that has had only the earlier requests. Some
-// applications answer with an error then.
-func (d *discovery) learnAbsence(ctx context.Context, p *pairs.Pair) {
-	p.Absent = nil
-	learn := func(ctx context.Context, client requests.Client, n pairs.Number) error {
-		answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(n), 0)
-		if err != nil && !errors.As(err, new(answers.Error)) {
-			return err
-		}
-		// An answer says nothing about the key unless the node serves reads.
-		if sight, _ := p.Look(ctx, client, p.Sample); sight != pairs.Shown {
-			return errNotShown
-		}
-		var form pairs.Form
-		form.Add(answer)
-		p.Absent = append(p.Absent, form)
-		return nil
-	}
-	// An error only leaves more answers unclear.
-	n := d.unused()
-	read := func(ctx context.Context, client requests.Client) error { return learn(ctx, client, n) }
-	_, _ = d.offer(ctx, d.server, 0, read)
-	if len(p.Earlier) > 0 {
-		_ = d.ask(ctx, d.server, func(ctx context.Context, client requests.Client) error { return p.Prepare(ctx, client, n) })
-		_, _ = d.offer(ctx, d.server, 0, read)
-	}
 }

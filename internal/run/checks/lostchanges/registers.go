@@ -1,8 +1,6 @@
 package lostchanges
 
 import (
-	"cmp"
-	"slices"
 	"sync"
 	"time"
 
@@ -30,6 +28,10 @@ type state struct {
 	lastShown time.Duration
 	// isMissedAtEnd is true if a final read has missed the value.
 	isMissedAtEnd bool
+	// firstMiss is the index at which a read has first returned without the value although it had to exist, or 0.
+	// hasReappeared is true if a read that began after that has shown it.
+	firstMiss     int
+	hasReappeared bool
 }
 
 func (s state) mustExist() bool { return s.existsSince > 0 && !s.isDenied }
@@ -69,8 +71,12 @@ func (s *state) observe(op *histories.Operation) {
 	case op.Type == histories.OK && op.Output.IsNil():
 		s.lastMiss = max(s.lastMiss, op.Invoked)
 		s.isMissedAtEnd = s.isMissedAtEnd || op.Final
+		if s.firstMiss == 0 && s.wasStale() {
+			s.firstMiss = op.Returned
+		}
 	case op.Output.Equal(histories.Int(s.number.Value())):
 		s.lastShown = max(s.lastShown, op.Return)
+		s.hasReappeared = s.hasReappeared || s.firstMiss > 0 && op.Invoked > s.firstMiss
 		exists = true
 	}
 	if op.F == register.Read {
@@ -81,19 +87,23 @@ func (s *state) observe(op *histories.Operation) {
 	}
 }
 
-// where returns the registers for which a condition holds, in the order of their numbers.
-func (r *Registers) where(holds func(state) bool) (found []state) {
+// of returns the state of a register, which is empty if the history has no operation on it.
+func (r *Registers) of(n pairs.Number) state {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s := r.byNumber[n]; s != nil {
+		return *s
+	}
+	return state{number: n}
+}
+
+func (r *Registers) acknowledged() (count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.byNumber {
-		if holds(*s) {
-			found = append(found, *s)
+		if s.isAcknowledged {
+			count++
 		}
 	}
-	slices.SortFunc(found, func(a, b state) int { return cmp.Compare(a.number, b.number) })
-	return found
-}
-
-func (r *Registers) acknowledged() int {
-	return len(r.where(func(s state) bool { return s.isAcknowledged }))
+	return count
 }

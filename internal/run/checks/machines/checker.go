@@ -2,9 +2,13 @@ package machines
 
 import (
 	"context"
+	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -50,8 +54,33 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return result.WithFindings(findings...)
 }
 
-// Warnings returns the observations that are often a bug, but that a correct state machine can cause too.
+// warningKeys are the observations that are often a bug, but that a correct state machine can cause too.
+var warningKeys = []string{
+	evidence.SnapshotTooNew, evidence.RestoreDiffers, evidence.SnapshotsConstant, evidence.SnapshotsVary,
+	evidence.StatesDiffer, evidence.ResultsDiffer,
+}
+
+// Warnings returns the events about such observations.
 func Warnings(events []histories.Event) []*histories.Event {
-	return evidence.Observations(events, evidence.MachinesEvent, evidence.SnapshotTooNew, evidence.RestoreDiffers,
-		evidence.SnapshotsConstant, evidence.SnapshotsVary, evidence.StatesDiffer, evidence.ResultsDiffer)
+	return evidence.Observations(events, evidence.MachinesEvent, warningKeys...)
+}
+
+// Guesses returns what a run sets aside if it takes an observation for no violation. It then assumes that the fields are
+// local on purpose. A field that a snapshot omits looks the same, but it differs only after a fault, so a control
+// without faults can tell the two apart.
+func (o Observation) Guesses() []aside.Observation {
+	if !slices.Contains(warningKeys, o.Key) {
+		return nil
+	}
+	remedy := "add it to `local-fields` if that is intended, and otherwise add a read that shows it"
+	subjects := lists.Map(o.Fields, func(field string) string { return field + " differs between the state machines" })
+	if len(subjects) == 0 {
+		remedy = "add a read that shows the data, and pass `--library-snapshots 0` if the snapshots are right"
+		subjects = []string{"the comparison of the state machines has a warning that names no field"}
+	}
+	return lists.Map(subjects, func(subject string) aside.Observation {
+		guess := aside.Observe(grounds.ByGuess("local-field", remedy), subject, "")
+		guess.Question = aside.SameRun
+		return guess
+	})
 }

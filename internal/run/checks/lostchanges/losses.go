@@ -1,0 +1,335 @@
+package lostchanges
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
+	"github.com/capsize-raft/capsize/internal/run/disturb"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
+	"github.com/capsize-raft/capsize/internal/run/probe"
+)
+
+const (
+	// lateTime is how long a value may take to appear after a fault, for example through a retry or a rebuilt index.
+	lateTime = 35 * time.Second
+	// maxCompared bounds the missing values that are read at every node, and maxAskedAgain those that the next leader is
+	// asked for. Both are the youngest, because nodes that drop different values agree on the old ones in the end.
+	maxCompared   = 100
+	maxAskedAgain = 20
+)
+
+// loss is a value that must exist, but that a node has not shown.
+type loss struct {
+	pairs.Record
+	state state
+	// missedAt is the time at which a node that had caught up first answered without the value.
+	missedAt time.Duration
+	// isPromised is true if the system file says that the value had to exist then.
+	isPromised bool
+	// shownBy holds the nodes that still have the value.
+	shownBy []string
+}
+
+func (l *loss) differs() bool { return len(l.shownBy) > 0 }
+
+// awaitMissing gives the missing values the time to appear, and removes those that do.
+func (a *audit) awaitMissing(ctx context.Context) {
+	a.markPromised()
+	for a.readMissingAgain(ctx); len(a.missing) > 0; a.readMissingAgain(ctx) {
+		end := a.began + a.patience()
+		if a.Clock.Now() >= end || ctx.Err() != nil {
+			return
+		}
+		// The oldest and the youngest value stand for the others, because reading all each time would take too long.
+		watched := []*loss{a.missing[0], a.missing[len(a.missing)-1]}
+		for a.Sleep(ctx, showTime) && a.Clock.Now() < end {
+			readers, _ := a.readers(ctx)
+			if slices.ContainsFunc(watched, func(l *loss) bool { return a.isEverywhere(ctx, readers, l) }) {
+				break
+			}
+		}
+	}
+}
+
+// markPromised compares each missing value with the promises of the system file.
+func (a *audit) markPromised() {
+	retention := a.pair.Change.Retention
+	for _, l := range a.missing {
+		if !retention.IsStated() {
+			l.isPromised = a.pair.IsNamed()
+			continue
+		}
+		// The count includes the value itself.
+		l.isPromised = retention.Keeps(l.missedAt-l.Began(), a.ledger.Between(l.Began(), l.missedAt).Total()-1)
+		if !l.isPromised {
+			// All further values are older.
+			return
+		}
+	}
+}
+
+// patience returns how long the values that are missing now may take to appear.
+func (a *audit) patience() time.Duration {
+	const catchUp = consistency.Convergence + showTime
+	differs := slices.ContainsFunc(a.missing, (*loss).differs)
+	switch youngest := a.missing[0]; {
+	case differs && youngest.isPromised:
+		return max(a.RecoveryLimit, catchUp)
+	case differs:
+		return max(a.RecoveryLimit, lateTime)
+	case youngest.isPromised, youngest.Number == a.alone:
+		// No retry can bring back a change that no other node has had.
+		return catchUp
+	case a.pair.Change.Retention.IsStated():
+		return 0
+	}
+	return lateTime
+}
+
+// readMissingAgain reads the youngest missing values at each node that has caught up.
+func (a *audit) readMissingAgain(ctx context.Context) {
+	if len(a.missing) == 0 {
+		return
+	}
+	readers, _ := a.readers(ctx)
+	var left []*loss
+	for _, l := range a.missing {
+		if len(left) >= maxCompared || !a.isEverywhere(ctx, readers, l) {
+			left = append(left, l)
+			continue
+		}
+		a.addShown(l.Record)
+		if a.Clock.Now() > l.missedAt+consistency.Convergence {
+			// A lost value looks the same for a while, but it never returns.
+			a.SetAside(grounds.ByFact("late-value"), a.subject("appear late in"), "")
+		}
+	}
+	a.missing = left
+}
+
+// isEverywhere reports whether a node shows a value, and no other node answers without it.
+func (a *audit) isEverywhere(ctx context.Context, nodes []string, l *loss) bool {
+	l.shownBy = nil
+	isMissed := false
+	for _, node := range nodes {
+		sight, err := a.client.look(ctx, node, a.pair.Pair, l.Number)
+		if sight == pairs.Shown {
+			l.shownBy = append(l.shownBy, node)
+		}
+		isMissed = isMissed || sight != pairs.Shown && err == nil
+	}
+	return l.differs() && !isMissed
+}
+
+// askNextLeader finds out whether another node has the values that the leader has dropped. Many applications answer
+// every read from the leader's state, so asking the other nodes does not show that.
+func (c *Check) askNextLeader(ctx context.Context, audits []*audit) {
+	if len(c.Failovers) == 0 || slices.ContainsFunc(audits, func(a *audit) bool { return a.writeErr != nil }) {
+		return
+	}
+	audits = lists.Filter(audits, func(a *audit) bool {
+		isSettled := func(l *loss) bool { return l.differs() || l.isPromised || l.Number == c.alone }
+		return len(a.missing) > 0 && !slices.ContainsFunc(a.missing, isSettled)
+	})
+	if len(audits) == 0 {
+		return
+	}
+	for _, a := range audits {
+		readers, _ := a.readers(ctx)
+		for _, l := range a.youngest(maxAskedAgain) {
+			a.recordReads(ctx, readers[:min(1, len(readers))], l.Number)
+		}
+	}
+	c.underNextLeader(ctx, audits[0].client.server, func(present []string) {
+		for _, a := range audits {
+			for _, l := range a.youngest(maxAskedAgain) {
+				l.shownBy, _ = a.readersAmong(ctx, present, l.Number)
+			}
+		}
+	})
+}
+
+func (a *audit) youngest(count int) []*loss { return a.missing[:min(len(a.missing), count)] }
+
+// underNextLeader calls f while the leader is absent and another node serves. It reports whether it could.
+func (c *Check) underNextLeader(ctx context.Context, server string, f func(present []string)) (isCalled bool) {
+	disturb.Run(ctx, c.Members, c.Failovers, func(ctx context.Context, s *disturb.Session) bool {
+		if s.Spare() == 0 || !s.AllVote(ctx) {
+			return true
+		}
+		leader := s.AwaitLeader(ctx)
+		if leader == "" {
+			leader = server
+		}
+		if !s.TakeAway(ctx, s.Absences()[0], leader) || !s.DemandWrite(ctx, probe.WriteAbsent, leader, s.DescribeAbsent()) {
+			return false
+		}
+		f(s.Present())
+		isCalled = true
+		return s.BringBack(ctx, leader) && s.DemandWrite(ctx, probe.WriteHealed, "", leader+" had returned")
+	})
+	return isCalled
+}
+
+// judgeMissing records the values that have not appeared.
+func (a *audit) judgeMissing(ctx context.Context) {
+	if len(a.missing) == 0 {
+		return
+	}
+	promised := lists.Filter(a.missing, func(l *loss) bool { return l.isPromised })
+	differing := lists.Filter(a.missing, (*loss).differs)
+	switch {
+	case len(promised) > 0:
+		a.close()
+		if !a.suspectLosses(a.prove(ctx, promised), "") {
+			a.record(pairs.Incomplete, "%s", a.describeSilence(promised[0]))
+		}
+	case len(differing) > 0:
+		a.close()
+		a.judgeDiffering(ctx, differing)
+	case a.pair.Change.Retention.IsStated():
+		// A lost value that is too old for the promise looks the same, so only the younger ones are judged.
+		a.SetAside(grounds.ByStatement("outside-retention"), a.subject("that are outside its `retention` vanish from"), "")
+	default:
+		a.judgeVanished(ctx)
+	}
+}
+
+// subject describes what the values of the pair do, as in "vanish from".
+func (a *audit) subject(predicate string) string {
+	return fmt.Sprintf("values of the change %s %s the read %s", a.pair.Change.Name, predicate, a.pair.Read.Name)
+}
+
+func (a *audit) describeSilence(l *loss) string {
+	return fmt.Sprintf("no node gives a clear answer to the read %s of %s; if its error means that the value is missing, "+
+		"add a rule with `means: not-found`", a.pair.Read.Name, l.Number.Key())
+}
+
+// prove adds reads of some missing values to the history, and returns those that a read in the history has missed.
+func (a *audit) prove(ctx context.Context, all []*loss) (proven []*loss) {
+	readers, _ := a.readers(ctx)
+	for _, l := range all[:min(len(all), maxSuspects)] {
+		if a.recordReads(ctx, readers, l.Number) || a.Registers.of(l.Number).isMissedAtEnd {
+			proven = append(proven, l)
+		}
+	}
+	return proven
+}
+
+// suspectLosses passes values to the checker, and reports whether there are any. guess is as in [pairs.Suspicion].
+func (a *audit) suspectLosses(proven []*loss, guess string) bool {
+	for _, l := range proven {
+		// A read that precedes the last sight of the value may only have been stale.
+		a.suspect(pairs.Suspicion{Register: l.Number, Guess: guess}, l.state.lastShown)
+	}
+	return len(proven) > 0
+}
+
+// judgeDiffering records values that only some nodes have dropped. Only a cache that has kept an earlier answer can
+// explain that, because replicas that have applied the same log must have the same values.
+func (a *audit) judgeDiffering(ctx context.Context, differing []*loss) {
+	first := differing[0]
+	detail := fmt.Sprintf("only %s showed %s", lists.And(first.shownBy), first.Number.Key())
+	remedy := fmt.Sprintf("add `shown-by: %s` to the change if every node must keep them, and otherwise `shown-by: none`",
+		a.pair.Read.Name)
+	id := a.ask(grounds.ByGuess("cached-answer", remedy), a.subject("are on only some nodes in"), detail,
+		question{Kind: isCached})
+	a.suspectLosses(a.prove(ctx, differing), id)
+}
+
+// judgeVanished asks the control about values that all nodes lack.
+func (a *audit) judgeVanished(ctx context.Context) {
+	// The values after the last one that is shown may never have been shown, as with a first page.
+	var hidden, vanished []*loss
+	for _, l := range a.missing {
+		isFollowed := slices.ContainsFunc(a.shown, func(r pairs.Record) bool { return r.Began() > l.Ended() })
+		if a.newest == 0 && a.writeErr == nil && !isFollowed {
+			hidden = append(hidden, l)
+		} else {
+			vanished = append(vanished, l)
+		}
+	}
+	if len(hidden) > 0 {
+		a.close()
+		first := hidden[len(hidden)-1]
+		q := question{Kind: hidesNewValues, Before: a.ledger.Between(0, first.Ended()).Most()}
+		detail := "the read showed no value from " + first.Number.Key() + " on"
+		id := a.ask(grounds.ByGuess("new-values-hidden", a.remedy()), a.subject("stop appearing in"), detail, q)
+		a.suspectLosses(a.prove(ctx, a.onlyHere(ctx, hidden)), id)
+	}
+	if len(vanished) > 0 {
+		a.askAboutVanished(ctx, vanished)
+	}
+	a.pair.judgedUntil = a.Clock.Now()
+}
+
+// askAboutVanished asks whether values vanish as soon as the youngest of these has.
+func (a *audit) askAboutVanished(ctx context.Context, vanished []*loss) {
+	first := vanished[0]
+	q := question{
+		Kind: dropsValues, Before: a.ledger.Between(0, first.Ended()).Most(),
+		Newer: a.ledger.Between(first.Began(), first.missedAt).Most(), Age: first.missedAt - first.Began(),
+		Reads: first.state.reads, WasMissed: first.state.lastMiss > 0,
+	}
+	detail := fmt.Sprintf("%d missing, the youngest after %s and %s", len(vanished), words.Duration(q.Age),
+		words.Plural(max(0, q.Newer-1), "further change"))
+	switch {
+	case a.clocksMayExplain(first.Number):
+		// A value may have seemed older than it was, and even older than the oldest ones.
+		q.Age = max(q.Age, minAgeAfterClockFault)
+		q.Elapsed = max(q.Age, first.missedAt-a.discovery.began)
+	case !a.hasOldest:
+		q.Elapsed = first.missedAt - a.discovery.began
+	}
+	q.AreOldest = !a.hasOldest && first.Number != a.alone &&
+		!slices.ContainsFunc(a.shown, func(r pairs.Record) bool { return r.Ended() < first.Began() })
+	lost := a.onlyHere(ctx, vanished)
+	if len(lost) == 0 {
+		detail += "; another read still shows them"
+	}
+	if q.AreOldest {
+		detail += "; exactly the oldest are missing on all nodes, as after a cleanup at an election"
+	}
+	// Without a restart or a snapshot, no node can have lost old values by accident.
+	if q.AreOldest && !a.hasRebuiltState() {
+		lost = nil
+	}
+	proven := a.prove(ctx, lost)
+	if len(lost) > 0 && len(proven) == 0 {
+		detail += "; " + a.describeSilence(first)
+	}
+	id := a.ask(grounds.ByGuess("values-vanish", a.remedy()), a.subject("vanish from"), detail, q)
+	a.suspectLosses(proven, id)
+}
+
+func (a *audit) remedy() string {
+	return fmt.Sprintf("give the change %s `retention: {count: N}` or `retention: {time: T}` if it keeps only some "+
+		"values, or `shown-by: %s` if it keeps all", a.pair.Change.Name, a.pair.Read.Name)
+}
+
+// hasRebuiltState reports whether any node has restarted or has loaded a snapshot.
+func (a *audit) hasRebuiltState() bool {
+	return a.Observer.Crashes.Load() > 0 || slices.ContainsFunc(a.Nodes, func(node string) bool {
+		return a.Observer.Snapshots.Saw(node, 0, loglines.Installs, loglines.Loads)
+	})
+}
+
+// onlyHere returns some values that no other read shows. The others have survived, and the application may only have
+// moved them, as with an order that it has canceled.
+func (a *audit) onlyHere(ctx context.Context, all []*loss) []*loss {
+	return lists.Filter(all[:min(len(all), maxSuspects)], func(l *loss) bool {
+		return !slices.ContainsFunc(a.workload.Pairs, func(p *pairs.Pair) bool {
+			other := *p
+			// The ledger is about the pair's own read.
+			other.Ledger = nil
+			return p != a.pair.Pair && p.Change.Name == a.pair.Change.Name && a.client.await(ctx, &other, l.Number, 0) == nil
+		})
+	})
+}
