@@ -242,7 +242,7 @@ func TestAFieldOfTheNodeIsLeftOutButDataThatDiffersOnEachNodeIsNot(t *testing.T)
 		}, true},
 		"the local time of the last change": {func(o *overview, node string) any { return 1000*o.changes + int(node[1]) }, false},
 		"the node that has applied the last change": {func(o *overview, node string) any {
-			return "n" + strconv.Itoa(1+(o.changes+int(node[1]))%3)
+			return "n" + strconv.Itoa(1+(o.changes%11+int(node[1]))%3)
 		}, false},
 		"a value that one node has lost": {func(_ *overview, node string) any { return node == "n2" }, false},
 		"a random value in the snapshot": {func(o *overview, node string) any {

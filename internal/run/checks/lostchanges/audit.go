@@ -137,13 +137,13 @@ func (a *audit) readBack(ctx context.Context) {
 	end := a.Clock.Now() + a.RecoveryLimit
 	for i, r := range a.worthReading() {
 		s := a.Registers.of(r.Number)
-		if a.Clock.Now() > end && !s.isMissedAtEnd || ctx.Err() != nil {
+		if a.Clock.Now() > end && !s.isMissedAtEnd() || ctx.Err() != nil {
 			continue
 		}
 		sight, _ := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, r.Number)
 		switch {
 		case !s.mustExist():
-		case sight != pairs.Shown || s.isMissedAtEnd:
+		case sight != pairs.Shown || s.isMissedAtEnd():
 			a.missing = append(a.missing, &loss{Record: r, state: s, missedAt: a.Clock.Now()})
 		default:
 			a.addShown(r)

@@ -17,6 +17,8 @@ import (
 )
 
 const (
+	// catchUpTime is a little longer than any read may lag on a healed cluster.
+	catchUpTime = consistency.Convergence + showTime
 	// lateTime is how long a value may take to appear after a fault, for example through a retry or a rebuilt index.
 	lateTime = 35 * time.Second
 	// maxCompared bounds the missing values that are read at every node, and maxAskedAgain those that the next leader is
@@ -42,7 +44,10 @@ func (l *loss) differs() bool { return len(l.shownBy) > 0 }
 // awaitMissing gives the missing values the time to appear, and removes those that do.
 func (a *audit) awaitMissing(ctx context.Context) {
 	a.markPromised()
-	for a.readMissingAgain(ctx); len(a.missing) > 0; a.readMissingAgain(ctx) {
+	a.readMissingAgain(ctx)
+	// These reads begin the proof, so that it needs no wait of its own.
+	a.recordMisses(ctx, a.youngest(maxSuspects))
+	for ; len(a.missing) > 0; a.readMissingAgain(ctx) {
 		end := a.began + a.patience()
 		if a.Clock.Now() >= end || ctx.Err() != nil {
 			return
@@ -77,16 +82,15 @@ func (a *audit) markPromised() {
 
 // patience returns how long the values that are missing now may take to appear.
 func (a *audit) patience() time.Duration {
-	const catchUp = consistency.Convergence + showTime
 	differs := slices.ContainsFunc(a.missing, (*loss).differs)
 	switch youngest := a.missing[0]; {
 	case differs && youngest.isPromised:
-		return max(a.RecoveryLimit, catchUp)
+		return max(a.RecoveryLimit, catchUpTime)
 	case differs:
 		return max(a.RecoveryLimit, lateTime)
 	case youngest.isPromised, youngest.Number == a.alone:
 		// No retry can bring back a change that no other node has had.
-		return catchUp
+		return catchUpTime
 	case a.pair.Change.Retention.IsStated():
 		return 0
 	}
@@ -212,15 +216,28 @@ func (a *audit) describeSilence(l *loss) string {
 		"add a rule with `means: not-found`", a.pair.Read.Name, l.Number.Key())
 }
 
-// prove adds reads of some missing values to the history, and returns those that a read in the history has missed.
-func (a *audit) prove(ctx context.Context, all []*loss) (proven []*loss) {
-	readers, _ := a.readers(ctx)
-	for _, l := range all[:min(len(all), maxSuspects)] {
-		if a.recordReads(ctx, readers, l.Number) || a.Registers.of(l.Number).isMissedAtEnd {
-			proven = append(proven, l)
-		}
+// prove returns some missing values that reads in the history have missed. The checker takes a value for lost only if
+// it is still missing after a wait, and otherwise reports a stale read, which the user may have accepted as known.
+func (a *audit) prove(ctx context.Context, all []*loss) []*loss {
+	all = all[:min(len(all), maxSuspects)]
+	missedAt := func(l *loss) time.Duration { return a.Registers.of(l.Number).missedAtEnd }
+	a.recordMisses(ctx, lists.Filter(all, func(l *loss) bool { return missedAt(l) == 0 }))
+	proven := lists.Filter(all, func(l *loss) bool { return missedAt(l) > 0 })
+	if len(proven) > 0 {
+		a.Sleep(ctx, slices.Max(lists.Map(proven, missedAt))+catchUpTime-a.History.Elapsed())
+		a.recordMisses(ctx, proven)
 	}
 	return proven
+}
+
+func (a *audit) recordMisses(ctx context.Context, all []*loss) {
+	if len(all) == 0 {
+		return
+	}
+	readers, _ := a.readers(ctx)
+	for _, l := range all {
+		a.recordReads(ctx, readers, l.Number)
+	}
 }
 
 // suspectLosses passes values to the checker, and reports whether there are any. guess is as in [pairs.Suspicion].

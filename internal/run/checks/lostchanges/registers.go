@@ -26,16 +26,17 @@ type state struct {
 	existsSince, lastMiss int
 	// lastShown is the time at which a read has last returned the value, or 0.
 	lastShown time.Duration
-	// isMissedAtEnd is true if a final read has missed the value.
-	isMissedAtEnd bool
+	// missedAtEnd is the time at which a final read has first missed the value, or 0.
+	missedAtEnd time.Duration
 	// firstMiss is the index at which a read has first returned without the value although it had to exist, or 0.
 	// hasReappeared is true if a read that began after that has shown it.
 	firstMiss     int
 	hasReappeared bool
 }
 
-func (s state) mustExist() bool { return s.existsSince > 0 && !s.isDenied }
-func (s state) wasStale() bool  { return s.mustExist() && s.lastMiss > s.existsSince }
+func (s state) mustExist() bool     { return s.existsSince > 0 && !s.isDenied }
+func (s state) isMissedAtEnd() bool { return s.missedAtEnd > 0 }
+func (s state) wasStale() bool      { return s.mustExist() && s.lastMiss > s.existsSince }
 
 func (r *Registers) begin() {
 	r.mu.Lock()
@@ -70,7 +71,9 @@ func (s *state) observe(op *histories.Operation) {
 	case op.F != register.Read:
 	case op.Type == histories.OK && op.Output.IsNil():
 		s.lastMiss = max(s.lastMiss, op.Invoked)
-		s.isMissedAtEnd = s.isMissedAtEnd || op.Final
+		if op.Final && !s.isMissedAtEnd() {
+			s.missedAtEnd = op.Return
+		}
 		if s.firstMiss == 0 && s.wasStale() {
 			s.firstMiss = op.Returned
 		}

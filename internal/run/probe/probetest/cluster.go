@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/observer"
@@ -38,6 +39,8 @@ type Cluster struct {
 	History *simulated.History
 	// Checkers judge the history in addition to the checkers of the demands.
 	Checkers []checkers.Checker
+	// Controls has the answers to the questions that the check has asked.
+	Controls []aside.Answer
 
 	Nodes           map[string]*Node
 	Leader          string

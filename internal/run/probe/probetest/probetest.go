@@ -15,6 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/run/aside"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
 )
 
 // Case is one behavior of the cluster, with the result that a check must have for it.
@@ -61,6 +63,9 @@ func TestSeeds(t *testing.T, seeds uint64, check func(context.Context, *Cluster)
 func (c *Cluster) Result() string {
 	events := c.History.Events()
 	judges := slices.Concat(c.Checkers, checkers.Probes(events), checkers.EmergencyProbes(events))
+	if setAside := pairs.SetAsideIn(events, c.Controls); len(setAside) > 0 {
+		judges = append(judges, aside.Checker(setAside))
+	}
 	if len(judges) == 0 {
 		return "nothing" + c.said
 	}
