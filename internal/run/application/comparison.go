@@ -246,7 +246,7 @@ func (c *Comparison) counts(d difference) bool {
 // leaveOutChanging leaves out a field that has changed while the cluster was left alone. A bug may change the same
 // field in a step, so the verdict line names it.
 func (c *Comparison) leaveOutChanging(d difference) {
-	c.leaveOut(d, grounds.ByControl("changing-field"), "it changes by itself")
+	c.leaveOut(d, grounds.ByControl("changing-field"), "it changes")
 }
 
 func (c *Comparison) leaveOut(d difference, excuse grounds.Excuse, why string) {

@@ -124,7 +124,7 @@ func TestAnAnswerIsAccusedOnlyIfAStepChangesIt(t *testing.T) {
 		verdict checkers.Verdict
 		says    string
 	}{
-		"a clock":          {clock, checkers.Valid, "now of the read get is not compared, because it changes by itself, by control"},
+		"a clock":          {clock, checkers.Valid, "now of the read get is not compared, because it changes, by control"},
 		"an ignored field": {with("term", func(s *service, _ string, _ item) any { return s.restarts }), checkers.Valid, ""},
 		"the applied index": {
 			with("applied_index", func(s *service, _ string, _ item) any { return s.changes + s.restarts }),

@@ -25,7 +25,10 @@ func noteSetAside(j *rundir.Judgement, all []aside.Observation) {
 	}
 	var noted []string
 	for _, o := range all {
-		if !strings.Contains(j.Headline, o.String()) && !slices.Contains(noted, o.Summary()) {
+		// The verdict line names only the first subject, and has no evidence.
+		isInVerdict := strings.Contains(j.Headline, o.String()) ||
+			j.Status == rundir.StatusValid && len(all) == 1 && o.QualifiesVerdict() && o.String() == o.Subject
+		if !isInVerdict && !slices.Contains(noted, o.Summary()) {
 			noted = append(noted, o.Summary())
 			j.Notes = append(j.Notes, aside.Prefix+o.String())
 		}

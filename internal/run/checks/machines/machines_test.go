@@ -253,3 +253,16 @@ func TestAResultIsRenderedWithoutAddressesAndWithinItsLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAWarningIsSetAsideAsAGuess(t *testing.T) {
+	warning := Observation{Key: evidence.StatesDiffer, Fields: []string{"Hits", "Stamp"}}
+	if got := warning.Guesses(); len(got) != 2 || got[1].Ground.Suffices() || !strings.Contains(got[1].Subject, "Stamp") {
+		t.Errorf("a warning has the guesses %+v", got)
+	}
+	if got := (Observation{Key: evidence.SnapshotsConstant}).Guesses(); len(got) != 1 {
+		t.Errorf("a warning without a field has the guesses %+v", got)
+	}
+	if got := (Observation{Key: evidence.MachinesCompared}).Guesses(); len(got) > 0 {
+		t.Errorf("a complete comparison has the guesses %+v", got)
+	}
+}
