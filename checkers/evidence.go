@@ -3,247 +3,261 @@ package checkers
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
 )
 
+// BrokenAssumption is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that
+// was never written. From then on a correct system may violate its guarantees.
+type BrokenAssumption = check.BrokenAssumption
+
+// Breach is the former name of [BrokenAssumption].
+//
+// Deprecated: use [BrokenAssumption].
+type Breach = check.Breach
+
+// Conflicts returns the conflicts between operations that some results have.
+func Conflicts(results ...Result) (all []Violation) { return check.Conflicts(results...) }
+
+// CommonName returns the common name of one of Adya's phenomena, such as "a write skew", or "" if it has none.
+func CommonName(phenomenon string) string { return check.CommonName(phenomenon) }
+
 // LinearizabilityEvidence is the evidence of the linearizability checker.
-type LinearizabilityEvidence struct {
-	Keys       int `json:"keys"`
-	Operations int `json:"operations"`       // checked, of all keys
-	Failed     int `json:"failed,omitempty"` // further operations, which definitely had no effect and so need no check
-	// Methods counts the keys by the method that decided them, such as "unique values".
-	Methods    map[string]int `json:"methods,omitempty"`
-	Undecided  []Undecided    `json:"undecided,omitempty"`
-	Violations []Violation    `json:"violations,omitempty"` // one for each key with a violation, the earliest first
-	// Confirmed counts the linearizable registers for which Porcupine has found an order too. ConfirmedBeginnings counts
-	// further ones that are so long that it has checked only their first operations.
-	Confirmed           int `json:"confirmed,omitempty"`
-	ConfirmedBeginnings int `json:"confirmed_beginnings,omitempty"`
-	// Satisfied and Violated are the consistency models that the history satisfies, and those that it violates, whichever
-	// was required.
-	Satisfied []string `json:"satisfied,omitempty"`
-	Violated  []string `json:"violated,omitempty"`
-}
+type LinearizabilityEvidence = check.LinearizabilityEvidence
 
 // Undecided is a key whose history could not be decided.
-type Undecided struct {
-	Key        string `json:"key"`
-	Operations int    `json:"operations"`
-	Reason     string `json:"reason"` // the exceeded budget
-}
+type Undecided = check.Undecided
 
 // Violation is a key whose history is not linearizable, or another conflict between operations.
-type Violation struct {
-	Kind        string `json:"kind,omitempty"` // empty: the key is not linearizable
-	Key         string `json:"key"`
-	Explanation string `json:"explanation"` // a sentence for people
-	// when the first operation that cannot be explained returned
-	At   time.Duration         `json:"at"`
-	Core []histories.Operation `json:"core"` // a small set of conflicting operations
-	// a cycle of precedences, the reason of the conflict; empty: unknown
-	Order []Precedence `json:"order,omitempty"`
-	// the key's operations around the violation, in order of Call
-	Around []histories.Operation `json:"around"`
-	// Porcupine's visualisation: a file name in the run directory
-	Picture   string     `json:"picture,omitempty"`
-	Method    string     `json:"method,omitempty"`   // by which the key was decided
-	Verified  string     `json:"verified,omitempty"` // result of an independent method for the core
-	Situation *Situation `json:"situation,omitempty"`
-	Anomaly   Anomaly    `json:"anomaly,omitempty"` // empty: the history proves none of them
-	// Subject is the index in Core of the operation that the anomaly is about, such as the stale read or the lost write.
-	// If it is nil, that is the operation that returned at At.
-	Subject *int `json:"subject,omitempty"`
-}
+type Violation = check.Violation
 
 // Anomaly is what the proof of a [Violation] shows.
-type Anomaly string
+type Anomaly = check.Anomaly
 
 // The anomalies of histories that are not linearizable.
 const (
-	StaleRead       Anomaly = "stale-read"       // an operation observed a value that had been overwritten
-	LostWrite       Anomaly = "lost-write"       // every node returned the older value, also after a wait
-	DivergedReplica Anomaly = "diverged-replica" // nodes returned different values, also after a wait
-	AppliedTwice    Anomaly = "applied-twice"    // revisions or a repeated element prove that a write took effect twice
-	AbortedRead     Anomaly = "aborted-read"     // an operation observed a write that definitely failed
-	UnwrittenValue  Anomaly = "unwritten-value"  // an operation observed a value that was not written, or not yet
-	RefusedApplied  Anomaly = "refused-applied"  // a refused compare-and-swap found the value that it was to write
-	DoubleSwap      Anomaly = "double-swap"      // two compare-and-swaps replaced the same value
-	OppositeOrders  Anomaly = "opposite-orders"  // clients observed two writes in opposite orders
-	WrongRevision   Anomaly = "wrong-revision"   // the revision of a write is not after that of an earlier operation
-	LostUpdate      Anomaly = "lost-update"      // an addition to a counter ignored an earlier one
-	MissingElement  Anomaly = "missing-element"  // a collection lacked an element that had been added
-	RepeatedDequeue Anomaly = "repeated-dequeue" // a queue returned an element twice
-	WrongOrder      Anomaly = "wrong-order"      // a collection had its elements in an impossible order
-	LockOverlap     Anomaly = "lock-overlap"     // two processes held a lock at the same time
+	// StaleRead means that an operation observed a value that had been overwritten.
+	StaleRead = check.StaleRead
+	// LostWrite means that every node returned the older value, also after a wait.
+	LostWrite = check.LostWrite
+	// DivergedReplica means that nodes returned different values, also after a wait.
+	DivergedReplica = check.DivergedReplica
+	// AppliedTwice means that revisions or a repeated element prove that a write took effect twice.
+	AppliedTwice = check.AppliedTwice
+	// AbortedRead means that an operation observed a write that definitely failed.
+	AbortedRead = check.AbortedRead
+	// UnwrittenValue means that an operation observed a value that was not written, or not yet.
+	UnwrittenValue = check.UnwrittenValue
+	// RefusedApplied means that a refused compare-and-swap found the value that it was to write.
+	RefusedApplied = check.RefusedApplied
+	// DoubleSwap means that two compare-and-swaps replaced the same value.
+	DoubleSwap = check.DoubleSwap
+	// OppositeOrders means that clients observed two writes in opposite orders.
+	OppositeOrders = check.OppositeOrders
+	// WrongRevision means that the revision of a write is not after that of an earlier operation.
+	WrongRevision = check.WrongRevision
+	// LostUpdate means that an addition to a counter ignored an earlier one.
+	LostUpdate = check.LostUpdate
+	// MissingElement means that a collection lacked an element that had been added.
+	MissingElement = check.MissingElement
+	// RepeatedDequeue means that a queue returned an element twice.
+	RepeatedDequeue = check.RepeatedDequeue
+	// WrongOrder means that a collection had its elements in an impossible order.
+	WrongOrder = check.WrongOrder
+	// LockOverlap means that two processes held a lock at the same time.
+	LockOverlap = check.LockOverlap
 )
 
 // Precedence is a reason why one operation must have taken effect before another.
-type Precedence struct {
-	From   int            `json:"from"` // index in Violation.Core
-	To     int            `json:"to"`
-	Kind   PrecedenceKind `json:"kind"`
-	Key    string         `json:"key,omitempty"`
-	Values string         `json:"values,omitempty"` // the values that it rests on
-	Why    string         `json:"why"`              // a sentence for people
-	// Contradicts: it contradicts the others.
-	Contradicts bool `json:"contradicts,omitempty"`
-}
+type Precedence = check.Precedence
 
 // PrecedenceKind is the reason of a [Precedence]. The names of dependencies are Adya's.
-type PrecedenceKind string
+type PrecedenceKind = check.PrecedenceKind
 
 const (
-	ByRealTime PrecedenceKind = "realtime" // From returned before To started
-	ByProcess  PrecedenceKind = "process"  // both are of one process
-	WriteRead  PrecedenceKind = "wr"       // To read the write of From
-	WriteWrite PrecedenceKind = "ww"       // To overwrote the write of From
-	ReadWrite  PrecedenceKind = "rw"       // To overwrote the value that From read
-	ByRevision PrecedenceKind = "revision" // From has the lower revision
+	// ByRealTime means that From returned before To started.
+	ByRealTime = check.ByRealTime
+	// ByProcess means that both are of one process.
+	ByProcess = check.ByProcess
+	// WriteRead means that To read the write of From.
+	WriteRead = check.WriteRead
+	// WriteWrite means that To overwrote the write of From.
+	WriteWrite = check.WriteWrite
+	// ReadWrite means that To overwrote the value that From read.
+	ReadWrite = check.ReadWrite
+	// ByRevision means that From has the lower revision.
+	ByRevision = check.ByRevision
 )
 
 // LeadersEvidence is the evidence of the checker one-leader-a-term.
-type LeadersEvidence struct {
-	Sources   []string         `json:"sources"` // "trace of n1", "status polls"
-	Terms     []Leadership     `json:"terms"`   // leaders by term
-	Conflicts []LeaderConflict `json:"conflicts,omitempty"`
-}
+type LeadersEvidence = check.LeadersEvidence
 
 // Leadership is one node's claim to lead a term.
-type Leadership struct {
-	Term   uint64 `json:"term"`
-	Node   string `json:"node"`
-	Source string `json:"source"` // with line number where it is a trace
-	Group  string `json:"group,omitempty"`
-}
+type Leadership = check.Leadership
 
 // LeaderConflict is a term with two leaders, a violation of election safety (Raft paper, figure 3).
-type LeaderConflict struct {
-	Term   uint64       `json:"term"`
-	Claims []Leadership `json:"claims"`
-	Group  string       `json:"group,omitempty"`
-	// Generation is that of the cluster: see [histories.Status].
-	Generation uint64 `json:"generation,omitempty"`
-}
-
-// IsClaim reports whether a status claims the leadership of the conflict's term.
-func (c LeaderConflict) IsClaim(status *histories.Status) bool {
-	return status != nil && status.Role == "leader" && status.Term == c.Term && status.Generation == c.Generation
-}
+type LeaderConflict = check.LeaderConflict
 
 // InvariantsEvidence is the evidence of the check of Raft's invariants.
-type InvariantsEvidence struct {
-	Nodes     []string               `json:"nodes"`              // whose traces were read
-	Untraced  []string               `json:"untraced,omitempty"` // nodes without a trace
-	Events    uint64                 `json:"events"`
-	NotTested []invariants.Invariant `json:"notTested,omitempty"` // the traces have no event that could violate them
-	Report    invariants.Report      `json:"report"`
-	// Unsupported are not checked, since the format of the traces has too little for them.
-	Unsupported []invariants.Invariant `json:"unsupported,omitempty"`
-}
+type InvariantsEvidence = check.InvariantsEvidence
 
 // LivenessEvidence has the first answers of the nodes after the last heal.
-type LivenessEvidence struct {
-	HealedAt time.Duration            `json:"healedAt"` // when everything was healed
-	Bound    time.Duration            `json:"bound"`    // time limit for the first answer
-	Answered map[string]time.Duration `json:"answered"` // node to the time of its first ok answer after HealedAt
-	Silent   []string                 `json:"silent,omitempty"`
-}
+type LivenessEvidence = check.LivenessEvidence
 
 // ExitsEvidence has the exits of processes that the nemesis did not end.
-type ExitsEvidence struct {
-	Ends []ProcessEnd `json:"ends,omitempty"` // in order of time
-}
+type ExitsEvidence = check.ExitsEvidence
 
 // ProcessEnd is an exit of a node's process.
-type ProcessEnd struct {
-	Node    string          `json:"node"`
-	Time    time.Duration   `json:"time"`
-	Text    string          `json:"text"`              // the exit status, and the last lines of the log
-	Excused string          `json:"excused,omitempty"` // why it is no evidence against the system
-	Exit    *histories.Exit `json:"exit,omitempty"`    // nil: the process has no status, as in a simulation
-	Known   bool            `json:"known,omitempty"`   // it is excused as a known finding
-}
+type ProcessEnd = check.ProcessEnd
 
 // FaultsEvidence counts the faults that took effect and were healed.
-type FaultsEvidence struct {
-	Planned int `json:"planned"`
-	Landed  int `json:"landed"`
-	Healed  int `json:"healed"`
-	// steps of a random schedule that other active faults kept from taking effect
-	Skipped int `json:"skipped,omitempty"`
-	// steps of a random schedule that did not begin before the end of the run
-	Late     int            `json:"late,omitempty"`
-	OnLeader int            `json:"onLeader"` // faults on the current leader
-	ByName   map[string]int `json:"byName"`   // faults that took effect, by name
-	Problems []string       `json:"problems,omitempty"`
-	// Escaped counts the faults during which a node answered although it was supposed to be down or paused.
-	Escaped int `json:"escaped,omitempty"`
-	// Bypassed counts the faults on links that no node has used.
-	Bypassed int `json:"bypassed,omitempty"`
-	// LeaderUnknown is true if the system does not report its leader, so that OnLeader has no meaning.
-	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
-}
+type FaultsEvidence = check.FaultsEvidence
 
 // CoverageEvidence measures the faults of a run.
-type CoverageEvidence struct {
-	Faults []FaultCoverage `json:"faults,omitempty"` // by name, in the order in which they first took effect
-	Missed []string        `json:"missed,omitempty"` // unmet demands
-	// Beyond names the faults that violate an assumption of Raft, with the assumption: a correct system may not survive
-	// them.
-	Beyond []string `json:"beyond,omitempty"`
-	// LeaderUnknown is true if the system does not report its leader, so that the counts about it have no meaning.
-	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
-}
+type CoverageEvidence = check.CoverageEvidence
 
 // FaultCoverage measures the faults of one name.
-type FaultCoverage struct {
-	Name             string        `json:"name"`
-	Landed           int           `json:"landed"`
-	OnLeader         int           `json:"onLeader"` // the leader was among the targets
-	LeaderInMinority int           `json:"leaderInMinority,omitempty"`
-	LeaderInMajority int           `json:"leaderInMajority,omitempty"`
-	InForce          time.Duration `json:"inForce"`  // how long the faults were active, in total
-	InFlight         int           `json:"inFlight"` // operations in flight when the faults took effect, total
-	During           int           `json:"during"`   // operations in flight at any time during the faults, total
-}
+type FaultCoverage = check.FaultCoverage
 
 // Statistics counts the clients' operations.
-type Statistics struct {
-	Operations map[string]Counts `json:"operations"` // by F; "" is all of them
-	MinimumOK  int               `json:"minimumOK"`  // below which the run is unknown
-	Phases     []PhaseRate       `json:"phases"`     // before, during and after the faults
-	Under      []FaultRate       `json:"under,omitempty"`
-}
+type Statistics = check.Statistics
 
 // FaultRate has the performance while faults of one name were active, perhaps together with others.
-type FaultRate struct {
-	Fault  string        `json:"fault"`
-	For    time.Duration `json:"for"` // time with any of them active
-	OK     int           `json:"ok"`  // operations that returned in that time
-	PerSec float64       `json:"perSec"`
-	P50    time.Duration `json:"p50"` // latencies of those
-	P99    time.Duration `json:"p99"`
-}
+type FaultRate = check.FaultRate
 
 // Counts has the outcomes of one kind of operation, and the latencies of the ok ones.
-type Counts struct {
-	OK   int `json:"ok"`
-	Fail int `json:"fail"`
-	// Refused counts the operations among Fail whose condition was false, as in a compare-and-swap.
-	Refused int           `json:"refused,omitempty"`
-	Info    int           `json:"info"`
-	P50     time.Duration `json:"p50"`
-	P90     time.Duration `json:"p90"`
-	P99     time.Duration `json:"p99"`
-	Max     time.Duration `json:"max"`
-}
+type Counts = check.Counts
 
 // PhaseRate is the rate of ok operations in a part of the run.
-type PhaseRate struct {
-	Name   string        `json:"name"` // "before faults", "during faults", "after faults"
-	From   time.Duration `json:"from"`
-	To     time.Duration `json:"to"`
-	OK     int           `json:"ok"`
-	PerSec float64       `json:"perSec"`
+type PhaseRate = check.PhaseRate
+
+// FindingsEvidence has counts, and violations with their operations.
+type FindingsEvidence = check.FindingsEvidence
+
+// Delays are quantiles of a duration.
+type Delays = check.Delays
+
+// Findings builds the result of a workload's checker.
+type Findings = check.Findings
+
+// NewFindings begins a check of a run. tested names the count of checked elements: if it stays 0, the result is
+// unknown.
+func NewFindings(run *Run, tested string) *Findings { return check.NewFindings(run, tested) }
+
+// On returns the node of an operation as " on n1", or "" if the history does not name the nodes.
+func On(op histories.Operation) string { return check.On(op) }
+
+// NodeOf returns the node of an operation; "a node" where a history does not name the nodes.
+func NodeOf(op histories.Operation) string { return check.NodeOf(op) }
+
+// Loss is a part of a node's host that the harness lost: the host, the agent, a disk layer. Exits and missing answers
+// of the node after Since are no evidence against the system. A wrong answer still is.
+type Loss = check.Loss
+
+// Losses returns the losses of a run, the earliest of each node, in order of time.
+func Losses(events []histories.Event) []Loss { return check.Losses(events) }
+
+// Measurements is what the checkers of a run have counted, apart from their findings. A field is empty if no checker
+// has measured it.
+type Measurements = check.Measurements
+
+// MeasurementsOf returns the measurements in the results of one run. If two results have the same, the first counts.
+func MeasurementsOf(results ...Result) (m Measurements) { return check.MeasurementsOf(results...) }
+
+// Evidence is what a checker found, as data. A checker of your own can return a [Table], or a type of its own: see
+// [RegisterEvidence], and RegisterSection of package reports.
+type Evidence = check.Evidence
+
+// Table is evidence for people: a text, rows, or both. The report shows it as it is.
+type Table = check.Table
+
+// RegisterEvidence lets the reports of recorded runs show a type of evidence. It panics where the key is taken.
+func RegisterEvidence[T any, E interface {
+	*T
+	Evidence
+}]() {
+	check.RegisterEvidence[T, E]()
 }
+
+// Find returns the first evidence of a type, such as *[Statistics], or nil if the results have none.
+func Find[E Evidence](results ...Result) E { return check.Find[E](results...) }
+
+// Situation has the faults and leaders at the time of a violation.
+type Situation = check.Situation
+
+// SituationOf returns the active faults and the reported leaders between two times.
+func SituationOf(run *Run, from, to time.Duration) *Situation {
+	return check.SituationOf(run, from, to)
+}
+
+// NodesOf returns the sorted nodes of some operations, or nil if one of them is unknown.
+func NodesOf(operations []histories.Operation) (nodes []string) {
+	return check.NodesOf(operations)
+}
+
+// WallClock converts the timestamps of nodes to times of the run, by the recorded offsets of their clocks.
+type WallClock = check.WallClock
+
+// AgreementEvidence has the reported states of the nodes.
+type AgreementEvidence = check.AgreementEvidence
+
+// NodeState is the reported state of a node, or the error of the request.
+type NodeState = check.NodeState
+
+// Difference is a part of the state that differs between nodes after the same change.
+type Difference = check.Difference
+
+// AvailabilityEvidence has the outages and recovery times.
+type AvailabilityEvidence = check.AvailabilityEvidence
+
+// Outage is a time in which clients sent operations and none succeeded.
+type Outage = check.Outage
+
+// Recovery is the time after a fault until an operation succeeded that was sent after it.
+type Recovery = check.Recovery
+
+// ClocksEvidence has the recorded offsets.
+type ClocksEvidence = check.ClocksEvidence
+
+// ClockPoint is a poll of a node's clock. Between two points the offset changed by less than the harness records, or
+// jumped just before the second.
+type ClockPoint = check.ClockPoint
+
+// Damage describes a file of a run that is no longer what the run recorded.
+type Damage = check.Damage
+
+// ErrorsEvidence has the errors by kind.
+type ErrorsEvidence = check.ErrorsEvidence
+
+// ErrorKind is a group of errors that differ only in names and numbers.
+type ErrorKind = check.ErrorKind
+
+// ExitText returns the text by which an exit is recognized as a known finding: its status, and its output from the line
+// that gives the reason. Earlier lines are left out, because they may be about something that the process has survived.
+// If no line reads like a reason, any of them may be it.
+func ExitText(exit *histories.Exit) string { return check.ExitText(exit) }
+
+// LogsEvidence has the forbidden lines in the nodes' logs.
+type LogsEvidence = check.LogsEvidence
+
+// LogLine is a forbidden line.
+type LogLine = check.LogLine
+
+// MessagesEvidence has the numbers of messages.
+type MessagesEvidence = check.MessagesEvidence
+
+// Premise is what a checker assumes when it concludes that a lease has not ended.
+type Premise = check.Premise
+
+const (
+	// SteadyClocks is the premise for a lease of a known length, which the nodes measure by their clocks.
+	SteadyClocks = check.SteadyClocks
+	// NoFaultYet is the premise for a lease or a session of which nothing is known.
+	NoFaultYet = check.NoFaultYet
+)
+
+// ServingEvidence has the times in which a quorum did not serve.
+type ServingEvidence = check.ServingEvidence
+
+// Silence is a time in which a quorum answered no operation.
+type Silence = check.Silence

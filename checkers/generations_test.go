@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/internal/checktest"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
@@ -27,7 +28,7 @@ func TestLogsAreComparedWithinEachGeneration(t *testing.T) {
 		"an entry in each":        {applied, "apply 1 a\n", anew + "apply 1 b\n", Valid},
 		"two entries in one":      {applied, anew + "apply 1 a\n", anew + "apply 1 b\n", Invalid},
 	} {
-		run := &Run{Nodes: []string{"n1", "n2"}, Logs: traces(t, map[string]string{"n1": c.n1, "n2": c.n2})}
+		run := &Run{Nodes: []string{"n1", "n2"}, Logs: checktest.Traces(t, map[string]string{"n1": c.n1, "n2": c.n2})}
 		if got := c.checker.Check(t.Context(), run); got.Verdict != c.want {
 			t.Errorf("%s: %s: %s", name, got.Verdict, got.Summary)
 		}
@@ -41,9 +42,9 @@ func TestStatusesAreComparedWithinEachGeneration(t *testing.T) {
 		term    uint64
 	}{"another leader": {&Leaders{}, "n2", 5}, "a lower term": {&Invariants{}, "n1", 2}} {
 		for generation, want := range map[uint64]Verdict{1: Invalid, 2: Valid} {
-			before := says("n1", "leader", 5)
+			before := checktest.Says("n1", "leader", 5)
 			before.Status.Generation = 1
-			after := says(c.node, "leader", c.term)
+			after := checktest.Says(c.node, "leader", c.term)
 			after.Status.Generation = generation
 			after.Time = 5 * time.Second
 			run := &Run{Nodes: []string{"n1", "n2"}, History: []histories.Event{before, after}}

@@ -117,7 +117,8 @@ func checkerNames(t *testing.T) []string {
 	checks, named := make(map[string]bool), make(map[string]string) // by directory and type
 	for _, dir := range []string{"checkers", "workloads", "harness"} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, entry fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			isForTests := strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "checktest"
+			if err != nil || !strings.HasSuffix(path, ".go") || isForTests {
 				return err
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)

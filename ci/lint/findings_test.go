@@ -74,9 +74,9 @@ func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 			function = path.Dir(name) + "." + function
 			used[function] = true
 			// The packages below checkers compute their own verdicts step by step, before there is any finding.
-			isChecker := strings.HasPrefix(path.Dir(name), "checkers/")
-			if harmlessVerdictChanges[function] == "" && name != "checkers/excuses.go" && !isChecker {
-				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in checkers/excuses.go", function)
+			isChecker := within(path.Dir(name), "checkers") && !within(path.Dir(name), "checkers/internal")
+			if harmlessVerdictChanges[function] == "" && name != "checkers/internal/excuses/excuses.go" && !isChecker {
+				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in checkers/internal/excuses/excuses.go", function)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 
 var (
 	weakResult = regexp.MustCompile(`^checkers\.(Valid|Unknown|Result\{.*)$`)
-	excuseType = regexp.MustCompile(`^(checkers\.)?Excuse$`)
+	excuseType = regexp.MustCompile(`^(check(ers)?\.)?Excuse$`)
 )
 
 // weakeningFunctions returns the functions that create an excuse, or overwrite a verdict or a whole result.

@@ -93,6 +93,10 @@ func TestFaultsThatWaitForTheProcess(t *testing.T) {
 			"disk", nil, nil, []string{"1s disk n1 1", "2s disk n1 0", "2s kill n1 ", "2s start n1"}, histories.Healed,
 		},
 		"a slow disk": {"disk", schedule.Params{"kind": "slow"}, nil, []string{"1s disk n1 1", "2s disk n1 0"}, histories.Healed},
+		"a watchdog that ends its process during a stall": {
+			"disk", schedule.Params{"kind": "stall"}, func(p *programs) { p.exitsAt["n1"] = 1500 * time.Millisecond },
+			[]string{"1s disk n1 1", "2s disk n1 0", "2s start n1"}, histories.Healed,
+		},
 		"an unused disk": {
 			"disk", nil, func(p *programs) { p.idle = true }, []string{"1s disk n1 1", "4s disk n1 0"}, histories.Missed,
 		},

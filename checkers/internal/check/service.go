@@ -1,0 +1,120 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// AvailabilityEvidence has the outages and recovery times.
+type AvailabilityEvidence struct {
+	Bound time.Duration `json:"bound"`
+	// Share is the share of the clients' time without an outage.
+	Share float64 `json:"share"`
+	// Nodes has that share for the operations on each node.
+	Nodes      map[string]float64 `json:"nodes"`
+	Outages    []Outage           `json:"outages,omitempty"`
+	Recoveries []Recovery         `json:"recoveries,omitempty"`
+}
+
+// Outage is a time in which clients sent operations and none succeeded.
+type Outage struct {
+	From time.Duration `json:"from"`
+	To   time.Duration `json:"to"`
+	// Faults has the faults that were active during the outage.
+	Faults []string `json:"faults,omitempty"`
+}
+
+// Recovery is the time after a fault until an operation succeeded that was sent after it.
+type Recovery struct {
+	// ID identifies the fault.
+	ID    int    `json:"id"`
+	Fault string `json:"fault"`
+	// Leader is true if the fault stopped or isolated the leader.
+	Leader bool          `json:"leader,omitempty"`
+	Landed time.Duration `json:"landed"`
+	// AfterHit is measured from when the fault took effect. It is negative if no operation succeeded.
+	AfterHit time.Duration `json:"afterHit"`
+	// Healed is when the fault was healed, or 0 if it was not.
+	Healed time.Duration `json:"healed,omitempty"`
+	// AfterAll is measured from when the fault was healed. It is negative if no operation succeeded.
+	AfterAll time.Duration `json:"afterHeal,omitempty"`
+}
+
+// ErrorsEvidence has the errors by kind.
+type ErrorsEvidence struct {
+	// Kinds begins with the unexpected errors, and is then ordered by count.
+	Kinds []ErrorKind `json:"kinds,omitempty"`
+	// More counts the kinds that are not listed.
+	More int `json:"more,omitempty"`
+}
+
+// ErrorKind is a group of errors that differ only in names and numbers.
+type ErrorKind struct {
+	// Text is the first error of the kind.
+	Text       string        `json:"text"`
+	Count      int           `json:"count"`
+	Unexpected bool          `json:"unexpected,omitempty"`
+	First      time.Duration `json:"first"`
+	Last       time.Duration `json:"last"`
+	// Outcomes counts the outcomes "fail" and "info".
+	Outcomes map[string]int `json:"outcomes"`
+	// Example is the operation that got the first error.
+	Example histories.Operation `json:"example"`
+}
+
+// ServingEvidence has the times in which a quorum did not serve.
+type ServingEvidence struct {
+	Bound time.Duration `json:"bound"`
+	// Judged is the total time of quorums that lasted longer than Bound.
+	Judged time.Duration `json:"judged"`
+	// Longest is the longest time of one quorum.
+	Longest time.Duration `json:"longest"`
+	// Slowest is the longest time until a quorum served.
+	Slowest time.Duration `json:"slowest"`
+	Silent  []Silence     `json:"silent,omitempty"`
+}
+
+// Silence is a time in which a quorum answered no operation.
+type Silence struct {
+	Quorum []string `json:"quorum"`
+	// Since is when the quorum was there, and no other fault had an effect.
+	Since time.Duration `json:"since"`
+	// From is when clients sent the first operation without success.
+	From time.Duration `json:"from"`
+	// To is when the last of them failed.
+	To     time.Duration `json:"to"`
+	Failed int           `json:"failed"`
+	// Updates is true if only the updates failed.
+	Updates   bool       `json:"updates,omitempty"`
+	Situation *Situation `json:"situation"`
+	// Operations are the first that were sent after the bound.
+	Operations []histories.Operation `json:"operations"`
+}
+
+// JudgeServing returns the result that the evidence gives for a cluster with a number of nodes.
+func JudgeServing(e *ServingEvidence, nodes int) Result {
+	result := Result{Verdict: Valid, Evidence: e}
+	switch {
+	case len(e.Silent) > 0:
+		s := slices.MaxFunc(e.Silent, func(a, b Silence) int { return int(a.To - a.From - b.To + b.From) })
+		missing := "operation"
+		if s.Updates {
+			missing = "update"
+		}
+		result.Verdict = Invalid
+		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no %s succeeded for %s (%s to %s); "+
+			"the limit is %s", lists.And(s.Quorum), nodes, missing, Seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
+	case e.Judged > 0:
+		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", Seconds(e.Slowest), e.Bound)
+	case e.Longest > e.Bound:
+		return Skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
+	default:
+		return Skipped(NeedLongerFaults, fmt.Sprintf("the faults left no connected quorum alone for longer than the "+
+			"limit, %s (at most %s)", e.Bound, Seconds(e.Longest)), e)
+	}
+	return result
+}

@@ -1,0 +1,199 @@
+// Package coverage checks that a run has tested what it was meant to test.
+//
+// [Faults] demands evidence that each fault took effect and was healed, [Coverage] measures what the faults have hit,
+// and [Integrity] reports damaged files of the run. None of them is ever invalid, because a missing test proves no bug.
+package coverage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/internal/check"
+	"github.com/capsize-raft/capsize/checkers/internal/excuses"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
+)
+
+// Demand is a requirement on the faults of a run: how often they must take effect, for how long, and with how many
+// operations in flight.
+type Demand struct {
+	// What is the requirement as written in the schedule.
+	What string
+	// Faults has the names of the faults that count. If it is empty, all count.
+	Faults []string
+	Params map[string]string
+	// Leader is "hit" if the leader must be among the targets, or its side of a partition, "minority" or "majority". If it
+	// is empty, the leader does not matter.
+	Leader string
+	Times  int
+	// InForce is the total time for which the faults must be active.
+	InForce time.Duration
+	// Operations is the total number of operations that must be in flight when the faults take effect.
+	Operations int
+}
+
+// Coverage checks that a run met its demands. A run that did not is unknown.
+type Coverage struct {
+	Demands []Demand
+}
+
+// Name is "coverage".
+func (*Coverage) Name() string { return "coverage" }
+
+// Check measures the faults that took effect, and compares them with the demands.
+func (c *Coverage) Check(_ context.Context, run *check.Run) check.Result {
+	spans := faultSpans(run.History)
+	evidence := &check.CoverageEvidence{LeaderUnknown: isLeaderUnknown(run.History)}
+	for _, span := range spans {
+		addSpan(evidence, span)
+	}
+	for _, damage := range excuses.ByFaults(run.Breaches) {
+		if run.Checksums && damage.Detectable {
+			damage.Why = "the system has checksums, so a node may refuse to work, but must not be wrong"
+		}
+		if excuses.IsPromised(run, histories.FaultIntervals(run.History), damage) {
+			damage.Why = "the system must take the node back, but a write may be lost if the leader changes meanwhile"
+		}
+		evidence.Beyond = append(evidence.Beyond, damage.String()+": "+damage.Why)
+	}
+	for _, demand := range c.Demands {
+		if missed := demand.missed(spans); missed != "" {
+			evidence.Missed = append(evidence.Missed, missed)
+		}
+	}
+	result := check.Result{Verdict: check.Valid, Evidence: evidence}
+	switch {
+	case len(evidence.Missed) > 0:
+		result.Verdict = check.Unknown
+		result.Summary = "demands of the schedule not met: " + strings.Join(evidence.Missed, "; ")
+	case len(c.Demands) > 0:
+		result.Summary = fmt.Sprintf("%d of %s met: %s", len(c.Demands), words.Plural(len(c.Demands), "demand"), evidence)
+	default:
+		result.Summary = evidence.String()
+	}
+	return result
+}
+
+// faultSpan is a fault that took effect, with the operations during it.
+type faultSpan struct {
+	fault *histories.Fault
+	// inForce is the time until the fault was healed, or the history ended.
+	inForce time.Duration
+	// inFlight counts the operations that were in flight when it took effect.
+	inFlight int
+	// during counts the operations that were in flight at any time during it.
+	during int
+}
+
+func (s faultSpan) onLeader() bool {
+	return s.fault.Leader != "" && slices.Contains(s.fault.Nodes, s.fault.Leader)
+}
+
+// faultSpans measures the faults with evidence that they took effect, in that order.
+func faultSpans(events []histories.Event) []faultSpan {
+	// These count the operations before each position.
+	invoked, completed := make([]int32, len(events)+1), make([]int32, len(events)+1)
+	for i := range events {
+		invoked[i+1], completed[i+1] = invoked[i], completed[i]
+		switch e := &events[i]; {
+		case e.Process < 0:
+		case e.Type == histories.Invoke:
+			invoked[i+1]++
+		default:
+			completed[i+1]++
+		}
+	}
+	steps := histories.FaultIntervals(events)
+	slices.SortStableFunc(steps, func(a, b histories.FaultInterval) int {
+		return cmp.Compare(a.First(histories.TookEffect).Position, b.First(histories.TookEffect).Position)
+	})
+	var spans []faultSpan
+	for _, step := range steps {
+		began, ended := step.First(histories.TookEffect), step.First(histories.Heal, histories.Missed)
+		if !began.Happened() || len(began.Fault.Proof) == 0 {
+			continue
+		}
+		if !ended.Happened() {
+			ended = histories.FaultEvent{Position: len(events), Time: events[len(events)-1].Time}
+		}
+		spans = append(spans, faultSpan{
+			fault:    began.Fault,
+			inForce:  ended.Time - began.Time,
+			inFlight: int(invoked[began.Position] - completed[began.Position]),
+			during:   int(invoked[ended.Position] - completed[began.Position]),
+		})
+	}
+	return spans
+}
+
+// matches reports whether a fault counts for the demand.
+func (d Demand) matches(s faultSpan) bool {
+	if len(d.Faults) > 0 && !slices.Contains(d.Faults, s.fault.Name) {
+		return false
+	}
+	for name, value := range d.Params {
+		if s.fault.Params[name] != value {
+			return false
+		}
+	}
+	switch d.Leader {
+	case "":
+		return true
+	case "hit":
+		return s.onLeader()
+	default:
+		return s.fault.Side == d.Leader
+	}
+}
+
+// missed returns which part of the demand was not met, or "" if all of it was met.
+func (d Demand) missed(spans []faultSpan) string {
+	times, operations, inForce := 0, 0, time.Duration(0)
+	for _, span := range spans {
+		if d.matches(span) {
+			times++
+			operations += span.inFlight
+			inForce += span.inForce
+		}
+	}
+	var short []string
+	if want := max(1, d.Times); times < want {
+		short = append(short, fmt.Sprintf("%s of %d", words.Plural(times, "time"), want))
+	}
+	if inForce < d.InForce {
+		short = append(short, fmt.Sprintf("active for %s of %s", check.Seconds(inForce), check.Seconds(d.InForce)))
+	}
+	if operations < d.Operations {
+		short = append(short, fmt.Sprintf("%s in flight of %d", words.Plural(operations, "operation"), d.Operations))
+	}
+	if len(short) == 0 {
+		return ""
+	}
+	return d.What + ": " + strings.Join(short, ", ")
+}
+
+func addSpan(e *check.CoverageEvidence, s faultSpan) {
+	i := slices.IndexFunc(e.Faults, func(f check.FaultCoverage) bool { return f.Name == s.fault.Name })
+	if i < 0 {
+		i = len(e.Faults)
+		e.Faults = append(e.Faults, check.FaultCoverage{Name: s.fault.Name})
+	}
+	f := &e.Faults[i]
+	f.Landed++
+	f.InForce += s.inForce
+	f.InFlight += s.inFlight
+	f.During += s.during
+	if s.onLeader() {
+		f.OnLeader++
+	}
+	switch s.fault.Side {
+	case "minority":
+		f.LeaderInMinority++
+	case "majority":
+		f.LeaderInMajority++
+	}
+}

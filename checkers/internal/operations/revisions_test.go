@@ -1,0 +1,60 @@
+package operations
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/internal/check"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestARevisionStandsForOneValue(t *testing.T) {
+	type step struct {
+		f        string
+		value    histories.Value
+		answer   histories.Value
+		kind     histories.Type
+		revision int64
+		attempts int
+	}
+	write := func(value, revision int64) step {
+		return step{"write", histories.Int(value), histories.Int(value), histories.OK, revision, 0}
+	}
+	read := func(value, revision int64) step {
+		return step{"read", histories.Nil, histories.Int(value), histories.OK, revision, 0}
+	}
+	for name, c := range map[string]struct {
+		steps   []step
+		verdict check.Verdict
+		says    string
+	}{
+		"right":         {[]step{write(1, 5), read(1, 5), write(2, 7), read(2, 7), {"cas", histories.Ints(2, 3), histories.Ints(2, 3), histories.OK, 9, 0}, read(3, 9)}, check.Valid, "6 answers"},
+		"two values":    {[]step{write(1, 5), read(1, 5), read(2, 5)}, check.Invalid, "revision 5"},
+		"two revisions": {[]step{write(1, 5), read(1, 6)}, check.Invalid, "revision 5 in one answer and 6 in another"},
+		"refused":       {[]step{write(1, 5), {"cas", histories.Ints(4, 2), histories.Int(1), histories.Fail, 6, 0}}, check.Invalid, "two revisions"},
+		"written again": {[]step{write(1, 5), read(1, 5), write(1, 8), read(1, 8)}, check.Valid, "4 answers"},
+		"sent again":    {[]step{{"write", histories.Int(1), histories.Int(1), histories.OK, 5, 2}, read(1, 6)}, check.Valid, "2 answers"},
+		"none":          {[]step{write(1, 0), read(1, 0)}, check.Valid, "not checked"},
+	} {
+		run := &check.Run{Nodes: []string{"n1"}}
+		for i, s := range c.steps {
+			call := histories.Event{Index: 2 * i, Time: time.Duration(i), F: s.f, Key: "x", Value: s.value}
+			done := call
+			done.Index, done.Type, done.Value, done.Revision, done.Attempts = 2*i+1, s.kind, s.answer, s.revision, s.attempts
+			done.Refused = s.kind == histories.Fail
+			run.History = append(run.History, call, done)
+		}
+		r := (&Revisions{}).Check(context.Background(), run)
+		kinds := ""
+		if check.Find[*check.FindingsEvidence](r) != nil {
+			for kind := range check.Find[*check.FindingsEvidence](r).Counts {
+				kinds += kind
+			}
+		}
+		if r.Verdict != c.verdict || !strings.Contains(r.Summary+kinds, c.says) {
+			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package processes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers/internal/check"
+	"github.com/capsize-raft/capsize/checkers/internal/excuses"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+)
+
+// Logs searches the output of the nodes for panics, data races and failed assertions. A panic has the same
+// excuses as an exit, since some programs exit that way, but no fault excuses a race. A stack trace of a handled error
+// does not count.
+//
+// For a process that exits before the cluster is ready, the last lines decide: a failed assertion is a violation, an
+// error about a flag, a file or an address is not.
+type Logs struct {
+	// Pattern matches further forbidden lines. It may be nil.
+	Pattern *regexp.Regexp
+	// Ignore matches the lines that are allowed. It may be nil.
+	Ignore *regexp.Regexp
+}
+
+// Name is "logs".
+func (*Logs) Name() string { return "logs" }
+
+const (
+	maxLogLines   = 20
+	logLinesAfter = 5
+)
+
+// Check reads the logs. Without logs the result is skipped.
+func (l *Logs) Check(ctx context.Context, run *check.Run) check.Result {
+	e := &check.LogsEvidence{Nodes: slices.Sorted(maps.Keys(run.Logs))}
+	if len(e.Nodes) == 0 {
+		return check.Skipped(check.NeedLogs, "no node's log was kept", e)
+	}
+	found := &logFindings{x: excuses.New(run), evidence: e, listed: make(map[int]int)}
+	var unreadable []string
+	for _, node := range e.Nodes {
+		if err := l.read(ctx, found, node); err != nil {
+			unreadable = append(unreadable, fmt.Sprintf("the log of %s could not be read: %v", node, err))
+		}
+	}
+	result := found.result()
+	if result.Verdict == check.Valid && len(unreadable) > 0 {
+		result.Verdict, result.Summary = check.Unknown, strings.Join(unreadable, "; ")
+	}
+	return result
+}
+
+// read adds the forbidden lines of a node's log, or else the crash of a process that exited before the cluster was
+// ready.
+func (l *Logs) read(ctx context.Context, found *logFindings, node string) error {
+	run := found.x.Run
+	logged := newLoggedCrashes(found.x, node)
+	abort := startAborts(run)[node]
+	var last *check.LogLine // It is judged when the lines after it are known.
+	var previous, beforeLast string
+	var ignored *check.LogLine // Only the first one is listed, because a node may print thousands.
+	crashCount, lastCrash := 0, 0
+	finish := func() {
+		if last != nil {
+			found.add(logged.finding(last, beforeLast, lastCrash))
+		}
+	}
+	err := check.EachLine(ctx, run.Logs[node], func(number int, text string) {
+		found.evidence.Lines++
+		plain := crashes.Plain(text)
+		report := crashes.Match(plain)
+		switch kind := l.wrong(text, report); {
+		case last != nil && isContinuedBy(last, number, report):
+			last.After = append(last.After, plain)
+		case kind == "":
+		case l.ignores(text):
+			ignored = cmp.Or(ignored, &check.LogLine{Node: node, Number: number, Text: plain, Kind: kind})
+		default:
+			finish()
+			last = &check.LogLine{Node: node, Number: number, Text: plain, Kind: kind, Ended: abort.status()}
+			beforeLast = previous
+			lastCrash = crashCount
+		}
+		if report.EndsProcess() {
+			crashCount++
+		}
+		if report != "" {
+			previous = ""
+		} else if plain != "" {
+			previous = plain
+		}
+	})
+	finish()
+	kind, cause := abort.crash()
+	if last == nil && kind != "" {
+		f := logged.finding(&check.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}, "", 0)
+		f.Stop.Ignored = l.ignores(cause)
+		found.add(f)
+	}
+	if ignored != nil {
+		f := check.FindingOfLine(run, ignored, "")
+		f.Stop.Ignored = true
+		found.add(f)
+	}
+	return err
+}
+
+// isContinuedBy reports whether a later line belongs to the same finding, as the next lines of a panic do. A data race
+// is a finding of its own, because the excuse of a panic before it must not cover it.
+func isContinuedBy(l *check.LogLine, number int, report crashes.Report) bool {
+	beginsRace := report == crashes.DataRace && l.Kind != string(crashes.DataRace)
+	return number-l.Number <= logLinesAfter && !beginsRace
+}
+
+func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.MatchString(line) }
+
+// logFindings collects the forbidden lines of all logs.
+type logFindings struct {
+	x        *excuses.Excuser
+	evidence *check.LogsEvidence
+	findings []check.Finding
+	// listed counts the listed findings by their severity.
+	listed map[int]int
+}
+
+// add lists or counts a line. Each severity has a limit of its own, so that excused lines cannot hide a violation.
+func (l *logFindings) add(f check.Finding) {
+	l.x.Excuse(&f)
+	if l.listed[check.SeverityOf(f)] < maxLogLines {
+		l.listed[check.SeverityOf(f)]++
+		l.findings = append(l.findings, f)
+	} else if f.Excuse == nil {
+		l.evidence.More++
+	}
+}
+
+// wrong returns the kind of a forbidden line, or "" for any other.
+func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
+	switch {
+	case report != "":
+		return string(report)
+	case l.Pattern != nil && l.Pattern.MatchString(line):
+		return "line forbidden by the plan"
+	}
+	return ""
+}
+
+func (l *logFindings) result() check.Result {
+	e := l.evidence
+	result := l.x.Decide(check.Result{Evidence: e}, l.findings)
+	for _, f := range l.findings {
+		line := f.Line
+		line.Excused = excuses.ShownExcuse(result, f)
+		line.Undecided = line.Excused != "" && check.VerdictOf(f) == check.Unknown
+		line.Known = f.IsExcusedBy(check.RuleKnown) && !f.Stop.RepeatsExit
+		e.Found = append(e.Found, *line)
+	}
+	switch found := check.MostSevere(l.findings); result.Verdict {
+	case check.Invalid:
+		result.Summary = found[0].Text + check.AndMore(len(found)+e.More-1, "line")
+	case check.Unknown:
+		result.Summary = found[0].Excuse.Reason + excuses.AdviceFor(found[0]) + ": " + found[0].Text
+	default:
+		result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", words.Plural(e.Lines, "line"),
+			words.Plural(len(e.Nodes), "log"))
+		if len(found) > 0 {
+			result.Summary += fmt.Sprintf(", except %d that a correct system may print (%s)", len(found),
+				found[0].Excuse.Reason)
+		}
+	}
+	return result
+}

@@ -1,0 +1,31 @@
+package traces
+
+import (
+	"context"
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers/internal/check"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+)
+
+// checkObserved checks the traces of [Invariants].Observed. They can end early, so the terms of the statuses are
+// checked too.
+func (c *Invariants) checkObserved(ctx context.Context, run *check.Run) check.Result {
+	pass := checkTraces(ctx, run, false, nil)
+	evidence := pass.evidence
+	if len(run.Damaged) > 0 || run.HistoryCut {
+		evidence = withoutGaps(ctx, run, pass)
+	}
+	evidence.Untraced = nil // Such a node has not started the library.
+	unobservable := invariants.Unobservable()
+	evidence.Unsupported = unobservable
+	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(unobservable, i) })
+	result := judgeInvariants(evidence, ctx)
+	if result.Verdict == check.Invalid {
+		return result
+	}
+	if byStatus := c.checkStatuses(run); byStatus.Verdict == check.Invalid {
+		return byStatus
+	}
+	return result
+}
