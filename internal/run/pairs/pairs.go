@@ -60,10 +60,11 @@ type Pair struct {
 	SharedKey string
 	// Absent has the forms of the answers to a read without the value.
 	Absent []Form
-	// Present is the form of the answers to a read with the value. It matters only if IsEchoed is true, which means that
-	// the read repeats an ID that is made from the value, whether or not the application has that value.
-	Present  Form
-	IsEchoed bool
+	// Present is the form of the answers to a read with the value.
+	Present Form
+	// Echo is nil unless the read repeats an ID that is made from the value, whether or not the application has that
+	// value. It is then the form of the answer without the value.
+	Echo *Form
 	// Copies is how often an answer has the value if the change was applied once.
 	Copies int
 	// Sample is a register that was written without faults, and that anybody may read.

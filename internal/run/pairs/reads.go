@@ -43,14 +43,14 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 	}
 	found := find(p.Read, answer, n.Value())
 	switch {
-	case err == nil && found.copies > 0 && (!p.IsEchoed || p.Present.Fits(answer)):
+	case err == nil && found.copies > 0 && (p.Echo == nil || p.Present.Fits(answer) && !p.isEcho(answer)):
 		p.Ledger.noteRead(n, func(r *Record) {
 			r.IsMissing = false
 			r.Multiple = max(r.Multiple, found.multiple)
 			r.Listed = max(r.Listed, 1+max(0, found.copies-p.Copies))
 		})
 		return Shown, nil
-	case fitsAny(p.Absent, answer), err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
+	case p.isEcho(answer), fitsAny(p.Absent, answer), err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
 		p.Ledger.noteRead(n, func(r *Record) { r.IsMissing = true })
 		return Missing, nil
 	case err == nil && answer.Found && !p.Present.reportsError(answer):
@@ -59,21 +59,20 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 	return Unclear, err
 }
 
+func (p *Pair) isEcho(answer requests.Answer) bool { return p.Echo != nil && p.Echo.Fits(answer) }
+
 // LearnPresence reads a register that was written without faults, and notes how the answer has its value. It returns
 // false if it has not.
 func (p *Pair) LearnPresence(ctx context.Context, client requests.Client, n Number) (bool, error) {
 	answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(n), 0)
 	found := find(p.Read, answer, n.Value())
-	if err != nil || found.copies == 0 {
+	if err != nil || found.copies == 0 || p.isEcho(answer) {
 		return false, err
 	}
 	p.Present.Add(answer)
 	p.Copies = max(p.Copies, found.copies)
 	return true, nil
 }
-
-// ErrAlwaysShown means that a read cannot fail to show a value, so that it would hide every loss.
-var ErrAlwaysShown = errors.New("the read shows a value that was never written")
 
 // LearnEcho reads a register that nobody has written, with an ID that is made like that of the sample. That shows
 // whether the read merely repeats its ID. It does nothing if the read has no ID that contains the value.
@@ -95,15 +94,9 @@ func (p *Pair) LearnEcho(ctx context.Context, client requests.Client, unwritten 
 	if err != nil && !errors.As(err, new(answers.Error)) {
 		return err
 	}
-	if find(p.Read, answer, unwritten.Value()).copies == 0 {
-		// The ID may also have become invalid, so the answer does not show what a missing value looks like.
-		return nil
+	if find(p.Read, answer, unwritten.Value()).copies > 0 {
+		p.Echo = new(FormOf(answer))
 	}
-	if p.Present.Fits(answer) {
-		return ErrAlwaysShown
-	}
-	p.IsEchoed = true
-	p.Absent = append(p.Absent, FormOf(answer))
 	return nil
 }
 

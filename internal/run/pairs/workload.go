@@ -109,7 +109,7 @@ func (w *Workload) read(ctx context.Context, c requests.Client, n Number, isServ
 	switch sight, err := w.Of(n).Look(ctx, c, n); {
 	case sight == Shown:
 		return histories.Reply{Value: histories.Int(n.Value())}, nil
-	case err != nil || sight == Missing || isServing && !w.Of(n).IsEchoed:
+	case err != nil || sight == Missing || isServing && w.Of(n).Echo == nil:
 		return histories.Reply{}, err
 	}
 	return histories.Reply{Value: histories.Int(histories.Word("unclear"))}, nil

@@ -194,8 +194,8 @@ func (a *audit) recordWrite(ctx context.Context) (n pairs.Number, isAcknowledged
 	return n, a.call(ctx, write).Type == histories.OK
 }
 
-// recordReads reads a register at some nodes, and adds that to the history as the proof of a finding. It reports whether
-// a node has answered without the value.
+// recordReads reads a register at some nodes, and adds that to the history as the proof of a finding. It reports
+// whether a node has answered without the value.
 func (a *audit) recordReads(ctx context.Context, nodes []string, n pairs.Number) (isMissed bool) {
 	for _, node := range nodes {
 		done := a.call(ctx, workloads.Op{F: register.Read, Key: n.Key(), Node: node, Final: true})

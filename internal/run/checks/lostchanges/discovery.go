@@ -38,6 +38,8 @@ type discovery struct {
 	// remarks say why changes have no pair, and unconfirmed holds the changes among them that name one.
 	remarks     []string
 	unconfirmed []requests.Request
+	// alwaysShown holds the candidates whose read cannot fail to show a value.
+	alwaysShown []*pairs.Pair
 
 	used pairs.Number
 	// hasServer is true once a value has appeared, which proves that the client's server performs changes.
@@ -262,10 +264,17 @@ func (d *discovery) verifyAll(ctx context.Context, candidates []*pairs.Pair) (fo
 // verify writes some values, learns the forms of the answers, and reads the values back. It takes a copy of the pair.
 func (d *discovery) verify(ctx context.Context, p pairs.Pair) (*pair, error) {
 	p.Earlier = slices.Clone(p.Earlier)
-	p.IsEchoed = false
+	if err := d.learnEcho(ctx, &p); err != nil {
+		return nil, fmt.Errorf("has a read %s that gives no answer for a value that was never written", p.Read.Name)
+	}
 	var written []pairs.Number
 	for range samples {
 		n, err := d.writeSample(ctx, &p)
+		if errors.Is(err, errNotShown) && p.Echo != nil {
+			d.alwaysShown = append(d.alwaysShown, &p)
+			return nil, fmt.Errorf("has an ID that the read %s repeats in the same way for a value that was never written",
+				p.Read.Name)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("did not succeed %d times with a value that the read %s shows", samples, p.Read.Name)
 		}
@@ -273,10 +282,6 @@ func (d *discovery) verify(ctx context.Context, p pairs.Pair) (*pair, error) {
 	}
 	p.Sample = written[0]
 	d.learnAbsence(ctx, &p)
-	if errors.Is(d.learnEcho(ctx, &p), pairs.ErrAlwaysShown) {
-		return nil, fmt.Errorf("has an ID that the read %s repeats in the same way for a value that was never written",
-			p.Read.Name)
-	}
 	d.learnFollowers(ctx, &p)
 	if !lists.All(written, func(n pairs.Number) bool { return d.learnPresence(ctx, &p, n, showTime/4) == nil }) {
 		return nil, fmt.Errorf("has values of which the read %s does not show %d at the same time", p.Read.Name, samples)

@@ -49,26 +49,20 @@ func (d *discovery) learnAbsence(ctx context.Context, p *pairs.Pair) {
 	}
 }
 
-// learnEcho finds out whether the read can fail to show a value.
-func (d *discovery) learnEcho(ctx context.Context, p *pairs.Pair) (result error) {
+// learnEcho finds out whether the read repeats its ID.
+func (d *discovery) learnEcho(ctx context.Context, p *pairs.Pair) error {
+	if len(p.Read.Needs) == 0 {
+		return nil
+	}
 	n := d.unused()
-	// If no node answers, the caller fails to read the samples back.
-	_, _ = d.offer(ctx, d.server, showTime, func(ctx context.Context, client requests.Client) error {
-		// An answer says nothing about the ID unless the node serves reads.
-		if sight, _ := p.Look(ctx, client, p.Sample); sight != pairs.Shown {
-			return errNotShown
-		}
-		result = p.LearnEcho(ctx, client, n)
-		if errors.Is(result, pairs.ErrAlwaysShown) {
-			return nil
-		}
-		return result
+	_, err := d.offer(ctx, d.server, 3*showTime, func(ctx context.Context, client requests.Client) error {
+		return p.LearnEcho(ctx, client, n)
 	})
-	return result
+	return err
 }
 
-// learnFollowers sends the change to a node that has not served it. If that node declines it without an effect, the same
-// answer during the test needs no further proof that it is no acknowledgement.
+// learnFollowers sends the change to a node that has not served it. If that node declines it without an effect, the
+// same answer during the test needs no further proof that it is no acknowledgement.
 func (d *discovery) learnFollowers(ctx context.Context, p *pairs.Pair) {
 	p.Change.OfFollowers = nil
 	others := probe.Except(d.env.Nodes, d.server)

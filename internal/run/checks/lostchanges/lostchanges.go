@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
@@ -106,6 +107,14 @@ func (c *Check) RecordPairs() {
 	c.record(pairs.Found, "%s", c.describePairs())
 	for _, text := range c.discovery.remarks {
 		c.record(pairs.Caveat, "a loss would not be noticed, because %s", text)
+	}
+	for _, p := range c.discovery.alwaysShown {
+		if !slices.ContainsFunc(c.open, func(other *pair) bool { return other.Change.Name == p.Change.Name }) {
+			remedy := "`ignore` the field of the read that repeats the ID, or give the change `shown-by: none`"
+			subject := fmt.Sprintf("the read %s shows values of the change %s that were never written", p.Read.Name,
+				p.Change.Name)
+			c.SetAside(grounds.ByGuess("repeated-id", remedy), subject, "")
+		}
 	}
 	for _, r := range c.discovery.unconfirmed {
 		c.record(pairs.Incomplete, "the change %s has `shown-by: %s`, but that read did not show its value without faults",

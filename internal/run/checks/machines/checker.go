@@ -65,8 +65,8 @@ func Warnings(events []histories.Event) []*histories.Event {
 	return evidence.Observations(events, evidence.MachinesEvent, warningKeys...)
 }
 
-// Guesses returns what a run sets aside if it takes an observation for no violation. It then assumes that the fields are
-// local on purpose. A field that a snapshot omits looks the same, but it differs only after a fault, so a control
+// Guesses returns what a run sets aside if it takes an observation for no violation. It then assumes that the fields
+// are local on purpose. A field that a snapshot omits looks the same, but it differs only after a fault, so a control
 // without faults can tell the two apart.
 func (o Observation) Guesses() []aside.Observation {
 	if !slices.Contains(warningKeys, o.Key) {
