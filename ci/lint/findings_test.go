@@ -70,6 +70,10 @@ var harmlessVerdictChanges = map[string]string{
 func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 	used := make(map[string]bool)
 	for name, file := range goFiles(t, false) {
+		if file.Name.Name == "grounds" {
+			// Its type Excuse is only the ground of an excuse, and has no verdict.
+			continue
+		}
 		for _, function := range weakeningFunctions(file) {
 			function = path.Dir(name) + "." + function
 			used[function] = true

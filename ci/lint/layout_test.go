@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"simulation":               {"internal/search", "internal/publish", "internal/run", "internal/script", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/run", "internal/script", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/search/.":        {"harness", "internal/search", "internal/deploy", "internal/virtual", "internal/publish", "internal/run", "internal/script", "mistakes", "reports", "checkers", "nemesis", "systems", "histories"},
-	"internal/search":          {"internal/run/evidence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
+	"internal/search":          {"internal/run/aside", "internal/run/evidence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
 	"internal/run":             {"internal/script", "internal/checks", "internal/adapters/listed", "workloads", "checkers", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
