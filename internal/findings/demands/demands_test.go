@@ -2,6 +2,7 @@ package demands
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -15,6 +16,22 @@ func TestEveryDemandIsCompleteAndHasAKeyOfItsOwn(t *testing.T) {
 		}
 		if !slices.Contains(Checkers(), d.Checker) {
 			t.Errorf("the list of checkers lacks %q", d.Checker)
+		}
+	}
+}
+
+// Stored runs have these keys, so a check that no longer makes one of these demands must still declare it.
+const releasedKeys = `write-healed write-leading write-stopped write-kept key-writable key-readable group-led
+members-changed members-healed members-led members-restored learner restore-serves restore-kept
+rebuild-serves rebuild-kept replicas-kept group-emptied recreated-kept recreated-serves
+preload-kept preload-serves cluster-formed one-cluster node-joined idle-catch-up reads-again
+reads-answered write-absent write-needing write-restarted write-changed transfer-ends
+change-ends leader-stays limit-serves limit-kept quorum-served answer-current crash-survived`
+
+func TestEveryDemandOfAReleaseIsStillKnown(t *testing.T) {
+	for _, key := range strings.Fields(releasedKeys) {
+		if _, isKnown := ByKey(key); !isKnown {
+			t.Errorf("a stored run with the demand %q would be unknown", key)
 		}
 	}
 }
