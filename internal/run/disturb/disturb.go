@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -188,11 +189,18 @@ func (s *Session) RestartAll(ctx context.Context) bool {
 	return s.DemandWrite(ctx, writeRestarted, "", situation) && s.DemandIdleCatchUp(ctx, situation, s.Nodes...)
 }
 
-// Continues reports whether the session can continue after a step of the harness has returned err.
+// Continues reports whether the session can continue after a step of the harness has returned err. If
+// that error has an excuse, it is set aside.
 func (s *Session) Continues(ctx context.Context, err error) bool {
+	if ctx.Err() == nil {
+		s.SetAsideUndecided(err)
+	}
 	s.NoteError(ctx, "--probe-faults ended early", err)
 	return err == nil && s.MayProbe(ctx)
 }
+
+// WatchLoad returns a function that reports whether the machine has been overloaded since this call.
+func (s *Session) WatchLoad() (wasOverloaded func() bool) { return s.stalls.Watch() }
 
 // Patience returns the time for each demand, which is long enough for a node to start first.
 func (s *Session) Patience() time.Duration { return max(s.DemandLimit(), s.ReadyLimit) }
@@ -201,7 +209,7 @@ func (s *Session) Patience() time.Duration { return max(s.DemandLimit(), s.Ready
 // led to the demand. If the machine was overloaded meanwhile, Demand records that too, because it may excuse a failure.
 func (s *Session) Demand(ctx context.Context, demand demands.Demand, node, after string, check func() error) bool {
 	of := probe.Subject{Node: node, Since: s.History.Elapsed()}
-	overloaded := s.stalls.Watch()
+	overloaded := s.WatchLoad()
 	err := check()
 	if ctx.Err() != nil || errors.Is(err, probe.ErrUndecided) {
 		return s.Continues(ctx, err)
@@ -223,11 +231,18 @@ func (s *Session) DemandWrite(ctx context.Context, demand demands.Demand, node, 
 }
 
 // FindReaders finds out whether every node of the healthy cluster serves reads. Only then can a read be demanded of a
-// node that has returned.
+// node that has returned. If all nodes have served the reads of the workload, one that fails now must not turn that
+// demand off. If none serves, the system may answer a read of an unused key with an error.
 func (s *Session) FindReaders(ctx context.Context) {
-	s.AllServeReads = !s.Followers.Get().Refuse && lists.All(s.Nodes, func(node string) bool {
-		return s.Requests.Demand(ctx, []string{node}, 0, s.Requests.Read) == nil
-	})
+	serves := func(node string) bool { return s.Requests.Demand(ctx, []string{node}, 0, s.Requests.Read) == nil }
+	switch followers := s.Followers.Get(); {
+	case followers.Refuse:
+		s.AllServeReads = false
+	case lists.All(s.Nodes, serves):
+		s.AllServeReads = true
+	default:
+		s.AllServeReads = followers.ServeReads && slices.ContainsFunc(s.Nodes, serves)
+	}
 }
 
 // DemandIdleCatchUp demands that nodes catch up, and then serve a read, although nobody writes.
@@ -238,7 +253,7 @@ func (s *Session) DemandIdleCatchUp(ctx context.Context, after string, nodes ...
 	return lists.All(nodes, func(node string) bool {
 		return s.Demand(ctx, probe.IdleCatchUp, node, after, func() error {
 			if s.Can.State != nil {
-				err := s.awaitState(ctx, node)
+				err := s.awaitCatchUp(ctx, node)
 				if err != nil || !s.AllServeReads {
 					return err
 				}
@@ -251,9 +266,28 @@ func (s *Session) DemandIdleCatchUp(ctx context.Context, after string, nodes ...
 	})
 }
 
+// errLeaderLags means that the node which stays behind the others is the leader.
+var errLeaderLags = errors.New("although it leads")
+
+// awaitCatchUp is like [Session.awaitState], but gives a leader a second chance. A leader that adds no entry at the
+// start of its term learns only from the next write what is committed, so it gets that write.
+func (s *Session) awaitCatchUp(ctx context.Context, node string) error {
+	lag := s.awaitState(ctx, node)
+	if !errors.Is(lag, errLeaderLags) {
+		return lag
+	}
+	if err := s.Requests.DemandWrite(ctx, s.LeaderFirst(s.Present()), s.Patience()); err != nil {
+		return fmt.Errorf("%w, and no write is accepted: %w", lag, err)
+	}
+	if err := s.awaitState(ctx, node); err != nil {
+		return fmt.Errorf("even after a write: %w", err)
+	}
+	s.SetAside(grounds.ByFact("idle-leader"), "a leader has caught up only with the next write", node+": "+lag.Error())
+	return nil
+}
+
 // awaitState waits until a node has applied what the most advanced node has applied now. The result is undecided for a
-// node that is slow but advances. It is undecided for a leader too, because a leader that adds no entry at the start of
-// its term learns only from the next write what is committed.
+// node that is slow but advances, or that does not answer.
 func (s *Session) awaitState(ctx context.Context, node string) error {
 	var goal histories.State
 	for _, other := range probe.Except(s.Present(), node) {
@@ -276,10 +310,12 @@ func (s *Session) awaitState(ctx context.Context, node string) error {
 		case err == nil && (state.At >= goal.At || maps.Equal(state.Parts, goal.Parts)):
 			return nil
 		case !isLast && s.Sleep(ctx, probe.RetryPause):
+		case s.Clock.Now()-advanced < s.Patience()/2:
+			return probe.StillAdvances(node, reached, goal.At)
 		case err != nil:
-			return fmt.Errorf("%w: %s does not report its state: %w", probe.ErrUndecided, node, err)
-		case leader == node || s.Clock.Now()-advanced < s.Patience()/2:
-			return fmt.Errorf("%w: %s has not caught up yet", probe.ErrUndecided, node)
+			return s.Members.AllowForLearner(node, probe.SilentNode(node, "`state`", err))
+		case leader == node:
+			return fmt.Errorf("it stays at change %d of %d, %w", state.At, goal.At, errLeaderLags)
 		default:
 			return fmt.Errorf("it stays at change %d, and other nodes have applied %d", state.At, goal.At)
 		}

@@ -178,8 +178,12 @@ func (s *Session) ChangeVote(ctx context.Context, op clusters.MemberOp, node str
 			return m.Node == node && m.Voter == (op == clusters.PromoteMember)
 		})
 	})
-	if !known {
-		err = fmt.Errorf("not every node lists the change of %s", node)
+	if known {
+		return s.MayProbe(ctx)
 	}
-	return s.Continues(ctx, err)
+	// Some followers learn of a commit only with the next entry. After a write, a node with the old list is wrong.
+	if s.MayProbe(ctx) && s.DemandWrite(ctx, probe.WriteHealed, "", "after a change of "+node) {
+		s.Members.DemandLists(ctx, s.Present())
+	}
+	return s.Continues(ctx, fmt.Errorf("not every node lists the change of %s", node))
 }

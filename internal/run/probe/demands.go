@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -48,12 +47,6 @@ var (
 	}
 )
 
-// ErrUndecided means that a demand could not be made, for a reason that is no evidence against the system.
-var ErrUndecided = errors.New("the probe is incomplete")
-
-// ErrNoClient is the kind of [ErrUndecided] for which a client is to blame.
-var ErrNoClient = fmt.Errorf("%w: a client did not start or did not return", ErrUndecided)
-
 // Subject says of whom a demand was made, and from when on. Node and Group may be empty.
 type Subject struct {
 	Node, Group string
@@ -72,9 +65,10 @@ type Demands struct {
 // AnyUnmet reports whether the cluster has failed a demand so far.
 func (d *Demands) AnyUnmet() bool { return d.anyUnmet.Load() }
 
-// Record records a demand as met if err is nil, and as unmet otherwise. It records nothing for [ErrUndecided].
+// Record records a demand as met if err is nil, and as unmet otherwise. For [ErrUndecided] it records only the excuse.
 func (d *Demands) Record(demand demands.Demand, of Subject, err error) bool {
 	if errors.Is(err, ErrUndecided) {
+		d.env.SetAsideUndecided(err)
 		return false
 	}
 	event := histories.Event{F: histories.Probed, Key: demand.Key, Node: of.Node, Group: of.Group, Since: of.Since}

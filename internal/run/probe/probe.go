@@ -7,7 +7,7 @@
 // A demand is something that a correct cluster must do, such as accepting a write after all faults are healed. A check
 // sends its [Requests], decides whether the demand was met, and records that with [Demands]. The function
 // checkers.Probes later turns each unmet demand in the history into a finding. If the harness could not find out, the
-// error is [ErrUndecided], and nothing is recorded.
+// error wraps [ErrUndecided], and the excuse of that error decides whether the run can still be valid.
 package probe
 
 import (
@@ -211,15 +211,18 @@ func (e *Env) WaitUntil(ctx context.Context, limit time.Duration, isMet func() b
 }
 
 // Await calls f concurrently, and returns its error. The client of a system may ignore its context, so Await stops
-// waiting after the timeout, and returns [ErrNoClient].
+// waiting after the timeout, and returns [ErrStuckClient].
 func (e *Env) Await(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
-	ctx, cancel := e.Clock.WithTimeout(ctx, timeout)
+	limited, cancel := e.Clock.WithTimeout(ctx, timeout)
 	defer cancel()
-	returned, err := clock.Start(ctx, e.Clock, f).Await(ctx)
-	if !returned {
-		return ErrNoClient
+	returned, err := clock.Start(limited, e.Clock, f).Await(limited)
+	switch {
+	case returned:
+		return err
+	case ctx.Err() != nil:
+		return ErrUndecided
 	}
-	return err
+	return ErrStuckClient
 }
 
 // Retry calls try until it succeeds or pause reports false. A try that the end of ctx has cut short explains nothing,

@@ -232,7 +232,7 @@ func (indexOf IndexSource) OfEach(ctx context.Context, nodes []string) []uint64 
 }
 
 // Toward returns a function that tests whether a node has reached an index. A slow node is not stuck, so the result is
-// [ErrUndecided] as long as the node advances.
+// [StillAdvances] as long as the node advances.
 func (p Progress) Toward(ctx context.Context, node string, goal uint64, indexOf IndexSource) func() error {
 	reached, _ := indexOf(ctx, node)
 	advanced := p.env.Clock.Now()
@@ -245,8 +245,12 @@ func (p Progress) Toward(ctx context.Context, node string, goal uint64, indexOf 
 		switch {
 		case index >= goal:
 			return nil
-		case err != nil || p.env.Clock.Now()-advanced < p.env.DemandLimit()/2:
+		case ctx.Err() != nil:
 			return ErrUndecided
+		case p.env.Clock.Now()-advanced < p.env.DemandLimit()/2:
+			return StillAdvances(node, reached, goal)
+		case err != nil:
+			return SilentNode(node, "`status` or `state`", err)
 		}
 		return fmt.Errorf("it stays at index %d, and other nodes have applied %d", index, goal)
 	}
@@ -258,13 +262,14 @@ func (p Progress) AppliedByStatus(ctx context.Context, node string) (uint64, err
 	if p.env.Can.Status == nil {
 		return 0, ErrUndecided
 	}
-	if status, err := p.env.Statuses.Poll(ctx, node); err == nil {
-		for _, g := range status.EachGroup() {
-			status.Applied += g.Applied
-		}
-		return status.Applied, nil
+	status, err := p.env.Statuses.Poll(ctx, node)
+	if err != nil {
+		return 0, err
 	}
-	return 0, ErrUndecided
+	for _, g := range status.EachGroup() {
+		status.Applied += g.Applied
+	}
+	return status.Applied, nil
 }
 
 // AppliedByState is like [Progress.AppliedByStatus], but asks for the node's state.

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -181,6 +182,7 @@ func CheckStableLeader(ctx context.Context, s *disturb.Session) bool {
 	situation := fmt.Sprintf("%d times a follower was isolated for %s without an election", stableTries, wait)
 	return s.Demand(ctx, leaderStays, "", situation, func() error {
 		var elections []string
+		wasOverloaded := s.WatchLoad()
 		for range stableTries {
 			leader := s.AwaitLeader(ctx)
 			_, before := s.Observer.Leader()
@@ -194,10 +196,24 @@ func CheckStableLeader(ctx context.Context, s *disturb.Session) bool {
 			}
 			_, after := s.Observer.Leader()
 			if before == 0 || during != before || after <= before {
+				setAsideElections(s, elections, wasOverloaded())
 				return nil
 			}
 			elections = append(elections, fmt.Sprintf("from %d to %d for %s", before, after, node))
 		}
 		return fmt.Errorf("the leader's term rose when it returned, %s", lists.And(elections))
 	})
+}
+
+// setAsideElections records the elections that have followed some returns of a follower, but not all of them. They may
+// be chance, but a follower that only sometimes deposes the leader causes them too.
+func setAsideElections(s *disturb.Session, elections []string, wasOverloaded bool) {
+	if len(elections) == 0 {
+		return
+	}
+	excuse := grounds.ByGuess("unrepeated-election", "if that is allowed, remove `stable-leader` from the system file")
+	if wasOverloaded {
+		excuse = grounds.ByFact("election-under-overload")
+	}
+	s.SetAside(excuse, "an election has followed the return of a follower", "the term rose "+lists.And(elections))
 }

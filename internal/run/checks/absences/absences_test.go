@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
@@ -51,6 +52,17 @@ func TestANodeThatReturnsMustCatchUpAndVote(t *testing.T) {
 				}
 			}
 		}},
+		"n3 no longer serves reads as a follower": {
+			Want: "invalid the node n3 does not catch up.*it serves no read",
+			Setup: func(c *probetest.Cluster) {
+				c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
+				c.Fail(errors.New("sealed"), func(r *probetest.Request) bool { return r.Kind == "get" && r.Node == "n3" })
+			},
+		},
+		"no node reads an unused key": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
+			c.Fail(errors.New("no such key"), func(r *probetest.Request) bool { return r.Kind == "get" })
+		}},
 		"transfers hang": {Want: "valid", Setup: func(c *probetest.Cluster) {
 			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "transfer" })
 		}},
@@ -89,8 +101,13 @@ func TestAFollowerThatReturnsMustNotDeposeAStableLeader(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, CheckStableLeader)
 	}, map[string]probetest.Case{
-		"two elections by chance": {Want: "valid", Setup: deposes(2, true)},
-		"no promise":              {Want: "nothing", Setup: deposes(3, false)},
-		"no pre-vote":             {Want: "invalid a follower that returns deposes the leader", Setup: deposes(3, true)},
+		"no election":                    {Want: "valid no follower was seen to depose the leader$", Setup: deposes(0, true)},
+		"two elections in three returns": {Want: "unknown an election has followed.*`stable-leader`", Setup: deposes(2, true)},
+		"one election on an overloaded machine": {Want: "valid .*an election has followed", Setup: func(c *probetest.Cluster) {
+			deposes(1, true)(c)
+			c.Overload()
+		}},
+		"no promise":  {Want: "nothing", Setup: deposes(3, false)},
+		"no pre-vote": {Want: "invalid a follower that returns deposes the leader", Setup: deposes(3, true)},
 	})
 }

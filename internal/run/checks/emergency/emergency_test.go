@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
@@ -68,6 +69,13 @@ func TestARebuiltClusterMustServeAndHaveTheLastWrite(t *testing.T) {
 	})
 }
 
+func readsAreStaleAtFirst(c *probetest.Cluster) {
+	c.OnRequest = func(r *probetest.Request) error {
+		r.IsIgnored = r.Kind == "get" && c.History.Elapsed() < time.Second
+		return nil
+	}
+}
+
 func TestARestoredClusterMustServeAndHaveTheLastWrite(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Hosts = hosts{}
@@ -83,12 +91,14 @@ func TestARestoredClusterMustServeAndHaveTheLastWrite(t *testing.T) {
 		_, healErr := restore.Heal(ctx, step)
 		c.Env.Say("%v", errors.Join(injectErr, healErr))
 	}, map[string]probetest.Case{
-		"a correct cluster": {Want: "valid .*each restore kept the last write"},
-		"the first reads are stale": {Want: "valid", Setup: func(c *probetest.Cluster) {
-			c.OnRequest = func(r *probetest.Request) error {
-				r.IsIgnored = r.Kind == "get" && c.History.Elapsed() < time.Second
-				return nil
-			}
+		"a correct cluster":         {Want: "valid .*each restore kept the last write"},
+		"the first reads are stale": {Want: "unknown a read of a check has missed", Setup: readsAreStaleAtFirst},
+		"they are stale, as stated": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			readsAreStaleAtFirst(c)
+			c.Env.Consistency = consistency.Sequential
+		}},
+		"the last write is unreadable": {Want: "unknown the last write .*cannot be read", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("404"), func(r *probetest.Request) bool { return r.Key == markKey && c.HasRestarted })
 		}},
 		"the source never catches up": {
 			Want: "nothing.*no node is known to have every write",

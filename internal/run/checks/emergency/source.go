@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -19,7 +20,8 @@ import (
 // write.
 const markKey = "capsize-emergency"
 
-// markGrace is how long a new generation may answer without the mark, because a stale answer is not a loss.
+// markGrace is how long a new generation may answer without the mark until that counts as a loss instead of a stale
+// read.
 const markGrace = 2 * time.Second
 
 // chooseSource writes the mark, and returns a node that has applied it, with the evidence for that.
@@ -131,7 +133,7 @@ func (e *emergency) demandMark(ctx context.Context, nodes []string) error {
 	defer sender.Close()
 	mark := int64(e.planned.ID)
 	end := e.Clock.Now() + markGrace + e.Convergence
-	for {
+	for wasMissing := false; ; wasMissing = true {
 		last := e.Clock.Now() >= end
 		var isKept bool
 		var found histories.Value
@@ -143,8 +145,15 @@ func (e *emergency) demandMark(ctx context.Context, nodes []string) error {
 			return err
 		})
 		switch {
+		case errors.Is(err, probe.ErrUndecided):
+			return err
 		case err != nil:
-			return probe.ErrUndecided
+			// Some systems answer a read of a missing key with an error, so the mark may be lost.
+			guess := grounds.ByGuess("unread-mark", "if that answer means a missing key, give it a rule with `means: not-found`")
+			return probe.Undecided(guess, "the last write before a restore or a rebuild cannot be read", err.Error())
+		case isKept && wasMissing:
+			e.SetAsideStaleRead("the new generation first answered without the key " + markKey)
+			return nil
 		case isKept:
 			return nil
 		case last:

@@ -10,6 +10,18 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
+// listsAllVotersUntil lets n1 list every node as a voter until a number of writes are committed.
+func listsAllVotersUntil(writes uint64) func(*probetest.Cluster) {
+	return func(c *probetest.Cluster) {
+		c.OnRequest = func(r *probetest.Request) error {
+			for i := range r.Members {
+				r.Members[i].Voter = r.Members[i].Voter || r.Node == "n1" && c.Committed < writes
+			}
+			return nil
+		}
+	}
+}
+
 func TestOneAndTwoVotersMustServe(t *testing.T) {
 	isVoter := func(n *probetest.Node) bool { return !n.Learner }
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
@@ -22,6 +34,8 @@ func TestOneAndTwoVotersMustServe(t *testing.T) {
 		"it keeps three voters": {Want: "nothing.*ended early", Setup: func(c *probetest.Cluster) {
 			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "demote" })
 		}},
+		"n1 never lists a demotion":       {Want: "invalid the members on n1 are wrong", Setup: listsAllVotersUntil(100)},
+		"n1 lists it with the next write": {Want: "valid .*final members were right", Setup: listsAllVotersUntil(1)},
 		"promotions hang": {
 			Want: "invalid a membership change of n. does not end",
 			Setup: func(c *probetest.Cluster) {

@@ -2,7 +2,7 @@
 // has that value and accepts another write.
 //
 // The workload leaves most groups idle, so it would miss a group that has lost its data or never elects a leader again.
-// The check must not accuse a group that sleeps until it gets a request, or a node that gives a stale answer at first.
+// The check must not accuse a group that sleeps until it gets a request, or take a stale answer for a loss.
 package groups
 
 import (
@@ -67,13 +67,18 @@ func (c *Check) DemandWrites(ctx context.Context) {
 	var undecided sync.Once
 	writers := c.startWriters(ctx, func(ctx context.Context, sender *probe.Client, group string, nodes []string) bool {
 		of := probe.Subject{Group: group, Since: c.History.Elapsed()}
-		// Only the last answer decides whether the value is missing, because an earlier one may have been stale.
-		var missing atomic.Bool
+		// Only the last answer decides whether the value is lost, because an earlier one may have been stale.
+		var missing, wasMissing atomic.Bool
 		err := sender.Demand(ctx, nodes, c.DemandLimit(), func(ctx context.Context, client systems.KV) error {
-			return c.readAndWrite(ctx, client, group, &missing)
+			err := c.readAndWrite(ctx, client, group, &missing)
+			wasMissing.CompareAndSwap(false, errors.Is(err, errMissingValue))
+			return err
 		})
 		if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
 			undecided.Do(func() { c.Note("it is unknown whether every group accepts writes: %s", probe.ShortText(err)) })
+		}
+		if err == nil && wasMissing.Load() {
+			c.SetAsideStaleRead("a node answered without the value that group " + group + " had accepted before the faults")
 		}
 		if err != nil && missing.Load() {
 			return c.Demands.Record(writeKept, of, err)

@@ -55,6 +55,15 @@ func TestEveryGroupMustKeepItsValueAndAcceptAWrite(t *testing.T) {
 				}
 			},
 		},
+		"only one node has forgotten a group": {
+			Want: "unknown a read of a check has missed an acknowledged write",
+			Setup: func(c *probetest.Cluster) {
+				c.OnRequest = func(r *probetest.Request) error {
+					r.IsIgnored = r.Kind == "get" && r.Node == "n2"
+					return nil
+				}
+			},
+		},
 		"a group without keys has a leader": {
 			Want: "valid .*a leader was found in 1 group",
 			Setup: func(c *probetest.Cluster) {

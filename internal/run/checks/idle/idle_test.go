@@ -37,7 +37,11 @@ func TestAFollowerMustCatchUpWithoutRequests(t *testing.T) {
 		"its status reaches the other follower": {Want: "valid n3 caught up", Setup: applies(500, false)},
 		"its state stays empty":                 {Want: accused, Setup: applies(0, true)},
 		"its status stays empty":                {Want: accused, Setup: applies(0, false)},
-		"it is slow":                            {Want: "nothing", Setup: applies(1, true)},
+		"it is slow":                            {Want: "valid .*still advances", Setup: applies(1, true)},
+		"it does not answer": {Want: "unknown .*does not answer", Setup: func(c *probetest.Cluster) {
+			applies(500, true)(c)
+			c.MuteState("n3")
+		}},
 		"it is a witness": {Want: "nothing", Setup: func(c *probetest.Cluster) {
 			applies(0, true)(c)
 			c.Env.Traits.NeverLead = []string{"n3"}

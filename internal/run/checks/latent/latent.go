@@ -115,8 +115,10 @@ func demandReads(ctx context.Context, s *disturb.Session, node, situation string
 			stopWaiting()
 			answered := answers() - before
 			switch {
-			case !returned || err != nil || !s.MayProbe(ctx):
-				return probe.ErrNoClient
+			case err != nil || !s.MayProbe(ctx):
+				return probe.ErrUndecided
+			case !returned:
+				return probe.ErrStuckClient
 			case answered == 0:
 				return fmt.Errorf("%d of the final reads are left, and it has answered none for %s", len(ops), s.Patience())
 			}

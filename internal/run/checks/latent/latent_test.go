@@ -8,20 +8,9 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
-
-// overloaded is a clock whose short waits end late.
-type overloaded struct{ clock.Clock }
-
-func (o overloaded) NewWaiter() (wake func(), wait func(context.Context, time.Duration)) {
-	wake, onTime := o.Clock.NewWaiter()
-	return wake, func(ctx context.Context, until time.Duration) {
-		onTime(ctx, max(until, o.Now()+100*time.Millisecond))
-	}
-}
 
 func doesNotRestart(c *probetest.Cluster) {
 	c.Fail(errors.New("no leader"), func(r *probetest.Request) bool { return r.Kind == "put" && c.HasRestarted })
@@ -58,7 +47,7 @@ func TestEachNodeMustServeItsDataAsTheLeaderAndAfterARestart(t *testing.T) {
 			doesNotRestart(c)
 		}},
 		"the machine is overloaded": {Want: "unknown", Setup: func(c *probetest.Cluster) {
-			c.Env.Clock = overloaded{c.Env.Clock}
+			c.Overload()
 			doesNotRestart(c)
 		}},
 		"it does not restart": {
@@ -92,10 +81,22 @@ func TestAFollowerMustCatchUpWithoutAWrite(t *testing.T) {
 		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, CheckIdle)
 	}, map[string]probetest.Case{
 		"a correct cluster": {Want: "valid"},
-		"only the leader is behind": {Want: "nothing", Setup: func(c *probetest.Cluster) {
+		"the leader is behind until a write": {Want: "valid .*only with the next write", Setup: func(c *probetest.Cluster) {
 			c.Nodes["n2"].Applied = 1
 			c.Nodes["n3"].Applied = 1
 		}},
+		"the leader stays behind": {Want: "invalid the node n1 .*even after a write", Setup: func(c *probetest.Cluster) {
+			c.Update(func() { c.Committed = 9 })
+			c.OnState = func(node string, state *histories.State) {
+				if node == "n1" {
+					state.At = 1
+				}
+			}
+		}},
+		"a follower reports no state": {
+			Want:  "unknown a node of the healed cluster does not answer `state`",
+			Setup: func(c *probetest.Cluster) { c.MuteState("n2") },
+		},
 		"a follower is behind": {Want: "invalid the node n2 does not catch up", Setup: func(c *probetest.Cluster) {
 			c.Nodes["n1"].Applied = 1
 		}},

@@ -123,7 +123,7 @@ func (l *prober) send(
 	}
 	outcomes, returned := l.sendEach(ctx, 1, 1, func(int) probe.Request { return request })
 	if !returned {
-		return histories.Info, l.Continues(ctx, probe.ErrNoClient)
+		return histories.Info, l.Continues(ctx, probe.ErrStuckClient)
 	}
 	return outcomes[0], l.DemandWrite(ctx, limitServes, e.limit, "a small write after "+e.request)
 }

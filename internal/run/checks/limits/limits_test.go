@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads/locks"
 )
 
 const limit = 100
@@ -142,5 +143,89 @@ func TestOnlyAStoreThatDropsARecentSessionIsAccused(t *testing.T) {
 		"the least recent":  {Want: "valid", Setup: drops("the least recent")},
 		"the first created": {Want: "invalid .*limit of sessions", Setup: drops("the first created")},
 		"the newest":        {Want: "invalid .*limit of sessions", Setup: drops("the newest")},
+	})
+}
+
+// lockStore has locks that the release of a former owner frees a number of times.
+type lockStore struct {
+	systems.KV
+	locks.Locks
+	wrongReleases *int
+}
+
+func (lockStore) Acquire(context.Context, string) (histories.Reply, error) {
+	return histories.Reply{}, nil
+}
+func (lockStore) Steal(context.Context, string) (histories.Reply, error) {
+	return histories.Reply{}, nil
+}
+
+func (s lockStore) Get(ctx context.Context, key string) (histories.Reply, error) {
+	return s.KV.Get(ctx, key)
+}
+
+func (s lockStore) Release(context.Context, string) (histories.Reply, error) {
+	if *s.wrongReleases == 0 {
+		return histories.Reply{}, new(histories.Refusal)
+	}
+	*s.wrongReleases--
+	return histories.Reply{}, nil
+}
+
+func TestAFormerOwnerMustNeverFreeALock(t *testing.T) {
+	frees := func(times int) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			c.Env.Adapter = simulated.Adapter(func(node string) systems.KV {
+				return lockStore{KV: c.Client(node), wrongReleases: &times}
+			})
+		}
+	}
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.Env.Can.Limits = systems.Limits{KeyBytes: limit}
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+	}, map[string]probetest.Case{
+		"never":  {Want: "valid .*locks", Setup: frees(0)},
+		"once":   {Want: "unknown a lock was free .*in 1 of 2 tries", Setup: frees(1)},
+		"always": {Want: "invalid .*limit of locks", Setup: frees(3)},
+	})
+}
+
+// listStore keeps lists, and may answer a read of them with fewer results than it has steps.
+type listStore struct {
+	systems.KV
+	lists       map[string][]int64
+	omitsResult bool
+}
+
+func (s listStore) TransactLists(_ context.Context, steps []histories.Micro) (histories.Reply, error) {
+	steps = slices.Clone(steps)
+	for i, step := range steps {
+		if element, appends := step.Value.Int(); appends {
+			s.lists[step.Key] = append(s.lists[step.Key], element)
+		} else {
+			steps[i].Value = histories.Ints(s.lists[step.Key]...)
+		}
+	}
+	if s.omitsResult {
+		steps = steps[1:]
+	}
+	return histories.Reply{Value: histories.Micros(steps...)}, nil
+}
+
+func TestAReadOfGrowingListsMustReturnBoth(t *testing.T) {
+	omits := func(omitsResult bool) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			stored := make(map[string][]int64)
+			c.Env.Adapter = simulated.Adapter(func(node string) systems.KV {
+				return listStore{KV: c.Client(node), lists: stored, omitsResult: omitsResult}
+			})
+		}
+	}
+	probetest.TestSeeds(t, 24, func(ctx context.Context, c *probetest.Cluster) {
+		c.Env.Can.Limits = systems.Limits{ValueBytes: limit, Operations: 3}
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+	}, map[string]probetest.Case{
+		"both lists": {Want: "valid", Setup: omits(false)},
+		"only one":   {Want: "invalid .*2 reads have 1 results", Setup: omits(true)},
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads/bank"
@@ -159,7 +160,7 @@ func (l *prober) probeGrowth(ctx context.Context) bool {
 		}
 	})
 	if !returned {
-		return l.Continues(ctx, probe.ErrNoClient)
+		return l.Continues(ctx, probe.ErrStuckClient)
 	}
 	least := countOf(outcomes, histories.OK)
 	most := least + countOf(outcomes, histories.Info)
@@ -169,8 +170,11 @@ func (l *prober) probeGrowth(ctx context.Context) bool {
 		both := []histories.Micro{{F: "r", Key: short.Key}, {F: "r", Key: long.Key}}
 		reply, err := client.(transact.Lists).TransactLists(ctx, both)
 		reads, _ := reply.Value.Micros()
-		if err != nil || len(reads) != len(both) {
+		if err != nil {
 			return err
+		}
+		if len(reads) != len(both) {
+			return probe.Wrong("%d reads have %d results", len(both), len(reads))
 		}
 		applied, _ := reads[0].Value.Ints()
 		elements, _ := reads[1].Value.Ints()
@@ -203,7 +207,7 @@ func (l *prober) probeBatch(ctx context.Context) bool {
 		return putOf(keys[i], int64(i+1), size)
 	})
 	if !returned {
-		return l.Continues(ctx, probe.ErrNoClient)
+		return l.Continues(ctx, probe.ErrStuckClient)
 	}
 	e := expectation{limit: "batches", request: fmt.Sprintf("%d concurrent writes of %d bytes", len(keys), size)}
 	for _, i := range checked {
@@ -226,7 +230,7 @@ func (l *prober) probeRange(ctx context.Context) bool {
 		}
 	})
 	if !returned {
-		return l.Continues(ctx, probe.ErrNoClient)
+		return l.Continues(ctx, probe.ErrStuckClient)
 	}
 	end := int64(max(count, ranges.Items))
 	has := func(least, most int) probe.Request {
@@ -286,7 +290,7 @@ func (l *prober) retryAfter(ctx context.Context, sender *probe.Client, others in
 		}
 	})
 	if !returned {
-		return l.Continues(ctx, probe.ErrNoClient)
+		return l.Continues(ctx, probe.ErrStuckClient)
 	}
 	if countOf(outcomes, histories.OK) == 0 {
 		return true
@@ -295,6 +299,7 @@ func (l *prober) retryAfter(ctx context.Context, sender *probe.Client, others in
 		systems.ClientCapabilitiesOf(client).Rewind()
 		return putOf(key, 1, 0)(ctx, client)
 	})
+	// After an error it is unknown whether the client has kept its session, so the retry may count as a new write.
 	if err == nil {
 		request := fmt.Sprintf("a retry of a write after those of %d other sessions", others)
 		l.expect(expectation{limit: "sessions", request: request}, checkPut(key, 2, 0, histories.OK))
@@ -310,12 +315,19 @@ func (l *prober) probeFormerOwner(ctx context.Context) bool {
 		return true
 	}
 	return l.Demand(ctx, limitKept, "locks", "a client released a lock that was taken from it", func() error {
-		for range tries {
-			if !l.formerOwnerFrees(ctx) {
-				return nil
-			}
+		freed := 0
+		for freed < tries && l.formerOwnerFrees(ctx) {
+			freed++
 		}
-		return fmt.Errorf("a third client could then acquire it, in each of %d tries", tries)
+		switch freed {
+		case 0:
+			return nil
+		case tries:
+			return fmt.Errorf("a third client could then acquire it, in each of %d tries", tries)
+		}
+		guess := grounds.ByGuess("unrepeated-release", "if the lock has a lease, let it last for more than a second")
+		detail := fmt.Sprintf("in %d of %d tries", freed, freed+1)
+		return probe.Undecided(guess, "a lock was free after its former owner had released it", detail)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -55,7 +56,7 @@ const ChangeGrace = 2 * time.Second
 func (c *Check) checkList(ctx context.Context, node string, about []string) error {
 	list, err := c.List(ctx, node)
 	if err != nil {
-		return probe.ErrUndecided
+		return fmt.Errorf("%w: %w", probe.ErrUndecided, err)
 	}
 	if err := c.Requested.compare(about, list); err != nil {
 		described := cmp.Or(membership.Describe(list), "no members at all")
@@ -97,7 +98,10 @@ func (c *Check) checkAnyList(ctx context.Context, changes []clusters.MemberChang
 
 // demandChange checks an acknowledged change before the nemesis can correct its result. Any node may lag, except a
 // leader that has committed a later write. The write is tried twice, because a leader that restarts lags again.
-func (c *Check) demandChange(ctx context.Context, changes []clusters.MemberChange) {
+//
+// Faults may be active, so a node that does not answer leaves the demand open until [Check.AfterHealing]. If wasSlow is
+// true, the adapter may have repeated its request, and the acknowledgement may then mean less than it says.
+func (c *Check) demandChange(ctx context.Context, changes []clusters.MemberChange, wasSlow bool) {
 	since := c.History.Elapsed()
 	err := c.checkAnyList(ctx, changes)
 	end := c.Clock.Now() + ChangeGrace
@@ -109,6 +113,10 @@ func (c *Check) demandChange(ctx context.Context, changes []clusters.MemberChang
 		if c.Requests.DemandWrite(ctx, c.Nodes, 0) == nil {
 			err = c.checkAnyList(ctx, changes)
 		}
+	}
+	if wasSlow && err != nil && !errors.Is(err, probe.ErrUndecided) {
+		guess := grounds.ByGuess("slow-change", "let the request in `members` succeed only when its change is committed")
+		err = probe.Undecided(guess, "a change of the members that was acknowledged late has the wrong result", err.Error())
 	}
 	nodes := slices.Compact(lists.Map(changes, func(c clusters.MemberChange) string { return c.Node }))
 	of := probe.Subject{Node: strings.Join(nodes, " and "), Since: since}
@@ -127,12 +135,8 @@ func (c *Check) AfterHealing(ctx context.Context) bool {
 		return true
 	}
 	nodes := c.Nodes
-	changed := c.Requested.Changed()
-	for _, node := range nodes {
-		check := func() error { return c.checkList(ctx, node, c.Nodes) }
-		if len(changed) > 0 && !c.Demands.Eventually(ctx, membersHealed, node, c.DemandLimit(), check) {
-			return false
-		}
+	if len(c.Requested.Changed()) > 0 && !c.DemandLists(ctx, nodes) {
+		return false
 	}
 	leader := c.Leader()
 	at := slices.IndexFunc(nodes, func(node string) bool { return node != leader && c.Requested.States(node) != nil })
@@ -140,14 +144,61 @@ func (c *Check) AfterHealing(ctx context.Context) bool {
 	if !wantsLearner || !c.CanDemote() || len(nodes) < 3 || at < 0 {
 		return true
 	}
-	change := func(op clusters.MemberOp) bool {
-		ctx, cancel := c.Clock.WithTimeout(ctx, c.DemandLimit())
-		defer cancel()
-		return c.Change(ctx, clusters.MemberChange{Op: op, Node: nodes[at]}) == nil
+	return c.demote(ctx, nodes[at]) && c.Demands.Write(ctx, probe.WriteHealed, "", nodes) &&
+		c.DemandCatchUp(ctx, nodes[at]) && c.promote(ctx, nodes[at])
+}
+
+// demote reports whether a demotion was acknowledged. No system promises that, because it may want to keep its voters.
+func (c *Check) demote(ctx context.Context, node string) bool {
+	limited, cancel := c.Clock.WithTimeout(ctx, c.DemandLimit())
+	defer cancel()
+	c.Record(evidence.Request(evidence.DemotionRequested, node))
+	return c.Change(limited, clusters.MemberChange{Op: clusters.DemoteMember, Node: node}) == nil
+}
+
+// promote reports whether the promotion of a learner that has caught up was acknowledged. A system may refuse it, but
+// one that neither completes nor refuses it is either very slow or stuck.
+func (c *Check) promote(ctx context.Context, node string) bool {
+	limited, cancel := c.Timeouts.WithTimeout(ctx, max(c.DemandLimit(), c.ReadyLimit))
+	defer cancel()
+	err := c.Change(limited, clusters.MemberChange{Op: clusters.PromoteMember, Node: node})
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		guess := grounds.ByGuess("unfinished-promotion", "if a promotion can take that long, raise --ready-limit")
+		c.SetAside(guess, "the promotion of a learner that has caught up does not end", node+": "+err.Error())
 	}
-	c.Record(evidence.Request(evidence.DemotionRequested, nodes[at]))
-	return change(clusters.DemoteMember) && c.Demands.Write(ctx, probe.WriteHealed, "", nodes) &&
-		c.DemandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
+	return err == nil
+}
+
+// DemandLists demands that each of some nodes of the healed cluster lists the requested members, and reports whether
+// all of them did.
+func (c *Check) DemandLists(ctx context.Context, nodes []string) bool {
+	allMet := true
+	for _, node := range nodes {
+		var last error
+		isMet := c.Demands.Eventually(ctx, membersHealed, node, c.DemandLimit(), func() error {
+			last = c.checkList(ctx, node, c.Nodes)
+			return last
+		})
+		if isMet {
+			continue
+		}
+		if !errors.Is(last, probe.ErrUndecided) || ctx.Err() != nil {
+			return false
+		}
+		allMet = false
+		// A learner or a witness need not serve requests.
+		isOrdinary := c.Requested.Is(node, faultspec.Voter) && !slices.Contains(c.Traits.NeverLead, node)
+		if isOrdinary && c.doesAnyFollowerList(ctx, nodes) {
+			c.SetAsideUndecided(probe.SilentNode(node, "`members.list`", last))
+			return false
+		}
+	}
+	return allMet
+}
+
+// doesAnyFollowerList reports whether several nodes answer with their members. In some systems only the leader does.
+func (c *Check) doesAnyFollowerList(ctx context.Context, nodes []string) bool {
+	return len(lists.Filter(nodes, func(node string) bool { return c.Peek(ctx, node) != nil })) > 1
 }
 
 // DescribeList returns the members that a node lists, in the order of their names. It returns "" if the node does not
@@ -190,8 +241,18 @@ func (c *Check) DemandCatchUp(ctx context.Context, learner string) bool {
 		goal := slices.Max(applied.OfEach(ctx, c.Nodes))
 		if goal > 0 {
 			hasReached := c.Progress.Toward(ctx, learner, goal, applied)
-			return c.Demands.Eventually(ctx, learnerCatchUp, learner, c.DemandLimit(), hasReached)
+			check := func() error { return c.AllowForLearner(learner, hasReached()) }
+			return c.Demands.Eventually(ctx, learnerCatchUp, learner, c.DemandLimit(), check)
 		}
 	}
 	return true
+}
+
+// AllowForLearner excuses a [probe.SilentNode] that may be a learner and still answers the polls of its status. Some
+// systems, such as etcd, refuse all other requests at a learner. Any other error is returned unchanged.
+func (c *Check) AllowForLearner(node string, err error) error {
+	if !probe.IsSilent(err) || c.Requested.Is(node, faultspec.Voter) || !c.Observer.Latest(node).Up {
+		return err
+	}
+	return probe.Undecided(grounds.ByFact("learner-without-state"), "a learner reports its status, but no state", node)
 }

@@ -93,14 +93,20 @@ func (c *Check) Change(ctx context.Context, changes ...clusters.MemberChange) er
 		c.Requested.addOpen(change.Node, 1)
 	}
 	err := c.Can.Membership.Change(watched, c.Hosts, changes...)
-	wasRepeated := unanswered() || c.Clock.Now()-began > slowChange
+	wasSlow := c.Clock.Now()-began > slowChange
 	for _, change := range changes {
-		c.Requested.Note(change, err, wasRepeated)
+		c.Requested.Note(change, err, unanswered())
 		c.Requested.addOpen(change.Node, -1)
 		c.OnRequest(change.Node, -1)
 	}
 	if err == nil && !c.Traits.IsSelfManaged() {
-		c.demandChange(ctx, changes)
+		c.demandChange(ctx, changes, wasSlow)
+	}
+	if err == nil && wasSlow {
+		// An earlier copy of the request could undo a later change.
+		for _, change := range changes {
+			c.Requested.Note(change, nil, true)
+		}
 	}
 	return err
 }

@@ -41,6 +41,19 @@ func learnerApplies(perSecond uint64) func(*probetest.Cluster) {
 	}
 }
 
+// demotesSlowly acknowledges a demotion so late that its request may have been repeated.
+func demotesSlowly(isIgnored bool) func(*probetest.Cluster) {
+	return func(c *probetest.Cluster) {
+		c.OnRequest = func(r *probetest.Request) error {
+			if r.Kind == "demote" {
+				r.Delay = 2 * slowChange
+				r.IsIgnored = isIgnored
+			}
+			return nil
+		}
+	}
+}
+
 func TestAnAcknowledgedChangeMustHaveItsResult(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		check := New(c.Env)
@@ -63,6 +76,32 @@ func TestAnAcknowledgedChangeMustHaveItsResult(t *testing.T) {
 				}
 			},
 		},
+		"a slow change":            {Want: "valid .*each change of n2, n3 had", Setup: demotesSlowly(false)},
+		"a slow change is ignored": {Want: "unknown a change .*acknowledged late", Setup: demotesSlowly(true)},
+		"only the leader lists": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("no"), func(r *probetest.Request) bool { return r.Kind == "list" && r.Node != "n1" })
+		}},
+		"the learner does not list": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("no"), func(r *probetest.Request) bool { return r.Kind == "list" && r.Node == "n3" })
+		}},
+		"one voter does not list": {Want: "unknown .*does not answer `members.list`", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("no"), func(r *probetest.Request) bool { return r.Kind == "list" && r.Node == "n2" })
+		}},
+		"promotions are refused": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.Fail(histories.Definite(errors.New("no")), func(r *probetest.Request) bool { return r.Kind == "promote" })
+		}},
+		"promotions hang": {Want: "unknown the promotion .*does not end", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "promote" })
+		}},
+		"the learner has only a status": {Want: "valid .*a learner reports its status", Setup: func(c *probetest.Cluster) {
+			c.Update(func() { c.Committed = 9 })
+			c.MuteState("n3")
+			c.Env.Observer.Report("n3", histories.Status{Up: true})
+		}},
+		"the learner answers nothing": {Want: "unknown .*does not answer", Setup: func(c *probetest.Cluster) {
+			c.Update(func() { c.Committed = 9 })
+			c.MuteState("n3")
+		}},
 		"another member is dropped": {
 			Want: "invalid a change of n3 had the wrong result",
 			Setup: func(c *probetest.Cluster) {

@@ -1,6 +1,7 @@
 package oldkeys
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -30,8 +31,10 @@ type Key struct {
 	failed int
 	// failedInARow counts only the failures since the last successful update.
 	failedInARow int
-	// mayBeMissing is true if a client has tried to remove something from the key.
+	// mayBeMissing is true unless an acknowledged update has followed every attempt to remove something from the key.
 	mayBeMissing bool
+	// removalsEnd is the index of the event after which no removal can take effect any more.
+	removalsEnd int
 	// isAsked is true if a final read has asked for the key, and isRead if one has succeeded.
 	isAsked bool
 	isRead  bool
@@ -70,7 +73,9 @@ func (k *Keys) observe(op *histories.Operation, f, name string) {
 	}
 	k.updates++
 	key := k.named(name)
-	key.mayBeMissing = key.mayBeMissing || removes
+	if removes {
+		key.noteRemoval(op)
+	}
 	switch {
 	// The system may have refused the update without writing anything, so that shows nothing.
 	case op.Refused:
@@ -81,6 +86,15 @@ func (k *Keys) observe(op *histories.Operation, f, name string) {
 	case !removes:
 		key.Acknowledged++
 		key.failedInARow = 0
+		key.mayBeMissing = key.mayBeMissing && op.Invoked <= key.removalsEnd
+	}
+}
+
+func (key *Key) noteRemoval(op *histories.Operation) {
+	key.mayBeMissing = true
+	key.removalsEnd = max(key.removalsEnd, op.Returned)
+	if op.Type == histories.Info {
+		key.removalsEnd = math.MaxInt
 	}
 }
 

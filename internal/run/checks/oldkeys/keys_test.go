@@ -49,6 +49,26 @@ func TestAKeyThatMayBeDeletedNeedNotBeReadable(t *testing.T) {
 	}
 }
 
+func TestAKeyMustBeReadableAgainIfAWriteHasFollowedItsDelete(t *testing.T) {
+	for name, c := range map[string]struct {
+		deletion     histories.Type
+		writeInvoked int
+		unreadable   int
+	}{
+		"the write begins after the delete":   {histories.OK, 3, 1},
+		"the write overlaps the delete":       {histories.OK, 1, 0},
+		"the delete may still have an effect": {histories.Info, 3, 0},
+	} {
+		var k Keys
+		k.Observe(histories.Operation{F: "delete", Key: "a", Type: c.deletion, Returned: 2})
+		k.Observe(histories.Operation{F: "write", Key: "a", Type: histories.OK, Invoked: c.writeInvoked, Returned: 4})
+		complete(&k, histories.Info, workloads.Op{F: "read", Key: "a", Final: true})
+		if got := k.Unreadable(); len(got) != c.unreadable {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
 func TestTheSeedChoosesASampleOfAllAges(t *testing.T) {
 	var k Keys
 	for number := 100; number < 1000; number++ {

@@ -192,7 +192,7 @@ func (s *Writes) DemandShared(ctx context.Context) bool {
 var errDenied = errors.New("answers a read without it")
 
 // linearizableLag is how long a linearizable system may deny a write. It should never do so, but the wait tells a
-// second cluster from a stale read, which other checkers report.
+// second cluster from a stale read.
 const linearizableLag = 5 * time.Second
 
 // lookUp returns nil if a node has a value, and errDenied if it does not. Without an answer the result is undecided.
@@ -202,8 +202,9 @@ func (s *Writes) lookUp(ctx context.Context, node, key string, value int64) erro
 		lag = min(lag, linearizableLag)
 	}
 	isLate, isOver := s.Timeouts.Begin(lag), s.Timeouts.Begin(2*lag)
+	result := probe.ErrUndecided
 	hasDenied := false
-	for more := true; more; more = hasDenied && !isOver() && s.Sleep(ctx, offerPause) {
+	for more := true; more; more = result != nil && hasDenied && !isOver() && s.Sleep(ctx, offerPause) {
 		var has atomic.Bool
 		err := s.Requests.Demand(ctx, []string{node}, 0, func(ctx context.Context, client systems.KV) error {
 			found, _, err := s.Marks.Find(ctx, client, key, value)
@@ -213,12 +214,15 @@ func (s *Writes) lookUp(ctx context.Context, node, key string, value int64) erro
 		switch {
 		case err != nil:
 		case has.Load():
-			return nil
+			result = nil
 		case isLate():
 			return errDenied
 		default:
 			hasDenied = true
 		}
 	}
-	return probe.ErrUndecided
+	if hasDenied {
+		s.SetAsideStaleRead(node + " answered without the key " + key)
+	}
+	return result
 }

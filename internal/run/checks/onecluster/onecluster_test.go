@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
@@ -38,16 +39,22 @@ func TestANodeThatStartedEmptyMustJoin(t *testing.T) {
 	})
 }
 
+func n3Lags(c *probetest.Cluster) {
+	c.OnRequest = func(r *probetest.Request) error {
+		r.IsIgnored = r.Kind == "get" && r.Node == "n3" && c.History.Elapsed() < 3*time.Second
+		return nil
+	}
+}
+
 func TestTheNodesMustHaveEachOthersWrites(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) { NewWrites(c.Env, "key-").DemandShared(ctx) }, map[string]probetest.Case{
 		"n3 refuses requests": {Want: "valid", Setup: func(c *probetest.Cluster) {
 			c.Fail(new(histories.NotLeader), func(r *probetest.Request) bool { return r.Node == "n3" })
 		}},
-		"n3 lags": {Want: "valid", Setup: func(c *probetest.Cluster) {
-			c.OnRequest = func(r *probetest.Request) error {
-				r.IsIgnored = r.Kind == "get" && r.Node == "n3" && c.History.Elapsed() < 3*time.Second
-				return nil
-			}
+		"n3 lags": {Want: "unknown .*n3 answered without the key", Setup: n3Lags},
+		"n3 lags, as stated": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			n3Lags(c)
+			c.Env.Consistency = consistency.Sequential
 		}},
 		"n3 is alone, and some reads time out": {
 			Want: "invalid the nodes have formed more than one cluster",

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -157,8 +158,9 @@ func (c *Check) RestoreAll(ctx context.Context) {
 		limited, cancel := c.Clock.WithTimeout(ctx, c.ActionLimit())
 		err := s.restore(limited)
 		cancel()
-		if err != nil {
-			c.Note("a group may not have its former members: %s", probe.ShortText(err))
+		if err != nil && c.MayProbe(ctx) {
+			guess := grounds.ByGuess("unrestored-group", "if a change of the replicas can take that long, raise --ready-limit")
+			c.SetAside(guess, "a group of the healed cluster does not get its former voters back", err.Error())
 			return
 		}
 	}

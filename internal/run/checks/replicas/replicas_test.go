@@ -186,3 +186,21 @@ func TestAReplicaThatReturnsIsDoubtedOnlyIfTheSystemMayManageItsMembers(t *testi
 		})
 	}
 }
+
+func TestAGroupMustGetItsVotersBackAfterHealing(t *testing.T) {
+	for hangs, want := range map[bool]string{false: "nothing", true: "unknown a group of the healed cluster"} {
+		synctest.Test(t, func(t *testing.T) {
+			run, s := newShardedRun("unanswered", "n1 n2 n3")
+			performStep(t, run, "shrink-group", schedule.Params{"replicas": "1"}, func() {})
+			leads := histories.GroupStatus{Group: "g", Status: histories.Status{Role: "leader", Term: 1}}
+			run.Observer.Report("n1", histories.Status{Up: true, Groups: &[]histories.GroupStatus{leads}})
+			// The unanswered removal takes effect again.
+			s.voters = []string{"n1", "n3"}
+			if hangs {
+				run.Can.GroupChanges.Add = s.call(func(systems.GroupRequest) {})
+			}
+			run.RestoreAll(t.Context())
+			wantResult(t, s, want)
+		})
+	}
+}

@@ -9,6 +9,7 @@ package statuses
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/checks/unasked"
@@ -134,7 +136,7 @@ func (c *Check) doubtUnlisted(ctx context.Context, node string) {
 }
 
 // conclude records a suspicion that has ended, if there is one, and restores the links. Only the first unconfirmed
-// suspicion becomes a note.
+// suspicion is set aside.
 func (c *Check) conclude(s *suspicion) {
 	if s == nil {
 		return
@@ -150,7 +152,9 @@ func (c *Check) conclude(s *suspicion) {
 		c.isConfirmed.Store(true)
 		c.Record(s.Events()...)
 	case isFirst:
-		c.Note("%s. Later statuses did not confirm that, so a status may only have lagged behind its node", s.Text)
+		// No system promises that a status is current, so only the later ones can turn it into evidence.
+		const subject = "a status has suggested a violation that later statuses did not confirm"
+		c.SetAside(grounds.ByFact("unconfirmed-suspicion"), subject, s.Text)
 	}
 	if endCut != nil {
 		endCut()
@@ -240,6 +244,19 @@ func (c *Check) TestIndexes(ctx context.Context) {
 		problem = errUntested
 	}
 	c.Record(seen.Events(problem)...)
+	if isConfirmed && problem != nil && !errors.Is(problem, errUntested) {
+		c.SetAside(excuseOfIndexes(problem), "the statuses suggest a violation, but their indexes are unreliable",
+			problem.Error())
+	}
+}
+
+// excuseOfIndexes returns the excuse for a confirmed suspicion, given the error of [CheckIndexes]. It proves nothing
+// that no status had an uncommitted entry, because a leader that commits without waiting for anybody has none either.
+func excuseOfIndexes(problem error) grounds.Excuse {
+	if errors.Is(problem, errNeverAhead) {
+		return grounds.ByGuess("unshown-indexes", "if `last` leaves out uncommitted entries, remove it from `status`")
+	}
+	return grounds.ByControl("misread-indexes")
 }
 
 // firstSample is how long the test of the indexes waits after a restart. A node that samples its indexes may report the

@@ -50,10 +50,20 @@ func TestACommitWithoutAMajorityIsAccusedOnlyIfItIsConfirmed(t *testing.T) {
 	}, map[string]probetest.Case{
 		"a correct cluster": {Want: "valid"},
 		"the statuses lag briefly": {
-			Want:  "valid .*cut.*did not confirm.*restored",
+			Want:  "valid .*did not confirm.*cut.*restored",
 			Setup: followersLag(1500 * time.Millisecond),
 		},
-		"the indexes of followers never move": {Want: "(valid|unknown) .*cut", Setup: followersLag(time.Hour)},
-		"only the leader has the entry":       {Want: "invalid .*cut.*restored", Setup: followersLag(faultsEnd)},
+		"the indexes of followers never move": {Want: "valid .*indexes are unreliable", Setup: followersLag(time.Hour)},
+		"no status ever has an uncommitted entry": {
+			Want: "unknown .*never seen above.*remove it from `status`",
+			Setup: func(c *probetest.Cluster) {
+				c.OnStatus = func(node string, status *histories.Status) {
+					if node != "n1" && c.History.Elapsed() < faultsEnd {
+						status.Last, status.Commit = 10, 10
+					}
+				}
+			},
+		},
+		"only the leader has the entry": {Want: "invalid .*cut.*restored", Setup: followersLag(faultsEnd)},
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -72,8 +73,9 @@ func (c *Check) demandEach(
 		return true
 	}
 	p := c.newKeyProber(opOf)
-	// The last key may begin at the end of one limit, and then has another one and two further rounds.
-	allowed := 3 * c.Timeouts.LongestDemand(c.DemandLimit())
+	// The last key may begin at the end of one limit, and then has another one, one for another write, and two further
+	// rounds.
+	allowed := 4 * c.Timeouts.LongestDemand(c.DemandLimit())
 	for range c.Nodes {
 		allowed += 3 * c.Timeouts.Longest(c.lastTryTimeout())
 	}
@@ -82,7 +84,7 @@ func (c *Check) demandEach(
 		return p.demandAll(ctx, kind, keys)
 	})
 	if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
-		c.Note("it is unknown whether the keys whose last requests failed serve again: %s", probe.ShortText(err))
+		c.SetAsideUndecided(err)
 	}
 	return err == nil
 }
@@ -121,11 +123,14 @@ func (p *keyProber) demandAll(ctx context.Context, kind demands.Demand, keys []o
 	isOver := p.Timeouts.Begin(p.DemandLimit())
 	for i, key := range keys {
 		if isOver() {
-			return fmt.Errorf("%w: the time sufficed for %d of %d keys", probe.ErrUndecided, i, len(keys))
+			const subject = "the time did not suffice to try every key whose last requests had failed"
+			return probe.Undecided(grounds.ByFact("slow-keys"), subject, fmt.Sprintf("%d of %d have answered", i, len(keys)))
 		}
 		of := probe.Subject{Since: p.History.Elapsed()}
 		if err := p.demand(ctx, key.Name); err != nil {
-			p.Demands.Record(kind, of, err)
+			if !errors.Is(err, probe.ErrUndecided) {
+				p.Demands.Record(kind, of, err)
+			}
 			return err
 		}
 	}
@@ -145,7 +150,7 @@ func (p *keyProber) demand(ctx context.Context, key string) error {
 		isLast := isOver()
 		if round == 0 || isLast {
 			if err := p.Requests.DemandWrite(ctx, p.nodes, p.AnswerTimeout); err != nil {
-				return fmt.Errorf("%w: the cluster accepts no other write either", probe.ErrUndecided)
+				return p.explainOutage(ctx)
 			}
 		}
 		if isLast {
@@ -153,6 +158,20 @@ func (p *keyProber) demand(ctx context.Context, key string) error {
 		}
 		p.Sleep(ctx, probe.RetryPause)
 	}
+}
+
+// explainOutage is called when the cluster has failed a write of another key too. That clears the key if the outage
+// ends, as after an election. A cluster that stays read-only may be full, but it may also be stuck.
+func (p *keyProber) explainOutage(ctx context.Context) error {
+	err := p.Requests.DemandWrite(ctx, p.nodes, p.DemandLimit())
+	switch {
+	case err == nil:
+		return probe.Undecided(grounds.ByFact("short-outage"), "a key failed while the whole cluster had a short outage", "")
+	case errors.Is(err, probe.ErrUndecided):
+		return err
+	}
+	guess := grounds.ByGuess("read-only-cluster", "if the system is full, raise its quota or lower --rate")
+	return probe.Undecided(guess, "a key fails, and the healed cluster accepts no other write either", err.Error())
 }
 
 // askEachNode asks one node after the other until one serves a key.
@@ -163,7 +182,9 @@ func (p *keyProber) askEachNode(ctx context.Context, key string, timeout time.Du
 		op.Node = node
 		done, err := p.callers.Call(ctx, op, timeout, func() {})
 		switch {
-		case err != nil || ctx.Err() != nil || p.last.Harness:
+		case ctx.Err() != nil:
+			return probe.ErrUndecided
+		case err != nil || p.last.Harness:
 			return probe.ErrNoClient
 		case done.Type == histories.OK || done.Refused || p.last.Cut:
 			p.nodes = slices.Concat(p.nodes[i:], p.nodes[:i])

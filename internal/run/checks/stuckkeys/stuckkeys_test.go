@@ -37,8 +37,11 @@ func TestAKeyIsAccusedOnlyIfItAloneStaysStuck(t *testing.T) {
 		"only n2 serves it": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
 			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Key == "k1" && r.Node != "n2" })
 		}},
+		"the cluster has a short outage": {Want: "valid .*short outage", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("no leader"), func(*probetest.Request) bool { return c.History.Elapsed() < 5*time.Second })
+		}},
 		"the cluster is read-only": {
-			Want: "valid .*accepts no other write either",
+			Want: "unknown .*accepts no other write either",
 			Setup: func(c *probetest.Cluster) {
 				c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "put" })
 			},

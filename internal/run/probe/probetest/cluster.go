@@ -140,6 +140,29 @@ func (c *Cluster) Fail(err error, holds func(*Request) bool) {
 	}
 }
 
+// MuteState lets a node answer no request for its state.
+func (c *Cluster) MuteState(node string) {
+	c.Env.Can.State = func(ctx context.Context, hosts clusters.Cluster, asked string) (histories.State, error) {
+		if asked == node {
+			return histories.State{}, ErrHang
+		}
+		return c.state(ctx, hosts, asked)
+	}
+}
+
+// Overload makes the machine seem overloaded.
+func (c *Cluster) Overload() { c.Env.Clock = overloaded{c.Env.Clock} }
+
+// overloaded is a clock whose short waits end late.
+type overloaded struct{ clock.Clock }
+
+func (o overloaded) NewWaiter() (wake func(), wait func(context.Context, time.Duration)) {
+	wake, onTime := o.Clock.NewWaiter()
+	return wake, func(ctx context.Context, until time.Duration) {
+		onTime(ctx, max(until, o.Now()+100*time.Millisecond))
+	}
+}
+
 // Update calls change with the lock, and then lets the cluster elect a leader and replicate.
 func (c *Cluster) Update(change func()) {
 	c.mu.Lock()
