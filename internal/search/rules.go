@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -465,13 +467,24 @@ func (s *search) concludeRules() {
 	}
 	var count checklist.Count
 	for _, line := range r.Rules {
-		if line.Lack == "" {
+		switch {
+		case isOnlySetAside(line):
+			// A correct system must be able to pass, even if its habit shows in every script.
+			count.Add(checklist.Line{Result: checklist.Held})
+		case line.Lack == "":
 			count.Add(checklist.Line{Result: checklist.Result(line.Result)})
 		}
 	}
 	if s.onlyRules != nil && !count.IsEnough() && len(r.Failures) == 0 {
 		s.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
 	}
+}
+
+// isOnlySetAside reports whether a rule would have held if its valid run had not set something aside. A rule about
+// reads does not count, because the system may not promise it at all.
+func isOnlySetAside(line reports.Rule) bool {
+	rule, _ := rules.Named(line.Name)
+	return line.Result == reports.RuleNotApplicable && strings.HasPrefix(line.Why, aside.Prefix) && !rule.Reads
 }
 
 // summarizeRules lets the headline count the results of the rules. The advice of a search is about its drawn tests.
@@ -488,6 +501,9 @@ func (s *search) summarizeRules() {
 		r.Headline = r.Rules.String()
 	} else {
 		r.Headline += "; " + r.Rules.String()
+	}
+	if r.Status == int(harness.StatusValid) && len(r.SetAside) > 0 {
+		r.Headline += "; " + aside.Describe(r.SetAside)
 	}
 	r.Headline += r.Rules.Omissions(faultspec.MachineLacks, faultspec.ClusterLacks, faultspec.SystemLacks)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -166,6 +167,28 @@ func TestFewReachedRulesAreUnknown(t *testing.T) {
 		s.concludeRules()
 		if got := s.tally.Verdict(); got.Status != want {
 			t.Errorf("with %d held: %+v", held, got)
+		}
+	}
+}
+
+func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
+	const habit = "values vanish, also without faults"
+	for why, want := range map[string]harness.Status{
+		aside.Prefix + habit: harness.StatusValid, "it needs `data`": harness.StatusUnknown,
+	} {
+		s := calibratedWith(t, harness.DefaultPlan(), true)
+		s.onlyRules = rules.All
+		s.tally.Add(tally.Passed, 1)
+		s.tally.Heed(tally.Test{SetAside: []string{habit}})
+		s.result.Rules = reports.Checklist{{
+			Name: "log-is-repaired", Result: reports.RuleNotApplicable, Why: why, Lack: faultspec.SystemLacks,
+		}}
+		s.concludeRules()
+		s.tally.Conclude(&s.result)
+		s.summarizeRules()
+		isNamed := strings.Contains(s.result.Headline, habit)
+		if s.result.Status != int(want) || isNamed != (want == harness.StatusValid) {
+			t.Errorf("%s: %d: %s", why, s.result.Status, s.result.Headline)
 		}
 	}
 }

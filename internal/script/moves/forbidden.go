@@ -106,7 +106,8 @@ func describeAcknowledgement(w Writes) string {
 	return w.requests[0].node + " acknowledged " + describeKeys(w.keys()) + ", although it could reach no majority"
 }
 
-// acknowledgedOf returns those of some writes that have succeeded at the node to which they were sent.
+// acknowledgedOf returns the writes that have succeeded at the node to which they were sent. If the history records
+// another node or a further attempt, a node with a majority may have committed the write.
 func (s *Player) acknowledgedOf(w Writes) Writes {
 	s.locked(func() {
 		w.requests = lists.Filter(w.requests, func(r *request) bool {

@@ -55,6 +55,23 @@ func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
 	}
 }
 
+func TestATailIsJudgedEvenIfALaterMoveHasMissed(t *testing.T) {
+	for _, answer := range []histories.Type{histories.OK, histories.Info} {
+		got := withPlayer(t, Cluster{}, func(s *Player) {
+			s.try(func(s *Player) {
+				s.attempt.tail = writesOf(1, 1)
+				s.attempt.tail.requests[0].result.Type = answer
+				s.attempt.tail.requests[0].ended = true
+				s.Expect(false, "nobody was elected")
+				s.giveUp(stuck)
+			})
+		})
+		if slices.Contains(got, evidence.ScriptForbidden) != (answer == histories.OK) || got[len(got)-1] != evidence.ScriptMissed {
+			t.Errorf("%s: %q", answer, got)
+		}
+	}
+}
+
 func TestOnlyANewLeaderOfALaterTermIsForbidden(t *testing.T) {
 	for earlier, count := range map[Elections]int{{3, "n1"}: 0, {2, "n1"}: 1, {2, "n2"}: 0} {
 		cluster := Cluster{Status: func(context.Context, string) histories.Status {

@@ -83,17 +83,13 @@ func (s *Player) Propose(p *Proposals, node string) {
 // effect. It does so even if the attempt has missed its situation, so a script defers it.
 func (s *Player) CompleteProposals(p *Proposals) {
 	const patience = 20 // elections
-	outcome, why := s.attempt.outcome, s.attempt.why
-	s.attempt.outcome = ""
-	removals := lists.Map(p.nodes, func(node string) *Fault {
-		return s.Request(RemoveRunning.With("voters", 2), node, patience)
+	s.evenIfMissed(func() {
+		removals := lists.Map(p.nodes, func(node string) *Fault {
+			return s.Request(RemoveRunning.With("voters", 2), node, patience)
+		})
+		s.Connect(s.cluster.Nodes...)
+		for _, removal := range removals {
+			s.Expect(s.Settle(removal), "%s could not be removed", removal.nodes[0])
+		}
 	})
-	s.Connect(s.cluster.Nodes...)
-	for _, removal := range removals {
-		s.Expect(s.Settle(removal), "%s could not be removed", removal.nodes[0])
-	}
-	if outcome != "" {
-		s.attempt.outcome = outcome
-		s.attempt.why = why
-	}
 }

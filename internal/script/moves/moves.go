@@ -200,7 +200,8 @@ func (s *Player) try(script func(*Player)) attempt {
 	round := histories.Int(int64(s.Round))
 	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: evidence.ScriptBegan, Value: round})
 	script(s)
-	s.checkTail()
+	// The links stay as they are once a move has missed, so the tail must still be open.
+	s.evenIfMissed(s.checkTail)
 	ended := s.attempt
 	switch {
 	case s.ctx.Err() != nil:
@@ -225,6 +226,17 @@ func (s *Player) try(script func(*Player)) attempt {
 	cancelAll(s.attempt.requests)
 	s.attempt = attempt{firstKey: len(s.keys), written: s.written}
 	return ended
+}
+
+// evenIfMissed makes some moves although the attempt may have ended. If it had, it keeps its first outcome.
+func (s *Player) evenIfMissed(moves func()) {
+	outcome, why := s.attempt.outcome, s.attempt.why
+	s.attempt.outcome = ""
+	moves()
+	if outcome != "" {
+		s.attempt.outcome = outcome
+		s.attempt.why = why
+	}
 }
 
 // Expect ends the attempt unless an observation is as the script needs it. The text says what has happened instead.
