@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // answering returns a system whose node gives the same answer to every request.
@@ -30,8 +32,10 @@ func TestARuleReadsAnAnswer(t *testing.T) {
 	}{
 		"a group of the expression":         {`{match: "^VALUE (\\d+) (\\d+)", means: ok, value: $2, revision: $1}`, "VALUE 8 45 end", "45 at 8"},
 		"a header":                          {`{means: ok, value: $X-Value}`, "", "46 at 0"},
-		"a missing header":                  {`{means: ok, value: $X-Other}`, "", "info"},
-		"a missing group":                   {`{match: "^VALUE (\\d+)", means: ok, value: $2}`, "VALUE 8", "info"},
+		"a missing header":                  {`{means: ok, value: $X-Other}`, "", "unreadable"},
+		"a damaged value":                   {`{means: ok, value: body}`, "4x5", "unreadable"},
+		"an error":                          {`{means: unknown}`, "4x5", "info"},
+		"a missing group":                   {`{match: "^VALUE (\\d+)", means: ok, value: $2}`, "VALUE 8", "unreadable"},
 		"under the key's name":              {`{means: ok, value: "data.{{.Key}}.v"}`, `{"data":{"a.b":{"v":45}}}`, "45 at 0"},
 		"encoded, under the key's name":     {`{means: ok, value: "{{base64 .Key}} | base64"}`, `{"YS5i":"NDU="}`, "45 at 0"},
 		"only with the operation's own key": {`{if: "{{eq .Answer.key .Key}}", means: ok, value: v}`, `{"key":"a.b","v":45}`, "45 at 0"},
@@ -52,8 +56,29 @@ func TestARuleReadsAnAnswer(t *testing.T) {
 		if err == nil {
 			got = fmt.Sprintf("%s at %d", reply.Value, reply.Revision)
 		}
+		if errors.As(err, new(answers.Unreadable)) && got == "info" {
+			got = "unreadable"
+		}
 		if got != c.want {
 			t.Errorf("%s: %s (%v), want %s", name, got, err, c.want)
+		}
+	}
+}
+
+func TestAnEmptyBodyIsUnreadableUnlessTheConnectionHasEndedBeforeIt(t *testing.T) {
+	for header, want := range map[string]bool{"HTTP/1.0 200 OK\r\n": false, "HTTP/1.0 200 OK\r\nContent-Length: 0\r\n": true} {
+		system, cluster := answering(t, `{means: ok, value: body}`, func(w http.ResponseWriter, _ *http.Request) {
+			if connection, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_, _ = io.WriteString(connection, header+"\r\n")
+				_ = connection.Close()
+			}
+		})
+		kv, err := system.Open(cluster, "n1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := kv.Get(t.Context(), "a"); err == nil || errors.As(err, new(answers.Unreadable)) != want {
+			t.Errorf("%q: %v", header, err)
 		}
 	}
 }

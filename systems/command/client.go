@@ -197,7 +197,11 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 		switch a.Means {
 		case meansOK, meansNotFound:
 			reply, err := a.reply(answer, r.returns)
-			return reply, c.spec.withLine(err)
+			err = c.spec.withLine(err)
+			if err != nil && !endsAfterHeader(response, answer) {
+				err = answers.Unreadable{Err: err}
+			}
+			return reply, err
 		case meansRefused:
 			return histories.Reply{}, a.refusal(answer)
 		case meansNotLeader:
@@ -221,6 +225,12 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 			"execute the request, write a rule with %s, means: not-leader)", failure, to, answers.Condition(response.StatusCode))
 	}
 	return histories.Reply{}, fmt.Errorf("no answer rule matches: %w", failure)
+}
+
+// endsAfterHeader reports whether the connection was closed before any byte of a body whose length the header does not
+// state. That is how the answer of a simple server looks if a fault kills it between its two writes.
+func endsAfterHeader(response *http.Response, answer httpAnswer) bool {
+	return len(answer.data) == 0 && response.Close && response.ContentLength < 0 && response.TransferEncoding == nil
 }
 
 // matches reports whether a rule applies to an answer, and stores the groups of its regular expression.

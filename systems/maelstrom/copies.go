@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // The workloads on a set or a counter of which each node has a copy.
@@ -100,7 +101,8 @@ func (c *client) Echo(ctx context.Context, number int64) (histories.Reply, error
 	var echoed string
 	var returned int64
 	if json.Unmarshal(a.Echo, &echoed) != nil {
-		return histories.Reply{}, fmt.Errorf("echo: the answer has %.100q instead of a text", a.Echo)
+		err := fmt.Errorf("echo: the answer has %.100q instead of a text", a.Echo)
+		return histories.Reply{}, answers.Unreadable{Err: err}
 	}
 	if _, err := fmt.Sscanf(echoed, "Please echo %d", &returned); err != nil || text(returned) != echoed {
 		returned = histories.Word(echoed)

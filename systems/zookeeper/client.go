@@ -13,6 +13,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -66,7 +67,7 @@ func read(conn *zk.Conn, key string) (histories.Reply, int32, error) {
 	}
 	value, err := strconv.ParseInt(string(data), 10, 64)
 	if err != nil {
-		return histories.Reply{}, 0, fmt.Errorf("the value is not a number: %w", err)
+		return histories.Reply{}, 0, answers.Unreadable{Err: fmt.Errorf("the value is not a number: %w", err)}
 	}
 	return histories.Reply{Value: histories.Int(value), Revision: stat.Mzxid}, stat.Version, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -107,7 +108,7 @@ func look(ctx context.Context, store Store, keys []string) (balances []int64, fo
 	}
 	found, ok := reply.Value.Micros()
 	if !ok || len(found) != len(keys) {
-		return nil, nil, fmt.Errorf("read %d accounts: the response is %s", len(keys), reply.Value)
+		return nil, nil, answers.Unreadable{Err: fmt.Errorf("read %d accounts: the response is %s", len(keys), reply.Value)}
 	}
 	for i := range found {
 		balance, written := found[i].Value.Int()

@@ -2,11 +2,13 @@ package bank
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -86,6 +88,22 @@ func TestWrongBanksAreFound(t *testing.T) {
 		}
 		if r := results["bank-total"]; (r.Verdict == checkers.Invalid) != (c.total != "") || c.total != "" && checkers.Find[*checkers.FindingsEvidence](r).Violations[0].Kind != c.total {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
+		}
+	}
+}
+
+// forgetful omits the first account from each answer.
+type forgetful struct{ *memory }
+
+func (f forgetful) GetAll(ctx context.Context, keys []string) (histories.Reply, error) {
+	return f.memory.GetAll(ctx, keys[1:])
+}
+
+func TestAnAnswerThatLacksAnAccountIsUnreadable(t *testing.T) {
+	for want, store := range map[bool]Store{false: new(memory), true: forgetful{new(memory)}} {
+		_, err := read(t.Context(), store, "a")
+		if errors.As(err, new(answers.Unreadable)) != want {
+			t.Errorf("%T: %v", store, err)
 		}
 	}
 }

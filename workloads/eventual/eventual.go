@@ -249,19 +249,20 @@ func (p presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			}
 		}
 	}
-	if p.allAdditions {
-		findUnexpected(found, adds, reads)
-	}
+	p.findUnexpected(found, adds, reads)
 	found.Measure("elements were in every read", delays(known, reads))
 	return found.Result()
 }
 
-// findUnexpected adds a violation for each read with an element that no operation has tried to add.
-func findUnexpected(found *checkers.Findings, adds map[int64]histories.Operation, reads []histories.Operation) {
+// findUnexpected adds a violation for each read with an element that no operation has tried to add. The
+// history of a run lacks the additions of the probes, but their elements are above those of the workload.
+func (p presence) findUnexpected(
+	found *checkers.Findings, adds map[int64]histories.Operation, reads []histories.Operation,
+) {
 	for _, read := range reads {
 		elements, _ := read.Output.Elements()
 		for _, element := range elements {
-			if _, added := adds[element]; !added {
+			if _, added := adds[element]; !added && (p.allAdditions || element <= maxElements) {
 				found.Add("unexpected element", []histories.Operation{read}, "a read%s returned %d, which was never added",
 					checkers.On(read), element)
 				break

@@ -41,10 +41,12 @@ func TestElementsMayArriveLateButMustNotBeLost(t *testing.T) {
 		replica replica
 		want    checkers.Verdict
 	}{
-		"at once": {replica{}, checkers.Valid},
-		"late":    {replica{late: 30}, checkers.Valid},
-		"never":   {replica{late: 1000}, checkers.Invalid},
-		"one not": {replica{lost: 20}, checkers.Invalid},
+		"at once":           {replica{}, checkers.Valid},
+		"late":              {replica{late: 30}, checkers.Valid},
+		"never":             {replica{late: 1000}, checkers.Invalid},
+		"a probe's element": {replica{elements: []int64{2_000_001}}, checkers.Valid},
+		"an invented one":   {replica{elements: []int64{9999}}, checkers.Invalid},
+		"one not":           {replica{lost: 20}, checkers.Invalid},
 	} {
 		w := New(GSet)
 		w.pause = 0

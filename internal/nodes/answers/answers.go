@@ -41,6 +41,13 @@ func UnmatchedStatus(err error) uint16 {
 	return answer.Unmatched
 }
 
+// Unreadable is the error of a request that the system has reported as successful, but whose result is missing or is
+// nothing that a client writes. The operation gets an unknown result, although the answer may be a damaged value.
+type Unreadable struct{ Err error }
+
+func (u Unreadable) Error() string { return u.Err.Error() }
+func (u Unreadable) Unwrap() error { return u.Err }
+
 // Reader reads up to MaxBytes of an answer, and fails with [ErrTooLong] if there is more.
 type Reader struct {
 	from io.Reader

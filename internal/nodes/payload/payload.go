@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // MaxSize is the size of the largest supported value, in bytes.
@@ -87,16 +89,19 @@ func text(value int64, length int) string {
 }
 
 // Decode returns the integer that a text stands for. If the value is damaged, it returns the negated integer. No
-// workload with large values writes a negative number, so the checkers then reject the read.
+// workload with large values writes a negative number, so the checkers then reject the read. The error for a text that
+// stands for no integer is an [answers.Unreadable].
 func Decode(encoded string) (int64, error) {
 	digits, rest, large := strings.Cut(encoded, "_")
 	value, err := strconv.ParseInt(digits, 10, 64)
 	switch {
-	case err != nil || !large:
-		return value, err
+	case err != nil:
+		return value, answers.Unreadable{Err: err}
+	case !large:
+		return value, nil
 	case !strings.Contains(rest, "_"):
 		// Encode never produces a text with a single underscore.
-		return 0, &strconv.NumError{Func: "ParseInt", Num: encoded, Err: strconv.ErrSyntax}
+		return 0, answers.Unreadable{Err: &strconv.NumError{Func: "ParseInt", Num: encoded, Err: strconv.ErrSyntax}}
 	case encoded != text(value, len(encoded)):
 		return -value, nil
 	}

@@ -234,10 +234,13 @@ func TestAMinorityOfPermanentLearnersIsTestedWithACaveat(t *testing.T) {
 	}
 }
 
-func TestAGuessThatStandsIsACaveat(t *testing.T) {
-	j, _ := conduct{follower: errFollower, killAt: time.Second}.judge(t, 1)
-	if !strings.Contains(fmt.Sprint(j.Notes), "n2 and n3 served no final read") ||
-		!strings.Contains(fmt.Sprint(j.Caveats), "taken for a follower") {
-		t.Errorf("notes %q, caveats %q", j.Notes, j.Caveats)
+func TestTheVerdictLineSaysThatFollowersWithErrorsWereSetAside(t *testing.T) {
+	for follower, want := range map[error]bool{errFollower: true, errRedirect: false} {
+		j, _ := conduct{follower: follower, killAt: time.Second}.judge(t, 1)
+		isNamed := strings.Contains(j.Headline, "followers answer reads with an error")
+		isNoted := strings.Contains(fmt.Sprint(j.Notes), "n2 and n3 served no final read")
+		if j.Status != rundir.StatusValid || isNamed != want || isNoted != want {
+			t.Errorf("%v: %s: %s, notes %q", follower, j.Verdict, j.Headline, j.Notes)
+		}
 	}
 }

@@ -4,10 +4,13 @@ package traffic
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clients"
@@ -36,6 +39,8 @@ type Clients struct {
 	hasServed atomic.Bool
 	// lastUpdateTime is when the latest successful update completed, on the history's clock.
 	lastUpdateTime atomic.Int64
+	// hasUnreadable is set once an answer without a readable result was set aside.
+	hasUnreadable atomic.Bool
 }
 
 // NewLoop returns the loop that runs the clients. The history must have begun, and the workload counts its time from
@@ -145,6 +150,17 @@ func (c *Clients) recordOperation(e histories.Event) histories.Event {
 	return c.History.Record(e)
 }
 
+// setAsideUnreadable records the first successful answer whose result could not be read. The history has it only as an
+// error, so a node that sometimes returns garbage would pass. But the answer may also be an error that lacks its rule.
+func (c *Clients) setAsideUnreadable(op workloads.Op, err error) {
+	if _, is := errors.AsType[answers.Unreadable](err); !is || c.hasUnreadable.Swap(true) {
+		return
+	}
+	guess := grounds.ByGuess("unreadable-result",
+		"if such an answer is an error or means a missing key, give it a rule of its own under `answers`")
+	c.SetAside(guess, "a successful answer has no result that a client can have written", op.F+": "+err.Error())
+}
+
 // opener returns the function that opens a client of the workload.
 func (c *Clients) opener() clientloop.Open {
 	if c.Client != nil {
@@ -207,7 +223,9 @@ func (c *adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop
 		routed.Node = cmp.Or(op.Node, c.open.Home)
 	}
 	answer := c.router.Perform(routed, c.open.Home, ask, func(kv systems.KV) (histories.Reply, error) {
-		return workloads.PerformWith(ctx, c.run.Workload, kv, op)
+		reply, err := workloads.PerformWith(ctx, c.run.Workload, kv, op)
+		c.run.setAsideUnreadable(op, err)
+		return reply, err
 	})
 	if asked.Can.Attempts != nil {
 		answer.Attempts = asked.Can.Attempts()

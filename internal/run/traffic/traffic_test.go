@@ -117,3 +117,28 @@ func TestARunContinuesUntilAnUpdateHasSucceededAfterAFault(t *testing.T) {
 		})
 	}
 }
+
+func TestOneReadOfGarbageLeavesTheRunUnknown(t *testing.T) {
+	firstReadGets := func(text string, err error) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			reads := 0
+			c.OnRequest = func(r *probetest.Request) error {
+				if r.Kind != "get" || reads > 0 {
+					return nil
+				}
+				reads++
+				r.Text = text
+				return err
+			}
+		}
+	}
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.Env.End = 200 * time.Millisecond
+		if err := c.UseRegisters(100).Run(ctx, ctx); err != nil {
+			t.Error(err)
+		}
+	}, map[string]probetest.Case{
+		"an error": {Want: "valid", Setup: firstReadGets("", errors.New("no leader"))},
+		"garbage":  {Want: "unknown a successful answer has no result .*1x7", Setup: firstReadGets("1x7", nil)},
+	})
+}

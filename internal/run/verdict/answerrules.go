@@ -9,13 +9,13 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// The numbers of unmatched answers that are still stray.
+// A few errors without a rule are allowed, because an error claims nothing about the data. A result does.
 const (
-	maxStrayResults = 2
 	maxStrayErrors  = 10
 	answersPerStray = 100 // a long run may have one error in so many answers
 )
@@ -24,6 +24,8 @@ const (
 // no checker can object to them: without a rule for "not found", a lost write is never read.
 type unmatchedAnswers struct {
 	byStatus map[uint16]int // in the whole run
+	// missing has the reads that were answered with "not found" at any time. Each of them may show a lost write.
+	missing []*histories.Event
 	// The rest is about the answers of nodes that had served since the last fault, while none was active.
 	calm            int
 	results, errors []*histories.Event
@@ -44,6 +46,9 @@ func (t *trial) countUnmatched() unmatchedAnswers {
 	for i := range t.events {
 		e := &t.events[i]
 		u.byStatus[e.Unmatched]++
+		if e.F == "read" && answers.IsNotFound(int(e.Unmatched)) && !t.isDocumented(e.Error) {
+			u.missing = append(u.missing, e)
+		}
 		for _, attempt := range e.EarlierAttempts() {
 			u.byStatus[attempt.Unmatched]++
 		}
@@ -53,9 +58,13 @@ func (t *trial) countUnmatched() unmatchedAnswers {
 		return u
 	}
 	for _, period := range t.calmPeriods() {
-		u.addPeriod(period, t.options.Documented)
+		u.addPeriod(period, t.isDocumented)
 	}
 	return u
+}
+
+func (t *trial) isDocumented(text string) bool {
+	return t.options.Documented != nil && t.options.Documented(text)
 }
 
 // calmPeriods returns the parts of the history without an active fault.
@@ -74,7 +83,7 @@ func (t *trial) calmPeriods() (periods [][]histories.Event) {
 	return append(periods, t.events[from:])
 }
 
-// addPeriod counts the answers in a part of the history without faults. documented may be nil.
+// addPeriod counts the answers in a part of the history without faults.
 func (u *unmatchedAnswers) addPeriod(events []histories.Event, documented func(string) bool) {
 	serves := make(map[string]bool)
 	var streak []*histories.Event // the unmatched errors since the cluster last served
@@ -95,7 +104,7 @@ func (u *unmatchedAnswers) addPeriod(events []histories.Event, documented func(s
 				streak = nil
 			}
 		case e.Unmatched == 0 || !serves[e.Node]:
-		case documented != nil && documented(e.Error):
+		case documented(e.Error):
 		case isResult(e.Unmatched):
 			u.results = append(u.results, e)
 		default:
@@ -120,22 +129,28 @@ func (u *unmatchedAnswers) addStreak(streak []*histories.Event, end time.Duratio
 
 // unmatchedResults implements [rundir.NeedAnswerRules].
 func (t *trial) unmatchedResults() string {
-	return describeUnmatched(t.unmatched.results, maxStrayResults, "ok, not-found or refused")
+	return cmp.Or(
+		describeUnmatched(t.unmatched.results, whileCalm, "ok, not-found or refused"),
+		describeUnmatched(t.unmatched.missing, "", "not-found or unknown"))
 }
 
 // unmatchedErrors implements [rundir.NeedErrorRules].
 func (t *trial) unmatchedErrors() string {
-	stray := max(maxStrayErrors, t.unmatched.calm/answersPerStray)
-	return describeUnmatched(t.unmatched.errors, stray, "not-found, refused, not-leader, fail or unknown")
+	if len(t.unmatched.errors) <= max(maxStrayErrors, t.unmatched.calm/answersPerStray) {
+		return ""
+	}
+	return describeUnmatched(t.unmatched.errors, whileCalm, "not-found, refused, not-leader, fail or unknown")
 }
 
-func describeUnmatched(answers []*histories.Event, stray int, meanings string) string {
-	if len(answers) <= stray {
+const whileCalm = " although no fault was active"
+
+func describeUnmatched(answers []*histories.Event, when, meanings string) string {
+	if len(answers) == 0 {
 		return ""
 	}
 	first := answers[0]
-	return fmt.Sprintf("%d answers could not be checked although no fault was active, first that to a %s on %s (%s): add "+
-		"a rule that says whether the %s means %s", len(answers), first.F, first.Node, first.Error,
+	return fmt.Sprintf("%s could not be checked%s, first that to a %s on %s (%s): add a rule that says whether the %s "+
+		"means %s", words.Plural(len(answers), "answer"), when, first.F, first.Node, first.Error,
 		describeStatus(first.Unmatched), meanings)
 }
 

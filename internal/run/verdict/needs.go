@@ -54,9 +54,10 @@ var needs = []need{
 		lack:   (*trial).unrecovered, title: "A node answers worse than the others after healing",
 	},
 	{
-		name:   rundir.NeedAnswerRules,
-		demand: "Without an active fault, at most two answers with the status 2xx or 404 matched no rule of the system file.",
-		lack:   (*trial).unmatchedResults, title: "Answers match no rule of the system file",
+		name: rundir.NeedAnswerRules,
+		demand: "Without an active fault, every answer with the status 2xx or 404 matched a rule of the system file. A 404 " +
+			"to a read needs a rule during faults too.",
+		lack: (*trial).unmatchedResults, title: "Answers match no rule of the system file",
 	},
 	{
 		name: rundir.NeedErrorRules,
@@ -180,7 +181,6 @@ func (t *trial) addCaveats(j *rundir.Judgement) {
 	t.notePairs(j)
 	if j.Status == rundir.StatusValid {
 		t.noteLateFault(j)
-		t.notePassedOn(j)
 		t.noteStarvedSwaps(j)
 	}
 }

@@ -42,6 +42,7 @@ func TestTheDocsHaveTheTableOfNeeds(t *testing.T) {
 //	r w  a read or write succeeds     R W  it fails             f  a final read succeeds
 //	4 5  a read gets 404 or 503       < >  a write begins, ends p  the write after healing succeeds
 //	( )  a fault begins, ends         o    a write on n2 succeeds    c  a compare-and-swap times out
+//	2    a read gets 200 without a rule
 func spelled(letters string) (events []histories.Event) {
 	add := func(e histories.Event) {
 		e.Index = len(events)
@@ -53,6 +54,7 @@ func spelled(letters string) (events []histories.Event) {
 		'w': {F: "write", Node: "n1", Type: histories.OK}, 'W': {F: "write", Node: "n1", Type: histories.Fail},
 		'f': {F: "read", Node: "n1", Type: histories.OK, Final: true}, 'o': {F: "write", Node: "n2", Type: histories.OK},
 		'4': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 404},
+		'2': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 200},
 		'c': {F: "cas", Node: "n1", Type: histories.Info, Error: "timeout"},
 		'5': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 503},
 	}
@@ -93,10 +95,13 @@ func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
 		"a node stays read-only":              {"w()" + many("rWo") + "f", "recovery", ""},
 		"a node is read-only for a while":     {"w()" + many("rWo") + "wf", "", ""},
 		"no swap gets an answer":              {many("wc") + "f", "", "no compare-and-swap got an answer"},
-		"a stray result without a rule":       {"w4r4f", "", "2 with the status 404"},
+		"a stray result without a rule":       {"w2rf", "answer-rules", "1 with the status 200"},
+		"such a result under a fault":         {"w(w2)wf", "", "1 with the status 200"},
+		"a stray error without a rule":        {"w5r5f", "", "2 with the status 503"},
+		"two reads that find nothing":         {"w4r4f", "answer-rules", "2 with the status 404"},
 		"results without a rule":              {"w444f", "answer-rules", "3 with the status 404"},
-		"the same under a fault":              {"w(w444)wf", "", "3 with the status 404"},
-		"the same before the node serves":     {"w()444wf", "", "3 with the status 404"},
+		"the same under a fault":              {"w(w444)wf", "answer-rules", "3 with the status 404"},
+		"the same before the node serves":     {"w()444wf", "answer-rules", "3 with the status 404"},
 		"the errors of an election":           {"wr" + many("5") + "rf", "", "20 with the status 503"},
 		"errors while the cluster serves":     {"w" + many("r5") + "f", "error-rules", "20 with the status 503"},
 		"errors while other requests succeed": {"r" + many("w5") + "rf", "error-rules", "20 with the status 503"},

@@ -9,7 +9,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 )
 
 // unrecovered implements the part of [rundir.NeedRecovery] that compares the nodes. The checker of liveness demands
@@ -54,13 +55,17 @@ func (t *trial) unequalFollowers() string {
 	return ""
 }
 
-func (t *trial) notePassedOn(j *rundir.Judgement) {
-	const caveat = "a node that answers reads with an error is taken for a follower, so one that has not recovered may " +
-		"go unnoticed: describe the answer of a healthy follower as not-leader"
-	if nodes := slices.Sorted(maps.Keys(t.finalErrors())); len(nodes) > 0 {
-		j.Notes = append(j.Notes, lists.And(nodes)+" served no final read; "+caveat)
-		j.Caveats = append(j.Caveats, caveat)
+// failingFollowers returns the observation that some nodes have served no final read, if there are any. Their reads go
+// to another node only if the followers have also answered with errors before the first fault, and still all do.
+func (t *trial) failingFollowers() []aside.Observation {
+	nodes := slices.Sorted(maps.Keys(t.finalErrors()))
+	if len(nodes) == 0 {
+		return nil
 	}
+	detail := lists.And(nodes) + " served no final read; such a node is taken for a follower, so one that has not " +
+		"recovered may go unnoticed: describe the answer of a healthy follower as not-leader"
+	excuse := grounds.ByControl("failing-followers")
+	return []aside.Observation{aside.Observe(excuse, "followers answer reads with an error", detail)}
 }
 
 // minFailedUpdates is the number of updates in a row from which their failure is no accident.

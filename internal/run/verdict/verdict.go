@@ -84,7 +84,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	tried.addMistake(j, wrong, evidence)
 	Conclude(j)
 	tried.addCaveats(j)
-	noteSetAside(j, setAsideIn(run))
+	noteSetAside(j, append(setAsideIn(run), tried.failingFollowers()...))
 	setTitle(j, timed)
 	if j.Status == rundir.StatusInvalid {
 		j.Title = WithSharedEvent(j.Title, facts.Shared)
