@@ -50,7 +50,7 @@ func (s *search) scriptWorkload() string {
 	return ""
 }
 
-// withUnjudgedPairs corrects the line of a rule that has held only because its run could not judge what it saw.
+// withUnjudgedPairs corrects the line of a rule that has held only because its run has set something aside.
 func withUnjudgedPairs(line checklist.Line, o *outcome) checklist.Line {
 	if line.Result != checklist.Held {
 		return line
@@ -58,6 +58,8 @@ func withUnjudgedPairs(line checklist.Line, o *outcome) checklist.Line {
 	rule, _ := rules.Named(o.rule())
 	for _, seen := range pairs.SetAsideIn(o.run.History, o.facts.Controls) {
 		switch {
+		case seen.Question == aside.SameRun:
+			// No rule depends on a field of the state machines that no read shows.
 		case seen.Excuse == pairs.StaleRead.Name() && !rule.Reads:
 		case seen.Excuse == pairs.StaleRead.Name(), seen.QualifiesVerdict():
 			return checklist.Line{Result: checklist.NotApplicable, Why: aside.Prefix + seen.String()}

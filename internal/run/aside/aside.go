@@ -8,6 +8,7 @@ package aside
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -87,10 +88,12 @@ func (o Observation) String() string {
 	return text
 }
 
+const byControl = ", also without faults"
+
 // Summary returns the subject, and says so if a control has set it aside.
 func (o Observation) Summary() string {
 	if o.Ground == grounds.Control {
-		return o.Subject + ", also without faults"
+		return o.Subject + byControl
 	}
 	return o.Subject
 }
@@ -102,9 +105,11 @@ func (o Observation) QualifiesVerdict() bool { return o.Ground == grounds.Contro
 // Prefix begins each note about an observation, and the part of a verdict line that names one.
 const Prefix = "set aside: "
 
-// Describe returns the end of a verdict line, given the summaries of the observations that qualify it.
+// Describe returns the end of a verdict line, given the summaries of the observations that qualify it. It names only
+// one, and prefers one that a control has set aside.
 func Describe(summaries []string) string {
-	text := Prefix + summaries[0]
+	first := slices.IndexFunc(summaries, func(summary string) bool { return strings.HasSuffix(summary, byControl) })
+	text := Prefix + summaries[max(0, first)]
 	if others := len(summaries) - 1; others > 0 {
 		text += fmt.Sprintf(" (and %d more)", others)
 	}

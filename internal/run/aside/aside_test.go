@@ -61,6 +61,17 @@ func TestAGuessRestsOnItsControlOnlyIfThatHasShownTheSame(t *testing.T) {
 	}
 }
 
+func TestTheVerdictLinePrefersWhatAControlHasSetAside(t *testing.T) {
+	all := []Observation{
+		Observe(grounds.ByStatement("a").Unless("add a line"), "a read lags", ""),
+		Observe(grounds.ByControl("b"), "values vanish", ""),
+	}
+	const want = "set aside: values vanish, also without faults (and 1 more)"
+	if got := Describe(lists.Map(all, Observation.Summary)); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func FuzzAnObservationSurvivesItsEvent(f *testing.F) {
 	f.Add("subject", "detail", "question")
 	f.Fuzz(func(t *testing.T, subject, detail, question string) {

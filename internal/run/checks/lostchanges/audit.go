@@ -82,6 +82,11 @@ func (a *audit) writeNewest(ctx context.Context) (isHidden bool) {
 	err = a.client.await(ctx, a.pair.Pair, n, consistency.Convergence)
 	if err == nil {
 		a.newest = n
+		// Followers learn a little later that the value is committed.
+		a.WaitUntil(ctx, showTime, func() bool {
+			_, lagging := a.readersOf(ctx, n)
+			return len(lagging) == 0
+		})
 	}
 	return errors.Is(err, errNotShown)
 }
@@ -125,12 +130,7 @@ func (a *audit) readBack(ctx context.Context) {
 		// The history needs a value that can be missed.
 		a.recordWrite(ctx)
 	}
-	var readers []string
-	a.WaitUntil(ctx, showTime, func() bool {
-		current, lagging := a.readers(ctx)
-		readers = current
-		return len(lagging) == 0
-	})
+	readers, _ := a.readers(ctx)
 	if len(readers) == 0 {
 		readers = []string{a.client.server}
 	}

@@ -127,8 +127,11 @@ func TestAChangeMayTakeEffectOnlyAsOftenAsItsAnswersAllow(t *testing.T) {
 func TestAHabitIsSetAsideIfTheControlShowsIt(t *testing.T) {
 	const vanish = "valid .*values of the change post vanish from the read list, also without faults"
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"no habit":                         with(`valid the healed cluster showed [1-9]\d+ of [^;]*1 pair: the read list shows the change post$`),
-		"values expire":                    with(vanish, restarts, failsOver, expiring(8*time.Second)),
+		"no habit":      with(`valid the healed cluster showed [1-9]\d+ of [^;]*1 pair: the read list shows the change post$`),
+		"values expire": with(vanish, restarts, failsOver, expiring(8*time.Second)),
+		"followers of expiring values lag": with(vanish, hiding(func(c *call, e entry, _ int) bool {
+			return c.now-e.written > 2*time.Second || c.node != "n1" && c.now-e.written < 100*time.Millisecond
+		})),
 		"a fresh read of expiring values":  with(vanish, fresh, expiring(2*time.Second)),
 		"a clock fault lets values expire": with(vanish, clockChanges, loses, expiring(50*time.Second)),
 		"only the latest are shown":        with(vanish, restarts, failsOver, keepingLatest(100)),

@@ -63,13 +63,14 @@ func (a *audit) allowStale() {
 // were not read back, so they could hide any loss.
 func (a *audit) judgeLaggingNodes(ctx context.Context) {
 	current, lagging := a.readers(ctx)
-	for len(lagging) > 0 && a.Clock.Now() < a.began+max(a.RecoveryLimit, lateTime) {
+	end := max(a.began+max(a.RecoveryLimit, lateTime), a.Clock.Now()+catchUpTime)
+	for len(lagging) > 0 && a.Clock.Now() < end {
 		// The node may have cached its answer, so it is asked for another value, after that has had time to arrive.
-		a.writeNewest(ctx)
-		if !a.Sleep(ctx, showTime) {
+		n, err := a.client.write(ctx, a.workload, a.pair.Pair)
+		if err != nil || !a.Sleep(ctx, showTime) {
 			return
 		}
-		current, lagging = a.readers(ctx)
+		current, lagging = a.readersOf(ctx, n)
 	}
 	if len(lagging) == 0 || len(current) == 0 {
 		return
