@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -169,6 +170,8 @@ func unmetExpectation(h boardHabit, b boardBug, got outcome) string {
 		return "a run in which the bug takes effect"
 	case hasBug && got == plainValid:
 		return "anything but a plain VALID, because the bug took effect"
+	case !hasBug && h.name == "none" && got != plainValid:
+		return "a plain VALID, because otherwise any other run could pass for the same reason"
 	case !hasBug && got == invalid:
 		return "no accusation of a correct application"
 	case !hasBug && got == unknown && !h.mayBeUnknown:
@@ -228,7 +231,21 @@ func runUntilTriggered(t *testing.T, system string, h boardHabit, b boardBug) (g
 	return notTriggered, output
 }
 
-var setAsideVerdict = regexp.MustCompile(`(?m)^VALID .*set aside`)
+var (
+	setAsideVerdict = regexp.MustCompile(`(?m)^VALID .*set aside: .*?(?:\(and (\d+) more\))?\.?$`)
+	staleNote       = regexp.MustCompile(`note +set aside: the read \w+ gives stale answers`)
+)
+
+// setsAsideMoreThanStaleAnswers reports whether a verdict line names an observation besides stale answers. Those do not
+// count, because the followers of the board give them in nearly every run, so no bug could end as a plain VALID.
+func setsAsideMoreThanStaleAnswers(output []byte) bool {
+	found := setAsideVerdict.FindSubmatch(output)
+	if found == nil {
+		return false
+	}
+	others, _ := strconv.Atoi(string(found[1])) // A line with one observation has no number.
+	return 1+others > len(staleNote.FindAll(output, -1))
+}
 
 func runCombination(t *testing.T, system, dir string, h boardHabit, b boardBug, seed int) (outcome, string) {
 	t.Helper()
@@ -255,7 +272,7 @@ func runCombination(t *testing.T, system, dir string, h boardHabit, b boardBug, 
 	printed, err := command.CombinedOutput()
 	output := fmt.Sprintf("%s\n%s", command, printed)
 	switch status := command.ProcessState.ExitCode(); {
-	case status == 0 && setAsideVerdict.Match(printed):
+	case status == 0 && setsAsideMoreThanStaleAnswers(printed):
 		return setAside, output
 	case status == 0:
 		return plainValid, output
