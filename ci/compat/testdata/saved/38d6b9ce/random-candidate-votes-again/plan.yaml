@@ -1,0 +1,61 @@
+# A regression test for checker regress. It found: Two leaders in term 2: n2 and n3
+# capsize-version: (devel), build 1647e4b4
+name: ""
+seed: 1353247888
+time-limit: 9.365s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 8ms
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=candidate-votes-again
+    - sync=true
+agent-binary: ""
+ready-limit: 36s
+workload: members-register
+concurrency: 4
+rate: 8
+load: steady
+keys: 2
+ops-per-key: 120
+op-timeout: 531ms
+consistency: ""
+key-distribution: uniform
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 36s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false

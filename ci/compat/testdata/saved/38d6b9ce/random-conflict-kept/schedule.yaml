@@ -1,0 +1,7 @@
+# Which fault, when, on which nodes. To replay it: checker run --schedule FILE
+seed: 3058538710
+steps:
+  - at: 125ms
+    duration: 460ms
+    fault: pause
+    target: leader

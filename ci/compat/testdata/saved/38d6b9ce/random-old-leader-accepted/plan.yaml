@@ -1,0 +1,61 @@
+# A regression test for checker regress. It found: Unexpected exit on n2
+# capsize-version: (devel), build 1647e4b4
+name: ""
+seed: 1966261363
+time-limit: 1.882s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=old-leader-accepted
+    - sync=true
+agent-binary: ""
+ready-limit: 36s
+workload: register
+concurrency: 10
+rate: 71
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 156ms
+consistency: ""
+key-distribution: ""
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 1.866s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 36s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false
