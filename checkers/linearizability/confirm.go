@@ -14,8 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
-// A bug in the fast methods for registers could accept a wrong history, and nobody would notice. So Porcupine checks the
-// accepted keys again, with a plain model that shares no code with those methods. Its limits count operations and
+// A bug in the fast methods for registers could accept a wrong history, and nobody would notice. So Porcupine checks
+// the accepted keys again, with a plain model that shares no code with those methods. Its limits count operations and
 // steps, so a history has the same result on every machine.
 
 // scope limits what Porcupine gets of a history.

@@ -7,8 +7,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// fileSample keeps the events of every n-th key of a file while the file is read, so that the sample for Porcupine needs
-// no pass of its own. It ends with the keys that [scope.stride] selects.
+// fileSample keeps the events of every n-th key of a file while the file is read, so that the sample for Porcupine
+// needs no pass of its own. It ends with the keys that [scope.stride] selects.
 type fileSample struct {
 	scope
 	stride int
@@ -61,8 +61,8 @@ func (k *fileKey) release() {
 	k.events, k.kept, k.isCut = nil, 0, false
 }
 
-// confirmFile gives Porcupine the accepted keys of a file that are in the sample. If all keys are required, it reads the
-// file again for each part of the others that fits into memory.
+// confirmFile gives Porcupine the accepted keys of a file that are in the sample. If all keys are required, it reads
+// the file again for each part of the others that fits into memory.
 func (c *Checker) confirmFile(ctx context.Context, path string, keys []*fileKey) (*confirmation, error) {
 	ctx, cancel := withTimeout(ctx, c.Limits.Timeout)
 	defer cancel()

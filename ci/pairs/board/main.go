@@ -1,6 +1,6 @@
 // Command board is a message board on hashicorp/raft. One flag chooses a habit that looks like lost changes, although
-// the program is correct, and another chooses a bug that looks like such a habit. Unless the habit says otherwise, every
-// node serves reads from its own state.
+// the program is correct, and another chooses a bug that looks like such a habit. Unless the habit says otherwise,
+// every node serves reads from its own state.
 //
 // Each argument has the addresses of one node, as PEER=CLIENT.
 package main
