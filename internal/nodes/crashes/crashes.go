@@ -120,13 +120,13 @@ func (o output) readMessage() Cause {
 	switch {
 	case claimsWrongState(o.lastWords):
 		isBlunt := o.isCrash || outOfRange.MatchString(o.lastWords)
-		return Cause{WrongState, isBlunt && !namesError && !o.followsError() && !reportsStorage(o.lastWords)}
+		return Cause{WrongState, isBlunt && !namesError && !o.isNearError() && !reportsStorage(o.lastWords)}
 	case namesError:
 		return Cause{InjectedError, true}
 	case o.reportsStall():
 		return Cause{Stall, true}
 	case reportsStorage(o.message):
-		return Cause{FailedStorage, !claimsWrongState(o.message)}
+		return Cause{FailedStorage, !claimsWrongState(o.message) && !twoPositions.MatchString(o.message)}
 	case hasStorageWords:
 		return Cause{FailedStorage, false}
 	case followsPanic.MatchString(o.message):
@@ -136,7 +136,7 @@ func (o output) readMessage() Cause {
 	case o.isCrash && o.at > 0 && isStallReport(o.lines[o.at-1]):
 		return Cause{Stall, false}
 	case o.isCrash:
-		return Cause{OtherCrash, !o.followsError()}
+		return Cause{OtherCrash, !o.isNearError()}
 	case isTrouble(o.message):
 		return Cause{OtherError, false}
 	}
@@ -144,17 +144,21 @@ func (o output) readMessage() Cause {
 }
 
 // namesError reports whether an injected error belongs to the reason of the stop. Python prints the cause of an
-// exception before it, and Java after it. A program that shuts down in order may print many lines after the error.
+// exception before it, and Java after it. A program that shuts down in order may print many lines after the error. But
+// a line that a logger prints after a crash is from another thread.
 func (o output) namesError() bool {
 	lines := o.lines
 	if o.isCrash {
-		lines = slices.Concat(lines[o.at:], lists.Filter(lines, exception.MatchString))
+		isPart := func(line string) bool { return Match(line) != "" || !loggerPrefix.MatchString(line) }
+		lines = slices.Concat(lists.Filter(lines[o.at:], isPart), lists.Filter(lines, exception.MatchString))
 	}
 	return slices.ContainsFunc(lines, faultspec.NamesInjectedError)
 }
 
-// followsError reports whether the line before the reason names an injected error.
-func (o output) followsError() bool { return o.at > 0 && faultspec.NamesInjectedError(o.lines[o.at-1]) }
+// isNearError reports whether the line before the reason, or any later one, names an injected error.
+func (o output) isNearError() bool {
+	return slices.ContainsFunc(o.lines[max(0, o.at-1):], faultspec.NamesInjectedError)
+}
 
 // reportsStall reports whether a watchdog has given the reason of the stop. If the process has not crashed, it may have
 // printed more lines while it shut down, but no further error.

@@ -16,11 +16,12 @@ const (
 
 	// failedOperation matches "cannot write", "failed to open" and "error while saving".
 	failedOperation = `\b(cannot|can't|(could|can) ?not|couldn't|(unable|fail\w*) to|err(or)?( while| when| on| in| during)?` +
-		`|failed) (\w+ly )?(` + storageVerb + `|open(ing)?|read(ing)?|creat(e|ing)|stor(e|ing)|append(ing)?|truncat(e|ing))\b`
+		`|failed) (\w+ly )?(` + storageVerb + `|open(ing)?|read(ing)?|creat(e|ing)|stor(e|ing)|append(ing)?|truncat(e|ing)` +
+		`|commit (the |a )?(tx|transaction|batch))\b`
 	// operationFailed matches "fsync failed", "write to the log has failed" and "disk error".
 	operationFailed = `\b` + storageVerb + `(\(\))?( (of|to|on|for))?( [^\s:,;]+){0,3}:? (fail(ed|s|ure)|error)\b` +
 		`|(^|[^\w\s]\s*|\b(the|a|fatal|unrecoverable|log|raft|my|our) )` + storageNoun +
-		`( (has|is|read|append|commit|operation))? (fail(ed|s|ure|ing)|error)\b`
+		`( (has|is|read|append|commit|operation))? (fail(ed|s|ure|ing)|error|broken|unavailable|unusable)\b`
 	// shortWrite matches the report of a write that took only some of its bytes.
 	shortWrite = `\b(short|partial|incomplete) p?write|\bWriteZero\b|\bwrote (only )?\d+ (of|bytes)`
 	// storageError matches the types and codes with which runtimes and libraries report a failure of the storage.
@@ -46,22 +47,26 @@ var (
 		`|\b(greater|less|lower|higher|larger|smaller|newer|older|shorter) than\b|\bout of (range|bounds?|order|sync)\b` +
 		`|\b(mismatch|inconsisten|diverge|conflict|regress|decreas|violat|duplicate|non-?contiguous|non-?monotonic)` +
 		`|\b(differs?|gap|hole|missing|not found|went back\w*|backwards?|twice|impossible|illegal state)\b` +
+		`|\b(compacted|two (leaders|votes)|split.?brain)\b` +
 		`|\b(not (match|equal|contiguous|monotonic|consistent)|(must|should) (not|never|equal|match))\b` +
 		`|\bexpected\b.*\b(got|found|but)\b|\bgot\b.*\b(want|expected)\b`)
-	// measurement matches a comparison of times or of byte counts, which describes a stall or a short write.
-	measurement = lazy.Compile(`(?i)([<>]=?|exceeds|beyond|greater than)[^,;:]{0,40}?` +
-		`(\d ?(ms|s|secs?|seconds?)\b|timeout|deadline|threshold)|(` + shortWrite + `).*`)
+	// failureDetail matches the words of a claim that only describe a stall, a short write or another failed call.
+	failureDetail = lazy.Compile(`(?i)([<>]=?|exceeds|beyond|greater than)[^,;:]{0,40}?` +
+		`(\d ?(ms|s|secs?|seconds?)\b|timeout|deadline|threshold)|(` + shortWrite + `).*` +
+		`|\bexpected (nil|no error|success)|\b(may|might) be missing`)
+	// twoPositions matches two terms or two indexes, which a message names in order to compare them.
+	twoPositions = lazy.Compile(`(?i)\bterm\W+\d.*\bterm\W+\d|\b(index|entry|commit)\W+\d.*\b(index|entry|commit)\W+\d`)
 	// outOfRange matches the most common failed check of a log, however the program ends with it.
 	outOfRange = lazy.Compile(`out of (range|bound)`)
 )
 
 // claimsWrongState reports whether a message says more than that an operation has failed.
 func claimsWrongState(message string) bool {
-	return stateClaim.MatchString(measurement.ReplaceAllString(message, ""))
+	return stateClaim.MatchString(failureDetail.ReplaceAllString(message, ""))
 }
 
 const (
-	waitedTooLong = `\b(stuck|hung|hangs?|hanging|blocked|frozen|unresponsive|time[d ]*out|too (slow|long)|deadline exceeded` +
+	waitedTooLong = `\b(stuck|pending|hung|hangs?|hanging|blocked|frozen|unresponsive|time[d ]*out|too (slow|long)|deadline exceeded` +
 		`|(took|taking|takes) (more|longer|over|\d)|(not|n't) (respond|return|complete|finish)\w*|no progress` +
 		`|(slowness|latency|duration)\b.*\b(detected|exceed\w*))`
 	waitedFor = `\b(` + storageWord + `|writes|i/?o|append)\b`
@@ -73,12 +78,17 @@ var stallReport = lazy.Compile(`(?i)\bstall(s|ed)?\b.*(\bdetected\b|\d ?(ms|s|se
 	`|\bwatchdog\b.*(` + waitedTooLong + `|\b(expired|fired|triggered|stall))` +
 	`|` + waitedFor + `.*` + waitedTooLong + `|` + waitedTooLong + `.*` + waitedFor)
 
-// ofNetwork matches a message about a connection, which has writes and timeouts too.
-var ofNetwork = lazy.Compile(`(?i)\b(tcp|udp|dial|socket|connection|rpc|peer)\b`)
+var (
+	// otherWait matches a message about a connection or the protocol, which have writes and timeouts too.
+	otherWait = lazy.Compile(`(?i)\b(tcp|udp|dial|socket|connection|rpc|peer|lease|election|quorum|proposal|replication` +
+		`|apply|lock)\b`)
+	// ofWatchdog matches the words that leave no doubt about who has ended the process.
+	ofWatchdog = lazy.Compile(`(?i)\bwatchdog\b|\bdisk stall`)
+)
 
 func isStallReport(line string) bool {
-	return stallReport.MatchString(line) && !routineLevel.MatchString(line) && !ofNetwork.MatchString(line) &&
-		!claimsWrongState(line)
+	isAboutDisk := ofWatchdog.MatchString(line) || !otherWait.MatchString(line)
+	return stallReport.MatchString(line) && isAboutDisk && !routineLevel.MatchString(line) && !claimsWrongState(line)
 }
 
 var (
@@ -91,6 +101,8 @@ var (
 		`|(?-i:^[^a-z]*\b(TRACE|DEBUG|INFO)\b)`)
 	// routineLevel matches a line that a logger does not report as an error.
 	routineLevel = lazy.Compile(`(?i:` + belowError + `)|` + belowError + `|^[IW]\d{4} `)
+	// loggerPrefix matches the time or the level with which a logger begins a line.
+	loggerPrefix = lazy.Compile(`^(\[[A-Z]+\]|\d{4}[-/]\d\d|\{"|time=)`)
 	// fatalWord matches the line with which a program ends on purpose.
 	fatalWord = lazy.Compile(`(?i)fatal|panic|^F\d{4} |^\S+\.(c|cc|cpp|h):\d+\W+err`)
 )
