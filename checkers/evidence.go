@@ -14,7 +14,7 @@ type BrokenAssumption = check.BrokenAssumption
 // Breach is the former name of [BrokenAssumption].
 //
 // Deprecated: use [BrokenAssumption].
-type Breach = check.Breach
+type Breach = BrokenAssumption
 
 // Conflicts returns the conflicts between operations that some results have.
 func Conflicts(results ...Result) (all []Violation) { return check.Conflicts(results...) }

@@ -23,11 +23,6 @@ type BrokenAssumption struct {
 	Detectable bool
 }
 
-// Breach is the former name of [BrokenAssumption].
-//
-// Deprecated: use [BrokenAssumption].
-type Breach = BrokenAssumption
-
 // String names the faults and the node.
 func (b BrokenAssumption) String() string { return b.Faults + " on " + b.Node }
 
