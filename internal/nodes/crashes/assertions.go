@@ -16,7 +16,8 @@ var (
 	bugWord = lazy.Compile(`\bBUG\b|(?i:\bbug:|(^|[:\]] )(check|verification|expectation) failed\b|\bfailed (check|expectation)\b` +
 		`|\bunreachable code\b|(^|: )unreachable\b|\b(should|can|must) ?(not|never) happen\b)`)
 	// preamble matches what stands between such a word and the condition or the message of the assertion.
-	preamble = lazy.Compile("(?i)^( `left [!=]= right`)?(\\s*\\b(failed|failure|violated|violation|error)\\b)?[\\s:=`'\"(!-]*")
+	preamble = lazy.Compile("(?i)^( `left [!=]= right`)?" +
+		"(\\s*\\b(failed|failure|violated|violation|error)\\b)?[\\s:=`'\"(!-]*")
 )
 
 const (
