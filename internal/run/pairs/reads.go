@@ -50,7 +50,8 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 			r.Listed = max(r.Listed, 1+max(0, found.copies-p.Copies))
 		})
 		return Shown, nil
-	case p.isEcho(answer), fitsAny(p.Absent, answer), err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
+	case p.isEcho(answer), fitsAny(p.Absent, answer),
+		err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
 		p.Ledger.noteRead(n, func(r *Record) { r.IsMissing = true })
 		return Missing, nil
 	case err == nil && answer.Found && !p.Present.reportsError(answer):
