@@ -151,7 +151,9 @@ func (a *audit) readBack(ctx context.Context) {
 	}
 	slices.SortFunc(a.missing, func(x, y *loss) int { return cmp.Compare(y.Began(), x.Began()) })
 	a.hasOldest = len(a.missing) > 0 && lists.All(a.pair.oldest, func(n pairs.Number) bool {
-		return a.client.await(ctx, a.pair.Pair, n, 0) == nil
+		// A node that has not caught up may still have values that the others have dropped.
+		with, without := a.readersAmong(ctx, readers, n)
+		return len(with) > 0 && len(without) == 0
 	})
 }
 

@@ -132,6 +132,15 @@ func TestAHabitIsSetAsideIfTheControlShowsIt(t *testing.T) {
 		"followers of expiring values lag": with(vanish, hiding(func(c *call, e entry, _ int) bool {
 			return c.now-e.written > 2*time.Second || c.node != "n1" && c.now-e.written < 100*time.Millisecond
 		})),
+		"a slow node still has expired values": with(vanish, expiring(8*time.Second), afterFault(func(b *board) {
+			expires := b.hides
+			b.hides = func(c *call, i int) bool {
+				if c.node == "n3" && c.now > 15*time.Second && c.now < 25*time.Second {
+					return b.entries[i].written > 5*time.Second
+				}
+				return expires(c, i)
+			}
+		})),
 		"a fresh read of expiring values":  with(vanish, fresh, expiring(2*time.Second)),
 		"a clock fault lets values expire": with(vanish, clockChanges, loses, expiring(50*time.Second)),
 		"only the latest are shown":        with(vanish, restarts, failsOver, keepingLatest(100)),
