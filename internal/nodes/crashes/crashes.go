@@ -67,6 +67,10 @@ func Read(lines []string, signal string) Cause {
 	if isProgramError && !hasBusError && !namesError {
 		return Cause{ProgramError, true}
 	}
+	if programError.MatchString(o.lastWords) && !hasBusError {
+		// The program has recovered from its own panic, and may have printed it together with the injected error.
+		return Cause{ProgramError, false}
+	}
 	if cause, isAssertion := o.readAssertions(); isAssertion {
 		return cause
 	}

@@ -69,7 +69,7 @@ const (
 	waitedTooLong = `\b(stuck|pending|hung|hangs?|hanging|blocked|frozen|unresponsive|time[d ]*out|too (slow|long)|deadline exceeded` +
 		`|(took|taking|takes) (more|longer|over|\d)|(not|n't) (respond|return|complete|finish)\w*|no progress` +
 		`|(slowness|latency|duration)\b.*\b(detected|exceed\w*))`
-	waitedFor = `\b(` + storageWord + `|writes|i/?o|append)\b`
+	waitedFor = `\b(` + storageWord + `|store|writes|i/?o|append)\b`
 )
 
 // stallReport matches the message of a watchdog. A timeout alone is none, because it may be about a peer or a lock.
