@@ -197,6 +197,10 @@ func (c *Comparison) differences(recorded *answer, now answer) (found []differen
 // asked until it agrees or its time is over. An error means that no node answers a read any more.
 func (c *Comparison) Compare(ctx context.Context, step Step) (isSame bool, err error) {
 	found, err := c.compareOn(ctx, c.cluster.Present)
+	if step.IsElection {
+		c.leaveOutCleanup(found)
+		found = lists.Filter(found, c.counts)
+	}
 	for _, node := range c.cluster.Present()[1:] {
 		if err != nil || len(found) > 0 || !slices.Contains(c.readers, node) {
 			continue

@@ -75,6 +75,8 @@ type Step struct {
 	evidence.ApplicationFinding
 	// Describe returns what has happened, as in "after n2 had become the leader". It is called after the reads.
 	Describe func() string
+	// IsElection is true if nothing but the leader has changed since the answers were recorded.
+	IsElection bool
 }
 
 // What to look at if an answer has changed.
@@ -132,6 +134,8 @@ const (
 	maxRounds = 4
 	// maxControl bounds the time for which a field must stay as it is without faults.
 	maxControl = 5 * time.Minute
+	// maxCacheTime is how long a read with "fresh: false" may repeat an old answer.
+	maxCacheTime = 35 * time.Second
 )
 
 // Repeat calls a round until it has changed no answer, or until a difference is confirmed. A round calls Change, Record
@@ -223,6 +227,16 @@ func otherFields(first difference, all []difference) string {
 func (c *Comparison) watch(ctx context.Context, suspect difference, wait time.Duration) bool {
 	if !c.Change(ctx) || !c.Record(ctx) {
 		return false
+	}
+	if freshness := suspect.recorded.request.Freshness; freshness != requests.Fresh {
+		// A cache then repeats the answers from before these changes, until its entries expire.
+		c.ChangeAgain(ctx)
+		if !c.Record(ctx) {
+			return false
+		}
+		if freshness == requests.MayBeStale {
+			wait = max(wait, maxCacheTime)
+		}
 	}
 	for end := c.cluster.Now() + wait; c.cluster.Now() < end && c.counts(suspect); {
 		changed, served := c.readAgain(ctx, max(quietTime, wait/8))

@@ -125,7 +125,9 @@ func (f *steps) round(ctx context.Context) bool {
 }
 
 func (f *steps) compare(ctx context.Context, finding evidence.ApplicationFinding, after string) bool {
-	return f.compareAfter(ctx, application.Step{ApplicationFinding: finding, Describe: func() string { return after }})
+	return f.compareAfter(ctx, application.Step{
+		ApplicationFinding: finding, Describe: func() string { return after }, IsElection: finding == underLeader,
+	})
 }
 
 // compareAfter gives the nodes the time to start, and to elect a leader, before it demands an answer.
