@@ -63,11 +63,14 @@ func (s *sighting) add(text string, value int64) {
 	}
 }
 
-// errorWords matches an answer that says in so many words that its request has not succeeded.
-var errorWords = lazy.Compile(`(?i)"(ok|success)"\s*:\s*false|"(code|status)"\s*:\s*[45]\d\d\b|` +
-	`"err(or|ors|no)?"\s*:\s*("[^"]|\[\s*[^\]\s]|\{\s*"|true|-?[1-9])|` +
-	`\b(error|failed|timeout|timed out|unavailable|no leader|not[ _-]?(the |a )?leader|leadership lost)\b` +
-	`($|[^"]|"\s*($|[^:\s]))`)
+var (
+	// errorField matches a field of JSON with which an answer says that its request has failed.
+	errorField = lazy.Compile(`(?i)"(ok|success)"\s*:\s*false|"(code|status)"\s*:\s*[45]\d\d\b|` +
+		`"err(or|ors|no)?"\s*:\s*("[^"]|\[\s*[^\]\s]|\{\s*"|true|-?[1-9])`)
+	// errorWord matches a word for a failure that is not the name of a field. It may also be part of a warning.
+	errorWord = lazy.Compile(`(?i)\b(error|failed|timeout|timed out|unavailable|no leader|not[ _-]?(the |a )?leader|` +
+		`leadership lost)\b($|[^"]|"\s*($|[^:\s]))`)
+)
 
 // quote returns the beginning of an answer for a message.
 func quote(answer requests.Answer) string {
@@ -80,8 +83,8 @@ func quote(answer requests.Answer) string {
 type Form struct {
 	// facts holds what was true of every answer, and fields holds the fields that any of them had.
 	facts, fields map[string]bool
-	// hasErrorWords is true if any answer has matched errorWords, so that these words prove nothing.
-	hasErrorWords bool
+	// These are true if any answer has matched errorField or errorWord, so that such a match proves nothing.
+	hasErrorField, hasErrorWord bool
 }
 
 // Add widens the form so that it fits an answer.
@@ -93,13 +96,15 @@ func (f *Form) Add(answer requests.Answer) {
 	}
 	maps.DeleteFunc(f.facts, func(fact string, _ bool) bool { return !other.facts[fact] })
 	maps.Copy(f.fields, other.fields)
-	f.hasErrorWords = f.hasErrorWords || other.hasErrorWords
+	f.hasErrorField = f.hasErrorField || other.hasErrorField
+	f.hasErrorWord = f.hasErrorWord || other.hasErrorWord
 }
 
 // FormOf returns the form of a single answer.
 func FormOf(answer requests.Answer) Form {
 	f := outlineOf(answer)
-	f.hasErrorWords = errorWords.Match(answer.Data)
+	f.hasErrorField = errorField.Match(answer.Data)
+	f.hasErrorWord = errorWord.Match(answer.Data)
 	return f
 }
 
@@ -114,9 +119,15 @@ func fitsAny(forms []Form, answer requests.Answer) bool {
 	return slices.ContainsFunc(forms, func(f Form) bool { return f.Fits(answer) })
 }
 
-// reportsError reports whether an answer has words for an error that none of the form's own answers had.
+// reportsError reports whether an answer has a field for an error that none of the form's own answers had.
 func (f Form) reportsError(answer requests.Answer) bool {
-	return !f.hasErrorWords && errorWords.Match(answer.Data)
+	return !f.hasErrorField && errorField.Match(answer.Data)
+}
+
+// mentionsError reports whether an answer has a word for an error in place of what the form's own answers said. An answer
+// that says the same and only adds such a word is a success with a warning.
+func (f Form) mentionsError(answer requests.Answer) bool {
+	return !f.hasErrorWord && errorWord.Match(answer.Data) && !isSubset(f.facts, outlineOf(answer).facts)
 }
 
 // Fits reports whether an answer is like the answers that were added.

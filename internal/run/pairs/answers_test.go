@@ -56,9 +56,11 @@ func TestOnlyWordsThatAnAcknowledgementLacksReportAnError(t *testing.T) {
 		{`{"id":1,"error":""}`, `{"id":0,"error":""}`, false},
 		{`{"id":1,"errors":[]}`, `{"id":0,"errors":[]}`, false},
 		{`{"id":1,"timeout":30}`, `{"id":0,"timeout":30}`, false},
+		{`{"result":"stored"}`, `{"result":"stored","warning":"replication timeout, will retry"}`, false},
 		{"1 stored, 0 failed", "0 stored, 0 failed", false},
 	} {
-		if got := FormOf(ok(test.usual)).reportsError(ok(test.answer)); got != test.want {
+		usual := FormOf(ok(test.usual))
+		if got := usual.reportsError(ok(test.answer)) || usual.mentionsError(ok(test.answer)); got != test.want {
 			t.Errorf("%+v: %t", test, got)
 		}
 	}

@@ -20,8 +20,10 @@ const (
 	Indeterminate
 	// Accepted is the status 202, with which HTTP says that the work is not done yet.
 	Accepted
-	// ReportsError means that the answer has a status of success, but names an error.
+	// ReportsError means that the answer has a status of success, but a field for an error. MentionsError means that it
+	// only has a word for one.
 	ReportsError
+	MentionsError
 	// LikeFollower means that the answer has a status of success, but that a follower has given it without faults, for a
 	// change that had no effect.
 	LikeFollower
@@ -96,7 +98,7 @@ func (p *Pair) send(ctx context.Context, client requests.Client, step Step, n Nu
 	switch sent.Outcome {
 	case Accepted:
 		err = unacknowledged{step.Name + " was only accepted, with the status 202", Accepted}
-	case ReportsError, LikeFollower, Unusual:
+	case ReportsError, MentionsError, LikeFollower, Unusual:
 		err = unacknowledged{step.Name + " got an unusual answer: " + quote(answer), sent.Outcome}
 	}
 	if err == nil {
@@ -131,6 +133,8 @@ func (p *Pair) outcomeOf(step Step, answer requests.Answer, err error) Outcome {
 		return ReportsError
 	case fitsAny(step.OfFollowers, answer):
 		return LikeFollower
+	case step.Form.mentionsError(answer):
+		return MentionsError
 	}
 	return Unusual
 }

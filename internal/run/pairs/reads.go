@@ -54,7 +54,7 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 		err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
 		p.Ledger.noteRead(n, func(r *Record) { r.IsMissing = true })
 		return Missing, nil
-	case err == nil && answer.Found && !p.Present.reportsError(answer):
+	case err == nil && answer.Found && !p.Present.reportsError(answer) && !p.Present.mentionsError(answer):
 		p.Ledger.noteRead(n, func(r *Record) { r.UnclearAnswer = quote(answer) })
 	}
 	return Unclear, err

@@ -140,11 +140,13 @@ func (a *audit) readBack(ctx context.Context) {
 		if a.Clock.Now() > end && !s.isMissedAtEnd() || ctx.Err() != nil {
 			continue
 		}
-		sight, _ := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, r.Number)
+		sight, err := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, r.Number)
 		switch {
 		case !s.mustExist():
-		case sight != pairs.Shown || s.isMissedAtEnd():
+		case sight == pairs.Missing && err == nil:
 			a.missing = append(a.missing, &loss{Record: r, state: s, missedAt: a.Clock.Now()})
+		case sight != pairs.Shown || s.isMissedAtEnd():
+			a.missing = append(a.missing, &loss{Record: r, state: s})
 		default:
 			a.addShown(r)
 		}

@@ -1,11 +1,13 @@
 package lostchanges
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -81,14 +83,21 @@ func (c *client) await(ctx context.Context, p *pairs.Pair, n pairs.Number, limit
 
 // write writes a new value of a pair. Each try has a new register, because an earlier try may still take effect.
 func (c *client) write(ctx context.Context, w *pairs.Workload, p *pairs.Pair) (n pairs.Number, err error) {
+	// The answer of the leader says more than that of a follower, which may have been asked last.
+	var ofLeader error
 	server, err := c.offer(ctx, c.server, c.env.DemandLimit(), func(ctx context.Context, client requests.Client) error {
 		n = w.Unused(p)
-		return p.Write(ctx, client, n)
+		err := p.Write(ctx, client, n)
+		if err != nil && !errors.As(err, new(*histories.NotLeader)) {
+			ofLeader = err
+		}
+		return err
 	})
-	if err == nil {
-		c.server = server
+	if err != nil {
+		return 0, cmp.Or(ofLeader, err)
 	}
-	return n, err
+	c.server = server
+	return n, nil
 }
 
 // writeAgain offers the change of one register until a node acknowledges it.

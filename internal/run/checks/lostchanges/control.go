@@ -95,6 +95,9 @@ func (c *Check) Answer(ctx context.Context) {
 		default:
 			t.answer.Result = aside.Absent
 			t.answer.Detail = "that did not happen without faults"
+			if t.AreOldest {
+				t.answer.Detail += ", but applications clean up after some elections"
+			}
 		}
 		event := t.answer.Event()
 		event.Since = c.History.Elapsed()

@@ -86,13 +86,18 @@ func (a *audit) judgeUnacknowledged() {
 	if sent, has := first(pairs.ReportsError); has {
 		a.SetAside(grounds.ByFact("error-in-answer"), change+" reports errors with a status of success", sent.Answer)
 	}
-	// A handler that ignores every error gives the same answers, so the verdict line names these.
+	remedy := fmt.Sprintf("give the change `shown-by: %s`, and rules in its own `answers` that say which answers mean "+
+		"`ok`", a.pair.Read.Name)
+	// A client that looks only at the status takes the following answers for successes, so the verdict line names them.
+	if sent, has := first(pairs.MentionsError); has {
+		excuse := grounds.ByFact("error-word").Unless(remedy)
+		a.SetAside(excuse, change+" mentions errors with a status of success", sent.Answer)
+	}
 	if sent, has := first(pairs.LikeFollower); has {
-		a.SetAside(grounds.ByControl("declined-with-success"), change+" may have no effect after a success", sent.Answer)
+		excuse := grounds.ByControl("declined-with-success").Unless(remedy)
+		a.SetAside(excuse, change+" may have no effect after a success", sent.Answer)
 	}
 	if sent, has := first(pairs.Unusual); has {
-		remedy := fmt.Sprintf("give the change `shown-by: %s`, and rules in its own `answers` that say which answers mean "+
-			"`ok`", a.pair.Read.Name)
 		q := question{Kind: answersUnusually, Before: a.ledger.Between(0, sent.Ended).Most()}
 		a.ask(grounds.ByGuess("unusual-answer", remedy), change+" has no effect after an unusual success", sent.Answer, q)
 	}

@@ -1,6 +1,7 @@
 package lostchanges
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -31,7 +32,8 @@ const (
 type loss struct {
 	pairs.Record
 	state state
-	// missedAt is the time at which a node that had caught up first answered without the value.
+	// missedAt is the time at which a node that had caught up first answered without the value, or 0. A failed read does
+	// not count, because the value may vanish legitimately after it.
 	missedAt time.Duration
 	// isPromised is true if the system file says that the value had to exist then.
 	isPromised bool
@@ -43,7 +45,11 @@ func (l *loss) differs() bool { return len(l.shownBy) > 0 }
 
 // awaitMissing gives the missing values the time to appear, and removes those that do.
 func (a *audit) awaitMissing(ctx context.Context) {
-	a.markPromised()
+	defer func() {
+		for _, l := range a.missing {
+			l.missedAt = cmp.Or(l.missedAt, a.Clock.Now())
+		}
+	}()
 	a.readMissingAgain(ctx)
 	// These reads begin the proof, so that it needs no wait of its own.
 	a.recordMisses(ctx, a.youngest(maxSuspects))
@@ -63,19 +69,21 @@ func (a *audit) awaitMissing(ctx context.Context) {
 	}
 }
 
-// markPromised compares each missing value with the promises of the system file.
+// markPromised compares the missing values with the promises of the system file.
 func (a *audit) markPromised() {
 	retention := a.pair.Change.Retention
-	for _, l := range a.missing {
-		if !retention.IsStated() {
+	for i, l := range a.missing {
+		switch {
+		case !retention.IsStated():
 			l.isPromised = a.pair.IsNamed()
-			continue
-		}
-		// The count includes the value itself.
-		l.isPromised = retention.Keeps(l.missedAt-l.Began(), a.ledger.Between(l.Began(), l.missedAt).Total()-1)
-		if !l.isPromised {
-			// All further values are older.
-			return
+		case i < maxCompared:
+			missedAt := cmp.Or(l.missedAt, a.Clock.Now())
+			newer := a.ledger.Between(l.Began(), missedAt).Total()
+			if l.IsAcknowledged() {
+				// The count includes the value itself.
+				newer--
+			}
+			l.isPromised = retention.Keeps(missedAt-l.Began(), newer)
 		}
 	}
 }
@@ -83,12 +91,13 @@ func (a *audit) markPromised() {
 // patience returns how long the values that are missing now may take to appear.
 func (a *audit) patience() time.Duration {
 	differs := slices.ContainsFunc(a.missing, (*loss).differs)
-	switch youngest := a.missing[0]; {
-	case differs && youngest.isPromised:
+	isPromised := slices.ContainsFunc(a.missing, func(l *loss) bool { return l.isPromised })
+	switch {
+	case differs && isPromised:
 		return max(a.RecoveryLimit, catchUpTime)
 	case differs:
 		return max(a.RecoveryLimit, lateTime)
-	case youngest.isPromised, youngest.Number == a.alone:
+	case isPromised, a.missing[0].Number == a.alone:
 		// No retry can bring back a change that no other node has had.
 		return catchUpTime
 	case a.pair.Change.Retention.IsStated():
@@ -110,12 +119,13 @@ func (a *audit) readMissingAgain(ctx context.Context) {
 			continue
 		}
 		a.addShown(l.Record)
-		if a.Clock.Now() > l.missedAt+consistency.Convergence {
+		if l.missedAt > 0 && a.Clock.Now() > l.missedAt+consistency.Convergence {
 			// A lost value looks the same for a while, but it never returns.
 			a.SetAside(grounds.ByFact("late-value"), a.subject("appear late in"), "")
 		}
 	}
 	a.missing = left
+	a.markPromised()
 }
 
 // isEverywhere reports whether a node shows a value, and no other node answers without it.
@@ -128,6 +138,9 @@ func (a *audit) isEverywhere(ctx context.Context, nodes []string, l *loss) bool 
 			l.shownBy = append(l.shownBy, node)
 		}
 		isMissed = isMissed || sight != pairs.Shown && err == nil
+	}
+	if isMissed {
+		l.missedAt = cmp.Or(l.missedAt, a.Clock.Now())
 	}
 	return l.differs() && !isMissed
 }
@@ -153,8 +166,10 @@ func (c *Check) askNextLeader(ctx context.Context, audits []*audit) {
 	}
 	c.underNextLeader(ctx, audits[0].client.server, func(present []string) {
 		for _, a := range audits {
+			// A node that has not caught up may still have values that all nodes drop.
+			current, _ := a.readersAmong(ctx, present, cmp.Or(a.newest, a.pair.Sample))
 			for _, l := range a.youngest(maxAskedAgain) {
-				l.shownBy, _ = a.readersAmong(ctx, present, l.Number)
+				l.shownBy, _ = a.readersAmong(ctx, current, l.Number)
 			}
 		}
 	})
@@ -312,7 +327,7 @@ func (a *audit) askAboutVanished(ctx context.Context, vanished []*loss) {
 		detail += "; another read still shows them"
 	}
 	if q.AreOldest {
-		detail += "; exactly the oldest are missing on all nodes, as after a cleanup at an election"
+		detail += "; exactly the oldest are missing on all nodes"
 	}
 	// Without a restart or a snapshot, no node can have lost old values by accident.
 	if q.AreOldest && !a.hasRebuiltState() {

@@ -3,6 +3,7 @@ package lostchanges
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/application"
 	"github.com/capsize-raft/capsize/internal/run/aside"
@@ -165,17 +167,23 @@ func TestAHabitIsSetAsideIfTheControlShowsIt(t *testing.T) {
 func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 	const late, outside = "valid .*appear late", "valid .*outside its `retention`"
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"a clock fault without a loss":  with("valid .*showed [1-9]", clockChanges),
-		"a read lags":                   with("valid .*gives stale answers", lags),
-		"a node may lag for ever":       with("valid .*do not reach every node", mayLag, n3Freezes),
-		"a change fails with 200":       with("valid .*reports errors with a status of success", inFault("post", 200, "timeout")),
-		"a named change gets 202":       with("valid .*status 202", named, inFault("post", 202, "done")),
-		"a fresh read fails with 200":   with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
-		"a fresh read fails with 409":   with("valid", fresh, inFault("list", 409, "")),
-		"followers reject with 200":     with("valid .*showed [1-9]", fresh, followersSay200),
-		"a read repeats its ID":         with("valid .*showed [1-9]", named, echoing(`{"id":%q,"exists":%t}`)),
-		"the stated count":              with(outside, retaining(requests.Retention{Count: 50}), keepingLatest(50)),
-		"the stated time":               with(outside, named, retaining(requests.Retention{Time: 4 * time.Second}), expiring(4*time.Second)),
+		"a clock fault without a loss": with("valid .*showed [1-9]", clockChanges),
+		"a read lags":                  with("valid .*gives stale answers", lags),
+		"a node may lag for ever":      with("valid .*do not reach every node", mayLag, n3Freezes),
+		"a change fails with 200":      with("valid .*reports errors with", inFault("post", 200, `{"error":"lost"}`)),
+		"a change mentions an error":   with("valid .*mentions errors with", inFault("post", 200, "timeout")),
+		"a named change gets 202":      with("valid .*status 202", named, inFault("post", 202, "done")),
+		"a fresh read fails with 200":  with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
+		"a fresh read fails with 409":  with("valid", fresh, inFault("list", 409, "")),
+		"followers reject with 200":    with("valid .*showed [1-9]", fresh, followersSay200),
+		"a read repeats its ID":        with("valid .*showed [1-9]", named, echoing(`{"id":%q,"exists":%t}`)),
+		"the stated count":             with(outside, retaining(requests.Retention{Count: 50}), keepingLatest(50)),
+		"the stated time":              with(outside, named, retaining(requests.Retention{Time: 4 * time.Second}), expiring(4*time.Second)),
+		"reads fail just before the stated time": with(outside, retaining(requests.Retention{Time: 4 * time.Second}),
+			expiring(4*time.Second), hooked(func(_ *board, c *call) bool {
+				isSlow := c.name == "list" && strings.HasPrefix(c.key, "k2") && c.now > 20*time.Second && c.now < 21*time.Second
+				return isSlow && c.say(503, "", answers.Error{Text: "busy"})
+			})),
 		"the stated count at elections": with(outside, restarts, failsOver, retaining(requests.Retention{Count: 30}), pruning),
 		"a retry publishes values late": with(late, hiding(func(c *call, e entry, _ int) bool {
 			return e.written/time.Second == 15 && c.now < 45*time.Second

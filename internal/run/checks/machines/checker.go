@@ -72,7 +72,7 @@ func (o Observation) Guesses() []aside.Observation {
 	if !slices.Contains(warningKeys, o.Key) {
 		return nil
 	}
-	remedy := "add it to `local-fields` if that is intended, and otherwise add a read that shows it"
+	remedy := "add it to `local-fields` if that is intended; a bug is proven only by a read whose answer differs"
 	subjects := lists.Map(o.Fields, func(field string) string { return field + " differs between the state machines" })
 	if len(subjects) == 0 {
 		remedy = "add a read that shows the data, and pass `--library-snapshots 0` if the snapshots are right"
