@@ -72,7 +72,7 @@ func (p *resolvedPlan) declaredTraits() traits.Declared {
 
 // withPromise lets a step that removes the data of one node demand its return, if the system promises that.
 func (p *resolvedPlan) withPromise(step schedule.Step) schedule.Step {
-	wipes := step.Fault == "amnesia" || step.Fault == "readdress" && step.Params["volume"] == "lost"
+	wipes := schedule.Planned{Fault: step.Fault, Params: step.Params}.WipesData()
 	several := []string{schedule.Minority, schedule.Majority, schedule.All}
 	isOnOne := !slices.Contains(several, step.Target) && !strings.Contains(step.Target, ",")
 	if wipes && isOnOne && p.Nodes >= 3 && p.declaredTraits().Promises(traits.EmptyNode) {

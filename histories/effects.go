@@ -19,6 +19,18 @@ type FaultEffect struct {
 	Spreads bool
 	// MovesReplicas: nodes lose their replicas of the step's Raft group and get empty ones, while their processes run.
 	MovesReplicas bool
+	// CutsLinks is true if the fault is a partition, which stops all messages between some nodes.
+	CutsLinks bool
+	// TransfersLeadership is true if the fault only asks the cluster to make one of its nodes the leader.
+	TransfersLeadership bool
+	// WaitsForWrite is true if the fault takes effect on each of its nodes only at a later write or fsync of that node.
+	WaitsForWrite bool
+	// LimitsCalls is true if the fault makes the system calls fail that need a file descriptor or a thread.
+	LimitsCalls bool
+	// SparesData is true if a process may exit under the fault, but never because the fault has damaged its data.
+	SparesData bool
+	// ChangesProcessClock is true if the processes of the nodes see another time than their hosts do.
+	ChangesProcessClock bool
 }
 
 // ProcessEffect is what a fault does to the processes of its nodes.

@@ -19,7 +19,7 @@ func titleOf(p Planned) string {
 // for good.
 func (n *Nemesis) linksOf(p Planned) string {
 	text := words.Links(n.config.Nodes, schedule.PairNames(p.Pairs))
-	if p.Fault != "partition" || p.Flaps || text == words.Links(n.config.Nodes, nil) {
+	if !p.About().Effect.CutsLinks || p.Flaps || text == words.Links(n.config.Nodes, nil) {
 		return ""
 	}
 	return text + "; "

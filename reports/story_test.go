@@ -31,7 +31,8 @@ func execute(t *testing.T, statements string) *Run {
 	x := &execution{Run: Run{
 		Dir: "run", Verdict: "invalid", Nodes: []string{"n1", "n2", "n3"}, Keys: &follow.Record{Nodes: map[string]follow.Node{}},
 		Faults: histories.FaultEffects{
-			"partition": {Links: true}, "clock": {}, "pause": {Process: histories.ProcessPaused, Silences: true},
+			"partition": {Links: true}, "clock": {ChangesProcessClock: true},
+			"pause":         {Process: histories.ProcessPaused, Silences: true},
 			"kill":          {Process: histories.ProcessEnded, Silences: true},
 			"power-failure": {Process: histories.ProcessEnded, Silences: true},
 		},

@@ -52,6 +52,18 @@ type About struct {
 	BeyondOnLoss func(Params) Assumption
 	// LosesUnsynced reports whether the nodes lose what they have not synced. Nil: they do not.
 	LosesUnsynced func(Params) bool
+	// WipesData reports whether the nodes start again without any of their data. If it is nil, they keep their data.
+	WipesData func(Params) bool
+	// OnlyTakesAway reports whether the fault does no more than keep its nodes from the others, so that they fall
+	// behind. If it is nil, the fault does something else.
+	OnlyTakesAway func(Params) bool
+	// Crashes is true if the fault ends the processes at the moment at which it begins, and does nothing else to them.
+	Crashes bool
+	// LeavesWorkUnfinished is true if a node under the fault is likely to have work that is only partly on its disk, so
+	// that a crash is worth trying then.
+	LeavesWorkUnfinished bool
+	// EndsAtElection is true if a step ends at the next election, unless it names another event.
+	EndsAtElection bool
 
 	// Cards are the steps that random schedules choose from.
 	Cards []StepTemplate
@@ -194,6 +206,9 @@ func (p Planned) About() About {
 
 // MayEnd reports whether a correct process may exit under the step.
 func (p Planned) MayEnd() bool { return optional(p.About().MayEnd, p.Params) }
+
+// WipesData reports whether the nodes of the step start again without any of their data.
+func (p Planned) WipesData() bool { return optional(p.About().WipesData, p.Params) }
 
 // Breaks returns the assumption of Raft that the step breaks; the zero value if it breaks none.
 func (p Planned) Breaks() Assumption { return optional(p.About().Beyond, p.Params) }

@@ -40,7 +40,7 @@ func describedAs(fault string) *About {
 }
 
 func (p Planned) changesAllGroups() bool {
-	transfersOne := p.Fault == "transfer" && p.NamesGroup
+	transfersOne := p.About().Effect.TransfersLeadership && p.NamesGroup
 	return p.About().ChangesMembers() && !transfersOne
 }
 
@@ -50,7 +50,8 @@ func (l *Leadership) candidates(p Planned, nodes []string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	voters := lists.Filter(nodes, func(node string) bool { return slices.Contains(l.voters[p.Group], node) })
-	if len(voters) > 1 && p.Target == Follower && (p.Fault == "transfer" || p.About().ChangesGroup()) {
+	changesGroup := p.About().Effect.TransfersLeadership || p.About().ChangesGroup()
+	if len(voters) > 1 && p.Target == Follower && changesGroup {
 		return voters
 	}
 	return nodes

@@ -30,7 +30,7 @@ func damageOf(p schedule.Planned) string {
 	switch {
 	case p.Fault == "file":
 		return p.Params["kind"]
-	case p.Fault == "amnesia", p.Fault == "readdress" && p.Params.Is("volume", "lost"):
+	case p.WipesData():
 		return damage.Wipe
 	}
 	return ""

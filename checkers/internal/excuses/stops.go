@@ -18,17 +18,14 @@ func failsCalls(f *histories.Fault) bool {
 	return f.Name == windows.DiskFault && f.Params["kind"] != "flip"
 }
 
-// limitsCalls reports whether a fault makes the calls fail that need a file descriptor or a thread.
-func limitsCalls(f *histories.Fault) bool { return f.Name == "files" || f.Name == "processes" }
-
 // allowsStop reports whether a correct process may stop in this way while a fault with MayEnd is active.
 //
 // Runtimes have too many ways to report exhausted resources to list them, and without memory or with damaged files they
 // may crash anywhere. But no fault allows an assertion about the state to fail, unless that is how the node refuses
 // damaged data.
-func allowsStop(f *histories.Fault, s *check.Stop) bool {
+func allowsStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop) bool {
 	cause := s.Cause()
-	damagesData := f.Beyond != "" || !limitsCalls(f) && f.Name != "memory" && f.Name != "failpoint"
+	damagesData := f.Beyond != "" || !effect.SparesData
 	switch {
 	case failsCalls(f):
 		return cause.Is(crashes.InjectedError, crashes.FailedStorage, crashes.Stall, crashes.NoMessage)
@@ -37,17 +34,17 @@ func allowsStop(f *histories.Fault, s *check.Stop) bool {
 	case cause.Kind == crashes.WrongState:
 		return damagesData
 	case cause.Kind == crashes.ProgramError:
-		return !limitsCalls(f)
+		return !effect.LimitsCalls
 	}
 	return true
 }
 
 // refutesStop reports whether the output shows a bug that a fault with MayEnd does not explain.
-func refutesStop(f *histories.Fault, s *check.Stop) bool {
+func refutesStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop) bool {
 	if failsCalls(f) {
 		return s.Cause().Is(crashes.OtherCrash, crashes.WrongState, crashes.FailedAssertion, crashes.ProgramError)
 	}
-	return limitsCalls(f) && s.Cause().Is(crashes.ProgramError)
+	return effect.LimitsCalls && s.Cause().Is(crashes.ProgramError)
 }
 
 // stoppingSteps returns the steps under which the process of a finding may stop at some time.
@@ -65,7 +62,8 @@ func (x *Excuser) stoppingSteps(f *check.Finding) []windows.Step {
 func (x *Excuser) injectedError(f *check.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
 		isWithin := !f.Stop.Untimed && w.MayStop.Overlaps(windows.Of(f))
-		if isWithin && allowsStop(w.Fault, f.Stop) || f.Stop.Cause().Is(crashes.InjectedError) {
+		effect := x.Run.Faults.Of(w.Fault.Name)
+		if isWithin && allowsStop(w.Fault, effect, f.Stop) || f.Stop.Cause().Is(crashes.InjectedError) {
 			return "under " + windows.StepName(w.Fault)
 		}
 	}
@@ -117,9 +115,10 @@ func (x *Excuser) unclearStall(f *check.Finding) string {
 // A nil dereference right after the logged error is no such case, because no program stops in that way on purpose.
 func (x *Excuser) unclearStop(f *check.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
+		effect := x.Run.Faults.Of(w.Fault.Name)
 		switch {
-		case !w.MayStop.Overlaps(windows.Of(f)), refutesStop(w.Fault, f.Stop):
-		case allowsStop(w.Fault, f.Stop): // Healing may have killed the process while it crashed.
+		case !w.MayStop.Overlaps(windows.Of(f)), refutesStop(w.Fault, effect, f.Stop):
+		case allowsStop(w.Fault, effect, f.Stop): // Healing may have killed the process while it crashed.
 			return "it has no time, and a process may exit under " + windows.StepName(w.Fault)
 		default:
 			return "its last words do not show that it stopped at the error of " + windows.StepName(w.Fault) +

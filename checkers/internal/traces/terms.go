@@ -82,7 +82,7 @@ func checkTerms(e *check.InvariantsEvidence, run *check.Run, applied bool) check
 // of the others meanwhile, whose processes still report the terms that they cannot store.
 func blockedWrites(run *check.Run) (blocked []windows.Step) {
 	for _, step := range histories.FaultIntervals(run.History) {
-		waitsForOthers := run.Virtual && step.Fault.Name == "kill-at" && len(step.Fault.Nodes) > 1
+		waitsForOthers := run.Virtual && run.Faults.Of(step.Fault.Name).WaitsForWrite && len(step.Fault.Nodes) > 1
 		if !waitsForOthers || !step.Began() || len(step.Events) < 2 {
 			continue
 		}

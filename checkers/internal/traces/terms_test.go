@@ -99,7 +99,7 @@ func TestATermMayBeLostOnlyIfASimulatedKillHasBlockedItsWrite(t *testing.T) {
 		}
 		run := &check.Run{
 			Nodes: []string{"n1", "n2"}, History: p.events, Virtual: c.isVirtual,
-			Faults: histories.FaultEffects{"kill-at": {Process: histories.ProcessEnded}},
+			Faults: histories.FaultEffects{"kill-at": {Process: histories.ProcessEnded, WaitsForWrite: true}},
 		}
 		if r := new(Invariants).Check(t.Context(), run); r.Verdict != c.want {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)

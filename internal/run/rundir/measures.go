@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Measures are the performance figures of one run, or of several runs of one system. A run that was stopped at a
@@ -78,7 +79,7 @@ func (m *Measures) recovered(all []checkers.Recovery) {
 		if r.Leader {
 			m.LeaderLoss.add(r.AfterHit)
 		}
-		if r.Fault == "partition" {
+		if (schedule.Planned{Fault: r.Fault}).About().Effect.CutsLinks {
 			m.Partition.add(r.AfterHit)
 		}
 	}

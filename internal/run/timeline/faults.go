@@ -121,6 +121,6 @@ func (t *Timeline) ChangesMembers() bool {
 // HasClockFault reports whether a fault had changed the clock of a node at a time.
 func (t *Timeline) HasClockFault(node string, at time.Duration) bool {
 	return slices.ContainsFunc(t.faults, func(f Fault) bool {
-		return f.Kind == "clock" && f.IsActive(at) && slices.Contains(f.Nodes, node)
+		return t.Effects[f.Kind].ChangesProcessClock && f.IsActive(at) && slices.Contains(f.Nodes, node)
 	})
 }

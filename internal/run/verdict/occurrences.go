@@ -87,7 +87,7 @@ func loggedAt(run *judged, node, pattern string, line []byte) time.Duration {
 			times = append(times, e.Since)
 		}
 	}
-	changesClock := func(f timeline.Fault) bool { return f.Kind == "clock" }
+	changesClock := func(f timeline.Fault) bool { return run.Faults.Of(f.Kind).ChangesProcessClock }
 	shown, _, hasStamp := (&logtime.Clock{Began: run.Started}).Read(line)
 	if hasStamp && !slices.ContainsFunc(run.timeline.Faults, changesClock) {
 		if at, isInRun := run.WallClock().AtInAnyZone(node, shown); isInRun {

@@ -101,10 +101,13 @@ func CircumstancesAt(history []histories.Event, at time.Duration) (all []string)
 		e := &history[i]
 		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptLeftOpen, "open writes")
 		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptSnapshot, "snapshot")
-		if e.Fault == nil || e.Fault.Phase != histories.TookEffect || e.Fault.Name == "partition" {
+		if e.Fault == nil || e.Fault.Phase != histories.TookEffect {
 			continue
 		}
 		about := schedule.Planned{Fault: e.Fault.Name}.About()
+		if about.Effect.CutsLinks {
+			continue
+		}
 		add(about.Effect.Process == histories.ProcessEnded, "kill")
 		add(about.LosesUnsynced != nil && about.LosesUnsynced(e.Fault.Params), "power-failure")
 		add(true, e.Fault.Name)

@@ -66,6 +66,5 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 
 // takesOneNode reports whether the step of a template does no more than take one node away from the others.
 func (c template) takesOneNode() bool {
-	isolates := c.about.Name == "partition" && c.Params["kind"] == "isolate"
-	return c.Target == schedule.One && (isolates || c.about.Name == "kill" || c.about.Name == "pause")
+	return c.Target == schedule.One && c.about.OnlyTakesAway != nil && c.about.OnlyTakesAway(c.Params)
 }

@@ -45,7 +45,9 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 // addRestart restarts the whole cluster in some tests, because only then do the nodes read what an emergency has
 // written.
 func (f *faults) addRestart(t *Test, at time.Duration) {
-	i := slices.IndexFunc(f.templates, func(c template) bool { return c.about.Name == "kill" && c.Target == schedule.All })
+	i := slices.IndexFunc(f.templates, func(c template) bool {
+		return c.about.Crashes && c.about.LosesUnsynced == nil && c.Target == schedule.All
+	})
 	if i < 0 || at >= f.timeLimit || !f.chance(weights.restartAfterEmergency) {
 		return
 	}

@@ -58,7 +58,9 @@ func asksForGroups(entry string) bool {
 }
 
 // suitsOneGroup reports whether a fault of the members can leave all Raft groups but one alone.
-func suitsOneGroup(fault string) bool { return fault == "transfer" || asksForGroups(fault) }
+func suitsOneGroup(fault string) bool {
+	return schedule.Planned{Fault: fault}.About().Effect.TransfersLeadership || asksForGroups(fault)
+}
 
 // AsksForNodes is like [asksForMembers], but false for an entry that the changes of one Raft group can satisfy.
 func AsksForNodes(entry string) bool {

@@ -154,7 +154,7 @@ func (f *faults) round() (steps []schedule.Step) {
 		step.At = at
 		step.Duration = f.adapt(c, f.duration(f.election/3, 3*f.election))
 		step.Entry, step.Lane = f.entry, lane+1
-		if c.crashes() && f.chance(weights.crashAtAcknowledgement) {
+		if c.about.Crashes && f.chance(weights.crashAtAcknowledgement) {
 			step.When = &schedule.Trigger{State: schedule.Acknowledged}
 		}
 		steps = append(steps, step)
@@ -186,8 +186,10 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 // withCrash adds a crash at the end of the maintenance or the races of a round, if it has any. A node then has work
 // that is only partly on its disk.
 func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
-	i := slices.IndexFunc(round, func(s schedule.Step) bool { return s.Fault == "maintain" || s.Fault == "cpu" })
-	templates := lists.Filter(f.templates, func(c template) bool { return c.crashes() && c.Least <= len(f.nodes) })
+	i := slices.IndexFunc(round, func(s schedule.Step) bool {
+		return schedule.Planned{Fault: s.Fault}.About().LeavesWorkUnfinished
+	})
+	templates := lists.Filter(f.templates, func(c template) bool { return c.about.Crashes && c.Least <= len(f.nodes) })
 	if i < 0 || len(templates) == 0 || !f.chance(weights.crashInWork) {
 		return round
 	}
@@ -199,6 +201,3 @@ func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 }
 
 func (c template) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }
-
-// crashes reports whether the step of a template ends a process at the moment at which it begins.
-func (c template) crashes() bool { return c.about.Name == "kill" || c.about.Name == "power-failure" }

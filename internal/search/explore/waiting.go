@@ -36,7 +36,7 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 		return fault.About().ChangesMembers()
 	})
 	if changesMembers || f.chance(weights.lastingWithoutPartition) {
-		templates = lists.Filter(templates, func(c template) bool { return c.about.Name != "partition" })
+		templates = lists.Filter(templates, func(c template) bool { return !c.about.Effect.CutsLinks })
 	}
 	if len(templates) == 0 || f.corrupts {
 		return

@@ -18,7 +18,7 @@ func LosesVolume(p Params) bool { return p.Is("volume", "lost") }
 
 func (Readdress) About() About {
 	return About{
-		Name: ReaddressName, Group: "address", Effect: staysDown,
+		Name: ReaddressName, Group: "address", Effect: staysDown, WipesData: LosesVolume,
 		Meaning: "kills the process, gives the node another IP address under the same host name, and restarts it at the " +
 			"end, like a pod that was replaced",
 		Params: []schedule.Param{{

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -42,7 +43,7 @@ func (ChangeClock) About() About {
 		return KindAnd(kind, append(more, "clock", clock)...)
 	}
 	return About{
-		Name: "clock", Group: clocks,
+		Name: "clock", Group: clocks, Effect: histories.FaultEffect{ChangesProcessClock: true},
 		Meaning: "changes the clocks that the process reads, and no other process: a clock that was set, drifts, or " +
 			"stands still",
 		Params: []schedule.Param{

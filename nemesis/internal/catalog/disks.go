@@ -204,7 +204,7 @@ type FailPower struct{}
 func (FailPower) About() About {
 	lose := func(mode string) map[string]string { return map[string]string{LostWrites: mode} }
 	return About{
-		Name: "power-failure", Group: disks, Effect: staysDown,
+		Name: "power-failure", Group: disks, Effect: staysDown, Crashes: true,
 		Meaning: "a power failure: kills the process, undoes what it had not synced, and restarts it at the end",
 		Params: []schedule.Param{
 			{
@@ -230,7 +230,10 @@ type KillAtWrite struct{}
 
 func (KillAtWrite) About() About {
 	return About{
-		Name: "kill-at", Group: disks, Effect: staysDown,
+		Name: "kill-at", Group: disks,
+		Effect: histories.FaultEffect{
+			Process: histories.ProcessEnded, TakesLeader: true, Silences: true, WaitsForWrite: true,
+		},
 		Meaning: "kills the process at a certain point of its writes: when it calls its Nth fsync, before that has an " +
 			"effect, at its Nth write, or with the write that would reach a number of bytes; " +
 			"then the power fails, unless lost is none. The process is restarted at the end",
@@ -348,7 +351,7 @@ type Amnesia struct{}
 
 func (Amnesia) About() About {
 	return About{
-		Name: "amnesia", Group: "kill", Effect: killed,
+		Name: "amnesia", Group: "kill", Effect: killed, WipesData: schedule.Always(true),
 		Meaning: "kills the process and restarts it with an empty disk, under its old name: a machine that was replaced " +
 			"without a change of the members. " +
 			"A process that refuses to run gets its files back at the end, and is restarted",

@@ -16,7 +16,7 @@ const HoldName = "hold"
 
 func (Hold) About() About {
 	return About{
-		Name: HoldName, Group: HoldName, Effect: histories.FaultEffect{Links: true},
+		Name: HoldName, Group: HoldName, Effect: histories.FaultEffect{Links: true}, EndsAtElection: true,
 		Meaning: "holds the messages of the target and the requests of its clients, and releases all of them just after " +
 			"the next election, so that old messages meet new requests. A step with until ends at that event instead. " +
 			"No message is held for more than a minute",

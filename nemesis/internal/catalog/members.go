@@ -182,7 +182,7 @@ type transferLeadership struct{}
 
 func (transferLeadership) About() About {
 	return About{
-		Name: "transfer", Group: members,
+		Name: "transfer", Group: members, Effect: histories.FaultEffect{TransfersLeadership: true},
 		Meaning:            "transfers leadership to the target, through the system's own interface",
 		NeedsInVirtualTime: needs(schedule.Transfers), NeedsProcess: true,
 		Target: schedule.Always(Follower),
@@ -273,7 +273,7 @@ type maintainNodes struct{}
 
 func (maintainNodes) About() About {
 	return About{
-		Name: "maintain", Group: "maintenance",
+		Name: "maintain", Group: "maintenance", LeavesWorkUnfinished: true,
 		Meaning: "runs the node's own maintenance, such as compaction or defragmentation, again and again for as long as " +
 			"the step lasts",
 		Params: []schedule.Param{{

@@ -76,7 +76,8 @@ func (Partition) About() About {
 	}
 	return About{
 		Name: "partition", Group: "partition",
-		Effect: histories.FaultEffect{Links: true, TakesLeader: true},
+		Effect:        histories.FaultEffect{Links: true, CutsLinks: true, TakesLeader: true},
+		OnlyTakesAway: func(p schedule.Params) bool { return p.Is("kind", "isolate") },
 		Meaning: "drops or holds what some nodes send to others, without a reset, like a broken switch. It covers IPv4 " +
 			"and IPv6",
 		Params: []schedule.Param{

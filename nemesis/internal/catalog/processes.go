@@ -25,7 +25,7 @@ type Kill struct{}
 
 func (Kill) About() About {
 	return About{
-		Name: "kill", Group: "kill", Effect: staysDown,
+		Name: "kill", Group: "kill", Effect: staysDown, Crashes: true, OnlyTakesAway: schedule.Always(true),
 		Meaning:            "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
 		NeedsInVirtualTime: needs(),
 		Target:             schedule.Always(One),
@@ -153,7 +153,7 @@ func moreRoom(p Params) string { return " to " + p["room"] + " more" }
 
 var LimitCPU = ResourceLimit{
 	about: About{
-		Name: "cpu", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
+		Name: "cpu", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true}, LeavesWorkUnfinished: true,
 		Meaning: "limits the CPU time of the process, like a noisy neighbour or an overbooked host: it runs in short " +
 			"bursts, and everything that it does is late",
 		Params: []schedule.Param{{
@@ -187,7 +187,7 @@ func needsOfCPU(p Params) []string {
 
 var LimitMemory = ResourceLimit{
 	about: About{
-		Name: "memory", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
+		Name: "memory", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true, SparesData: true},
 		Meaning: "limits the memory of the process. Most programs exit at the limit; healing restarts them",
 		Params: []schedule.Param{room(Size, "64MiB", "1MiB", "1024GiB"), {
 			Name: AtLimit, Kind: Choice, Default: AtLimitRefuse, Allowed: []string{AtLimitRefuse, atLimitKill},
@@ -201,7 +201,7 @@ var LimitMemory = ResourceLimit{
 
 var LimitFiles = ResourceLimit{
 	about: About{
-		Name: "files", Group: resources,
+		Name: "files", Group: resources, Effect: histories.FaultEffect{LimitsCalls: true, SparesData: true},
 		Meaning: "limits the open files and connections of the process (EMFILE). Healing restarts a program that exits at " +
 			"the limit",
 		Params: []schedule.Param{room(Count, "4", "1", "1000000")},
@@ -212,7 +212,7 @@ var LimitFiles = ResourceLimit{
 
 var LimitProcesses = ResourceLimit{
 	about: About{
-		Name: "processes", Group: resources,
+		Name: "processes", Group: resources, Effect: histories.FaultEffect{LimitsCalls: true, SparesData: true},
 		Meaning: "limits the threads and child processes of the process (EAGAIN). Many runtimes exit at the limit; " +
 			"healing restarts them",
 		Params: []schedule.Param{room(Count, "4", "1", "1000000")},
@@ -270,7 +270,7 @@ type Pause struct{}
 
 func (Pause) About() About {
 	return About{
-		Name: "pause", Group: "pause",
+		Name: "pause", Group: "pause", OnlyTakesAway: schedule.Always(true),
 		Effect: histories.FaultEffect{Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
 		Meaning: "stops every thread of the process (SIGSTOP) and resumes it later, like a long garbage collection or a " +
 			"frozen machine",
@@ -288,7 +288,7 @@ type Failpoint struct{}
 
 func (Failpoint) About() About {
 	return About{
-		Name: "failpoint", Group: "failpoint", Effect: histories.FaultEffect{SlowsStorage: true},
+		Name: "failpoint", Group: "failpoint", Effect: histories.FaultEffect{SlowsStorage: true, SparesData: true},
 		Meaning: "sets a failpoint: a named place in the system's own code, at which the process panics, sleeps or returns " +
 			"an error. Healing unsets it, and restarts a process that has exited",
 		Params: []schedule.Param{

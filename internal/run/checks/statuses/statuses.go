@@ -91,8 +91,9 @@ func (c *Check) judgeStatus(ctx context.Context, node string, status histories.S
 
 func (c *Check) judgeFault(f *histories.Fault) {
 	var s *suspicion
+	cutsLinks := schedule.Planned{Fault: f.Name}.About().Effect.CutsLinks
 	c.locked(func() {
-		c.mayCut = c.mayCut || f.Name == "partition" && f.Phase == histories.TookEffect
+		c.mayCut = c.mayCut || cutsLinks && f.Phase == histories.TookEffect
 		s = c.watcher.Fault(f, c.History.Elapsed())
 	})
 	c.conclude(s)
