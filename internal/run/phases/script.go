@@ -71,7 +71,7 @@ type scriptedReads struct {
 	player *moves.Player
 }
 
-func (s scriptedReads) Final() []workloads.Op { return s.player.FinalReads() }
+func (s scriptedReads) Final() []workloads.Op { return s.player.Clients.FinalReads() }
 
 // forScript returns the cluster as the moves of a script need it.
 func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) moves.Cluster {

@@ -37,8 +37,8 @@ type Line struct {
 	Why string
 }
 
-// LineOf returns the result of a rule whose run has no violation. undecided says why that run is not valid; "" if it
-// is. mayHaveSnapshots is whether the run had a setting that makes snapshots frequent.
+// LineOf returns the result of a rule whose run has no violation. undecided says why that run is not valid, and is ""
+// if it is. mayHaveSnapshots is whether the run had a setting that makes snapshots frequent.
 //
 // A line excuses nothing: an unproven finding of its run keeps the whole checklist from passing, through the tally.
 func LineOf(reach rules.Reach, undecided string, mayHaveSnapshots bool) Line {

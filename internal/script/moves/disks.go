@@ -1,36 +1,16 @@
 package moves
 
 import (
-	"fmt"
 	"time"
-
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// These faults act on the storage of a node.
-var (
-	StalledSync = Kind{
-		fault: "disk", params: schedule.Params{"kind": "stall", "on": faultspec.OnFsync},
-		begins: "an fsync of %s stalls", ends: FailedSync.ends,
-	}
-	StalledCreation = Kind{
-		fault: "disk", params: schedule.Params{"kind": "stall", "on": faultspec.OnCreate},
-		begins: "%s is held as it creates a file", ends: "%s can create its file",
-	}
-	// Wipe is what [Player.Wipe] needs.
-	Wipe = Kind{
-		fault: "amnesia", params: schedule.Params{faultspec.Rejoin: faultspec.RejoinRequired},
-		begins: "%s starts again without its data",
-	}
-)
-
-// FailedOperation returns the fault that lets a single operation of one kind fail. The first one has the number 1.
-func FailedOperation(on string, number int) Kind {
-	return Kind{
-		fault: "disk", params: schedule.Params{"kind": "error", "on": on, "after": fmt.Sprint(number - 1), "count": "1"},
-		begins: fmt.Sprintf("%s number %d of %%s fails", on, number),
-	}
+// Disks makes the storage of a node slow, or lets it fail. Such a fault takes effect only when the node uses its disk,
+// so some of these moves also write.
+type Disks struct {
+	core    *core
+	faults  *Faults
+	links   *Links
+	clients *Clients
 }
 
 // Trap is a fault of a disk that waits for an operation which later moves cause.
@@ -42,28 +22,118 @@ type Trap struct {
 }
 
 // SetTrap begins a fault of a node's disk, which waits for its operation for the time of some elections.
-func (s *Player) SetTrap(kind Kind, node string, elections float64) Trap {
-	const least, most = time.Second, 9 * time.Second // the fault allows no more
-	patience := min(max(s.timeOf(elections), least), most).Round(time.Millisecond)
-	expires := s.now() + patience
-	f := s.begin(kind.With("patience", patience), []string{node})
-	s.Wait(0.05) // for the disk to get the rule
+func (s *Disks) SetTrap(kind Kind, node string, elections float64) Trap {
+	const least, most = time.Second, 9 * time.Second // The fault accepts no patience outside of these bounds.
+	patience := min(max(s.core.timeOf(elections), least), most).Round(time.Millisecond)
+	expires := s.core.now() + patience
+	f := s.faults.begin(kind.With("patience", patience), []string{node})
+	s.core.Wait(0.05) // Wait for the disk to get the rule.
 	return Trap{f, expires}
 }
 
 // Affected observes that a trap has affected an operation.
-func (s *Player) Affected(t Trap) Observation {
-	if state := s.stateOf(t.Fault); !state.effective || state.since >= t.expires {
+func (s *Disks) Affected(t Trap) Observation {
+	if state := s.faults.stateOf(t.Fault); !state.effective || state.since >= t.expires {
 		return Hidden("the disk of %s saw no %s that the fault could affect", t.nodes[0], t.kind.params["on"])
 	}
-	return s.TookEffect(t.Fault)
+	return s.faults.TookEffect(t.Fault)
 }
 
 // Wipe restarts a single node without its data. The other nodes for which it stands keep theirs, because a system
 // promises to survive only one empty node.
-func (s *Player) Wipe(node string) *Fault {
-	f := s.beginOn(Wipe, []string{node})
-	s.awaitEffect(f)
-	s.cluster.Callers.Close(node)
+func (s *Disks) Wipe(node string) *Fault {
+	f := s.faults.beginOn(Wipe, []string{node})
+	s.faults.awaitEffect(f)
+	s.core.cluster.Callers.Close(node)
 	return f
+}
+
+// InjectAtWrite is [Faults.Inject] for a fault of a disk, which takes effect only while the leader gets writes.
+func (s *Disks) InjectAtWrite(kind Kind, node, leader string) *Fault {
+	f := s.faults.begin(kind, []string{node})
+	s.writeUntilDecided(f, leader)
+	s.faults.awaitEffect(f)
+	return f
+}
+
+// InjectAtConnect is [Disks.InjectAtWrite] for a node that is isolated. It connects all nodes when the fault has
+// begun, so that the fault meets the node while it catches up.
+func (s *Disks) InjectAtConnect(kind Kind, node, leader string) *Fault {
+	f := s.faults.begin(kind, []string{node})
+	s.core.Wait(0.1)
+	s.links.Connect(s.core.cluster.Nodes...)
+	s.writeUntilDecided(f, leader)
+	s.faults.awaitEffect(f)
+	return f
+}
+
+// InjectInElection is [Disks.InjectAtWrite] for a kill at a write or an fsync of a node that is about to hold an
+// election with another one. If the election has too few of them, the fault meets the entries that follow.
+func (s *Disks) InjectInElection(kind Kind, node, other string) *Fault {
+	const patience = 4 * time.Second // The fault accepts no longer patience.
+	s.core.Wait(max(0, 1-float64(patience/2)/float64(s.core.cluster.Election)))
+	f := s.faults.begin(kind.With("patience", patience), []string{node})
+	end := s.core.now() + s.core.faultLimit()
+	for s.core.isActive() && s.core.now() < end && !s.core.await(min(s.core.timeOf(0.25), patience/16), f.isDecided) {
+		s.clients.Offer(node, other)
+	}
+	s.faults.awaitEffect(f)
+	return f
+}
+
+// writeUntilDecided writes at the leader until a fault has taken effect or has missed.
+func (s *Disks) writeUntilDecided(f *Fault, leader string) {
+	end := s.core.now() + s.core.faultLimit()
+	interval := min(s.core.timeOf(0.1), 100*time.Millisecond)
+	for s.core.isActive() && s.core.now() < end && !s.core.await(interval, f.isDecided) {
+		s.clients.sendAll(write, leader, s.clients.newKeys(window))
+	}
+}
+
+// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
+// The script also continues if the node calls no fsync, because any answer is early then.
+func (s *Disks) SlowDown(node, leader string) *Fault {
+	f := s.slowDown(node)
+	s.writeUntilDecided(f, leader)
+	if s.core.await(0, func() bool { return f.effective }) {
+		s.core.tell(f.kind.begins, node)
+	} else {
+		s.core.tell("%s gets writes, but no fsync of it is seen", node)
+	}
+	return f
+}
+
+// SlowDownSoon is like [Disks.SlowDown], but makes no writes, so the fault takes effect at the next fsync.
+func (s *Disks) SlowDownSoon(node string) *Fault {
+	f := s.slowDown(node)
+	s.core.Wait(0.05) // Wait for the disk to get the rule.
+	s.core.tell(f.kind.begins, node)
+	return f
+}
+
+func (s *Disks) slowDown(node string) *Fault {
+	return s.faults.begin(SlowSync.With("delay", s.SyncDelay()), []string{node})
+}
+
+// Stall lets each further fsync of a node take the time of an election.
+func (s *Disks) Stall(node string) *Fault {
+	f := s.faults.begin(SlowSync.With("delay", min(s.core.timeOf(1), time.Minute)), []string{node})
+	s.core.tell("each fsync of %s takes the time of an election", node)
+	return f
+}
+
+// StallOnce lets a number of fsyncs of a node pass, and holds the next one until the fault is ended.
+func (s *Disks) StallOnce(node string, after int) *Fault {
+	f := s.faults.begin(SlowSync.With("delay", time.Minute).With("after", after).With("count", 1), []string{node})
+	s.core.Wait(0.05) // Wait for the disk to get the rule.
+	s.core.tell("one of the next fsyncs of %s stalls", node)
+	return f
+}
+
+// SyncDelay returns how much longer an fsync takes after [Disks.SlowDown].
+func (s *Disks) SyncDelay() time.Duration { return min(s.core.timeOf(0.15), 200*time.Millisecond) }
+
+// WaitForSyncs lets the time of a number of slow fsyncs pass.
+func (s *Disks) WaitForSyncs(count float64) {
+	s.core.Wait(count * float64(s.SyncDelay()) / float64(s.core.cluster.Election))
 }

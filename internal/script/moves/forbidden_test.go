@@ -30,7 +30,7 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 			w := writesOf(1, 1)
 			w.requests[0].node, w.requests[0].ended = "n1", true
 			w.requests[0].result = histories.Operation{Type: c.answer, Node: c.answerer}
-			s.ForbidCommits(w, "n3")
+			s.Logs.ForbidCommits(w, "n3")
 		})
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -41,16 +41,16 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
 	for isEarly, want := range map[bool][]string{true: {evidence.ScriptForbidden}, false: nil} {
 		got := withPlayer(t, Cluster{}, func(s *Player) {
-			s.attempt.tail = writesOf(1, 1)
-			r := s.attempt.tail.requests[0]
+			s.Links.attempt.tail = writesOf(1, 1)
+			r := s.Links.attempt.tail.requests[0]
 			r.result.Type = histories.OK
 			r.ended = isEarly
-			s.setCuts(nil)
+			s.Links.setCuts(nil)
 			r.ended = true
-			s.checkTail()
+			s.Links.checkTail()
 		})
 		if !slices.Equal(got, want) {
-			t.Errorf("acknowledged before the change: %t: %q", isEarly, got)
+			t.Errorf("acknowledged before the change: %t: the events are %q, want %q", isEarly, got, want)
 		}
 	}
 }
@@ -59,15 +59,15 @@ func TestATailIsJudgedEvenIfALaterMoveHasMissed(t *testing.T) {
 	for _, answer := range []histories.Type{histories.OK, histories.Info} {
 		got := withPlayer(t, Cluster{}, func(s *Player) {
 			s.try(func(s *Player) {
-				s.attempt.tail = writesOf(1, 1)
-				s.attempt.tail.requests[0].result.Type = answer
-				s.attempt.tail.requests[0].ended = true
+				s.Links.attempt.tail = writesOf(1, 1)
+				s.Links.attempt.tail.requests[0].result.Type = answer
+				s.Links.attempt.tail.requests[0].ended = true
 				s.Expect(false, "nobody was elected")
 				s.giveUp(stuck)
 			})
 		})
 		if slices.Contains(got, evidence.ScriptForbidden) != (answer == histories.OK) || got[len(got)-1] != evidence.ScriptMissed {
-			t.Errorf("%s: %q", answer, got)
+			t.Errorf("after the answer %s the events are %q, want a miss, and an accusation only after ok", answer, got)
 		}
 	}
 }
@@ -78,11 +78,11 @@ func TestOnlyANewLeaderOfALaterTermIsForbidden(t *testing.T) {
 			return histories.Status{Up: true, Role: "leader", Term: 3}
 		}}
 		got := withPlayer(t, cluster, func(s *Player) {
-			s.hasTerms = true
-			s.ForbidLeaders(earlier, "n2")
+			s.Nodes.hasTerms = true
+			s.Leaders.ForbidLeaders(earlier, "n2")
 		})
 		if len(got) != count {
-			t.Errorf("after %+v: %q", earlier, got)
+			t.Errorf("after %+v the events are %q, want %d", earlier, got, count)
 		}
 	}
 }
@@ -92,9 +92,9 @@ func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
 		for _, asks := range []bool{true, false} {
 			status := func(context.Context, string) histories.Status { return histories.Status{Up: isUp} }
 			withPlayer(t, Cluster{Status: status, AsksNodes: asks}, func(s *Player) {
-				up, down := s.SawUp("n1", follow.Yes, "%s is up"), s.SawUp("n1", follow.No, "%s is down")
+				up, down := s.Nodes.SawUp("n1", follow.Yes, "%s is up"), s.Nodes.SawUp("n1", follow.No, "%s is down")
 				if up.IsSeen() != (asks && isUp) || down.IsSeen() != (asks && !isUp) {
-					t.Errorf("up: %t, asked: %t: %+v, %+v", isUp, asks, up, down)
+					t.Errorf("up: %t, asked: %t: got %+v and %+v, want only the true state of an asked node to be seen", isUp, asks, up, down)
 				}
 			})
 		}
@@ -111,7 +111,7 @@ func TestMembersAreUnchangedOnlyIfANodeHasListedThemBothTimes(t *testing.T) {
 	} {
 		listed := answers[0]
 		withPlayer(t, Cluster{Members: func(context.Context, string) string { return listed }}, func(s *Player) {
-			changed := s.MembersChange("n1")
+			changed := s.Members.MembersChange("n1")
 			listed = answers[1]
 			if got := changed(); got != want {
 				t.Errorf("%q: %v, want %v", answers, got, want)
@@ -136,7 +136,7 @@ func TestAMinorityThatMayBeAQuorumEndsTheAttemptWithoutAnAccusation(t *testing.T
 			}
 		})
 		if (len(got) > 0) != (outcome == "") {
-			t.Errorf("with the outcome %q: %q", outcome, got)
+			t.Errorf("with the outcome %q the events are %q, want some only if the attempt continues", outcome, got)
 		}
 	}
 }

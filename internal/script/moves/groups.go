@@ -3,9 +3,8 @@ package moves
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -17,70 +16,19 @@ import (
 // group is the nodes for which the first of them stands.
 type group struct {
 	members []string
-	front   string // the member that has led last, and so gets the requests
+	front   string // front is the member that has led last, and so gets the requests.
 }
 
-func (s *Player) hasGroups() bool {
-	return s.cluster.ScriptNodes > 0 && s.cluster.ScriptNodes < len(s.cluster.Nodes)
+func (s *Nodes) hasGroups() bool {
+	return s.core.cluster.ScriptNodes > 0 && s.core.cluster.ScriptNodes < len(s.core.cluster.Nodes)
 }
 
-// formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each.
-func (s *Player) formGroups(nodes []string) []string {
-	if !s.hasGroups() {
-		return nodes
-	}
-	if kind, changes := s.wayAside(); changes {
-		return s.setAside(kind, nodes)
-	}
-	size := s.cluster.ScriptNodes
-	if len(nodes) == size+1 {
-		s.attempt.spare = spare{node: nodes[size], majority: slices.Clone(nodes[:size])}
-	}
-	for _, node := range nodes[:size] {
-		s.attempt.groups = append(s.attempt.groups, &group{members: []string{node}, front: node})
-	}
-	for i, node := range nodes[size:] {
-		g := s.attempt.groups[(2+2*i)%size] // every second one from C on
-		g.members = append(g.members, node)
-	}
-	for _, g := range s.attempt.groups {
-		if len(g.members) > 1 {
-			s.tell("%s stands for %s", g.members[0], lists.And(g.members))
-		}
-	}
-	return nodes[:size]
-}
-
-// wayAside returns the fault that takes the votes of the further nodes, if the script changes the members. Groups would
-// not be majorities after such a change.
-func (s *Player) wayAside() (kind Kind, changes bool) {
-	uses := func(kinds ...Kind) bool {
-		return slices.ContainsFunc(s.cluster.ScriptFaults, func(step schedule.Step) bool {
-			return slices.ContainsFunc(kinds, func(kind Kind) bool { return kind.fault == step.Fault })
-		})
-	}
-	if uses(Remove, RemoveRunning) || uses(Learners) && s.cluster.NoDemotion {
-		return Remove, true
-	}
-	return Demote, uses(Learners, Demote)
-}
-
-// setAside takes the votes of the further nodes until the attempt has ended, and returns the nodes of the script.
-func (s *Player) setAside(kind Kind, nodes []string) []string {
-	size := s.cluster.ScriptNodes
-	for _, node := range nodes[size:] {
-		s.attempt.aside = append(s.attempt.aside, s.Inject(kind, node))
-	}
-	s.attempt.faults = lists.Filter(s.attempt.faults, func(f *Fault) bool { return !slices.Contains(s.attempt.aside, f) })
-	return nodes[:size]
-}
-
-func (s *Player) isAside(node string) bool {
+func (s *Nodes) isAside(node string) bool {
 	return slices.ContainsFunc(s.attempt.aside, func(f *Fault) bool { return slices.Contains(f.nodes, node) })
 }
 
 // groupOf returns the group of a node, which is alone in it if the attempt has no groups.
-func (s *Player) groupOf(node string) *group {
+func (s *Nodes) groupOf(node string) *group {
 	for _, g := range s.attempt.groups {
 		if slices.Contains(g.members, node) {
 			return g
@@ -90,7 +38,7 @@ func (s *Player) groupOf(node string) *group {
 }
 
 // membersOf returns all nodes for which some nodes stand.
-func (s *Player) membersOf(nodes ...string) (members []string) {
+func (s *Nodes) membersOf(nodes ...string) (members []string) {
 	for _, node := range nodes {
 		members = append(members, schedule.Without(s.groupOf(node).members, members)...)
 	}
@@ -98,46 +46,38 @@ func (s *Player) membersOf(nodes ...string) (members []string) {
 }
 
 // frontOf returns the node that gets the requests for a node of the script.
-func (s *Player) frontOf(node string) string { return s.groupOf(node).front }
+func (s *Nodes) frontOf(node string) string { return s.groupOf(node).front }
 
 // noteLeader lets a node get the requests for its group, and returns the node that stands for it.
-func (s *Player) noteLeader(leader string) string {
+func (s *Nodes) noteLeader(leader string) string {
 	g := s.groupOf(leader)
 	g.front = leader
 	s.attempt.leader = leader
 	return g.members[0]
 }
 
-// Status returns what a node says about itself, if anything. That of a group is the status of its leader, or else of a
-// member with its highest term, and it is up when all members are.
-func (s *Player) Status(node string) (status histories.Status) {
-	isUp := true
-	for i, member := range s.membersOf(node) {
-		own := s.statusOf(member)
-		isUp = isUp && own.Up
-		if i == 0 || own.Term > status.Term || own.Term == status.Term && own.Role == "leader" {
-			status = own
-		}
-	}
-	status.Up = isUp
-	return status
+// pairsBetween returns the pairs of nodes that share no group.
+func (s *Nodes) pairsBetween(groups ...[]string) []faultspec.Pair {
+	return lists.Filter(schedule.AllPairs(s.core.cluster.Nodes), func(pair faultspec.Pair) bool {
+		from, to := s.groupOf(pair.From).members[0], s.groupOf(pair.To).members[0]
+		return s.cutsSpare(pair, groups) || from != to && !slices.ContainsFunc(groups, func(group []string) bool {
+			return slices.Contains(group, from) && slices.Contains(group, to)
+		})
+	})
 }
 
-// IsUp reports whether a node answers. That is unknown unless the script can ask it for its status.
-func (s *Player) IsUp(node string) follow.Answer {
-	switch {
-	case !s.cluster.AsksNodes:
-		return follow.Unknown
-	case s.Status(node).Up:
-		return follow.Yes
-	}
-	return follow.No
-}
+// A witness votes and stores the log, but never leads. A quorum in which only a witness has the last write cannot
+// serve, and that is no bug, so a script must not wait for it.
 
-// statusOf returns the status of a single node.
-func (s *Player) statusOf(node string) histories.Status {
-	if s.cluster.Status == nil || !s.isActive() {
-		return histories.Status{}
+func (s *Nodes) isWitness(node string) bool { return slices.Contains(s.core.cluster.NeverLead, node) }
+
+// placeWitnesses gives the witnesses the last parts among some followers, which scripts elect least often. After an
+// attempt that has missed they get the first ones, unless the last ones are only further members of groups.
+func (s *Nodes) placeWitnesses(followers []string) []string {
+	witnesses := lists.Filter(followers, s.isWitness)
+	others := schedule.Without(followers, witnesses)
+	if s.core.misses%2 == 1 && !s.hasGroups() {
+		return append(witnesses, others...)
 	}
-	return s.cluster.Status(s.ctx, node)
+	return append(others, witnesses...)
 }

@@ -46,14 +46,14 @@ func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) 
 			{[]string{}, "n3", "kill n3,n4"},
 		} {
 			if c.connected != nil {
-				s.Connect(c.connected...)
-				if links := len(schedule.AllPairs(s.cluster.Nodes)) - len(s.attempt.cuts); links != 3*len(c.connected) {
-					t.Errorf("%s have %d links", c.connected, links)
+				s.Links.Connect(c.connected...)
+				if links := len(schedule.AllPairs(s.cluster.Nodes)) - len(s.Links.attempt.cuts); links != 3*len(c.connected) {
+					t.Errorf("%s have %d links, want %d", c.connected, links, 3*len(c.connected))
 				}
 			}
-			s.Restart(Kill, c.node)
+			s.Faults.Restart(Kill, c.node)
 			if got := (*steps)[len(*steps)-2]; got != c.want {
-				t.Errorf("%+v: %s", c, got)
+				t.Errorf("with %s connected, a restart of %s performs %q, want %q", c.connected, c.node, got, c.want)
 			}
 		}
 	})
@@ -62,9 +62,9 @@ func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) 
 func TestAnAttemptMissesIfTheFourthNodeLeadsWhenItMustChangeItsGroup(t *testing.T) {
 	for leader, continues := range map[string]bool{"n3": true, "n4": false} {
 		onNodes(t, 4, Cluster{ScriptNodes: 3}, func(s *Player, _ *[]string) {
-			s.Connect(s.Others(s.noteLeader(leader))...)
+			s.Links.Connect(s.Nodes.Others(s.Nodes.noteLeader(leader))...)
 			if s.isActive() != continues {
-				t.Errorf("%s leads: %q", leader, s.attempt.why)
+				t.Errorf("%s leads, and the attempt continues: %t (%s), want %t", leader, s.isActive(), s.attempt.why, continues)
 			}
 		})
 	}
@@ -84,8 +84,9 @@ func TestAScriptThatChangesTheMembersSetsTheFurtherNodesAside(t *testing.T) {
 		cluster := Cluster{ScriptNodes: 5, ScriptFaults: []schedule.Step{c.kind.Step()}, NoDemotion: c.noDemotion}
 		onNodes(t, 7, cluster, func(s *Player, steps *[]string) {
 			s.Heal()
-			if got := strings.Join(*steps, "; "); got != c.want || !slices.Equal(s.Others(), s.cluster.Nodes[:5]) {
-				t.Errorf("%+v: %s, and the script has %s", c, got, s.Others())
+			if got := strings.Join(*steps, "; "); got != c.want || !slices.Equal(s.Nodes.Others(), s.cluster.Nodes[:5]) {
+				t.Errorf("%s: the steps are %q and the script has %s, want %q and five nodes",
+					c.kind.fault, got, s.Nodes.Others(), c.want)
 			}
 		})
 	}
@@ -97,10 +98,10 @@ func TestALearnerIsMadeAndPromotedInTheWayThatTheSystemHas(t *testing.T) {
 		true:  "remove n3; remove n2; add n2; end remove n2; end add n2; end remove n3",
 	} {
 		onNodes(t, 5, Cluster{NoDemotion: noDemotion}, func(s *Player, steps *[]string) {
-			learners := s.MakeLearners("n2", "n3")
-			s.MakeVoters("n2", "n3")
+			learners := s.Members.MakeLearners("n2", "n3")
+			s.Members.MakeVoters("n2", "n3")
 			if got := strings.Join(*steps, "; "); got != want || slices.Contains(learners, "n3") == noDemotion {
-				t.Errorf("%s: the learners are %s", got, learners)
+				t.Errorf("the steps are %q and the learners %s, want %q, and n3 only with demotions", got, learners, want)
 			}
 		})
 	}
@@ -118,11 +119,11 @@ func TestAScriptDoesNotWaitForAWitnessToWin(t *testing.T) {
 		{"n2", []string{"n3"}, false},
 	} {
 		withPlayer(t, Cluster{NeverLead: []string{"n3"}}, func(s *Player) {
-			s.attempt.cuts = s.pairsBetween(s.Others(c.absent))
-			s.noteAcknowledgement(&request{node: "n1"})
-			s.expectCandidate(c.quorum...)
+			s.Links.attempt.cuts = s.Nodes.pairsBetween(s.Nodes.Others(c.absent))
+			s.Clients.noteAcknowledgement(&request{node: "n1"})
+			s.Clients.expectCandidate(c.quorum...)
 			if s.isActive() != c.waits {
-				t.Errorf("%+v: %s", c, s.attempt.why)
+				t.Errorf("after %s missed a write, the script waits for %s: %t, want %t", c.absent, c.quorum, s.isActive(), c.waits)
 			}
 		})
 	}
@@ -131,13 +132,13 @@ func TestAScriptDoesNotWaitForAWitnessToWin(t *testing.T) {
 func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 	for _, size := range []int{3, 5, 6, 7} {
 		onNodes(t, size, Cluster{ScriptNodes: 3}, func(s *Player, _ *[]string) {
-			for _, node := range s.Others() {
-				alone, others := len(s.membersOf(node)), len(s.membersOf(s.Others(node)...))
+			for _, node := range s.Nodes.Others() {
+				alone, others := len(s.Nodes.membersOf(node)), len(s.Nodes.membersOf(s.Nodes.Others(node)...))
 				if 2*alone > size || 2*others <= size || alone+others != size {
-					t.Errorf("of %d nodes, %s stands for %d, and the others for %d", size, node, alone, others)
+					t.Errorf("of %d nodes, %s stands for %d, and the others for %d, want a minority and the rest", size, node, alone, others)
 				}
-				if cut := s.pairsBetween(s.Others(node)); len(cut) != 2*alone*others {
-					t.Errorf("of %d nodes, %s is isolated by %v", size, node, cut)
+				if cut := s.Nodes.pairsBetween(s.Nodes.Others(node)); len(cut) != 2*alone*others {
+					t.Errorf("of %d nodes, %s is isolated by %v, want %d cuts", size, node, cut, 2*alone*others)
 				}
 			}
 		})
@@ -153,9 +154,10 @@ func TestAFaultThatIsRefusedForLongIsNotTriedAgain(t *testing.T) {
 			return func() {}
 		}
 		withPlayer(t, Cluster{Perform: perform}, func(s *Player) {
-			s.Inject(Demote, "n1")
+			s.Faults.Inject(Demote, "n1")
 			if s.isActive() || s.obstacle != want {
-				t.Errorf("at once: %v: obstacle %d: %q", isRefusedAtOnce, s.obstacle, s.attempt.why)
+				t.Errorf("refused at once: %t: got obstacle %d (%q), want a miss with obstacle %d",
+					isRefusedAtOnce, s.obstacle, s.attempt.why, want)
 			}
 		})
 	}

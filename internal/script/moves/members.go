@@ -2,6 +2,8 @@ package moves
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -9,37 +11,107 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
+// Members changes the members of the cluster, and observes how far a change has come.
+type Members struct {
+	core   *core
+	nodes  *Nodes
+	faults *Faults
+	links  *Links
+}
+
+// Request begins a change of the members, which the nemesis gives up after the time of some elections. It does not
+// wait, so that a later move can interrupt the change.
+func (s *Members) Request(kind Kind, node string, elections float64) *Fault {
+	s.core.tell(kind.requested, node)
+	return s.faults.begin(kind.With("give-up-after", s.core.timeOf(elections).Round(time.Millisecond)), []string{node})
+}
+
+// Settle waits until a change of [Members.Request] has taken effect, or was given up and undone, and reports which.
+func (s *Members) Settle(f *Fault) (tookEffect bool) {
+	settled := s.core.await(s.core.faultLimit(), func() bool { return f.effective || f.over && !f.lingers })
+	state := s.faults.stateOf(f)
+	switch {
+	case !s.core.isActive():
+	case !settled || state.isStuck:
+		s.core.Expect(false, "the fault %s neither took effect nor was undone", f.kind.fault)
+		s.core.giveUp(stuck)
+	case state.effective:
+		s.core.tell(f.kind.begins, lists.And(f.nodes))
+	default:
+		s.core.tell("the change of %s was given up, and the members are as before", lists.And(f.nodes))
+	}
+	return state.effective
+}
+
+// MakeLearners leaves some nodes without a vote, and returns those that are learners. In a system that cannot demote a
+// voter, all are removed, and only the first one joins as a learner, because etcd accepts no second one.
+func (s *Members) MakeLearners(nodes ...string) []string {
+	if !s.core.cluster.NoDemotion {
+		for _, node := range nodes {
+			s.faults.Inject(Demote, node)
+		}
+		return nodes
+	}
+	for _, node := range nodes[1:] {
+		s.faults.Inject(Remove, node)
+	}
+	removal := s.faults.Inject(leave, nodes[0])
+	s.faults.Inject(AddLearner, nodes[0])
+	s.faults.End(removal) // Otherwise the end of the learner would remove the node again.
+	s.faults.AwaitHealed(removal)
+	return nodes[:1]
+}
+
+// MakeVoters undoes [Members.MakeLearners] for one node after the other. It gives up early, because some systems, such
+// as etcd, add no member while another one is down.
+func (s *Members) MakeVoters(nodes ...string) {
+	for _, node := range nodes {
+		for _, f := range s.faults.attempt.faults {
+			takesVote := slices.Contains([]string{Demote.fault, Remove.fault, AddLearner.fault}, f.kind.fault)
+			if !takesVote || f.end == nil || !slices.Contains(f.nodes, node) {
+				continue
+			}
+			s.faults.End(f)
+			if !s.core.await(s.core.cluster.Patience/2, func() bool { return f.over }) && s.core.isActive() {
+				s.core.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
+				s.core.giveUp(refused) // Further attempts would only wait as long.
+			}
+			s.faults.AwaitHealed(f)
+		}
+	}
+}
+
 // interceptLimit is how long a request may take to become ready, in elections.
 const interceptLimit = 1
 
 // Intercept calls begin, which requests a change of the members or a transfer, and holds that request back while it
 // calls meanwhile. The nemesis and the adapter have listed the members by then, which many systems cannot do without a
 // quorum, so meanwhile may cut the links of the leader.
-func (s *Player) Intercept(leader string, begin, meanwhile func()) {
-	if s.cluster.Intercept == nil {
+func (s *Members) Intercept(leader string, begin, meanwhile func()) {
+	if s.core.cluster.Intercept == nil {
 		meanwhile()
 		begin()
 		return
 	}
 	isReady := false
-	send, awaitSending := s.cluster.Clock.NewWaiter()
+	send, awaitSending := s.core.cluster.Clock.NewWaiter()
 	defer send()
-	end := s.cluster.Intercept(leader, func(ctx context.Context) {
-		s.locked(func() { isReady = true })
+	end := s.core.cluster.Intercept(leader, func(ctx context.Context) {
+		s.core.locked(func() { isReady = true })
 		awaitSending(ctx, clock.Never)
 	})
 	defer end()
 	begin()
-	s.await(s.timeOf(interceptLimit), func() bool { return isReady })
+	s.core.await(s.core.timeOf(interceptLimit), func() bool { return isReady })
 	meanwhile()
 }
 
 // AwaitJoining waits for the first answer of a node that may have been added without its data. Such a node may need a
 // leader in order to start, so all nodes must be connected. If it never answers, the next demand on it fails.
-func (s *Player) AwaitJoining(node string) {
-	if s.IsUp(node) == follow.No {
-		s.endDelays()
-		s.watchFor(s.cluster.Patience, func() bool { return s.IsUp(node) == follow.Yes })
+func (s *Members) AwaitJoining(node string) {
+	if s.nodes.IsUp(node) == follow.No {
+		s.faults.endDelays()
+		s.core.watchFor(s.core.cluster.Patience, func() bool { return s.nodes.IsUp(node) == follow.Yes })
 	}
 }
 
@@ -50,46 +122,132 @@ type Proposals struct {
 	nodes  []string
 }
 
-// PrepareProposals must be called while all nodes are connected.
-func (s *Player) PrepareProposals() *Proposals {
-	s.require(s.cluster.PrepareRemovals != nil, "`members` in the system file")
-	if !s.isActive() {
+// PrepareProposals lists the members for later proposals, so it must be called while all nodes are connected.
+func (s *Members) PrepareProposals() *Proposals {
+	s.core.require(s.core.cluster.PrepareRemovals != nil, "`members` in the system file")
+	if !s.core.isActive() {
 		return new(Proposals)
 	}
-	return &Proposals{remove: s.cluster.PrepareRemovals(s.ctx, s.Others())}
+	return &Proposals{remove: s.core.cluster.PrepareRemovals(s.core.ctx, s.nodes.Others())}
 }
 
 // proposalTime is how long a proposal is repeated, in elections. No other leader can get it that soon.
 const proposalTime = 0.2
 
 // Propose asks the latest leader to remove a node, which it may refuse.
-func (s *Player) Propose(p *Proposals, node string) {
-	if !s.isActive() {
+func (s *Members) Propose(p *Proposals, node string) {
+	if !s.core.isActive() {
 		return
 	}
-	s.tell("the leader is asked to remove %s", node)
-	s.cluster.Record(evidence.Request(evidence.RemovalRequested, node))
+	s.core.tell("the leader is asked to remove %s", node)
+	s.core.cluster.Record(evidence.Request(evidence.RemovalRequested, node))
 	p.nodes = append(p.nodes, node)
-	s.work.Go(func(ctx context.Context) error {
-		ctx, cancel := s.cluster.Clock.WithTimeout(ctx, s.timeOf(proposalTime))
+	s.core.work.Go(func(ctx context.Context) error {
+		ctx, cancel := s.core.cluster.Clock.WithTimeout(ctx, s.core.timeOf(proposalTime))
 		defer cancel()
 		p.remove(ctx, node)
 		return nil
 	})
-	s.Wait(proposalTime / 2) // for the request to arrive
+	s.core.Wait(proposalTime / 2) // Wait for the request to arrive.
 }
 
 // CompleteProposals connects all nodes, and lets the nemesis make the removals, because a proposal may still take
 // effect. It does so even if the attempt has missed its situation, so a script defers it.
-func (s *Player) CompleteProposals(p *Proposals) {
-	const patience = 20 // elections
-	s.evenIfMissed(func() {
+func (s *Members) CompleteProposals(p *Proposals) {
+	const patience = 20 // The unit is the time of an election.
+	s.core.evenIfMissed(func() {
 		removals := lists.Map(p.nodes, func(node string) *Fault {
 			return s.Request(RemoveRunning.With("voters", 2), node, patience)
 		})
-		s.Connect(s.cluster.Nodes...)
+		s.links.Connect(s.core.cluster.Nodes...)
 		for _, removal := range removals {
-			s.Expect(s.Settle(removal), "%s could not be removed", removal.nodes[0])
+			s.core.Expect(s.Settle(removal), "%s could not be removed", removal.nodes[0])
 		}
 	})
+}
+
+// CompareMembers lets the probes compare the members of a leader that has just committed a write with the members of
+// the followers that it has needed for that. If they are wrong, the script ends, because each comparison would wait as
+// long.
+func (s *Members) CompareMembers(leader string, followers ...string) {
+	if s.core.cluster.Demands.Members != nil && s.core.isActive() {
+		s.faults.endDelays()
+		s.core.tell("the members are listed at %s", leader)
+		if !s.core.cluster.Demands.Members(s.core.ctx, leader, followers) {
+			s.core.Expect(false, "the members were wrong under %s", leader)
+			s.core.giveUp(stuck)
+		}
+	}
+}
+
+// NeedCatchUp lets the probes demand that a learner of a connected cluster catches up. No quorum needs it, so nothing
+// else would show that it is stuck before its promotion has repaired that.
+func (s *Members) NeedCatchUp(learner string) {
+	if s.core.cluster.Demands.CatchUp == nil || !s.core.isActive() {
+		return
+	}
+	s.faults.endDelays()
+	s.core.tell("the learner %s has to catch up", learner)
+	if !s.core.cluster.Demands.CatchUp(s.core.ctx, learner) {
+		s.core.Wait(0.05) // The pause keeps a report from taking the promotion for the cause.
+		s.core.Expect(false, "the learner %s was not seen to catch up", learner)
+		s.core.giveUp(refused) // Further attempts would only wait as long.
+	}
+}
+
+// Appends returns the observation that a node has got an entry after this call, or lists other members. No client may
+// write meanwhile, so that it is the entry of a change of the members.
+func (s *Members) Appends(node string) func() Observation {
+	last := s.nodes.statusOf(node).Last
+	listed := s.ListsOthers(node)
+	return func() Observation {
+		if now := s.nodes.statusOf(node).Last; last > 0 {
+			return Saw(now > last, "%s has appended the entry %d, which no client has written", node, last+1)
+		}
+		if o := listed(); o.IsSeen() {
+			return o
+		}
+		return s.nodes.withoutLastIndex(node, "who has the entry of the change")
+	}
+}
+
+// ListsOthers returns the observation that each of some nodes lists other members than it did at this call.
+func (s *Members) ListsOthers(nodes ...string) func() Observation {
+	before := lists.Map(nodes, s.listAt)
+	return func() Observation {
+		now := ""
+		for i, node := range nodes {
+			now = s.listAt(node)
+			if now == "" || before[i] == "" || now == before[i] {
+				return Saw(false, "the members of %s had changed", node)
+			}
+		}
+		return Seen("the members of %s are %s", lists.And(nodes), now)
+	}
+}
+
+// MembersChange returns a function that says whether a node lists other members than it did at this call. That is
+// unknown if the node has not answered both times.
+func (s *Members) MembersChange(node string) func() follow.Answer {
+	before := s.listAt(node)
+	return func() follow.Answer {
+		now := s.listAt(node)
+		switch {
+		case before == "" || now == "":
+			return follow.Unknown
+		case now == before:
+			return follow.No
+		}
+		return follow.Yes
+	}
+}
+
+// listAt returns the members that a node lists, or "" if it does not answer.
+func (s *Members) listAt(node string) string {
+	if s.core.cluster.Members == nil || !s.core.isActive() {
+		return ""
+	}
+	ctx, cancel := s.core.cluster.Clock.WithTimeout(s.core.ctx, s.core.timeOf(0.25))
+	defer cancel()
+	return s.core.cluster.Members(ctx, node)
 }

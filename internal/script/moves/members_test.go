@@ -21,12 +21,12 @@ func TestAnInterceptedRequestIsSentOnlyAfterTheScriptHasActed(t *testing.T) {
 			before(s.ctx)
 			events <- "sent"
 		}
-		s.Intercept("n1", func() { go request() }, func() {
+		s.Members.Intercept("n1", func() { go request() }, func() {
 			s.Wait(1)
 			events <- "cut"
 		})
 		if got := []string{<-events, <-events, <-events}; !slices.Equal(got, []string{"listed", "cut", "sent"}) {
-			t.Errorf("%q", got)
+			t.Errorf("the order is %q, want listed, cut, sent", got)
 		}
 	})
 }

@@ -80,8 +80,8 @@ func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
 			tail := writesOf(5, 24)
 			tail.term = 1
 			tail.lastIndex = 7
-			if has, lacks := s.Has("n1", tail, 10), s.Lacks(tail, "n1"); has.sight != c.has || lacks.sight != c.lacks {
-				t.Errorf("%s: %+v and %+v", name, has, lacks)
+			if has, lacks := s.Logs.Has("n1", tail, 10), s.Logs.Lacks(tail, "n1"); has.sight != c.has || lacks.sight != c.lacks {
+				t.Errorf("%s: got %+v and %+v, want the sights %d and %d", name, has, lacks, c.has, c.lacks)
 			}
 		})
 	}
@@ -90,8 +90,8 @@ func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
 // Change returns no writes if its first requests get no answer.
 func TestNoNodeLacksWritesThatWereNotMade(t *testing.T) {
 	withPlayer(t, withFiles(map[string][]follow.Change{"n1": {stored(0, 1, 4)}}), func(s *Player) {
-		if lacks := s.Lacks(Writes{}, "n1"); lacks.sight != refuted {
-			t.Errorf("%+v", lacks)
+		if lacks := s.Logs.Lacks(Writes{}, "n1"); lacks.sight != refuted {
+			t.Errorf("got %+v, want a refuted observation", lacks)
 		}
 	})
 }
@@ -100,8 +100,8 @@ func TestAMissingTailIsRefutedIfItsLeaderHadSteppedDown(t *testing.T) {
 	withPlayer(t, withFiles(map[string][]follow.Change{"n1": {stored(0, 1, 4)}}), func(s *Player) {
 		tail := writesOf(5, 8)
 		tail.cameLate = true
-		if has := s.Has("n1", tail, 1); has.sight != refuted {
-			t.Errorf("%+v", has)
+		if has := s.Logs.Has("n1", tail, 1); has.sight != refuted {
+			t.Errorf("got %+v, want a refuted observation", has)
 		}
 	})
 }
@@ -113,7 +113,7 @@ func TestTheWeakestObservationDecides(t *testing.T) {
 		s.Confirm(Observation{refuted, "c"}, Hidden("d"))
 	})
 	if want := []string{evidence.ScriptConfirmed, evidence.ScriptUnobserved, evidence.ScriptRefuted}; !slices.Equal(recorded, want) {
-		t.Errorf("got %q", recorded)
+		t.Errorf("the events are %q, want %q", recorded, want)
 	}
 }
 
@@ -138,12 +138,12 @@ func TestALogLineShowsASnapshotOnlyFromTheRightNodeAtTheRightTime(t *testing.T) 
 				s.cluster.Snapshots.Add(node, "installing snapshot 1", true)
 			}
 			s.cluster.Snapshots.Add("n3", c.before, false)
-			catchUp := s.BeginCatchUp("n3", "n1", writesOf(5, 9))
+			catchUp := s.Snapshots.BeginCatchUp("n3", "n1", writesOf(5, 9))
 			s.cluster.Snapshots.Add(c.node, c.line, false)
-			s.ConfirmSnapshot(catchUp)
+			s.Snapshots.ConfirmSnapshot(catchUp)
 		})
 		if len(recorded) != 1 || (recorded[0] == evidence.ScriptSnapshot) != c.shows {
-			t.Errorf("%s: %q", name, recorded)
+			t.Errorf("%s: the events are %q, want one, which shows a snapshot: %t", name, recorded, c.shows)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func TestANewFileShowsASnapshotOnlyIfTheLogNeverHadTheKey(t *testing.T) {
 	} {
 		record := withFiles(map[string][]follow.Change{"n1": c.leader, "n3": c.node}).Follow(t.Context())
 		if got := arrivedInCopy(record, CatchUp{node: "n3", leader: "n1", missed: writesOf(5, 9)}); got != c.shows {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: the files show a snapshot: %t, want %t", name, got, c.shows)
 		}
 	}
 }
@@ -177,9 +177,9 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 				}
 				return histories.Status{Up: true, Term: term}
 			}
-			s.NeedTerms()
+			s.Nodes.NeedTerms()
 			if s.attempt.outcome != want {
-				t.Errorf("term %d: %q: %s", term, s.attempt.outcome, s.attempt.why)
+				t.Errorf("with term %d the outcome is %q (%s), want %q", term, s.attempt.outcome, s.attempt.why, want)
 			}
 		})
 	}

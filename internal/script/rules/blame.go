@@ -14,14 +14,14 @@ import (
 
 // Failure is a run that has failed, with what tells its bug from others.
 type Failure struct {
-	Rule        string // whose script it has run; empty: it is a run of the calibration
-	InSituation bool   // the situation of the rule had occurred
-	Symptom     string // is equal for failures of one kind
-	Exit        string // the words with which a node has exited; empty if none has
+	Rule        string // Rule names the script that was run. It is empty for a run of the calibration.
+	InSituation bool   // InSituation is true if the situation of the rule had occurred.
+	Symptom     string // Symptom is equal for failures of one kind.
+	Exit        string // Exit has the words with which a node has exited, if one has.
 	Mechanism   evidence.Mechanism
 	// Circumstances are what the run had done to the cluster, as in [CircumstancesAt].
 	Circumstances []string
-	Moves         int // of the script's first attempt
+	Moves         int // Moves counts the moves of the script's first attempt.
 }
 
 // rulesOf has the rules that exist to prevent a mechanism. It decides only which of several failures is described.
@@ -176,7 +176,7 @@ func (f Failure) explains(other Failure) bool {
 		return isSimpler || other.isForeign()
 	case isKnown && f.Mechanism == generalForm[other.Mechanism]:
 		return true
-	case isKnown && other.fitsRule(): // otherwise its mechanism may be a late effect of the same bug
+	case isKnown && other.fitsRule(): // Otherwise its mechanism may be a late effect of the same bug.
 		return false
 	}
 	return f.Symptom == other.Symptom && (isSimpler || other.isForeign())

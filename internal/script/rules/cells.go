@@ -11,7 +11,7 @@ import (
 // search plays them.
 var Cells = sync.OnceValue(func() []Rule {
 	return lists.Map(stages.Table(), func(cell stages.Cell) Rule {
-		var sizes []int // each further node only costs time
+		var sizes []int // Each further node only costs time.
 		for size := cell.MinNodes; size <= maxNodes; size++ {
 			sizes = append(sizes, size)
 		}

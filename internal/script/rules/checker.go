@@ -25,7 +25,7 @@ func (Checker) Name() string { return "script" }
 
 // Check reads the story of the script, which is also its evidence.
 func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	rule, _ := Named(c.Script.Rule) // the story of a rule of a later release can be read too
+	rule, _ := Named(c.Script.Rule) // The story of a rule of a later release can be read too.
 	table := &checkers.Table{
 		Title: "The script " + c.Script.Rule, Text: rule.Statement, Columns: []string{"attempt", "time", "what happened"},
 	}
@@ -44,7 +44,7 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		return checkers.Result{Verdict: checkers.Invalid, Title: f.Title, Summary: f.Text, Evidence: table}.WithFindings(f)
 	}
 	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
-		rule.Snapshots = false // an older release has recorded no evidence, so the run is valid but unconfirmed
+		rule.Snapshots = false // An older release has recorded no evidence, so the run is valid but unconfirmed.
 	}
 	reach := rule.With(c.Script.May).ReachIn(run.History)
 	if reach.Why != "" {
@@ -72,7 +72,7 @@ func findingOf(move *evidence.Move) checkers.Finding {
 
 // Doubts returns why the finding of a run may be no violation.
 func (c Checker) Doubts(run *checkers.Run) []doubts.Doubt {
-	rule, _ := Named(c.Script.Rule) // as in Check
+	rule, _ := Named(c.Script.Rule) // The story of a rule of a later release can be read too.
 	move := rule.forbiddenIn(evidence.Attempts(run.History), run.History)
 	if move == nil || move.Key == evidence.ScriptViolated && len(histories.InitialLearners(run.History)) == 0 {
 		return nil
@@ -96,7 +96,7 @@ const maxLogBytes = 16 << 20
 // logsTransfer reports whether any node has ever logged the transfer of a snapshot. logs has the path of each log.
 func logsTransfer(logs map[string]string) bool {
 	for _, path := range logs {
-		text, _ := files.Tail(path, 0, maxLogBytes) // the checker of logs reports one that cannot be read
+		text, _ := files.Tail(path, 0, maxLogBytes) // The checker of logs reports one that cannot be read.
 		for line := range strings.SplitSeq(text, "\n") {
 			if loglines.SnapshotLine(line).IsAboutTransfer() {
 				return true

@@ -55,69 +55,69 @@ var commitment = []Rule{
 
 func commitNeedsMajority(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(b, c)
+	s.Links.Connect(b, c)
 	s.Confirm(leaveTail(s, a, shortTail, 1, b, c))
-	s.Read(s.Serve(b, c))
+	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
 // Only the leader's half gets writes at first. The other half has the time to elect a leader, and then gets some too.
 func halfCommitsNothing(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
-	s.Split(n[:2], n[2:])
-	tail := s.Tail(n[0], shortTail)
-	earlier := s.ElectionsOf(n...)
-	s.Confirm(s.Has(n[1], tail, 1), s.Lacks(tail, n[2:]...))
+	s.Links.Split(n[:2], n[2:])
+	tail := s.Clients.Tail(n[0], shortTail)
+	earlier := s.Leaders.ElectionsOf(n...)
+	s.Confirm(s.Logs.Has(n[1], tail, 1), s.Logs.Lacks(tail, n[2:]...))
 	s.Wait(3)
-	offered := s.Offer(n[2:]...)
+	offered := s.Clients.Offer(n[2:]...)
 	s.Wait(0.5)
-	s.ForbidCommits(tail, n[2:]...)
-	s.ForbidCommits(offered, n[:2]...)
-	s.ForbidLeaders(earlier, n...)
+	s.Logs.ForbidCommits(tail, n[2:]...)
+	s.Logs.ForbidCommits(offered, n[:2]...)
+	s.Leaders.ForbidLeaders(earlier, n...)
 }
 
 // A hears of a commit index that covers its own tail before that is replaced. In the first round B's entries were lost,
 // so a heartbeat comes first. In the second round C still searches for the end of their common entries.
 func commitOnlyMatching(s *moves.Player) {
-	a, leader, other, diverged := diverge(s, shortTail, 1, s.ConnectAndReset)
-	s.Write(leader, 2*shortTail)
+	a, leader, other, diverged := diverge(s, shortTail, 1, s.Links.ConnectAndReset)
+	s.Clients.Write(leader, 2*shortTail)
 	s.Confirm(diverged)
 	if s.Round == 1 {
 		leader, other = other, leader
 	}
-	delay := s.Delay()
-	s.Connect(a, leader)
-	s.Serve(leader, a)
-	s.End(delay)
-	s.Elect(a, other)
-	s.Read(a)
+	delay := s.Links.Delay()
+	s.Links.Connect(a, leader)
+	s.Leaders.Serve(leader, a)
+	s.Faults.End(delay)
+	s.Leaders.Elect(a, other)
+	s.Clients.Read(a)
 }
 
 // Figure 8 of the paper. A's tail reaches a majority in a later term, and B can still overwrite it. So A must not show
 // the tail before it has committed an entry of its own term, after which B cannot win.
 func oldEntriesNotCounted(s *moves.Player) {
-	s.NeedRoles()
+	s.Nodes.NeedRoles()
 	a, b, c := three(s)
-	s.OpenClients(a, longTail)
-	delay := s.Delay()
-	s.Connect(b, c)
-	tail := s.Tail(a, longTail)
-	b, c = s.StopAtVictory(b, c)
+	s.Clients.OpenClients(a, longTail)
+	delay := s.Links.Delay()
+	s.Links.Connect(b, c)
+	tail := s.Clients.Tail(a, longTail)
+	b, c = s.Leaders.StopAtVictory(b, c)
 	rival := leaveTail(s, b, 1, 1, c)
-	committed := s.Status(a).Commit
-	s.Connect(a, c)
-	s.Watch(2, func() bool { return !s.Leads(a) })
-	s.Expect(s.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
+	committed := s.Nodes.Status(a).Commit
+	s.Links.Connect(a, c)
+	s.Watch(2, func() bool { return !s.Nodes.Leads(a) })
+	s.Expect(s.Leaders.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
 	s.Confirm(rival)
-	s.Watch(replicationTimes[s.Round], func() bool { return s.Status(a).Commit > committed })
-	if s.Round == 0 { // a read that goes through the log is an entry of A's term, which A would commit in the long round
-		s.Glance(a)
+	s.Watch(replicationTimes[s.Round], func() bool { return s.Nodes.Status(a).Commit > committed })
+	if s.Round == 0 { // A read that goes through the log is an entry of A's term, which A would commit in the long round.
+		s.Clients.Glance(a)
 	}
-	s.Connect(b, c)
-	s.Confirm(s.Has(c, tail, 1))
-	s.End(delay)
-	s.Read(s.Serve(b, c))
-	s.Inspect(a, b)
+	s.Links.Connect(b, c)
+	s.Confirm(s.Logs.Has(c, tail, 1))
+	s.Faults.End(delay)
+	s.Clients.Read(s.Leaders.Serve(b, c))
+	s.Leaders.Inspect(a, b)
 }
 
 // replicationTimes are how long A replicates its tail in each round, in elections. A leader that appends an entry when
@@ -128,64 +128,64 @@ var replicationTimes = []float64{0.2, 4}
 // round trips, because a leader may send only one append at a time.
 func openRequestNotDenied(s *moves.Player) {
 	a, b, c := three(s)
-	s.Delay()
+	s.Links.Delay()
 	var sent []moves.Writes
 	for range 3 {
-		sent = append(sent, s.Offer(a))
+		sent = append(sent, s.Clients.Offer(a))
 		s.Wait(0.06)
 	}
-	sent = append(sent, s.Tail(a, shortTail))
-	open := s.Open(sent...)
-	s.Confirm(s.TookEffect(s.Inject(moves.Stop, a)))
-	leader := s.Serve(b, c)
-	s.Confirm(s.HasUnacknowledged(leader, open))
-	s.Read(leader)
+	sent = append(sent, s.Clients.Tail(a, shortTail))
+	open := s.Clients.Open(sent...)
+	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.Stop, a)))
+	leader := s.Leaders.Serve(b, c)
+	s.Confirm(s.Logs.HasUnacknowledged(leader, open))
+	s.Clients.Read(leader)
 }
 
 // C replaces A's tail with entries that it never commits. A must not tell its clients that their writes have failed,
 // because B has them too, and can still win the votes of D and E.
 func replacedWriteNotDenied(s *moves.Player) {
-	s.NeedRoles()
+	s.Nodes.NeedRoles()
 	n := s.Begin()
 	a, b := n[0], n[1]
-	delay := s.Delay()
-	s.Split(n[:2], n[2:])
-	tail := s.Tail(a, shortTail)
-	isCopied := s.Has(b, tail, 1)
-	if !s.CutsStopSentMessages() {
+	delay := s.Links.Delay()
+	s.Links.Split(n[:2], n[2:])
+	tail := s.Clients.Tail(a, shortTail)
+	isCopied := s.Logs.Has(b, tail, 1)
+	if !s.Links.CutsStopSentMessages() {
 		holdFirstEntries(s, n[2:])
 	}
-	c := s.AwaitVictory(n[2:]...)
-	s.Connect(a, c)
-	s.End(delay)
-	rival := s.Offer(c)
-	s.Wait(0.25) // for A to store the entries of C
-	voters := s.Others(a, b, c)
-	s.Confirm(isCopied, s.Has(a, rival, 1), s.ClientsWait(tail))
-	s.Split([]string{b, voters[0]}, []string{b, voters[1]})
-	s.Expect(s.TryServe(5, b) == b, "an entry of %s reached its voters before the cut", c)
-	s.Read(b)
+	c := s.Leaders.AwaitVictory(n[2:]...)
+	s.Links.Connect(a, c)
+	s.Faults.End(delay)
+	rival := s.Clients.Offer(c)
+	s.Wait(0.25) // Wait for A to store the entries of C.
+	voters := s.Nodes.Others(a, b, c)
+	s.Confirm(isCopied, s.Logs.Has(a, rival, 1), s.Clients.ClientsWait(tail))
+	s.Links.Split([]string{b, voters[0]}, []string{b, voters[1]})
+	s.Expect(s.Leaders.TryServe(5, b) == b, "an entry of %s reached its voters before the cut", c)
+	s.Clients.Read(b)
 }
 
 // holdFirstEntries waits for an election among some nodes. If the statuses show a candidate whose votes are on their
 // way, it holds back what that node sends next.
 func holdFirstEntries(s *moves.Player, nodes []string) {
 	hasAllVotes := func(node string) bool {
-		own := s.Status(node)
+		own := s.Nodes.Status(node)
 		return own.Role == "candidate" && !slices.ContainsFunc(nodes, func(other string) bool {
-			voter := s.Status(other)
+			voter := s.Nodes.Status(other)
 			return other != node && (voter.Role != "follower" || voter.Term != own.Term)
 		})
 	}
-	oldTerm := s.Term(nodes[0])
+	oldTerm := s.Nodes.Term(nodes[0])
 	winner := -1
 	s.Watch(5, func() bool {
-		winner = slices.IndexFunc(nodes, func(node string) bool { return s.Term(node) > oldTerm && hasAllVotes(node) })
-		return winner >= 0 || slices.ContainsFunc(nodes, s.Leads)
+		winner = slices.IndexFunc(nodes, func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasAllVotes(node) })
+		return winner >= 0 || slices.ContainsFunc(nodes, s.Nodes.Leads)
 	})
 	for i, voter := range nodes {
 		if winner >= 0 && i != winner {
-			s.Hold(nodes[winner], voter)
+			s.Links.Hold(nodes[winner], voter)
 		}
 	}
 }
@@ -196,29 +196,29 @@ func holdFirstEntries(s *moves.Player, nodes []string) {
 func progressIsReset(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	s.OpenClients(a, 2*longTail)
-	s.Split([]string{a, b}, []string{c, d, e})
-	tail := s.Tail(a, 2*longTail)
+	s.Clients.OpenClients(a, 2*longTail)
+	s.Links.Split([]string{a, b}, []string{c, d, e})
+	tail := s.Clients.Tail(a, 2*longTail)
 	s.Wait(0.1)
-	acknowledged := s.Has(b, tail, longTail)
-	s.Hold(b, a)
-	s.Offer(a)
+	acknowledged := s.Logs.Has(b, tail, longTail)
+	s.Links.Hold(b, a)
+	s.Clients.Offer(a)
 	s.Wait(0.1)
-	pause := s.Inject(moves.Pause, b)
-	s.Serve(c, d, e)
-	s.Connect(a, c, d)
-	if s.Serve(c, d, a) == d {
+	pause := s.Faults.Inject(moves.Pause, b)
+	s.Leaders.Serve(c, d, e)
+	s.Links.Connect(a, c, d)
+	if s.Leaders.Serve(c, d, a) == d {
 		c, d = d, c
 	}
-	s.Connect(a, c)
-	s.Offer(a, c) // so that A's log is longer than D's
+	s.Links.Connect(a, c)
+	s.Clients.Offer(a, c) // This makes A's log longer than D's.
 	s.Wait(0.25)
-	s.Elect(a, d, e)
+	s.Leaders.Elect(a, d, e)
 	s.Confirm(acknowledged, unseenArrival("the late acknowledgement"))
-	s.Split([]string{a, e}, []string{b, c, d})
-	s.Release(b, a)
-	s.Tail(a, shortTail)
-	s.Hold(b, a)
-	s.End(pause)
-	s.Read(s.Serve(b, c, d))
+	s.Links.Split([]string{a, e}, []string{b, c, d})
+	s.Links.Release(b, a)
+	s.Clients.Tail(a, shortTail)
+	s.Links.Hold(b, a)
+	s.Faults.End(pause)
+	s.Clients.Read(s.Leaders.Serve(b, c, d))
 }

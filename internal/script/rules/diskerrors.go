@@ -16,7 +16,7 @@ import (
 // had that many.
 type DiskSeries struct {
 	Procedure, Operation string
-	HasSnapshots         bool // the procedure needs frequent snapshots
+	HasSnapshots         bool // HasSnapshots is true if the procedure needs frequent snapshots.
 	Scripts              []Rule
 }
 
@@ -28,7 +28,7 @@ var diskProcedures = []struct {
 	name, when      string
 	script          func(diskError)
 	faults          []moves.Kind
-	takes, installs bool // a snapshot
+	takes, installs bool // These say whether a node takes or installs a snapshot in the procedure.
 	isTimed         bool
 }{
 	{name: "vote", when: "stores a term and its vote", script: diskError.inVote, faults: electionFaults, isTimed: true},
@@ -104,25 +104,25 @@ func (s diskError) inProposal() {
 // that. So single writes take the indexes of those entries, and the keys are read before the restart too.
 func (s diskError) inBatch() {
 	a, _, c := three(s.Player)
-	trap := s.SetTrap(s.fault, a, 1)
+	trap := s.Disks.SetTrap(s.fault, a, 1)
 	for range shortTail {
-		s.Offer(a)
+		s.Clients.Offer(a)
 	}
 	s.confirmError(trap, 0.25)
-	s.Wait(0.1) // for the other writes to end
+	s.Wait(0.1) // Wait for the other writes to end.
 	for range shortTail {
-		s.TryWrite(a, 0.1)
+		s.Clients.TryWrite(a, 0.1)
 	}
-	s.Glance(a)
+	s.Clients.Glance(a)
 	s.restartAfter(trap, a)
 	s.readWith(a, c)
 }
 
 // failOnlyCopy lets the disk of a holder fail at a write that it must later pass on to the absent node.
 func (s diskError) failOnlyCopy(leader, holder, absent string) {
-	s.Connect(s.Others(absent)...)
-	trap := s.SetTrap(s.fault, holder, 1)
-	s.TryWrite(leader, 0.5)
+	s.Links.Connect(s.Nodes.Others(absent)...)
+	trap := s.Disks.SetTrap(s.fault, holder, 1)
+	s.Clients.TryWrite(leader, 0.5)
 	s.confirmError(trap, 0.1)
 	s.mayContinue(trap, leader)
 	s.restartAfter(trap, holder)
@@ -131,11 +131,11 @@ func (s diskError) failOnlyCopy(leader, holder, absent string) {
 
 // inTruncation lets B replace the tail of A. B then needs A for a write, which A must pass on to C.
 func (s diskError) inTruncation() {
-	a, b, c, diverged := diverge(s.Player, 2*shortTail, 1, s.ConnectAndReset)
+	a, b, c, diverged := diverge(s.Player, 2*shortTail, 1, s.Links.ConnectAndReset)
 	s.Expect(!diverged.IsRefuted(), "%s has got no tail", a)
-	trap := s.SetTrap(s.fault, a, procedureLimit)
-	s.Connect(a, b)
-	s.TryWrite(b, procedureLimit/2)
+	trap := s.Disks.SetTrap(s.fault, a, procedureLimit)
+	s.Links.Connect(a, b)
+	s.Clients.TryWrite(b, procedureLimit/2)
 	s.confirmError(trap, 0.1)
 	s.mayContinue(trap, b)
 	s.restartAfter(trap, a)
@@ -146,18 +146,18 @@ func (s diskError) inTruncation() {
 // B keeps some entries.
 func (s diskError) inOwnSnapshot() {
 	a, b, c := three(s.Player)
-	s.failSnapshot(a, b, func(count int) { s.Write(a, count) })
-	s.Inspect(b, c)
+	s.failSnapshot(a, b, func(count int) { s.Clients.Write(a, count) })
+	s.Leaders.Inspect(b, c)
 }
 
 // inNeededSnapshot is like [diskError.inOwnSnapshot], but C is absent, so that it cannot repair what B has lost. The
 // writes then need B, which may not answer while its snapshot is held.
 func (s diskError) inNeededSnapshot() {
 	a, b, c := three(s.Player)
-	s.ConnectAndReset(a, b)
+	s.Links.ConnectAndReset(a, b)
 	s.failSnapshot(a, b, func(count int) {
 		for range count {
-			s.TryWrite(a, 0.05)
+			s.Clients.TryWrite(a, 0.05)
 		}
 	})
 	s.readWith(b, c)
@@ -166,25 +166,25 @@ func (s diskError) inNeededSnapshot() {
 // failSnapshot lets an operation fail in the next snapshot of a follower, and restarts that node. It holds the node at
 // the first file that it creates, so that the appends before the snapshot are not counted.
 func (s diskError) failSnapshot(leader, node string, write func(count int)) {
-	s.Write(leader, longTail)
-	s.Wait(0.5) // for a snapshot of these writes to end
+	s.Clients.Write(leader, longTail)
+	s.Wait(0.5) // Wait for a snapshot of these writes to end.
 	var trap moves.Trap
-	if s.operation == faultspec.OnCreate { // an operation that was held can no longer fail
-		trap = s.SetTrap(s.fault, node, procedureLimit)
+	if s.operation == faultspec.OnCreate { // An operation that was held can no longer fail.
+		trap = s.Disks.SetTrap(s.fault, node, procedureLimit)
 	}
-	held := s.SetTrap(moves.StalledCreation, node, procedureLimit)
-	for written := 0; written < backlog && !s.Affected(held).IsSeen(); written += shortTail {
+	held := s.Disks.SetTrap(moves.StalledCreation, node, procedureLimit)
+	for written := 0; written < backlog && !s.Disks.Affected(held).IsSeen(); written += shortTail {
 		write(shortTail)
 		s.Wait(0.05)
 	}
-	hasBegun := s.AwaitSeen(2, func() moves.Observation { return s.Affected(held) })
+	hasBegun := s.AwaitSeen(2, func() moves.Observation { return s.Disks.Affected(held) })
 	s.Expect(hasBegun.IsSeen(), "%s created no file during %d writes, so it has taken no snapshot", node, backlog)
 	write(2)
-	s.Wait(0.1) // for the node to store them
+	s.Wait(0.1) // Wait for the node to store them.
 	if s.operation != faultspec.OnCreate {
-		trap = s.SetTrap(s.fault, node, 1)
+		trap = s.Disks.SetTrap(s.fault, node, 1)
 	}
-	s.End(held.Fault)
+	s.Faults.End(held.Fault)
 	s.confirmError(trap, 0.5)
 	s.restartAfter(trap, node)
 }
@@ -192,41 +192,43 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 func (s diskError) inInstallation() {
 	a, b, c := three(s.Player)
 	catchUp := s.leaveBehind(a, b, c)
-	trap := s.SetTrap(s.fault, c, procedureLimit)
-	s.Connect(a, b, c)
+	trap := s.Disks.SetTrap(s.fault, c, procedureLimit)
+	s.Links.Connect(a, b, c)
 	s.confirmErrorIn(catchUp, trap)
 	s.mayContinue(trap, a)
 	s.restartAfter(trap, c)
-	s.Inspect(c, b)
-	s.ConfirmSnapshot(catchUp)
+	s.Leaders.Inspect(c, b)
+	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
 // inNeededInstallation lets C acknowledge a write that follows its snapshot. C must then pass that write on to B.
 func (s diskError) inNeededInstallation() {
 	a, b, c := three(s.Player)
 	catchUp := s.leaveBehind(a, b, c)
-	trap := s.SetTrap(s.fault, c, procedureLimit)
-	s.Connect(a, c)
+	trap := s.Disks.SetTrap(s.fault, c, procedureLimit)
+	s.Links.Connect(a, c)
 	s.confirmErrorIn(catchUp, trap)
-	s.TryWrite(a, 0.5)
+	s.Clients.TryWrite(a, 0.5)
 	s.restartAfter(trap, c)
 	s.readWith(c, b)
-	s.ConfirmSnapshot(catchUp)
+	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
 // leaveBehind lets a node miss so many writes that it needs a snapshot. The node then runs, but has no link.
 func (s diskError) leaveBehind(leader, follower, node string) moves.CatchUp {
-	down := s.Inject(moves.Kill, node)
-	s.ConnectAndReset(leader, follower)
-	missed := s.Write(leader, backlog)
-	s.Wait(0.5) // for the leader to compact its log
+	down := s.Faults.Inject(moves.Kill, node)
+	s.Links.ConnectAndReset(leader, follower)
+	missed := s.Clients.Write(leader, backlog)
+	s.Wait(0.5) // Wait for the leader to compact its log.
 	restartAndAwait(s.Player, down, node)
-	return s.BeginCatchUp(node, leader, missed)
+	return s.Snapshots.BeginCatchUp(node, leader, missed)
 }
 
 // confirmErrorIn waits for the operation to fail while a node catches up.
 func (s diskError) confirmErrorIn(catchUp moves.CatchUp, trap moves.Trap) {
-	s.Watch(procedureLimit, func() bool { return s.Affected(trap).IsSeen() || s.HasCaughtUp(catchUp).IsSeen() })
+	s.Watch(procedureLimit, func() bool {
+		return s.Disks.Affected(trap).IsSeen() || s.Snapshots.HasCaughtUp(catchUp).IsSeen()
+	})
 	s.confirmError(trap, 0.25)
 }
 
@@ -241,46 +243,46 @@ func (s diskError) inElection(role electionRole) {
 	if role == asCandidate {
 		node = b
 	}
-	term := s.Term(a)
-	s.ConnectAndReset(a, b)
-	s.Write(a, 1)
-	delay := s.Delay()
-	down := s.Inject(moves.Kill, a)
-	s.ConnectAndReset(b, c)
-	s.Wait(0.1) // for the last messages of A to be stored
-	trap := s.SetTrap(s.fault, node, procedureLimit)
-	waiting := s.Inject(moves.Pause, c)
-	s.AwaitCampaign(0, term, b)
-	s.End(waiting)
-	s.Watch(procedureLimit, func() bool { return s.Leads(b) || s.Affected(trap).IsSeen() })
-	hasWon := s.Watch(s.Delays(3), func() bool { return s.Leads(b) })
-	s.ConnectAndReset()
+	term := s.Nodes.Term(a)
+	s.Links.ConnectAndReset(a, b)
+	s.Clients.Write(a, 1)
+	delay := s.Links.Delay()
+	down := s.Faults.Inject(moves.Kill, a)
+	s.Links.ConnectAndReset(b, c)
+	s.Wait(0.1) // Wait for the last messages of A to be stored.
+	trap := s.Disks.SetTrap(s.fault, node, procedureLimit)
+	waiting := s.Faults.Inject(moves.Pause, c)
+	s.Leaders.AwaitCampaign(0, term, b)
+	s.Faults.End(waiting)
+	s.Watch(procedureLimit, func() bool { return s.Nodes.Leads(b) || s.Disks.Affected(trap).IsSeen() })
+	hasWon := s.Watch(s.Delays(3), func() bool { return s.Nodes.Leads(b) })
+	s.Links.ConnectAndReset()
 	s.confirmError(trap, 0.1)
-	s.End(delay)
-	used := s.AwaitRecordedTerm(b)
-	s.Offer(b)
+	s.Faults.End(delay)
+	used := s.Nodes.AwaitRecordedTerm(b)
+	s.Clients.Offer(b)
 	s.restartAfter(trap, node)
-	if after := s.AwaitRecordedTerm(node); hasWon && after > 0 {
-		s.ForbidLowerTerm(node, used, after)
+	if after := s.Nodes.AwaitRecordedTerm(node); hasWon && after > 0 {
+		s.Nodes.ForbidLowerTerm(node, used, after)
 	}
-	s.Connect(a, node)
-	waiting = s.Inject(moves.Pause, node)
+	s.Links.Connect(a, node)
+	waiting = s.Faults.Inject(moves.Pause, node)
 	restartAndAwait(s.Player, down, a)
-	s.AwaitCampaign(0, term, a)
-	s.End(waiting)
+	s.Leaders.AwaitCampaign(0, term, a)
+	s.Faults.End(waiting)
 	s.readWith(node, a)
 }
 
 // confirmError waits for the operation to fail, for the time of some elections at most.
 func (s diskError) confirmError(trap moves.Trap, elections float64) {
-	s.Confirm(s.AwaitSeen(elections, func() moves.Observation { return s.Affected(trap) }))
+	s.Confirm(s.AwaitSeen(elections, func() moves.Observation { return s.Disks.Affected(trap) }))
 }
 
 // mayContinue sends another write in some tests, which a node may store behind the gap that its error has left. None
 // follows a failed fsync, because the next fsync would save the earlier write too.
 func (s diskError) mayContinue(trap moves.Trap, leader string) {
-	if s.operation != faultspec.OnFsync && s.Affected(trap).IsSeen() && s.Random.IntN(2) == 0 {
-		s.TryWrite(leader, 0.5)
+	if s.operation != faultspec.OnFsync && s.Disks.Affected(trap).IsSeen() && s.Random.IntN(2) == 0 {
+		s.Clients.TryWrite(leader, 0.5)
 	}
 }
 
@@ -288,15 +290,15 @@ func (s diskError) mayContinue(trap moves.Trap, leader string) {
 // files. The node then starts without any link, so that it has only what it has stored.
 func (s diskError) restartAfter(trap moves.Trap, node string) {
 	s.Wait(0.03)
-	failure := s.Crash(moves.PowerLoss, node)
-	s.ConnectAndReset()
-	s.End(trap.Fault)
-	s.AwaitHealed(trap.Fault)
+	failure := s.Faults.Crash(moves.PowerLoss, node)
+	s.Links.ConnectAndReset()
+	s.Faults.End(trap.Fault)
+	s.Faults.AwaitHealed(trap.Fault)
 	restartAndAwait(s.Player, failure, node)
 }
 
 // readWith reads the keys at the quorum of two nodes.
 func (s diskError) readWith(node, other string) {
-	s.Connect(node, other)
-	s.Read(s.Serve(node, other))
+	s.Links.Connect(node, other)
+	s.Clients.Read(s.Leaders.Serve(node, other))
 }

@@ -66,102 +66,102 @@ var elections = []Rule{
 func leaderIsReplaced(s *moves.Player) {
 	a, b, c := three(s)
 	leaveBehind(s, a, c)
-	s.Connect(b, c)
-	s.Confirm(s.Acknowledged())
-	s.AwaitElected(b, c)
-	s.Confirm(s.Acknowledged())
-	s.Elect(c, a)
-	s.Read(c)
+	s.Links.Connect(b, c)
+	s.Confirm(s.Clients.Acknowledged())
+	s.Leaders.AwaitElected(b, c)
+	s.Confirm(s.Clients.Acknowledged())
+	s.Leaders.Elect(c, a)
+	s.Clients.Read(c)
 }
 
 // If two votes of five were enough, or one vote counted twice, both pairs would elect a leader.
 func minorityElectsNobody(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
-	first := s.Term(n[0])
-	s.Split(n[1:3], n[3:5])
-	earlier := s.ElectionsOf(n...)
-	s.Confirm(s.Acknowledged())
+	first := s.Nodes.Term(n[0])
+	s.Links.Split(n[1:3], n[3:5])
+	earlier := s.Leaders.ElectionsOf(n...)
+	s.Confirm(s.Clients.Acknowledged())
 	s.Wait(3)
-	s.Confirm(s.AwaitCampaign(3, first, n[1:3]...), s.AwaitCampaign(3, first, n[3:5]...))
-	one, other := s.Offer(n[1:3]...), s.Offer(n[3:5]...)
+	s.Confirm(s.Leaders.AwaitCampaign(3, first, n[1:3]...), s.Leaders.AwaitCampaign(3, first, n[3:5]...))
+	one, other := s.Clients.Offer(n[1:3]...), s.Clients.Offer(n[3:5]...)
 	s.Wait(0.5)
-	s.ForbidCommits(one, n[0], n[3], n[4])
-	s.ForbidCommits(other, n[:3]...)
-	s.ForbidLeaders(earlier, n[1:]...)
+	s.Logs.ForbidCommits(one, n[0], n[3], n[4])
+	s.Logs.ForbidCommits(other, n[:3]...)
+	s.Leaders.ForbidLeaders(earlier, n[1:]...)
 }
 
 // Two candidates of one term reach the same voter at once, and do not hear of each other.
 func oneVotePerTerm(s *moves.Player) {
-	s.NeedTerms()
+	s.Nodes.NeedTerms()
 	a, b, c := three(s)
-	first := s.Term(a)
-	s.Delay()
-	s.Connect()
-	s.Watch(2, func() bool { return s.Term(b) > first && s.Term(c) > first }) // with PreVote the terms stay
-	level := s.Watch(3, func() bool { return s.Term(b) == s.Term(c) })
+	first := s.Nodes.Term(a)
+	s.Links.Delay()
+	s.Links.Connect()
+	s.Watch(2, func() bool { return s.Nodes.Term(b) > first && s.Nodes.Term(c) > first }) // With PreVote the terms stay.
+	level := s.Watch(3, func() bool { return s.Nodes.Term(b) == s.Nodes.Term(c) })
 	s.Expect(level, "%s and %s never campaigned in the same term", b, c)
-	s.Confirm(moves.Seen("%s and %s are both in term %d", b, c, s.Term(b)))
-	s.Split([]string{a, b}, []string{a, c})
-	winner := s.AwaitVictory(a, b, c)
-	competed := winner != a && s.Term(b) == s.Term(c)
+	s.Confirm(moves.Seen("%s and %s are both in term %d", b, c, s.Nodes.Term(b)))
+	s.Links.Split([]string{a, b}, []string{a, c})
+	winner := s.Leaders.AwaitVictory(a, b, c)
+	competed := winner != a && s.Nodes.Term(b) == s.Nodes.Term(c)
 	s.Confirm(moves.Saw(competed, "one of two candidates won while the other was in its term"))
 	s.Wait(0.3)
-	s.Offer(b, c)
+	s.Clients.Offer(b, c)
 	s.Wait(0.5)
 }
 
 // With PreVote, B times out without leaving the term of its vote, and the isolated C stays in the term before. B lacks
 // a write, so it wins neither election. The restart ends A's first leadership.
 func voteSurvivesTimeout(s *moves.Player) {
-	s.NeedTerms()
+	s.Nodes.NeedTerms()
 	a, b, c := three(s)
-	first := s.Term(a)
-	s.ConnectAndReset(a, c)
-	s.Write(a, 1)
-	s.ConnectAndReset()
-	down := s.Inject(moves.Kill, a)
-	s.TimeOutWithPreVote(b)
-	delay := s.Delay()
-	s.ConnectAndReset(a, b)
-	s.End(down)
-	s.AwaitVictory(a)
-	s.ConnectAndReset()
-	s.Expect(s.Term(a) == first+1, "the election took more than one term")
-	s.Offer(a)
-	s.End(delay)
-	s.TimeOutWithPreVote(b)
-	isBehind := s.Term(b) == first+1 && s.Term(c) == first
+	first := s.Nodes.Term(a)
+	s.Links.ConnectAndReset(a, c)
+	s.Clients.Write(a, 1)
+	s.Links.ConnectAndReset()
+	down := s.Faults.Inject(moves.Kill, a)
+	s.Nodes.TimeOutWithPreVote(b)
+	delay := s.Links.Delay()
+	s.Links.ConnectAndReset(a, b)
+	s.Faults.End(down)
+	s.Leaders.AwaitVictory(a)
+	s.Links.ConnectAndReset()
+	s.Expect(s.Nodes.Term(a) == first+1, "the election took more than one term")
+	s.Clients.Offer(a)
+	s.Faults.End(delay)
+	s.Nodes.TimeOutWithPreVote(b)
+	isBehind := s.Nodes.Term(b) == first+1 && s.Nodes.Term(c) == first
 	s.Confirm(moves.Saw(isBehind, "the voter was still in the term of its vote, and another node in the term before"))
-	s.Elect(c, b)
-	s.Read(c)
+	s.Leaders.Elect(c, b)
+	s.Clients.Read(c)
 }
 
 // A vote is on its way when the link is cut. It arrives after other nodes have committed entries in a later term. The
 // candidate must be ahead of these, or it would yield to their leader as soon as it had counted the vote.
 func lateVote(s *moves.Player) {
-	s.NeedTerms()
+	s.Nodes.NeedTerms()
 	a, candidate, voter := three(s)
-	first := s.Term(a)
-	delay := s.Delay()
-	s.Connect(candidate, voter)
+	first := s.Nodes.Term(a)
+	delay := s.Links.Delay()
+	s.Links.Connect(candidate, voter)
 	s.Watch(10, func() bool {
 		candidate, voter = voter, candidate
-		return s.Term(candidate) > first
+		return s.Nodes.Term(candidate) > first
 	})
-	s.Expect(s.Term(voter) == first, "both nodes were in the new term before one was seen to campaign")
-	asked := s.Watch(1, func() bool { return s.Term(voter) > first })
-	s.Connect(a, voter)
-	s.Expect(asked && !s.Leads(candidate), "the cut did not come between the request and the vote")
-	s.End(delay)
-	s.Serve(a, voter)
-	s.AwaitCampaign(1, first+1, candidate) // with PreVote its term stays
-	if s.Term(candidate) > first+1 {
-		s.Watch(4, func() bool { return s.Term(candidate) > s.Term(voter) })
+	s.Expect(s.Nodes.Term(voter) == first, "both nodes were in the new term before one was seen to campaign")
+	asked := s.Watch(1, func() bool { return s.Nodes.Term(voter) > first })
+	s.Links.Connect(a, voter)
+	s.Expect(asked && !s.Nodes.Leads(candidate), "the cut did not come between the request and the vote")
+	s.Faults.End(delay)
+	s.Leaders.Serve(a, voter)
+	s.Leaders.AwaitCampaign(1, first+1, candidate) // With PreVote its term stays.
+	if s.Nodes.Term(candidate) > first+1 {
+		s.Watch(4, func() bool { return s.Nodes.Term(candidate) > s.Nodes.Term(voter) })
 	}
 	s.Confirm(unseenArrival("the late vote"))
-	s.Connect(candidate, voter)
-	s.Read(s.Serve(voter, candidate))
+	s.Links.Connect(candidate, voter)
+	s.Clients.Read(s.Leaders.Serve(voter, candidate))
 }
 
 // B gets C's vote in one term, and E's in a later one. It lacks the last write, which would be lost if it led. B first
@@ -170,87 +170,89 @@ func votesDoNotAddUp(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	first := s.Term(a)
-	s.Connect(a, c, d, e)
+	first := s.Nodes.Term(a)
+	s.Links.Connect(a, c, d, e)
 	s.Wait(3)
-	campaigns := s.AwaitCampaign(3, first, b)
-	if s.Term(b) == first {
-		campaigns = s.WithTerms(moves.Hidden("a node that is alone keeps its term, as with PreVote, so it asks for no vote"))
+	campaigns := s.Leaders.AwaitCampaign(3, first, b)
+	if s.Nodes.Term(b) == first {
+		campaigns = s.Nodes.WithTerms(
+			moves.Hidden("a node that is alone keeps its term, as with PreVote, so it asks for no vote"))
 	}
-	s.Split([]string{b, c}, []string{a, c, d, e}) // C still hears A, so B asks first
-	s.Watch(2, func() bool { return s.Term(c) > first })
+	s.Links.Split([]string{b, c}, []string{a, c, d, e}) // C still hears A, so B asks first
+	s.Watch(2, func() bool { return s.Nodes.Term(c) > first })
 	s.Wait(0.1)
-	s.Connect(a, c, d)
-	past := s.ElectionsOf(c)
+	s.Links.Connect(a, c, d)
+	past := s.Leaders.ElectionsOf(c)
 	earlier := past.Term()
-	reachedC := first < earlier && earlier <= s.Term(b)
-	s.Serve(a, c, d)
+	reachedC := first < earlier && earlier <= s.Nodes.Term(b)
+	s.Leaders.Serve(a, c, d)
 	s.Confirm(campaigns, moves.Saw(reachedC, "a first voter took the term of the candidate"))
-	later := s.Term(b)
-	isAhead := later > s.Term(e)
-	s.Split([]string{b, e}, []string{a, c, d})
-	s.Watch(2, func() bool { return s.Leads(b) })
-	s.ForbidLeaders(past, b)
-	reachedE := isAhead && s.Term(e) >= later && s.Term(e) > earlier
+	later := s.Nodes.Term(b)
+	isAhead := later > s.Nodes.Term(e)
+	s.Links.Split([]string{b, e}, []string{a, c, d})
+	s.Watch(2, func() bool { return s.Nodes.Leads(b) })
+	s.Leaders.ForbidLeaders(past, b)
+	reachedE := isAhead && s.Nodes.Term(e) >= later && s.Nodes.Term(e) > earlier
 	s.Confirm(moves.Saw(reachedE, "a second voter took a later term of the candidate"))
-	s.Connect(b, c, e)
-	s.Read(s.Serve(b, c, e))
+	s.Links.Connect(b, c, e)
+	s.Clients.Read(s.Leaders.Serve(b, c, e))
 }
 
 // The node that lags has been waiting for longer, so it usually asks first.
 func voteForCompleteLog(s *moves.Player) {
 	a, b, c := three(s)
-	first := s.Term(a)
-	lags := s.Lacks(leaveBehind(s, a, c), c)
-	s.Confirm(lags, s.AwaitCampaign(0, first, c))
+	first := s.Nodes.Term(a)
+	lags := s.Logs.Lacks(leaveBehind(s, a, c), c)
+	s.Confirm(lags, s.Leaders.AwaitCampaign(0, first, c))
 	s.Wait(s.Random.Float64() / 4)
-	s.Connect(b, c)
-	s.Read(s.Serve(b, c))
+	s.Links.Connect(b, c)
+	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
 // By length alone only A could win the last election, and it lacks what B has committed.
 func voteForNewerLog(s *moves.Player) {
-	a, _, c, diverged := diverge(s, longTail, longTail/2, s.Connect)
+	a, _, c, diverged := diverge(s, longTail, longTail/2, s.Links.Connect)
 	s.Confirm(diverged)
-	s.Connect(a, c)
-	s.Read(s.Serve(c, a))
+	s.Links.Connect(a, c)
+	s.Clients.Read(s.Leaders.Serve(c, a))
 }
 
 // C votes in two terms without getting an entry, so only A can win. With PreVote A's term stays behind, unless C's
 // rejection has the current one. The restart ends B's leadership.
 func candidateLearnsTerm(s *moves.Player) {
-	s.NeedRoles()
+	s.Nodes.NeedRoles()
 	a, b, c := three(s)
-	s.ConnectAndReset(a, b)
-	lags := s.Lacks(s.Write(a, shortTail), c)
-	delay := s.Delay()
+	s.Links.ConnectAndReset(a, b)
+	lags := s.Logs.Lacks(s.Clients.Write(a, shortTail), c)
+	delay := s.Links.Delay()
 	for range 2 {
-		s.ConnectAndReset(b, c)
-		s.AwaitVictory(b)
-		s.ConnectAndReset()
-		restartAndAwait(s, s.Inject(moves.Kill, b), b)
+		s.Links.ConnectAndReset(b, c)
+		s.Leaders.AwaitVictory(b)
+		s.Links.ConnectAndReset()
+		restartAndAwait(s, s.Faults.Inject(moves.Kill, b), b)
 	}
-	s.End(delay)
-	s.Confirm(lags, s.WithTerms(moves.Saw(s.Term(c) > s.Term(a), "the node that lags has the later term")))
-	s.Elect(a, c)
-	s.Read(a)
+	s.Faults.End(delay)
+	isAhead := moves.Saw(s.Nodes.Term(c) > s.Nodes.Term(a), "the node that lags has the later term")
+	s.Confirm(lags, s.Nodes.WithTerms(isAhead))
+	s.Leaders.Elect(a, c)
+	s.Clients.Read(a)
 }
 
 // The pause keeps A from noticing that it has lost its quorum. Without it, A has the time to repeat its appends.
 func oldLeaderIsRejected(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(b, c)
+	s.Links.Connect(b, c)
 	tail := leaveTail(s, a, shortTail, 1, b, c)
 	pause := new(moves.Fault)
 	if s.Round == 0 {
-		pause = s.Inject(moves.Pause, a)
+		pause = s.Faults.Inject(moves.Pause, a)
 	}
-	if s.Serve(b, c) == c {
+	if s.Leaders.Serve(b, c) == c {
 		c = b
 	}
-	s.Confirm(tail, s.Acknowledged())
-	s.Connect(a, c)
-	s.Offer(a)
-	s.End(pause)
-	s.Read(s.Serve(c, a))
+	s.Confirm(tail, s.Clients.Acknowledged())
+	s.Links.Connect(a, c)
+	s.Clients.Offer(a)
+	s.Faults.End(pause)
+	s.Clients.Read(s.Leaders.Serve(c, a))
 }

@@ -44,104 +44,104 @@ var membership = []Rule{
 
 func newMemberCatchesUp(s *moves.Player) {
 	a, b, c := three(s)
-	removal := s.Inject(moves.Remove, c)
-	s.Write(s.Serve(a, b), longTail)
-	s.Confirm(s.TookEffect(removal), s.Acknowledged())
+	removal := s.Faults.Inject(moves.Remove, c)
+	s.Clients.Write(s.Leaders.Serve(a, b), longTail)
+	s.Confirm(s.Faults.TookEffect(removal), s.Clients.Acknowledged())
 	s.Heal()
-	s.Inspect(c, a)
+	s.Leaders.Inspect(c, a)
 }
 
 // Two nodes are a majority of the three that remain, but not of the four with which they were first started. Each has
 // committed later entries, so it knows that the removal is committed.
 func membersSurviveRestart(s *moves.Player) {
 	n := s.Begin()
-	removal := s.Inject(moves.Remove, n[3])
-	s.Write(s.Serve(n[:3]...), longTail)
+	removal := s.Faults.Inject(moves.Remove, n[3])
+	s.Clients.Write(s.Leaders.Serve(n[:3]...), longTail)
 	s.Wait(0.5)
-	s.Confirm(s.TookEffect(removal))
+	s.Confirm(s.Faults.TookEffect(removal))
 	restartAll(s, moves.Kill, n[:3]...)
-	s.Serve(n[:3]...)
+	s.Leaders.Serve(n[:3]...)
 	s.Wait(1)
-	s.Connect(n[1:3]...)
-	s.Read(s.Serve(n[1:3]...))
+	s.Links.Connect(n[1:3]...)
+	s.Clients.Read(s.Leaders.Serve(n[1:3]...))
 }
 
 // A and B would be two of three if A still counted.
 func removedLeaderRetires(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d := n[0], n[1], n[2], n[3]
-	s.Confirm(s.TookEffect(s.Inject(moves.RemoveRunning, a)))
-	s.Serve(b, c, d)
+	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.RemoveRunning, a)))
+	s.Leaders.Serve(b, c, d)
 	s.Wait(0.5)
-	s.Split([]string{a, b}, []string{c, d})
-	s.Offer(a, b)
-	leader := s.Serve(c, d)
-	s.Ask(a)
-	s.Read(leader)
+	s.Links.Split([]string{a, b}, []string{c, d})
+	s.Clients.Offer(a, b)
+	leader := s.Leaders.Serve(c, d)
+	s.Clients.Ask(a)
+	s.Clients.Read(leader)
 }
 
 // A and two learners would be a majority if learners counted, or if A still counted the voters that have elected it.
 func learnerDoesNotCount(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	learners := s.MakeLearners(d, e)
-	s.Write(a, 1)
+	learners := s.Members.MakeLearners(d, e)
+	s.Clients.Write(a, 1)
 	s.Wait(0.5)
-	s.Split([]string{a, d, e}, []string{b, c})
-	tail := s.Tail(a, shortTail)
-	s.Confirm(s.Has(d, tail, 1), s.Lacks(tail, b, c))
-	leader := s.Serve(b, c)
-	s.Ask(a)
+	s.Links.Split([]string{a, d, e}, []string{b, c})
+	tail := s.Clients.Tail(a, shortTail)
+	s.Confirm(s.Logs.Has(d, tail, 1), s.Logs.Lacks(tail, b, c))
+	leader := s.Leaders.Serve(b, c)
+	s.Clients.Ask(a)
 	s.Wait(2)
-	s.Offer(a)
-	s.Offer(learners...)
-	s.Read(leader)
+	s.Clients.Offer(a)
+	s.Clients.Offer(learners...)
+	s.Clients.Read(leader)
 }
 
 // A and B would be two of three if both removals counted, while C, D and E are three of five.
 func oneChangeAtATime(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	proposals := s.PrepareProposals()
-	defer s.CompleteProposals(proposals)
-	appends := s.Appends(a)
-	s.Split([]string{a, b}, []string{c, d, e})
-	s.Propose(proposals, d)
+	proposals := s.Members.PrepareProposals()
+	defer s.Members.CompleteProposals(proposals)
+	appends := s.Members.Appends(a)
+	s.Links.Split([]string{a, b}, []string{c, d, e})
+	s.Members.Propose(proposals, d)
 	s.Confirm(appends())
-	s.Propose(proposals, e)
-	s.Offer(a)
-	leader := s.Serve(c, d, e)
-	s.Ask(a)
-	s.Read(leader)
-	s.CompareMembers(leader) // A must not have acknowledged a removal that it has dropped
+	s.Members.Propose(proposals, e)
+	s.Clients.Offer(a)
+	leader := s.Leaders.Serve(c, d, e)
+	s.Clients.Ask(a)
+	s.Clients.Read(leader)
+	s.Members.CompareMembers(leader) // A must not have acknowledged a removal that it has dropped
 }
 
 // Each of two leaders removes another one of four nodes, so two nodes are a majority for each. The second one must
 // first commit an entry on three, or else the first one can still win an election, as Ongaro reported on raft-dev in
 // 2015.
 func newLeaderCommitsFirst(s *moves.Player) {
-	s.NeedRoles()
+	s.Nodes.NeedRoles()
 	n := s.Begin()
 	a, b, c, d := n[0], n[1], n[2], n[3]
-	proposals := s.PrepareProposals()
-	defer s.CompleteProposals(proposals)
-	appends := s.Appends(a)
-	s.Delay()
-	s.ConnectAndReset(b, c, d)
-	s.Propose(proposals, d)
+	proposals := s.Members.PrepareProposals()
+	defer s.Members.CompleteProposals(proposals)
+	appends := s.Members.Appends(a)
+	s.Links.Delay()
+	s.Links.ConnectAndReset(b, c, d)
+	s.Members.Propose(proposals, d)
 	isUncommitted := appends()
-	keepsLog := map[string]func() moves.Observation{b: s.KeepsLog(b), c: s.KeepsLog(c)}
-	if s.AwaitVictory(b, c, d) == c {
+	keepsLog := map[string]func() moves.Observation{b: s.Logs.KeepsLog(b), c: s.Logs.KeepsLog(c)}
+	if s.Leaders.AwaitVictory(b, c, d) == c {
 		b, c = c, b
 	}
-	s.ConnectAndReset(b, d)
-	s.Propose(proposals, c)
+	s.Links.ConnectAndReset(b, d)
+	s.Members.Propose(proposals, c)
 	s.Confirm(isUncommitted, keepsLog[c]())
-	if s.TryServe(1, b, d) == "" {
+	if s.Leaders.TryServe(1, b, d) == "" {
 		return
 	}
-	s.Split([]string{a, c}, []string{b, d})
-	if leader := s.TryServe(5, a, c); leader != "" {
-		s.Read(leader)
+	s.Links.Split([]string{a, c}, []string{b, d})
+	if leader := s.Leaders.TryServe(5, a, c); leader != "" {
+		s.Clients.Read(leader)
 	}
 }

@@ -93,17 +93,17 @@ var persistence = []Rule{
 func logSurvives(crash moves.Kind) func(*moves.Player) {
 	return func(s *moves.Player) {
 		a, b, c := three(s)
-		s.Write(a, longTail)
+		s.Clients.Write(a, longTail)
 		restartAll(s, crash, a, b, c)
-		s.Read(s.Serve(a, b, c))
+		s.Clients.Read(s.Leaders.Serve(a, b, c))
 	}
 }
 
 // restartAll crashes nodes after an acknowledgement, confirms that as the situation, and lets them start again.
 func restartAll(s *moves.Player, kind moves.Kind, nodes ...string) {
-	crash := s.Inject(kind, nodes...)
-	s.Confirm(s.Acknowledged(), s.TookEffect(crash))
-	s.End(crash)
+	crash := s.Faults.Inject(kind, nodes...)
+	s.Confirm(s.Clients.Acknowledged(), s.Faults.TookEffect(crash))
+	s.Faults.End(crash)
 }
 
 func followerSyncsFirst(s *moves.Player) {
@@ -114,18 +114,18 @@ func followerSyncsFirst(s *moves.Player) {
 // B's fsync stalls while A sends the append again, or a heartbeat after it. Neither has a new entry for which B would
 // wait, and yet B must not acknowledge the first one. A second write would give B such an entry, so there is none.
 func stallPastRetry(s *moves.Player) {
-	const retryLimit = 3 // elections
+	const retryLimit = 3 // The unit is the time of an election.
 	a, b, c := three(s)
-	s.Connect(a, b)
-	stall := s.SetTrap(moves.StalledSync, b, 1)
-	last := s.TryWrite(a, retryLimit)
-	failure := s.Crash(moves.PowerLoss, b)
-	s.Confirm(s.Lacks(last, c), s.Affected(stall))
-	s.Connect(b, c)
-	s.End(stall.Fault)
-	s.AwaitHealed(stall.Fault)
-	s.End(failure)
-	s.Read(s.Serve(b, c))
+	s.Links.Connect(a, b)
+	stall := s.Disks.SetTrap(moves.StalledSync, b, 1)
+	last := s.Clients.TryWrite(a, retryLimit)
+	failure := s.Faults.Crash(moves.PowerLoss, b)
+	s.Confirm(s.Logs.Lacks(last, c), s.Disks.Affected(stall))
+	s.Links.Connect(b, c)
+	s.Faults.End(stall.Fault)
+	s.Faults.AwaitHealed(stall.Fault)
+	s.Faults.End(failure)
+	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
 func leaderSyncsFirst(s *moves.Player) {
@@ -136,79 +136,80 @@ func leaderSyncsFirst(s *moves.Player) {
 // onlyCopyLosesPower commits a write without one node. Of the two that have it, the holder loses its power at the
 // acknowledgement, and the other one is cut off.
 func onlyCopyLosesPower(s *moves.Player, leader, holder, absent string) {
-	slow := s.SlowDown(holder, leader)
-	s.Connect(s.Others(absent)...)
-	s.Wait(0.5) // or an earlier fsync, which is still delayed, would make the next write durable too
-	last := s.Write(leader, 1)
-	failure := s.Inject(moves.PowerLoss, holder)
-	s.Confirm(s.Lacks(last, absent), s.Followed(failure, s.SyncDelay()))
-	s.Connect(holder, absent)
-	s.End(slow)
-	s.End(failure)
-	s.Read(s.Serve(holder, absent))
+	slow := s.Disks.SlowDown(holder, leader)
+	s.Links.Connect(s.Nodes.Others(absent)...)
+	s.Wait(0.5) // An earlier fsync that is still delayed would make the next write durable too.
+	last := s.Clients.Write(leader, 1)
+	failure := s.Faults.Inject(moves.PowerLoss, holder)
+	s.Confirm(s.Logs.Lacks(last, absent), s.Clients.Followed(failure, s.Disks.SyncDelay()))
+	s.Links.Connect(holder, absent)
+	s.Faults.End(slow)
+	s.Faults.End(failure)
+	s.Clients.Read(s.Leaders.Serve(holder, absent))
 }
 
 // Only B may have the last writes. They are lost in the first round, so A must not have acknowledged them. They are
 // committed in the second round, so it must not have denied them.
 func failedSync(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(a, b)
-	failing := s.InjectAtWrite(moves.FailedSync, a, a)
-	s.Confirm(s.TookEffect(failing))
+	s.Links.Connect(a, b)
+	failing := s.Disks.InjectAtWrite(moves.FailedSync, a, a)
+	s.Confirm(s.Faults.TookEffect(failing))
 	s.Wait(0.1)
-	failure := s.Crash(moves.PowerLoss, a)
+	failure := s.Faults.Crash(moves.PowerLoss, a)
 	survivor := []string{a, b}[s.Round]
-	s.Connect(survivor, c)
-	s.End(failing)
-	s.End(failure)
-	s.Read(s.Serve(survivor, c))
+	s.Links.Connect(survivor, c)
+	s.Faults.End(failing)
+	s.Faults.End(failure)
+	s.Clients.Read(s.Leaders.Serve(survivor, c))
 }
 
 // C sleeps through an election. It wakes up as the voter restarts, so it is the first to campaign, and does so in the
 // term in which the voter has voted already.
 func voteSurvives(crash moves.Kind) func(*moves.Player) {
 	return func(s *moves.Player) {
-		s.NeedTerms()
+		s.Nodes.NeedTerms()
 		a, b, c := three(s)
-		first := s.Term(a)
-		delay := s.Delay()
-		down := s.Inject(moves.Kill, a)
+		first := s.Nodes.Term(a)
+		delay := s.Links.Delay()
+		down := s.Faults.Inject(moves.Kill, a)
 		s.Wait(0.1)
-		pause := s.Inject(moves.Pause, c)
-		waiting := s.Inject(moves.Pause, b)
-		s.Connect(a, b)
+		pause := s.Faults.Inject(moves.Pause, c)
+		waiting := s.Faults.Inject(moves.Pause, b)
+		s.Links.Connect(a, b)
 		restartAndAwait(s, down, a)
-		s.End(waiting)
-		winner, voter := s.StopAtVictory(a, b)
-		s.Expect(s.Term(winner) == first+1, "the election took more than one term")
-		s.Offer(winner)
-		s.End(delay)
-		failure := s.Inject(crash, voter)
-		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, first+1, voter), s.TookEffect(failure))
-		s.Connect(voter, c)
+		s.Faults.End(waiting)
+		winner, voter := s.Leaders.StopAtVictory(a, b)
+		s.Expect(s.Nodes.Term(winner) == first+1, "the election took more than one term")
+		s.Clients.Offer(winner)
+		s.Faults.End(delay)
+		failure := s.Faults.Inject(crash, voter)
+		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, first+1, voter), s.Faults.TookEffect(failure))
+		s.Links.Connect(voter, c)
 		restartAndAwait(s, failure, voter)
 		campaignFirst(s, c, pause, voter, first+1)
-		s.Read(s.Serve(c, voter))
+		s.Clients.Read(s.Leaders.Serve(c, voter))
 	}
 }
 
 // campaignFirst ends the pause of a candidate, and stops the voter until the candidate has had the time to reach a
 // term. With PreVote it reaches that only when the voter answers.
 func campaignFirst(s *moves.Player, candidate string, pause *moves.Fault, voter string, term uint64) {
-	s.Expect(s.Term(voter) <= term, "%s campaigned before %s could", voter, candidate)
-	waiting := s.Inject(moves.Pause, voter)
-	s.End(pause)
-	isInTerm := func() bool { return s.Term(candidate) == term }
+	s.Expect(s.Nodes.Term(voter) <= term, "%s campaigned before %s could", voter, candidate)
+	waiting := s.Faults.Inject(moves.Pause, voter)
+	s.Faults.End(pause)
+	isInTerm := func() bool { return s.Nodes.Term(candidate) == term }
 	s.Watch(0.75, isInTerm)
-	s.End(waiting)
+	s.Faults.End(waiting)
 	s.Expect(s.Watch(2, isInTerm), "%s was not seen in the term of the vote", candidate)
-	s.Wait(0.05) // for its request to arrive
-	s.Confirm(moves.Saw(isInTerm() && s.Term(voter) == term, "another candidate and the voter were both in that term"))
+	s.Wait(0.05) // Wait for its request to arrive.
+	areInTerm := isInTerm() && s.Nodes.Term(voter) == term
+	s.Confirm(moves.Saw(areInTerm, "another candidate and the voter were both in that term"))
 }
 
 // A node learns a term either from a candidate or from a leader.
 func termSurvivesRestart(s *moves.Player) {
-	s.NeedRoles()
+	s.Nodes.NeedRoles()
 	if s.Round == 0 {
 		restartVoter(s)
 	} else {
@@ -219,28 +220,28 @@ func termSurvivesRestart(s *moves.Player) {
 // C is down during an election, and has nobody to learn the term from after its second restart.
 func restartLatecomer(s *moves.Player) {
 	a, b, c := three(s)
-	down := s.Inject(moves.Kill, c)
-	s.Restart(moves.Kill, a)
-	leader := s.Serve(a, b)
-	s.End(down)
-	s.Connect(leader, c)
-	used := s.Term(s.Serve(leader, c))
-	s.Connect()
+	down := s.Faults.Inject(moves.Kill, c)
+	s.Faults.Restart(moves.Kill, a)
+	leader := s.Leaders.Serve(a, b)
+	s.Faults.End(down)
+	s.Links.Connect(leader, c)
+	used := s.Nodes.Term(s.Leaders.Serve(leader, c))
+	s.Links.Connect()
 	restartAlone(s, c, used)
 }
 
 // restartAlone restarts a node that hears from no other one, and lets the history have its term before and after that.
 // The node has answered another one in the term used.
 func restartAlone(s *moves.Player, node string, used uint64) {
-	s.KeepTerm(node)
-	before := s.AwaitRecordedTerm(node)
-	down := s.Inject(moves.Kill, node)
-	s.Confirm(s.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
-	s.End(down)
-	s.Watch(4, func() bool { return s.Status(node).Up }) // a JVM may need several elections to start
-	if after := s.AwaitRecordedTerm(node); after > 0 {
+	s.Nodes.KeepTerm(node)
+	before := s.Nodes.AwaitRecordedTerm(node)
+	down := s.Faults.Inject(moves.Kill, node)
+	s.Confirm(s.Nodes.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
+	s.Faults.End(down)
+	s.Watch(4, func() bool { return s.Nodes.Status(node).Up }) // A JVM may need several elections to start.
+	if after := s.Nodes.AwaitRecordedTerm(node); after > 0 {
 		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
-		s.ForbidLowerTerm(node, used, after)
+		s.Nodes.ForbidLowerTerm(node, used, after)
 	} else {
 		s.Confirm(moves.Hidden("a status that a node gives without a quorum would show its term after the restart"))
 	}
@@ -249,19 +250,19 @@ func restartAlone(s *moves.Player, node string, used uint64) {
 // A voter that forgets its term follows A again, although the winner can overwrite what these two commit.
 func restartVoter(s *moves.Player) {
 	a, b, c := three(s)
-	delay := s.Delay()
-	pause := s.Inject(moves.Pause, a)
-	s.Connect(b, c)
-	winner, voter := s.StopAtVictory(b, c)
-	used := s.Term(winner)
-	s.Tail(winner, 1)
-	s.End(delay)
+	delay := s.Links.Delay()
+	pause := s.Faults.Inject(moves.Pause, a)
+	s.Links.Connect(b, c)
+	winner, voter := s.Leaders.StopAtVictory(b, c)
+	used := s.Nodes.Term(winner)
+	s.Clients.Tail(winner, 1)
+	s.Faults.End(delay)
 	restartAlone(s, voter, used)
-	s.Connect(a, voter)
-	s.End(pause)
-	s.Serve(a, voter)
-	s.Connect(winner, voter)
-	s.Read(s.Serve(winner, voter))
+	s.Links.Connect(a, voter)
+	s.Faults.End(pause)
+	s.Leaders.Serve(a, voter)
+	s.Links.Connect(winner, voter)
+	s.Clients.Read(s.Leaders.Serve(winner, voter))
 }
 
 // electionRole is the part that a node is likely to have in an election.
@@ -295,54 +296,54 @@ func crashPoint(s *moves.Player) moves.Kind {
 func crashInElection(role electionRole) func(*moves.Player) {
 	return func(s *moves.Player) {
 		a, b, c := three(s)
-		pause := s.Inject(moves.Pause, a)
-		s.ConnectAndReset(b, c)
-		leader := s.Serve(b, c)
-		victim, other := leader, s.Others(a, leader)[0]
+		pause := s.Faults.Inject(moves.Pause, a)
+		s.Links.ConnectAndReset(b, c)
+		leader := s.Leaders.Serve(b, c)
+		victim, other := leader, s.Nodes.Others(a, leader)[0]
 		if role == asCandidate {
 			victim, other = other, victim
 		}
-		used := s.Term(victim)
-		s.KeepTerm(victim)
-		down := s.Inject(moves.Kill, leader)
+		used := s.Nodes.Term(victim)
+		s.Nodes.KeepTerm(victim)
+		down := s.Faults.Inject(moves.Kill, leader)
 		if role == asVoter {
-			waiting := s.Inject(moves.Pause, other)
+			waiting := s.Faults.Inject(moves.Pause, other)
 			restartAndAwait(s, down, victim)
-			s.End(waiting)
+			s.Faults.End(waiting)
 		}
-		s.End(down)
-		crash := s.InjectInElection(crashPoint(s), victim, other)
-		s.Confirm(s.TookEffect(crash))
-		s.ConnectAndReset()
-		s.End(crash)
-		s.Watch(3, func() bool { return used == 0 || s.Term(victim) > 0 }) // term 0 may mean that it is still starting
-		if after := s.AwaitRecordedTerm(victim); after > 0 {
-			s.ForbidLowerTerm(victim, used, after)
+		s.Faults.End(down)
+		crash := s.Disks.InjectInElection(crashPoint(s), victim, other)
+		s.Confirm(s.Faults.TookEffect(crash))
+		s.Links.ConnectAndReset()
+		s.Faults.End(crash)
+		s.Watch(3, func() bool { return used == 0 || s.Nodes.Term(victim) > 0 }) // Term 0 may mean that it is still starting.
+		if after := s.Nodes.AwaitRecordedTerm(victim); after > 0 {
+			s.Nodes.ForbidLowerTerm(victim, used, after)
 		}
-		s.Connect(a, victim)
-		s.End(pause)
-		s.Read(s.Serve(a, victim))
+		s.Links.Connect(a, victim)
+		s.Faults.End(pause)
+		s.Clients.Read(s.Leaders.Serve(a, victim))
 	}
 }
 
 // restartAndAwait returns as soon as the node reports a status again, so before it campaigns. It does not wait long,
 // because some systems, such as etcd, report none until they have a quorum.
 func restartAndAwait(s *moves.Player, crash *moves.Fault, node string) {
-	s.End(crash)
-	s.Watch(1, func() bool { return s.Status(node).Up })
+	s.Faults.End(crash)
+	s.Watch(1, func() bool { return s.Nodes.Status(node).Up })
 }
 
 // Fewer entries replace A's tail than it had, so its file must really become shorter. A has missed the request for its
 // vote, so it learns the new term from the leader.
 func repairSurvivesRestart(s *moves.Player) {
-	a, b, c, diverged := diverge(s, longTail, longTail/2, s.ConnectAndReset)
-	s.Connect(a, b)
-	s.Serve(b, a)
-	s.Connect()
+	a, b, c, diverged := diverge(s, longTail, longTail/2, s.Links.ConnectAndReset)
+	s.Links.Connect(a, b)
+	s.Leaders.Serve(b, a)
+	s.Links.Connect()
 	s.Confirm(diverged)
-	s.Restart(moves.Kill, a)
-	s.Elect(a, c)
-	s.Read(a)
+	s.Faults.Restart(moves.Kill, a)
+	s.Leaders.Elect(a, c)
+	s.Clients.Read(a)
 }
 
 // A power failure seldom tears a short record, so the first round waits for a write that crosses the end of a sector.
@@ -351,19 +352,19 @@ func repairSurvivesRestart(s *moves.Player) {
 func tornWrite(s *moves.Player) {
 	a, b, c := three(s)
 	if s.Round == 0 {
-		torn := s.InjectAtWrite(moves.TornWrite, b, a)
-		s.Confirm(s.TookEffect(torn))
-		s.Crash(moves.Kill, b)
-		s.End(torn)
-		s.AwaitHealed(torn)
+		torn := s.Disks.InjectAtWrite(moves.TornWrite, b, a)
+		s.Confirm(s.Faults.TookEffect(torn))
+		s.Faults.Crash(moves.Kill, b)
+		s.Faults.End(torn)
+		s.Faults.AwaitHealed(torn)
 	} else {
-		s.Confirm(s.TookEffect(s.InjectAtWrite(moves.PowerLossAtSync, b, a)))
+		s.Confirm(s.Faults.TookEffect(s.Disks.InjectAtWrite(moves.PowerLossAtSync, b, a)))
 	}
 	s.Heal()
-	s.Connect(a, b)
-	s.Write(s.Serve(a, b), shortTail)
-	s.Connect()
-	s.Restart(moves.Kill, b)
-	s.Elect(b, c)
-	s.Read(b)
+	s.Links.Connect(a, b)
+	s.Clients.Write(s.Leaders.Serve(a, b), shortTail)
+	s.Links.Connect()
+	s.Faults.Restart(moves.Kill, b)
+	s.Leaders.Elect(b, c)
+	s.Clients.Read(b)
 }

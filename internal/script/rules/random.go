@@ -24,7 +24,7 @@ const randomRounds, randomTurns = 4, 8
 func randomRule(name string, crashes ...moves.Kind) Rule {
 	return Rule{
 		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Repeats: randomRounds,
-		sizes: []int{3, 5, 6, 7}, // on four nodes an attempt ends as soon as the fourth one wins an election
+		sizes: []int{3, 5, 6, 7}, // On four nodes an attempt ends as soon as the fourth one wins an election.
 		Script: func(s *moves.Player) {
 			leader := s.Begin()[0]
 			for range randomTurns {
@@ -39,35 +39,35 @@ func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 	oneIn := func(n int) bool { return s.Random.IntN(n) == 0 }
 	absent := leader
 	if oneIn(3) {
-		absent = s.Others(leader)[s.Random.IntN(2)]
+		absent = s.Nodes.Others(leader)[s.Random.IntN(2)]
 	}
-	quorum := s.Others(absent)
+	quorum := s.Nodes.Others(absent)
 	if oneIn(2) {
-		s.ConnectAndReset(quorum...)
+		s.Links.ConnectAndReset(quorum...)
 	} else {
-		s.Connect(quorum...)
+		s.Links.Connect(quorum...)
 	}
 	for range s.Random.IntN(shortTail) {
-		s.Offer(absent)
+		s.Clients.Offer(absent)
 	}
 	var crash *moves.Fault
 	if len(crashes) > 0 && oneIn(3) {
-		crash = s.Inject(crashes[s.Random.IntN(len(crashes))], quorum[s.Random.IntN(2)])
-		s.End(crash)
+		crash = s.Faults.Inject(crashes[s.Random.IntN(len(crashes))], quorum[s.Random.IntN(2)])
+		s.Faults.End(crash)
 	}
 	if oneIn(2) {
-		s.AskUntilAnswered(quorum...)
+		s.Clients.AskUntilAnswered(quorum...)
 	}
-	leader = s.Serve(quorum...)
-	s.Ask(absent)
+	leader = s.Leaders.Serve(quorum...)
+	s.Clients.Ask(absent)
 	if crash != nil {
-		s.AwaitHealed(crash)
+		s.Faults.AwaitHealed(crash)
 	}
 	if oneIn(2) {
-		s.Write(leader, 1+s.Random.IntN(longTail))
+		s.Clients.Write(leader, 1+s.Random.IntN(longTail))
 	}
 	if oneIn(2) {
-		s.Read(leader)
+		s.Clients.Read(leader)
 	}
 	return leader
 }

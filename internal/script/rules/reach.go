@@ -12,16 +12,16 @@ import (
 
 // Reach is how far a script has come.
 type Reach struct {
-	Story      []evidence.Move // of the first attempt that has reached its end
-	Why        string          // the situation did not occur; empty if it did, or may have
-	Unfit      bool            // the system lacks something that the script needs
-	NoSnapshot bool            // only the evidence of a snapshot is missing
-	Forbidden  bool            // the script has seen what the rule forbids, which Why describes
-	Witness    bool            // the script would have to elect a node that never leads
+	Story      []evidence.Move // Story has the moves of the first attempt that has reached its end.
+	Why        string          // Why explains that the situation did not occur. It is empty if it may have.
+	Unfit      bool            // Unfit is true if the system lacks something that the script needs.
+	NoSnapshot bool            // NoSnapshot is true if only the evidence of a snapshot is missing.
+	Forbidden  bool            // Forbidden is true if the script has seen what the rule forbids. See Why.
+	Witness    bool            // Witness is true if the script would have to elect a node that never leads.
 
-	Evidence   []string // that confirms the situation of each round; nil if one is not confirmed
-	Unobserved string   // why one is not, although the script has come to its end
-	Serial     string   // why the script has sent one request at a time; empty if it has not
+	Evidence   []string // Evidence confirms the situation of each round. It is nil if one is not confirmed.
+	Unobserved string   // Unobserved says why a round is not confirmed, although the script has come to its end.
+	Serial     string   // Serial says why the script has sent one request at a time, if it has.
 }
 
 // ReachIn returns how far the rule's script has come in a run.

@@ -45,83 +45,83 @@ var reads = []Rule{
 // A leader that checks its quorum steps down soon, so the read follows the new leader's first write at once.
 func deposedLeaderRead(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(b, c)
-	s.Serve(b, c)
-	s.Confirm(s.Acknowledged())
-	s.Ask(a)
-	s.Confirm(s.StillLeads(a))
+	s.Links.Connect(b, c)
+	s.Leaders.Serve(b, c)
+	s.Confirm(s.Clients.Acknowledged())
+	s.Clients.Ask(a)
+	s.Confirm(s.Nodes.StillLeads(a))
 	s.Wait(0.25)
 }
 
 // A wakes up to a read, and then to answers that its followers gave while it still led.
 func pausedLeaderRead(s *moves.Player) {
 	a, b, c := three(s)
-	first := s.Term(a)
-	s.Deafen(a)
-	s.Ask(a)
+	first := s.Nodes.Term(a)
+	s.Links.Deafen(a)
+	s.Clients.Ask(a)
 	s.Wait(0.15)
-	led := s.StillLeads(a)
-	pause := s.Inject(moves.Pause, a)
-	s.Connect(b, c)
-	if s.Serve(b, c) == c {
+	led := s.Nodes.StillLeads(a)
+	pause := s.Faults.Inject(moves.Pause, a)
+	s.Links.Connect(b, c)
+	if s.Leaders.Serve(b, c) == c {
 		c = b
 	}
-	s.Confirm(led, s.Acknowledged())
-	s.Ask(a)
-	s.End(pause)
-	s.Ask(a)
-	s.Connect(a, c)
+	s.Confirm(led, s.Clients.Acknowledged())
+	s.Clients.Ask(a)
+	s.Faults.End(pause)
+	s.Clients.Ask(a)
+	s.Links.Connect(a, c)
 	s.Wait(0.5)
-	heard := s.Watch(1, func() bool { return s.Term(a) > first || first == 0 })
-	s.Confirm(s.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
+	heard := s.Watch(1, func() bool { return s.Nodes.Term(a) > first || first == 0 })
+	s.Confirm(s.Nodes.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
 }
 
 // B has the last write, but has not heard of its commit. Its own first commit takes a while, because C lags by several
 // batches. So a read that C forwards is confirmed before that commit too.
 func newLeaderRead(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(a, b)
-	s.Write(a, backlog)
-	s.Delay()
-	last := s.Write(a, 1)
-	s.Connect(b, c)
-	s.Confirm(s.Lacks(last, c), s.CutInTime())
-	s.AskUntilAnswered(b, c)
+	s.Links.Connect(a, b)
+	s.Clients.Write(a, backlog)
+	s.Links.Delay()
+	last := s.Clients.Write(a, 1)
+	s.Links.Connect(b, c)
+	s.Confirm(s.Logs.Lacks(last, c), s.Clients.CutInTime())
+	s.Clients.AskUntilAnswered(b, c)
 }
 
 // B is asked before it hears of the commit. C is asked before and after its timeout, and while it catches up.
 func followerRead(s *moves.Player) {
 	a, b, c := three(s)
-	s.Delay()
+	s.Links.Delay()
 	last := leaveBehind(s, a, c)
-	s.Confirm(s.Acknowledged())
-	s.Ask(b)
-	s.Confirm(s.Lacks(last, c))
-	s.Ask(c)
+	s.Confirm(s.Clients.Acknowledged())
+	s.Clients.Ask(b)
+	s.Confirm(s.Logs.Lacks(last, c))
+	s.Clients.Ask(c)
 	s.Wait(1.5)
-	s.Ask(c)
-	s.Connect(a, b, c)
-	s.Ask(c)
+	s.Clients.Ask(c)
+	s.Links.Connect(a, b, c)
+	s.Clients.Ask(c)
 	s.Wait(1)
 }
 
 // The commit index need not be durable, so after a restart no node knows how much of its log to apply.
 func restartedNodeRead(s *moves.Player) {
 	a, b, c := three(s)
-	s.Delay()
-	s.Write(a, 1)
+	s.Links.Delay()
+	s.Clients.Write(a, 1)
 	restartAll(s, moves.Kill, a, b, c)
-	s.AskUntilAnswered(a, b, c)
+	s.Clients.AskUntilAnswered(a, b, c)
 }
 
 // The clock changes after the last renewal of the lease, which by that clock then lasts a minute longer.
 func leaseIgnoresWallClock(s *moves.Player) {
 	a, b, c := three(s)
-	s.Ask(a)
-	s.Connect(b, c)
-	inTime := s.FollowedCut(s.Inject(moves.ClockBack, a), 0.2)
-	s.Serve(b, c)
-	s.Confirm(inTime, s.Acknowledged())
-	s.Ask(a)
+	s.Clients.Ask(a)
+	s.Links.Connect(b, c)
+	inTime := s.Links.FollowedCut(s.Faults.Inject(moves.ClockBack, a), 0.2)
+	s.Leaders.Serve(b, c)
+	s.Confirm(inTime, s.Clients.Acknowledged())
+	s.Clients.Ask(a)
 	s.Wait(0.25)
 }

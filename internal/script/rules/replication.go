@@ -52,59 +52,59 @@ var replication = []Rule{
 // The leader changes meanwhile, so the new one must find out where the follower's log ends.
 func followerCatchesUp(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(a, b)
-	s.Confirm(s.Lacks(s.Write(a, backlog), c))
-	s.Inspect(c, b)
+	s.Links.Connect(a, b)
+	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, backlog), c))
+	s.Leaders.Inspect(c, b)
 }
 
 // C returns after the last write, so only its answer to a heartbeat can tell A that it lags.
 func restartWhileIdle(s *moves.Player) {
 	a, _, c := three(s)
-	down := s.Inject(moves.Kill, c)
-	s.Write(a, 2*shortTail)
-	s.Wait(1) // for A to give up sending them
+	down := s.Faults.Inject(moves.Kill, c)
+	s.Clients.Write(a, 2*shortTail)
+	s.Wait(1) // Wait for A to give up sending them.
 	s.Confirm(missedWhileDown(c, 2*shortTail))
-	s.End(down)
-	s.Confirm(s.NeedIdleCatchUp(c))
+	s.Faults.End(down)
+	s.Confirm(s.Snapshots.NeedIdleCatchUp(c))
 }
 
 // A believes that C has the whole log, and has no new entry that C could reject.
 func wipeWhileIdle(s *moves.Player) {
 	_, _, c := three(s)
-	s.Confirm(s.TookEffect(s.Wipe(c)))
-	s.Confirm(s.NeedIdleCatchUp(c))
+	s.Confirm(s.Faults.TookEffect(s.Disks.Wipe(c)))
+	s.Confirm(s.Snapshots.NeedIdleCatchUp(c))
 }
 
 // Two terms pass, so the leader's first append to A follows an index at which A has an entry of another term.
 func logIsRepaired(s *moves.Player) {
-	a, b, c, diverged := diverge(s, longTail, 1, s.Connect)
+	a, b, c, diverged := diverge(s, longTail, 1, s.Links.Connect)
 	s.Confirm(diverged)
-	s.Write(b, shortTail)
-	s.Inspect(a, c)
+	s.Clients.Write(b, shortTail)
+	s.Leaders.Inspect(a, c)
 }
 
 // Other entries are committed at the indexes for which A's clients still wait.
 func overwrittenRequest(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(b, c)
-	tail := s.Tail(a, shortTail)
-	diverged := moves.All(s.Has(a, tail, 1), s.Lacks(tail, b, c))
-	s.Write(s.Serve(b, c), 2*shortTail)
-	s.Confirm(diverged, s.ClientsWait(tail))
+	s.Links.Connect(b, c)
+	tail := s.Clients.Tail(a, shortTail)
+	diverged := moves.All(s.Logs.Has(a, tail, 1), s.Logs.Lacks(tail, b, c))
+	s.Clients.Write(s.Leaders.Serve(b, c), 2*shortTail)
+	s.Confirm(diverged, s.Clients.ClientsWait(tail))
 	s.Heal()
 	s.Wait(1)
-	s.Read(s.Serve(a, b, c))
+	s.Clients.Read(s.Leaders.Serve(a, b, c))
 }
 
 // The link from A to C keeps appends of A's first term, and delivers them when C has newer entries.
 func lateAppend(s *moves.Player) {
-	a, b, c, diverged := diverge(s, shortTail, 1, s.Connect)
+	a, b, c, diverged := diverge(s, shortTail, 1, s.Links.Connect)
 	s.Confirm(diverged, unseenArrival("the late append"))
-	s.Connect(a, b)
-	s.Serve(b, a)
-	s.Elect(a, c)
-	s.Elect(c, b)
-	s.Read(c)
+	s.Links.Connect(a, b)
+	s.Leaders.Serve(b, a)
+	s.Leaders.Elect(a, c)
+	s.Leaders.Elect(c, b)
+	s.Clients.Read(c)
 }
 
 // A lost packet delays only its own connection, so appends on other ones overtake it. On a single connection the delay
@@ -112,29 +112,29 @@ func lateAppend(s *moves.Player) {
 // pause keeps A from repairing what the late ones do to C, which alone has the last writes.
 func overtakenAppend(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(a, c)
-	losing := s.Inject(moves.LosePackets, c)
-	s.Write(a, longTail)
+	s.Links.Connect(a, c)
+	losing := s.Faults.Inject(moves.LosePackets, c)
+	s.Clients.Write(a, longTail)
 	if s.Round == 1 {
-		s.Delay()
-		s.Write(a, 2*shortTail)
+		s.Links.Delay()
+		s.Clients.Write(a, 2*shortTail)
 	}
-	s.Inject(moves.Pause, a)
+	s.Faults.Inject(moves.Pause, a)
 	s.Confirm(unseenArrival("an overtaken append"))
 	s.Wait(0.1)
-	s.End(losing)
-	s.AwaitHealed(losing)
-	s.Elect(c, b)
-	s.Read(c)
+	s.Faults.End(losing)
+	s.Faults.AwaitHealed(losing)
+	s.Leaders.Elect(c, b)
+	s.Clients.Read(c)
 }
 
 // The leader stays, so no election resets what it believes to have sent. It then needs C for its quorum.
 func lostAppend(s *moves.Player) {
 	a, b, c := three(s)
-	s.ConnectAndReset(a, b)
-	s.Confirm(s.Lacks(s.Write(a, longTail), c))
-	s.Connect(a, c)
-	s.Serve(a, c)
-	s.Elect(c, b)
-	s.Read(c)
+	s.Links.ConnectAndReset(a, b)
+	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, longTail), c))
+	s.Links.Connect(a, c)
+	s.Leaders.Serve(a, c)
+	s.Leaders.Elect(c, b)
+	s.Clients.Read(c)
 }

@@ -24,25 +24,25 @@ import (
 type Rule struct {
 	Name      string
 	Topic     string
-	Section   string // where it is stated
-	Statement string // a sentence without its full stop
-	Situation string // likewise: the condition that the script passes to [moves.Player.Confirm]
+	Section   string // Section says where the rule is stated.
+	Statement string // Statement is a sentence without its full stop.
+	Situation string // Situation is such a sentence about what the script passes to [moves.Player.Confirm].
 	Script    func(*moves.Player)
-	Rounds    int // how many different situations the script has, one for each [moves.Player].Round; 0: one
-	Repeats   int // how often it is to reach each of them, if a bug shows only by chance; 0: once
-	Nodes     int // for which the script is written; 0: three
+	Rounds    int // Rounds counts the situations, one for each [moves.Player].Round. The default is one.
+	Repeats   int // Repeats is how often each is reached, if a bug shows only by chance. The default is once.
+	Nodes     int // Nodes is the number of nodes for which the script is written. The default is three.
 	Sequels   []Sequel
 
-	Reads     bool // only a system with linearizable reads promises it
-	Snapshots bool // the situation has occurred only if a node has received a snapshot
-	Timed     bool // a cut must come between two messages
-	Early     bool // the script waits only for events, so it can run before the time of an election is known
-	Batches   bool // the situation is likelier if a message has few entries
+	Reads     bool // Reads is true if only a system with linearizable reads promises the rule.
+	Snapshots bool // Snapshots is true if the situation needs a node that has received a snapshot.
+	Timed     bool // Timed is true if a cut must come between two messages.
+	Early     bool // Early is true if the script waits only for events, so it needs no measured election.
+	Batches   bool // Batches is true if the situation is likelier when a message has few entries.
 
-	Cell *stages.Cell // of which it is the script; nil for a rule of Raft
+	Cell *stages.Cell // Cell is the cell whose script this is, or nil for a rule of Raft.
 
-	faults []moves.Kind // that the script injects besides partitions
-	sizes  []int        // of the clusters on which it plays, if it does not on all from Nodes to seven
+	faults []moves.Kind // faults lists what the script injects besides partitions.
+	sizes  []int        // sizes lists the sizes of the clusters, unless all from Nodes to seven fit.
 	// isTriedOnce says that an attempt which misses is not repeated, because a search has many similar scripts.
 	isTriedOnce bool
 }
@@ -131,11 +131,11 @@ func (r Rule) Faults() []schedule.Step {
 	return lists.Map(kinds, func(kind moves.Kind) schedule.Step { return kind.Step() })
 }
 
-// Numbers of entries.
+// These are the numbers of entries that scripts write.
 const (
 	shortTail = 4
-	longTail  = 20  // more than a new leader appends until a script has seen its first commit
-	backlog   = 160 // more than a system with a low snapshot threshold keeps
+	longTail  = 20  // This is more than a new leader appends until a script has seen its first commit.
+	backlog   = 160 // This is more than a system with a low snapshot threshold keeps.
 )
 
 // three begins a script of three nodes.
@@ -146,14 +146,14 @@ func three(s *moves.Player) (a, b, c string) {
 
 // leaveBehind isolates a follower and commits a write without it, so that it cannot win the next election.
 func leaveBehind(s *moves.Player, leader, follower string) moves.Writes {
-	s.Connect(s.Others(follower)...)
-	return s.Write(leader, 1)
+	s.Links.Connect(s.Nodes.Others(follower)...)
+	return s.Clients.Write(leader, 1)
 }
 
 // leaveTail sends writes to a leader without a quorum, and observes that it has a number of them and others have none.
 func leaveTail(s *moves.Player, leader string, count, least int, others ...string) moves.Observation {
-	tail := s.Tail(leader, count)
-	return moves.All(s.Has(leader, tail, least), s.Lacks(tail, others...))
+	tail := s.Clients.Tail(leader, count)
+	return moves.All(s.Logs.Has(leader, tail, least), s.Logs.Lacks(tail, others...))
 }
 
 // diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. The tail
@@ -161,12 +161,12 @@ func leaveTail(s *moves.Player, leader string, count, least int, others ...strin
 // that time arrive later or never.
 func diverge(s *moves.Player, tail, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
 	a, b, c = three(s)
-	s.OpenClients(a, tail)
+	s.Clients.OpenClients(a, tail)
 	leaveBehind(s, a, c)
 	connect(b, c)
 	diverged = leaveTail(s, a, tail, least, b, c)
-	s.AwaitElected(b, c)
-	return a, b, c, moves.All(diverged, s.Acknowledged())
+	s.Leaders.AwaitElected(b, c)
+	return a, b, c, moves.All(diverged, s.Clients.Acknowledged())
 }
 
 // unseenArrival is the observation that a message has arrived late. A correct node ignores it, so it leaves no trace,

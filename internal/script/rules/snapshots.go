@@ -54,13 +54,13 @@ var snapshots = []Rule{
 // a later write. The node is down meanwhile, because a link that is only cut would deliver the entries later. The
 // situation includes some earlier observations.
 func catchUpBySnapshot(s *moves.Player, leader, node string, entries int, earlier ...moves.Observation) {
-	s.Inject(moves.Kill, node)
-	catchUp := s.BeginCatchUp(node, leader, s.Write(leader, entries))
+	s.Faults.Inject(moves.Kill, node)
+	catchUp := s.Snapshots.BeginCatchUp(node, leader, s.Clients.Write(leader, entries))
 	s.Confirm(append(earlier, missedWhileDown(node, entries))...)
 	s.Heal()
-	s.Connect(leader, node)
-	s.Serve(leader, node)
-	s.ConfirmSnapshot(catchUp)
+	s.Links.Connect(leader, node)
+	s.Leaders.Serve(leader, node)
+	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
 func missedWhileDown(node string, entries int) moves.Observation {
@@ -70,37 +70,37 @@ func missedWhileDown(node string, entries int) moves.Observation {
 func snapshotIsComplete(s *moves.Player) {
 	a, b, c := three(s)
 	catchUpBySnapshot(s, a, c, backlog)
-	s.Elect(c, b)
-	s.Read(c)
+	s.Leaders.Elect(c, b)
+	s.Clients.Read(c)
 }
 
 // After the first round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
 // the conflicting entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Player) {
-	a, b, c, diverged := diverge(s, 2*longTail, []int{1, longTail, longTail}[s.Round], s.Connect)
+	a, b, c, diverged := diverge(s, 2*longTail, []int{1, longTail, longTail}[s.Round], s.Links.Connect)
 	catchUpBySnapshot(s, b, a, []int{backlog, longTail, longTail}[s.Round], diverged)
-	s.Connect()
-	s.Restart(moves.Kill, a)
-	s.Elect(a, c)
-	s.Read(a)
+	s.Links.Connect()
+	s.Faults.Restart(moves.Kill, a)
+	s.Leaders.Elect(a, c)
+	s.Clients.Read(a)
 }
 
 // A cannot finish a transfer to C for a while, and then needs C for its quorum. It is repeated, because chance
 // decides whether a connection breaks in the middle of the snapshot.
 func snapshotIsSentAgain(s *moves.Player) {
 	a, _, c := three(s)
-	breaking := s.Inject(moves.BreakConnections, c)
-	down := s.Inject(moves.Kill, c)
-	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
+	breaking := s.Faults.Inject(moves.BreakConnections, c)
+	down := s.Faults.Inject(moves.Kill, c)
+	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 	s.Confirm(missedWhileDown(c, backlog))
 	restartAndAwait(s, down, c)
 	s.Wait(3)
-	s.End(breaking)
-	s.Connect(a, c)
-	leader := s.Serve(a, c)
-	s.ConfirmSnapshot(catchUp)
-	s.Confirm(s.Interrupted(catchUp))
-	s.Read(leader)
+	s.Faults.End(breaking)
+	s.Links.Connect(a, c)
+	leader := s.Leaders.Serve(a, c)
+	s.Snapshots.ConfirmSnapshot(catchUp)
+	s.Confirm(s.Snapshots.Interrupted(catchUp))
+	s.Clients.Read(leader)
 }
 
 // The slow disk keeps A busy with replacing its snapshot for much of the time, and the broken connections let it begin
@@ -108,79 +108,79 @@ func snapshotIsSentAgain(s *moves.Player) {
 func snapshotUnderLoad(s *moves.Player) {
 	const mostReads, changesPerRead = 12, 8
 	a, _, c := three(s)
-	breaking := s.Inject(moves.BreakConnections, c)
-	down := s.Inject(moves.Kill, c)
-	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
+	breaking := s.Faults.Inject(moves.BreakConnections, c)
+	down := s.Faults.Inject(moves.Kill, c)
+	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 	s.Confirm(missedWhileDown(c, backlog))
-	slow := s.SlowDownSoon(a)
-	s.Change(a, changesPerRead)
-	s.End(down)
-	for reads := 0; reads < mostReads && !s.HasCaughtUp(catchUp).IsSeen(); reads++ {
-		s.AskSoon(c)
-		s.Change(a, changesPerRead)
+	slow := s.Disks.SlowDownSoon(a)
+	s.Registers.Change(a, changesPerRead)
+	s.Faults.End(down)
+	for reads := 0; reads < mostReads && !s.Snapshots.HasCaughtUp(catchUp).IsSeen(); reads++ {
+		s.Clients.AskSoon(c)
+		s.Registers.Change(a, changesPerRead)
 	}
-	s.End(slow)
-	s.End(breaking)
-	s.Connect(a, c)
-	leader := s.Serve(a, c)
-	s.ConfirmSnapshot(catchUp)
+	s.Faults.End(slow)
+	s.Faults.End(breaking)
+	s.Links.Connect(a, c)
+	leader := s.Leaders.Serve(a, c)
+	s.Snapshots.ConfirmSnapshot(catchUp)
 	s.Confirm(moves.Hidden("only a trace would show that a transfer began while the leader replaced its snapshot"))
-	s.Read(leader)
+	s.Clients.Read(leader)
 }
 
 // C has received its snapshot, and the others have taken theirs.
 func snapshotIsDurable(s *moves.Player) {
 	a, b, c := three(s)
 	catchUpBySnapshot(s, a, c, backlog)
-	s.Connect()
+	s.Links.Connect()
 	restartAll(s, moves.PowerLoss, a, b, c)
-	s.Elect(c, b)
-	s.Read(c)
+	s.Leaders.Elect(c, b)
+	s.Clients.Read(c)
 }
 
 // C is about to receive a snapshot when its fsyncs begin to count, and each crash comes at a later one: usually those
 // of the file, of its directory and of the log. B leads afterwards, because A may have backed off for many seconds.
 func crashDuringSnapshot(s *moves.Player) {
 	a, b, c := three(s)
-	down := s.Inject(moves.Kill, c)
-	catchUp := s.BeginCatchUp(c, a, s.Write(a, backlog))
+	down := s.Faults.Inject(moves.Kill, c)
+	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 	for fsyncs := 1; fsyncs <= 3; fsyncs++ {
-		s.ConnectAndReset(a, b)
-		s.Write(a, longTail)
+		s.Links.ConnectAndReset(a, b)
+		s.Clients.Write(a, longTail)
 		restartAndAwait(s, down, c)
-		down = s.InjectAtConnect(moves.PowerLossAtSync.With("fsyncs", fsyncs), c, a)
-		s.Confirm(s.TookEffect(down))
+		down = s.Disks.InjectAtConnect(moves.PowerLossAtSync.With("fsyncs", fsyncs), c, a)
+		s.Confirm(s.Faults.TookEffect(down))
 	}
-	s.Confirm(s.Sends(catchUp))
-	s.Connect(b, c)
-	s.End(down)
-	s.Serve(b, c)
-	s.ConfirmSnapshot(catchUp)
-	s.Elect(c, a)
-	s.Read(c)
+	s.Confirm(s.Snapshots.Sends(catchUp))
+	s.Links.Connect(b, c)
+	s.Faults.End(down)
+	s.Leaders.Serve(b, c)
+	s.Snapshots.ConfirmSnapshot(catchUp)
+	s.Leaders.Elect(c, a)
+	s.Clients.Read(c)
 }
 
 // C learns of two new voters only from a snapshot. If it kept its members, B's vote would be a majority of three.
 func snapshotHasMembers(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	s.MakeLearners(d, e)
-	s.Write(a, 1)
+	s.Members.MakeLearners(d, e)
+	s.Clients.Write(a, 1)
 	s.Wait(0.5)
-	down := s.Inject(moves.Kill, c)
-	s.MakeVoters(d, e)
-	leader := s.Serve(a, b, d, e)
-	catchUp := s.BeginCatchUp(c, leader, s.Write(leader, backlog))
+	down := s.Faults.Inject(moves.Kill, c)
+	s.Members.MakeVoters(d, e)
+	leader := s.Leaders.Serve(a, b, d, e)
+	catchUp := s.Snapshots.BeginCatchUp(c, leader, s.Clients.Write(leader, backlog))
 	s.Confirm(moves.Seen("%s and %s became voters", d, e), missedWhileDown(c, backlog))
-	s.End(down)
-	s.Connect(a, b, c)
-	s.Serve(a, b, c)
-	s.ConfirmSnapshot(catchUp)
-	s.Split([]string{a, d, e}, []string{b, c})
-	earlier := s.ElectionsOf(b, c)
-	s.Serve(a, d, e)
+	s.Faults.End(down)
+	s.Links.Connect(a, b, c)
+	s.Leaders.Serve(a, b, c)
+	s.Snapshots.ConfirmSnapshot(catchUp)
+	s.Links.Split([]string{a, d, e}, []string{b, c})
+	earlier := s.Leaders.ElectionsOf(b, c)
+	s.Leaders.Serve(a, d, e)
 	s.Wait(3)
-	s.Offer(b, c)
+	s.Clients.Offer(b, c)
 	s.Wait(0.5)
-	s.ForbidLeaders(earlier, b, c)
+	s.Leaders.ForbidLeaders(earlier, b, c)
 }

@@ -35,7 +35,7 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	isStall := slices.Contains(stalls, f.Symptom)
 	isOfReads := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
 	switch {
-	case r.Topic == "": // the statement of a cell or a walk is only that the cluster survives
+	case r.Topic == "": // The statement of a cell or a walk is only that the cluster survives.
 		return true
 	case slices.Contains(electsLeader, r.Name):
 		return isStall && f.Mechanism != evidence.StalledReplication && (f.Mechanism != "" || f.Symptom == stalls[0])
@@ -44,7 +44,7 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	case r.Reads:
 		isOfLog := known.IsCrash(f.Symptom) || f.Symptom == string(checkers.LostWrite) || f.Symptom == "two-leaders"
 		return isOfReads || f.Mechanism == evidence.EarlyRead || !isOfLog
-	case r.Topic == "membership" || r.Topic == "transfers": // a read also counts a quorum, and a lease must end
+	case r.Topic == "membership" || r.Topic == "transfers": // A read also counts a quorum, and a lease must end.
 		return true
 	}
 	return !isOfReads && (f.Mechanism != evidence.EarlyRead || r.Topic == "snapshots")

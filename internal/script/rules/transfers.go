@@ -19,35 +19,35 @@ var transfers = []Rule{
 
 // The transfer begins while C lacks committed entries, and further writes arrive during it.
 func transferLosesNothing(s *moves.Player) {
-	s.NeedRoles()
+	s.Nodes.NeedRoles()
 	a, b, c := three(s)
-	s.Delay()
-	s.ConnectAndReset(a, b) // a link that holds the missing entries delivers them ahead of the request to campaign
-	s.Write(a, shortTail)
-	s.Confirm(s.Lacks(leaveBehind(s, a, c), c))
-	s.Transfer(c, 10)
-	s.Offer(a)
-	s.Connect(a, b, c)
-	s.Offer(a)
-	s.AwaitVictory(c)
-	leader := s.Serve(c, b)
-	s.Ask(a)
-	s.Read(leader)
+	s.Links.Delay()
+	s.Links.ConnectAndReset(a, b) // A link that holds the missing entries delivers them ahead of the request to campaign.
+	s.Clients.Write(a, shortTail)
+	s.Confirm(s.Logs.Lacks(leaveBehind(s, a, c), c))
+	s.Leaders.Transfer(c, 10)
+	s.Clients.Offer(a)
+	s.Links.Connect(a, b, c)
+	s.Clients.Offer(a)
+	s.Leaders.AwaitVictory(c)
+	leader := s.Leaders.Serve(c, b)
+	s.Clients.Ask(a)
+	s.Clients.Read(leader)
 }
 
 // A leader takes no writes during a transfer, and this one can never complete. In the second round C has the whole log,
 // so it is asked to campaign, but gets that request only after further commits.
 func failedTransferEnds(s *moves.Player) {
 	a, b, c := three(s)
-	s.Connect(a, b)
+	s.Links.Connect(a, b)
 	if s.Round == 0 {
-		s.Write(a, 1)
+		s.Clients.Write(a, 1)
 	}
-	accepted := s.Transfer(c, 1)
+	accepted := s.Leaders.Transfer(c, 1)
 	s.Wait(1)
 	s.Confirm(accepted())
-	s.Write(s.Serve(a, b), longTail)
-	s.Connect(a, b, c)
+	s.Clients.Write(s.Leaders.Serve(a, b), longTail)
+	s.Links.Connect(a, b, c)
 	s.Wait(0.5)
-	s.Read(s.Serve(a, b, c))
+	s.Clients.Read(s.Leaders.Serve(a, b, c))
 }

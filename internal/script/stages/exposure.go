@@ -12,74 +12,74 @@ import (
 // itself when it votes again.
 func (sc *scene) exposeInvolved() {
 	if sc.slowDisk != nil {
-		sc.Wait(0.5) // for the node to catch up
+		sc.Wait(0.5) // Wait for the node to catch up.
 	}
 	sc.releaseAll()
 	sc.completeProposal()
 	if sc.change == nil {
-		sc.expose(sc.exposed)
+		expose(sc, sc.exposed)
 		return
 	}
 	sc.settle()
 	votes := !slices.Contains(sc.nonvoters, sc.change.member)
-	if sc.change.removal != nil && votes { // a new voter may need a cluster that serves in order to join
+	if sc.change.removal != nil && votes { // A new voter may need a cluster that serves in order to join.
 		sc.restoreMembers()
 		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
-		sc.Watch(0.5, func() bool { return sc.Status(sc.change.member).Commit > 0 })
+		sc.Watch(0.5, func() bool { return sc.Nodes.Status(sc.change.member).Commit > 0 })
 	}
-	if sc.change.isRemoval() && votes { // the nemesis may have undone the removal while the member was down
-		sc.AwaitJoining(sc.change.member)
+	if sc.change.isRemoval() && votes { // The nemesis may have undone the removal while the member was down.
+		sc.Members.AwaitJoining(sc.change.member)
 	}
-	isLearner := sc.change.leavesLearner() && sc.TookEffect(sc.change.request).IsSeen()
-	if isLearner && sc.TryServe(serveLimit, sc.voters()...) != "" {
-		sc.NeedCatchUp(sc.change.member)
+	isLearner := sc.change.leavesLearner() && sc.Faults.TookEffect(sc.change.request).IsSeen()
+	if isLearner && sc.Leaders.TryServe(serveLimit, sc.voters()...) != "" {
+		sc.Members.NeedCatchUp(sc.change.member)
 	}
 	first := sc.struck()
 	if slices.Contains(sc.nonvoters, first) {
 		first = schedule.Without([]string{sc.leader, sc.node}, only(first))[0]
 	}
-	sc.expose(first)
+	expose(sc, first)
 	if member := sc.change.member; member != first {
-		sc.Connect(sc.nodes...)
+		sc.Links.Connect(sc.nodes...)
 		sc.restoreMembers()
-		sc.expose(member)
+		expose(sc, member)
 	}
 }
 
 // expose lets the clients see the state of a voter, even if followers never answer from their own. Its restart
 // usually comes last, because that would repair what is wrong only in its memory.
-func (sc *scene) expose(node string) {
+func expose(sc *scene, node string) {
 	leader := sc.successor
 	if leader == "" {
 		leader = sc.currentLeader(sc.voters()...)
 	}
 	if sc.restartsFirst {
-		sc.Wait(0.25) // for the node to complete its snapshot
-		sc.restart(sc.Inject(moves.Kill, node), node)
+		sc.Wait(0.25) // Wait for the node to complete its snapshot.
+		sc.restart(sc.Faults.Inject(moves.Kill, node), node)
 		leader = sc.currentLeader(sc.voters()...)
 	}
-	sc.Ask(node)
+	sc.Clients.Ask(node)
 
 	// The present leader needs the node first, because a new one would repair a follower that this one neglects.
 	quorum := sc.quorumOf(node, append(only(leader), sc.voters()...))
-	sc.ConnectAndReset(quorum...)
-	leader = sc.Need(node, append(slices.Clone(quorum[1:]), node)...)
+	sc.Links.ConnectAndReset(quorum...)
+	leader = sc.Leaders.Need(node, append(slices.Clone(quorum[1:]), node)...)
 	if leader != node {
-		sc.compareMembers(leader, node) // it may be unable to lead if its own are wrong
-		quorum = sc.elect(node, leader, quorum, new(moves.Fault))
+		compareMembers(sc, leader, node) // The node may be unable to lead if its own members are wrong.
+		quorum = elect(sc, node, leader, quorum, new(moves.Fault))
 	}
-	sc.inspect(node, quorum)
+	inspect(sc, node, quorum)
 	if c := sc.change; c != nil && c.member != node && slices.Contains(sc.voters(), c.member) {
-		sc.Connect(lists.Union(slices.Clone(quorum), only(c.member))...)
-		sc.AskFollower(c.member) // a leader with wrong members may send nothing to it
-		sc.ConnectAndReset(quorum...)
-		sc.Need(node, quorum...)
+		sc.Links.Connect(lists.Union(slices.Clone(quorum), only(c.member))...)
+		sc.Clients.AskFollower(c.member) // A leader with wrong members may send nothing to it.
+		sc.Links.ConnectAndReset(quorum...)
+		sc.Leaders.Need(node, quorum...)
 	}
 
 	if sc.May(moves.Kill) && !sc.restartsFirst {
-		sc.ConnectAndReset()
-		quorum = sc.elect(node, node, quorum, sc.Inject(moves.Kill, node))
-		sc.inspect(node, quorum)
+		sc.Links.ConnectAndReset()
+		quorum = elect(sc, node, node, quorum, sc.Faults.Inject(moves.Kill, node))
+		inspect(sc, node, quorum)
 	}
 }
 
@@ -101,17 +101,17 @@ const electionTries = 3
 // elect makes a node the leader, and returns its quorum. Its voters are those that have missed the last write of an
 // earlier quorum, as far as there are enough, and they reach only the node. crash is a fault that keeps it down, or
 // the zero one.
-func (sc *scene) elect(node, leader string, quorum []string, crash *moves.Fault) []string {
+func elect(sc *scene, node, leader string, quorum []string, crash *moves.Fault) []string {
 	for range electionTries {
 		quorum = sc.quorumOf(node, append(sc.voters(quorum...), sc.voters(leader)...))
 		links := lists.Map(quorum[1:], func(voter string) []string { return []string{node, voter} })
-		sc.Split(links...)
-		sc.End(crash)
-		sc.Ask(node)
-		leader = sc.TryServe(2*serveLimit, quorum...)
-		if leader == "" { // only a quorum whose nodes all reach each other must serve
-			sc.Connect(quorum...)
-			leader = sc.Need(node, quorum...)
+		sc.Links.Split(links...)
+		sc.Faults.End(crash)
+		sc.Clients.Ask(node)
+		leader = sc.Leaders.TryServe(2*serveLimit, quorum...)
+		if leader == "" { // Only a quorum whose nodes all reach each other must serve.
+			sc.Links.Connect(quorum...)
+			leader = sc.Leaders.Need(node, quorum...)
 		}
 		if leader == node {
 			break
@@ -122,13 +122,13 @@ func (sc *scene) elect(node, leader string, quorum []string, crash *moves.Fault)
 }
 
 // inspect reads the keys and the members at the leader of a quorum.
-func (sc *scene) inspect(leader string, quorum []string) {
-	sc.ReadThoroughly(leader)
-	sc.compareMembers(leader, quorum[1:]...)
+func inspect(sc *scene, leader string, quorum []string) {
+	sc.Clients.ReadThoroughly(leader)
+	compareMembers(sc, leader, quorum[1:]...)
 }
 
-func (sc *scene) compareMembers(leader string, followers ...string) {
+func compareMembers(sc *scene, leader string, followers ...string) {
 	if sc.change != nil || len(sc.nonvoters) > 0 || sc.hasNewVoter {
-		sc.CompareMembers(leader, followers...)
+		sc.Members.CompareMembers(leader, followers...)
 	}
 }

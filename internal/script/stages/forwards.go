@@ -12,26 +12,26 @@ var forward = procedure{
 }
 
 func forwardAppended(sc *scene) {
-	sc.NeedForwarding()
-	sc.hold(only(sc.leader), sc.Others(sc.leader))
-	sc.interruptForwarding(sc.leader)
+	sc.Clients.NeedForwarding()
+	sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader))
+	interruptForwarding(sc, sc.leader)
 }
 
 func forwardCommitted(sc *scene) {
-	sc.NeedForwarding()
+	sc.Clients.NeedForwarding()
 	sc.hold(only(sc.leader), only(sc.node))
-	sc.interruptForwarding(sc.bystander())
+	interruptForwarding(sc, sc.bystander())
 }
 
 // interruptForwarding strikes when a node has stored the forwarded writes. It then leaves all nodes connected while the
 // node may send them again.
-func (sc *scene) interruptForwarding(storing string) {
-	grows := sc.Grows(storing)
-	forwarded := sc.OfferUpdates(sc.node)
-	sc.Wait(0.1) // for the node to forward them, and for the acknowledgements
+func interruptForwarding(sc *scene, storing string) {
+	grows := sc.Logs.Grows(storing)
+	forwarded := sc.Registers.OfferUpdates(sc.node)
+	sc.Wait(0.1) // Wait for the node to forward the writes, and for the acknowledgements.
 	isStored := grows()
-	if !isStored.IsSeen() { // the files show only new keys, which a node that forwards one at a time has not sent yet
-		isStored = sc.Has(storing, forwarded, 1)
+	if !isStored.IsSeen() { // The files show only new keys, which a node that forwards one at a time has not sent yet.
+		isStored = sc.Logs.Has(storing, forwarded, 1)
 	}
 	sc.interrupt(isStored)
 	sc.awaitAnswers(forwarded)

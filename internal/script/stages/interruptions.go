@@ -6,7 +6,7 @@ import "github.com/capsize-raft/capsize/internal/script/moves"
 type interruption struct {
 	name, what    string
 	kind          kind
-	strikesLeader bool // and not the node
+	strikesLeader bool // strikesLeader is true if the interruption strikes the leader instead of the node.
 	// strike begins the interruption, releases the brakes of the scene, and ends its own faults other than cuts.
 	strike func(*scene)
 	faults []moves.Kind
@@ -17,7 +17,7 @@ type kind int
 
 const (
 	deposes     kind = iota
-	electsOften      // which takes all voters
+	electsOften      // Such an interruption needs all voters.
 	reelects
 	crashes
 	breaks
@@ -79,17 +79,17 @@ var interruptions = []interruption{
 }
 
 // depose isolates the leader, which gets writes that it cannot commit. connect decides whether its messages are lost.
-func (sc *scene) depose(connect func(...string)) (tail moves.Writes) {
-	connect(sc.Others(sc.leader)...)
+func depose(sc *scene, connect func(...string)) (tail moves.Writes) {
+	connect(sc.Nodes.Others(sc.leader)...)
 	sc.releaseAll()
-	return sc.Offer(sc.leader, sc.leader)
+	return sc.Clients.Offer(sc.leader, sc.leader)
 }
 
 // replaceLeader lets another leader continue the procedure.
 func replaceLeader(sc *scene) {
-	tail := sc.depose(sc.ConnectAndReset)
+	tail := depose(sc, sc.Links.ConnectAndReset)
 	sc.proceedWithout(sc.leader)
-	if sc.loss != notLost { // a former leader may forward the change for as long as it keeps other requests open
+	if sc.loss != notLost { // A former leader may forward the change for as long as it keeps other requests open.
 		sc.awaitAnswers(tail)
 	}
 }
@@ -98,29 +98,29 @@ func replaceLeader(sc *scene) {
 // So the first leader returns with a log that conflicts, but is hardly behind. The pause keeps it from campaigning.
 func electRepeatedly(sc *scene) {
 	const least, most = 2, 3
-	sc.depose(sc.ConnectAndReset)
-	sc.Wait(0.05) // for the writes to be stored
+	depose(sc, sc.Links.ConnectAndReset)
+	sc.Wait(0.05) // Wait for the writes to be stored.
 	pause := new(moves.Fault)
 	if !sc.leaderMayHaveLeft {
-		pause = sc.Inject(moves.Pause, sc.leader)
+		pause = sc.Faults.Inject(moves.Pause, sc.leader)
 	}
 	others := sc.voters(sc.leader)
 	for elections := 1; ; elections++ {
-		winner := sc.TryVictory(serveLimit, others...)
-		sc.Wait(0.1) // for its first entry to arrive
+		winner := sc.Leaders.TryVictory(serveLimit, others...)
+		sc.Wait(0.1) // Wait for its first entry to arrive.
 		if winner == "" || elections == most || elections >= least && winner == sc.node {
 			if sc.exposed == sc.leader && sc.change == nil {
 				sc.successor = winner
 			}
 			break
 		}
-		down := sc.Inject(moves.Kill, winner)
-		sc.Wait(0.25) // so that another node campaigns first
+		down := sc.Faults.Inject(moves.Kill, winner)
+		sc.Wait(0.25) // The pause lets another node campaign first.
 		sc.restart(down, winner)
 	}
 	sc.reunite(pause)
-	sc.Ask(sc.leader)
-	sc.End(pause)
+	sc.Clients.Ask(sc.leader)
+	sc.Faults.End(pause)
 	sc.Wait(0.5)
 }
 
@@ -128,14 +128,14 @@ func electRepeatedly(sc *scene) {
 func crash(name, what string, fault moves.Kind, strikesLeader bool) interruption {
 	strike := func(sc *scene) {
 		node := sc.struck()
-		down := sc.Crash(fault, node)
-		sc.Confirm(sc.TookEffect(down))
+		down := sc.Faults.Crash(fault, node)
+		sc.Confirm(sc.Faults.TookEffect(down))
 		sc.releaseAll()
 		if sc.oneIn(2) {
 			sc.proceedWithout(node)
 		}
 		sc.restart(down, node)
-		sc.Ask(node)
+		sc.Clients.Ask(node)
 	}
 	return interruption{
 		name: name, what: what, kind: crashes, strikesLeader: strikesLeader, strike: strike, faults: []moves.Kind{fault},
@@ -145,71 +145,71 @@ func crash(name, what string, fault moves.Kind, strikesLeader bool) interruption
 // breakConnection loses the messages in one direction, for too short a time to cause an election. The leader may take a
 // newer snapshot meanwhile.
 func breakConnection(sc *scene, from, to string) {
-	broken := sc.Block(moves.Reset, only(from), only(to))
+	broken := sc.Links.Block(moves.Reset, only(from), only(to))
 	sc.release()
-	sc.OfferUpdates(sc.node)
-	sc.Ask(sc.node)
+	sc.Registers.OfferUpdates(sc.node)
+	sc.Clients.Ask(sc.node)
 	sc.Wait(0.1)
-	if sc.change == nil { // otherwise the leader may have no quorum
-		sc.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
+	if sc.change == nil { // Otherwise the leader may have no quorum.
+		sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
 	}
 	sc.finish(broken)
-	sc.Ask(sc.node) // the first read still waits for its answer
+	sc.Clients.Ask(sc.node) // The first read still waits for its answer.
 }
 
 // delayRequests delivers the messages of the leader to the node after the cluster has proceeded, either under that
 // leader or under another one.
 func delayRequests(sc *scene) {
-	late := sc.Block(moves.Partition, only(sc.leader), only(sc.node))
-	sc.Ask(sc.node) // the answer is late too, and must not serve a later read
+	late := sc.Links.Block(moves.Partition, only(sc.leader), only(sc.node))
+	sc.Clients.Ask(sc.node) // The answer is late too, and must not serve a later read.
 	if sc.oneIn(2) {
-		sc.OfferUpdates(sc.node)
-		sc.Wait(0.05) // for the node to forward it
-		sc.depose(sc.Connect)
+		sc.Registers.OfferUpdates(sc.node)
+		sc.Wait(0.05) // Wait for the node to forward it.
+		depose(sc, sc.Links.Connect)
 		sc.proceedWithout(sc.leader)
 	} else {
-		sc.Connect(sc.Others(sc.node)...)
+		sc.Links.Connect(sc.Nodes.Others(sc.node)...)
 		sc.release()
-		sc.OfferUpdates(sc.node)
+		sc.Registers.OfferUpdates(sc.node)
 		sc.proceedWithout(sc.node)
 		sc.rejoin()
 	}
-	sc.Connect(sc.nodes...)
+	sc.Links.Connect(sc.nodes...)
 	sc.finish(late)
-	sc.Ask(sc.node)
+	sc.Clients.Ask(sc.node)
 	sc.Wait(0.25)
 }
 
 // delayAnswers delivers the messages of the node to the leader after the cluster has proceeded, perhaps with the same
 // leader in a later term.
 func delayAnswers(sc *scene) {
-	late := sc.Block(moves.Partition, only(sc.node), only(sc.leader))
+	late := sc.Links.Block(moves.Partition, only(sc.node), only(sc.leader))
 	sc.release()
-	sc.OfferUpdates(sc.node)
+	sc.Registers.OfferUpdates(sc.node)
 	sc.proceedWithout(sc.node)
 	sc.rejoin()
 	if sc.oneIn(2) {
-		sc.loseQuorum()
-		sc.TryServe(serveLimit, sc.voters(sc.node)...)
-		sc.Connect(sc.nodes...)
+		loseQuorum(sc)
+		sc.Leaders.TryServe(serveLimit, sc.voters(sc.node)...)
+		sc.Links.Connect(sc.nodes...)
 	}
 	sc.finish(late)
-	sc.Offer(sc.leader)
+	sc.Clients.Offer(sc.leader)
 	sc.Wait(0.25)
 }
 
 // timeOutNode lets the node hear nothing until it campaigns. Each further fsync of a slow disk takes an election
 // meanwhile, so that the node campaigns at each of the remaining steps of its snapshot.
 func timeOutNode(sc *scene) {
-	silence := 1.5 // elections
+	silence := 1.5 // The unit is the time of an election.
 	var faults []*moves.Fault
 	if sc.slowDisk != nil {
-		faults = append(faults, sc.Stall(sc.node))
+		faults = append(faults, sc.Disks.Stall(sc.node))
 		silence++
 	}
-	faults = append(faults, sc.Block(moves.Partition, sc.Others(sc.node), only(sc.node)))
+	faults = append(faults, sc.Links.Block(moves.Partition, sc.Nodes.Others(sc.node), only(sc.node)))
 	sc.release()
-	sc.Ask(sc.node)
+	sc.Clients.Ask(sc.node)
 	sc.Wait(silence)
 	sc.finish(faults...)
 	sc.releaseAll()
@@ -218,12 +218,12 @@ func timeOutNode(sc *scene) {
 // reelectLeader lets the leader continue the procedure in a later term. The voters other than the node are a majority
 // before and after any change of the members, so they must serve.
 func reelectLeader(sc *scene) {
-	sc.loseQuorum()
+	loseQuorum(sc)
 	sc.releaseAll()
 	if sc.leaderMayHaveLeft || sc.isQuorumUnknown {
-		sc.TryServe(serveLimit, sc.voters(sc.node)...)
+		sc.Leaders.TryServe(serveLimit, sc.voters(sc.node)...)
 	} else {
-		sc.Need(sc.leader, sc.voters(sc.node)...)
+		sc.Leaders.Need(sc.leader, sc.voters(sc.node)...)
 	}
 }
 
@@ -232,11 +232,11 @@ const stepDownLimit = 2.5
 
 // loseQuorum cuts all links until the leader has stepped down, and then connects all nodes but the node of the
 // procedure. The leader has the longest log, so it wins again if the others need its vote.
-func (sc *scene) loseQuorum() {
-	sc.ConnectAndReset()
+func loseQuorum(sc *scene) {
+	sc.Links.ConnectAndReset()
 	sc.release()
-	sc.Offer(sc.leader)
-	sc.Wait(1) // for the others to campaign
-	sc.Watch(stepDownLimit-1, func() bool { return !sc.Leads(sc.leader) })
-	sc.Connect(sc.Others(sc.node)...)
+	sc.Clients.Offer(sc.leader)
+	sc.Wait(1) // Wait for the others to campaign.
+	sc.Watch(stepDownLimit-1, func() bool { return !sc.Nodes.Leads(sc.leader) })
+	sc.Links.Connect(sc.Nodes.Others(sc.node)...)
 }

@@ -66,11 +66,11 @@ var removeMember = procedure{
 		},
 		{
 			name: "unsent", when: "while a removal is the only entry that the leader has not sent",
-			reach: func(sc *scene) { sc.holdRemoval(false) }, likely: []string{newLeader}, keepsLog: true,
+			reach: func(sc *scene) { holdRemoval(sc, false) }, likely: []string{newLeader}, keepsLog: true,
 		},
 		{
 			name: "behind-tail", when: "while only the leader has some writes and a later removal",
-			reach: func(sc *scene) { sc.holdRemoval(true) }, likely: []string{newLeader}, keepsLog: true,
+			reach: func(sc *scene) { holdRemoval(sc, true) }, likely: []string{newLeader}, keepsLog: true,
 		},
 	},
 }
@@ -97,9 +97,9 @@ type memberChange struct {
 	member  string
 	kind    moves.Kind
 	request *moves.Fault
-	changed func() follow.Answer // a node that has no part in it lists other members than before the request
-	removal *moves.Fault         // that keeps the member out before it is added, or nil
-	missed  moves.Writes         // while it was out
+	changed func() follow.Answer // changed reports whether a bystander lists other members than before.
+	removal *moves.Fault         // removal keeps the member out before it is added. It may be nil.
+	missed  moves.Writes         // missed has the writes that were made while the member was out.
 }
 
 func (c *memberChange) isRemoval() bool {
@@ -127,12 +127,12 @@ const (
 )
 
 func toAdd(sc *scene) *memberChange {
-	c := &memberChange{member: sc.node, kind: sc.wayToJoin(), removal: sc.Inject(moves.Remove, sc.node)}
-	c.missed = sc.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
+	c := &memberChange{member: sc.node, kind: wayToJoin(sc), removal: sc.Faults.Inject(moves.Remove, sc.node)}
+	c.missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
 	return c
 }
 
-func (sc *scene) wayToJoin() moves.Kind {
+func wayToJoin(sc *scene) moves.Kind {
 	if sc.May(moves.AddLearner) && !sc.oneIn(3) {
 		return moves.AddLearner
 	}
@@ -140,8 +140,9 @@ func (sc *scene) wayToJoin() moves.Kind {
 }
 
 func toPromote(sc *scene) *memberChange {
-	sc.MakeLearners(sc.node)
-	sc.Has(sc.node, sc.Change(sc.leader, fewChanges), 1) // some systems promote only a learner that has caught up
+	sc.Members.MakeLearners(sc.node)
+	// Some systems promote only a learner that has caught up.
+	sc.Logs.Has(sc.node, sc.Registers.Change(sc.leader, fewChanges), 1)
 	return &memberChange{member: sc.node, kind: moves.Learners}
 }
 
@@ -156,34 +157,34 @@ func toRemove(sc *scene) *memberChange {
 	if sc.May(moves.RemoveRunning) && !sc.oneIn(3) {
 		c.kind = moves.RemoveRunning
 	}
-	sc.Change(sc.leader, fewChanges)
+	sc.Registers.Change(sc.leader, fewChanges)
 	return c
 }
 
 // prepareChange brings the cluster to the point at which a change can be requested, with equal logs on all members.
-func (sc *scene) prepareChange(prepare func(*scene) *memberChange) {
+func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
 	sc.change = prepare(sc)
 	sc.mustServe = false
 	sc.Wait(0.15)
 }
 
 func (sc *scene) requestChange(elections float64) {
-	sc.change.changed = sc.MembersChange(sc.bystander())
-	sc.change.request = sc.Request(sc.change.kind, sc.change.member, elections)
+	sc.change.changed = sc.Members.MembersChange(sc.bystander())
+	sc.change.request = sc.Members.Request(sc.change.kind, sc.change.member, elections)
 }
 
 // requestChangeAfter is like [scene.requestChange], but calls a function just before the leader gets the request.
 func (sc *scene) requestChangeAfter(elections float64, before func()) {
-	sc.Intercept(sc.leader, func() { sc.requestChange(elections) }, before)
+	sc.Members.Intercept(sc.leader, func() { sc.requestChange(elections) }, before)
 }
 
 // bystander returns a node that is neither side of the procedure.
-func (sc *scene) bystander() string { return sc.Others(sc.leader, sc.node)[0] }
+func (sc *scene) bystander() string { return sc.Nodes.Others(sc.leader, sc.node)[0] }
 
 // How long a script waits while it holds the links of a leader, in elections.
 const (
-	appendLimit  = 0.3  // until a change is observed
-	releaseLimit = 0.75 // until the messages of another link have arrived, which TCP may send again
+	appendLimit  = 0.3  // This is the longest wait until a change is observed.
+	releaseLimit = 0.75 // This is the longest wait for the messages of another link, which TCP may resend.
 )
 
 // lossOfChange is what becomes of a change that only the leader has, if it is not requested again.
@@ -204,99 +205,100 @@ var (
 // appended lets the leader commit earlier writes while it has the change, so that it may take a snapshot then.
 func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*scene) {
 	return func(sc *scene) {
-		sc.prepareChange(prepare)
+		prepareChange(sc, prepare)
 		patience := float64(repeated)
 		loss := pick(sc, losses...)
 		if sc.by.forgetsRequests() {
 			sc.loss = loss
 			patience = givenUp
 		}
-		followers := sc.Others(sc.leader)
+		followers := sc.Nodes.Others(sc.leader)
 		var unacknowledged *moves.Fault
 		var earlier moves.Writes
 		var appends func() moves.Observation
 		sc.requestChangeAfter(patience, func() {
-			unacknowledged = sc.Block(moves.Partition, followers, only(sc.leader))
-			earlier = sc.Offer(slices.Repeat(only(sc.leader), fewChanges/2)...)
-			sc.Has(sc.bystander(), earlier, 1)
+			unacknowledged = sc.Links.Block(moves.Partition, followers, only(sc.leader))
+			earlier = sc.Clients.Offer(slices.Repeat(only(sc.leader), fewChanges/2)...)
+			sc.Logs.Has(sc.bystander(), earlier, 1)
 			sc.hold(only(sc.leader), followers)
-			appends = sc.Appends(sc.leader)
+			appends = sc.Members.Appends(sc.leader)
 		})
 		hasAppended := sc.AwaitSeen(appendLimit, appends)
 		sc.finish(unacknowledged)
-		sc.Watch(releaseLimit, func() bool { return sc.Open(earlier).Count() == 0 })
+		sc.Watch(releaseLimit, func() bool { return sc.Clients.Open(earlier).Count() == 0 })
 		sc.interrupt(hasAppended)
 	}
 }
 
 // holdRemoval lets the conflict with the next leader's log begin at the entry of a removal, or at a tail before it.
 // Unlike [appended] it waits for no follower, so even a leader with a short lease still accepts the change.
-func (sc *scene) holdRemoval(hasTail bool) {
-	sc.prepareChange(toRemove)
+func holdRemoval(sc *scene, hasTail bool) {
+	prepareChange(sc, toRemove)
 	patience := float64(repeated)
 	if sc.by.forgetsRequests() {
 		sc.loss = replacedByAppend
 		patience = givenUp
 	} else {
-		sc.change.member = sc.node // the leader may have to win again
+		sc.change.member = sc.node // The leader may have to win again.
 	}
 	var appends func() moves.Observation
 	sc.requestChangeAfter(patience, func() {
-		sc.hold(only(sc.leader), sc.Others(sc.leader))
+		sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader))
 		if hasTail {
-			sc.Offer(sc.leader)
-			sc.Wait(0.03) // for the leader to append them
+			sc.Clients.Offer(sc.leader)
+			sc.Wait(0.03) // Wait for the leader to append them.
 		}
-		appends = sc.Appends(sc.leader)
+		appends = sc.Members.Appends(sc.leader)
 	})
 	sc.interrupt(sc.AwaitSeen(appendLimit, appends))
 }
 
 // commitDemotion isolates the node, and lets the others commit its demotion and some changes. It does not wait for the
 // lists of members, which show a joint change only when that has ended.
-func (sc *scene) commitDemotion(isolate func(), changes int) (missed moves.Writes, isCommitted moves.Observation) {
-	sc.prepareChange(toDemote)
-	appends := sc.Appends(sc.bystander())
+func commitDemotion(sc *scene, isolate func(), changes int) (missed moves.Writes, isCommitted moves.Observation) {
+	prepareChange(sc, toDemote)
+	appends := sc.Members.Appends(sc.bystander())
 	sc.requestChangeAfter(repeated, isolate)
 	isReplicated := sc.AwaitSeen(appendLimit, appends)
-	missed = sc.Change(sc.leader, changes)
-	return missed, moves.All(isReplicated, sc.Lacks(missed, sc.node))
+	missed = sc.Registers.Change(sc.leader, changes)
+	return missed, moves.All(isReplicated, sc.Logs.Lacks(missed, sc.node))
 }
 
 func demotionUnknown(sc *scene) {
-	_, isCommitted := sc.commitDemotion(func() { sc.holdLinks(sc.node) }, fewChanges)
+	_, isCommitted := commitDemotion(sc, func() { sc.holdLinks(sc.node) }, fewChanges)
 	sc.interrupt(isCommitted)
 }
 
 // demotionInSnapshot lets the node miss its demotion and a backlog. If the change is a joint one and has not ended, the
 // snapshot has both configurations.
 func demotionInSnapshot(sc *scene) {
-	missed, isCommitted := sc.commitDemotion(func() { sc.ConnectAndReset(sc.Others(sc.node)...) }, backlog)
+	missed, isCommitted := commitDemotion(sc, func() { sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...) }, backlog)
 	catchUp := sc.beginCatchUp(missed)
-	sc.interrupt(isCommitted, sc.AwaitSeen(catchUpLimit, func() moves.Observation { return sc.GotSnapshot(catchUp) }))
+	gotSnapshot := func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }
+	sc.interrupt(isCommitted, sc.AwaitSeen(catchUpLimit, gotSnapshot))
 }
 
 // replicate lets the followers append a change, and holds their acknowledgements with the only brake.
-func (sc *scene) replicate(prepare func(*scene) *memberChange) moves.Observation {
-	sc.prepareChange(prepare)
+func replicate(sc *scene, prepare func(*scene) *memberChange) moves.Observation {
+	prepareChange(sc, prepare)
 	sc.leaderMayHaveLeft = sc.change.member == sc.leader
-	appends := sc.Appends(sc.bystander())
-	sc.requestChangeAfter(repeated, func() { sc.hold(sc.Others(sc.leader), only(sc.leader)) })
+	appends := sc.Members.Appends(sc.bystander())
+	sc.requestChangeAfter(repeated, func() { sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader)) })
 	return sc.AwaitSeen(appendLimit, appends)
 }
 
 func replicated(prepare func(*scene) *memberChange) func(*scene) {
-	return func(sc *scene) { sc.interrupt(sc.replicate(prepare)) }
+	return func(sc *scene) { sc.interrupt(replicate(sc, prepare)) }
 }
 
 // removalAcknowledged lets the leader commit a removal while it has later writes that reach nobody.
 func removalAcknowledged(sc *scene) {
-	isReplicated := sc.replicate(toRemove)
-	sc.Wait(0.05) // for the other followers
-	commits := sc.Commits(sc.leader)
-	unheard := sc.Block(moves.Partition, only(sc.leader), sc.Others(sc.leader))
-	sc.Offer(sc.leader)
-	sc.Wait(0.05) // for the leader to append them
+	isReplicated := replicate(sc, toRemove)
+	sc.Wait(0.05) // Wait for the other followers.
+	commits := sc.Logs.Commits(sc.leader)
+	unheard := sc.Links.Block(moves.Partition, only(sc.leader), sc.Nodes.Others(sc.leader))
+	sc.Clients.Offer(sc.leader)
+	sc.Wait(0.05) // Wait for the leader to append them.
 	sc.release()
 	sc.brake(unheard)
 	sc.interrupt(isReplicated, sc.AwaitSeen(releaseLimit, commits))
@@ -306,13 +308,13 @@ func removalAcknowledged(sc *scene) {
 // promotion they need the vote of a node that takes itself for a learner.
 func committed(prepare func(*scene) *memberChange) func(*scene) {
 	return func(sc *scene) {
-		sc.prepareChange(prepare)
+		prepareChange(sc, prepare)
 		sc.leaderMayHaveLeft = sc.change.member == sc.leader
-		listed := sc.ListsOthers(sc.Others(sc.node, sc.change.member)...)
+		listed := sc.Members.ListsOthers(sc.Nodes.Others(sc.node, sc.change.member)...)
 		sc.requestChangeAfter(repeated, func() { sc.holdLinks(sc.node) })
 		known := sc.AwaitSeen(2, listed)
 		if sc.change.member != sc.leader {
-			hasWritten := sc.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
+			hasWritten := sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
 			sc.mustServe = known.IsSeen() && hasWritten && sc.change.kind.Is(moves.Learners) && sc.by.kind == deposes
 		}
 		sc.interrupt(known)
@@ -322,24 +324,24 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 // newMemberCatchingUp holds the messages to a node that runs before it is added, because it would otherwise have caught
 // up before the others list it. One that is started afterwards may need those messages in order to start.
 func newMemberCatchingUp(sc *scene) {
-	sc.prepareChange(toAdd)
-	delay := sc.DelayLinks(sc.node, 1)
-	catchUp := sc.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
+	prepareChange(sc, toAdd)
+	delay := sc.Links.DelayLinks(sc.node, 1)
+	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
 	sc.requestChangeAfter(repeated, func() {
-		if sc.Status(sc.node).Up {
+		if sc.Nodes.Status(sc.node).Up {
 			sc.hold(only(sc.leader), only(sc.node))
 		}
 	})
-	sc.AwaitSeen(serveLimit, func() moves.Observation { return sc.TookEffect(sc.change.request) })
+	sc.AwaitSeen(serveLimit, func() moves.Observation { return sc.Faults.TookEffect(sc.change.request) })
 	sc.release()
-	sc.Expect(sc.Settle(sc.change.request), "%s could not be added", sc.node)
+	sc.Expect(sc.Members.Settle(sc.change.request), "%s could not be added", sc.node)
 	runs := func(moves.CatchUp) moves.Observation {
-		return sc.SawUp(sc.node, follow.Yes, "the new member %s runs")
+		return sc.Nodes.SawUp(sc.node, follow.Yes, "the new member %s runs")
 	}
 	beginning := sc.awaitBeginning(catchUp, catchUpLimit, runs)
 	if sc.by.movesLeader() {
 		sc.awaitCatchUp(catchUp, sc.someParts())
-		sc.interrupt(beginning, sc.Lags(catchUp))
+		sc.interrupt(beginning, sc.Snapshots.Lags(catchUp))
 	} else {
 		sc.interruptRepeatedly(catchUp, runs)
 	}
@@ -349,31 +351,31 @@ func newMemberCatchingUp(sc *scene) {
 // newMemberUnknown adds the node while a voter is cut off, and gives it the longest log. Without the leader it then
 // needs the vote of that voter, which must answer a candidate that it does not know (dissertation 4.1).
 func newMemberUnknown(sc *scene) {
-	sc.Inject(moves.Remove, sc.node)
-	missed := sc.Change(sc.leader, fewChanges)
+	sc.Faults.Inject(moves.Remove, sc.node)
+	missed := sc.Registers.Change(sc.leader, fewChanges)
 	sc.exposed = sc.bystander()
-	sc.Has(sc.exposed, missed, 1)
+	sc.Logs.Has(sc.exposed, missed, 1)
 	sc.holdLinks(sc.exposed)
-	sc.MakeVoters(sc.node)
+	sc.Members.MakeVoters(sc.node)
 	sc.hasNewVoter = true
-	missed = sc.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
-	sc.Wait(0.15) // for the others to learn of the commit
-	sc.hold(only(sc.leader), sc.Others(sc.leader, sc.node, sc.exposed))
-	sc.Has(sc.node, sc.Offer(sc.leader), 1)
+	missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
+	sc.Wait(0.15) // Wait for the others to learn of the commit.
+	sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader, sc.node, sc.exposed))
+	sc.Logs.Has(sc.node, sc.Clients.Offer(sc.leader), 1)
 	sc.mustServe = sc.by.kind == deposes
-	sc.interrupt(moves.Seen("%s has joined as a voter", sc.node), sc.Lacks(missed, sc.exposed))
+	sc.interrupt(moves.Seen("%s has joined as a voter", sc.node), sc.Logs.Lacks(missed, sc.exposed))
 }
 
 // rejoin may add the node again without its data, if it was just removed, so that late messages meet a new member of
 // the same name.
 func (sc *scene) rejoin() {
 	c := sc.change
-	hasTakenEffect := func() bool { return sc.TookEffect(sc.change.request).IsSeen() }
+	hasTakenEffect := func() bool { return sc.Faults.TookEffect(sc.change.request).IsSeen() }
 	removesNode := c != nil && c.isRemoval() && c.member == sc.node
 	if !removesNode || sc.isQuorumUnknown || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
 		return
 	}
-	sc.change = &memberChange{member: c.member, kind: sc.wayToJoin(), removal: c.request}
+	sc.change = &memberChange{member: c.member, kind: wayToJoin(sc), removal: c.request}
 	sc.requestChange(repeated)
 	sc.Watch(2, hasTakenEffect)
 }
@@ -381,10 +383,10 @@ func (sc *scene) rejoin() {
 // settle waits until the members are known again.
 func (sc *scene) settle() {
 	c := sc.change
-	tookEffect := sc.Settle(c.request)
-	if !tookEffect && sc.mayHaveChanged() {
+	tookEffect := sc.Members.Settle(c.request)
+	if !tookEffect && mayHaveChanged(sc) {
 		sc.requestChange(repeated)
-		tookEffect = sc.Settle(c.request)
+		tookEffect = sc.Members.Settle(c.request)
 		sc.Expect(tookEffect, "the members may have changed after the change of %s was given up", c.member)
 	}
 	if !c.leavesVoter(tookEffect) {
@@ -395,8 +397,8 @@ func (sc *scene) settle() {
 // mayHaveChanged reports whether a change that was given up may be in effect when all nodes are connected again. A
 // former leader may forward the request then, and the nemesis does not undo a promotion. No quorum would be as the
 // script expects it, so only a list with the earlier members rules that out.
-func (sc *scene) mayHaveChanged() bool {
-	sc.TryServe(serveLimit, sc.Others(sc.change.member)...)
+func mayHaveChanged(sc *scene) bool {
+	sc.Leaders.TryServe(serveLimit, sc.Nodes.Others(sc.change.member)...)
 	latest := follow.Unknown
 	sc.Watch(1, func() bool {
 		if answer := sc.change.changed(); answer != follow.Unknown {
@@ -414,7 +416,7 @@ func (sc *scene) restoreMembers() {
 		sc.finish(removal)
 	}
 	if sc.change.kind.Is(moves.Learners) {
-		sc.MakeVoters(sc.change.member)
+		sc.Members.MakeVoters(sc.change.member)
 	}
 	sc.Heal()
 	sc.nonvoters = nil

@@ -13,17 +13,17 @@ import (
 // overlap is a second procedure, which a test has if it has the option.
 type overlap struct {
 	Option
-	begin func(*scene) // is called at the stage of the first procedure, just before the interruption; it may be nil
+	begin func(*scene) // begin is called at the stage of the first procedure, just before the interruption. It may be nil.
 }
 
 var (
 	withRemoval = overlap{
 		Option{Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4},
-		func(sc *scene) { sc.overlapWithChange(moves.Remove) },
+		func(sc *scene) { overlapWithChange(sc, moves.Remove) },
 	}
 	withDemotion = overlap{
 		Option{Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4},
-		func(sc *scene) { sc.overlapWithChange(moves.Demote) },
+		func(sc *scene) { overlapWithChange(sc, moves.Demote) },
 	}
 	// The node learns of its demotion only when it catches up: see [scene.missDemotion].
 	withMissedDemotion = overlap{Option: Option{Name: "missed-demotion", Fault: moves.Demote, MinNodes: 4}}
@@ -46,7 +46,7 @@ var (
 // chooseOverlap returns the first of some overlaps that the test has; the zero one if it has none.
 func chooseOverlap(s *moves.Player, overlaps []overlap) overlap {
 	for _, o := range overlaps {
-		if s.HasOption(o.Name) && len(s.Others()) >= o.MinNodes {
+		if s.HasOption(o.Name) && len(s.Nodes.Others()) >= o.MinNodes {
 			return o
 		}
 	}
@@ -68,37 +68,37 @@ func (sc *scene) beginOverlap() {
 
 // overlapWithChange takes the vote from the node or from a bystander. The interruption strikes when that is requested,
 // or when it is replicated but not committed.
-func (sc *scene) overlapWithChange(kind moves.Kind) {
-	sc.change = &memberChange{member: pick(sc, sc.node, sc.lastBystander()), kind: kind}
+func overlapWithChange(sc *scene, kind moves.Kind) {
+	sc.change = &memberChange{member: pick(sc, sc.node, lastBystander(sc)), kind: kind}
 	isCommitHeld := !sc.oneIn(3)
 	sc.requestChangeAfter(repeated, func() {
 		if isCommitHeld {
-			sc.hold(sc.Others(sc.leader), only(sc.leader))
+			sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader))
 		}
 	})
-	sc.Wait(0.1) // for the followers to get the entry
+	sc.Wait(0.1) // Wait for the followers to get the entry.
 }
 
 func (sc *scene) overlapWithTransfer() {
-	sc.Transfer(pick(sc, sc.node, sc.bystander()), 1)
-	sc.Wait(0.1) // for the request to arrive
+	sc.Leaders.Transfer(pick(sc, sc.node, sc.bystander()), 1)
+	sc.Wait(0.1) // Wait for the request to arrive.
 }
 
 // overlapWithRemoval asks the leader directly, because the nemesis makes one change after the other. The node is
 // paused meanwhile. It could otherwise learn of its removal and exit, which only a step of the nemesis excuses.
 func (sc *scene) overlapWithRemoval() {
-	leaving := sc.lastBystander()
-	sc.leavingPause = sc.Inject(moves.Pause, leaving)
+	leaving := lastBystander(sc)
+	sc.leavingPause = sc.Faults.Inject(moves.Pause, leaving)
 	sc.nonvoters = append(sc.nonvoters, leaving)
-	sc.Propose(sc.proposals, leaving)
+	sc.Members.Propose(sc.proposals, leaving)
 }
 
 // completeProposal makes the second change, which may or may not have taken effect.
 func (sc *scene) completeProposal() {
 	if pause := sc.leavingPause; pause != nil {
 		sc.leavingPause = nil
-		sc.CompleteProposals(sc.proposals)
-		sc.End(pause)
+		sc.Members.CompleteProposals(sc.proposals)
+		sc.Faults.End(pause)
 	}
 }
 
@@ -111,7 +111,7 @@ func (sc *scene) missDemotion() {
 	sc.mustServe = false
 	sc.isQuorumUnknown = true
 	sc.requestChange(serveLimit)
-	sc.Expect(sc.Settle(sc.change.request), "%s could not be demoted while it was absent", sc.node)
+	sc.Expect(sc.Members.Settle(sc.change.request), "%s could not be demoted while it was absent", sc.node)
 }
 
 // loseMember removes a node that has no part in the procedure, unless another change is to overlap with that.
@@ -121,14 +121,14 @@ func (sc *scene) loseMember(leader string) {
 	}
 	bystanders := schedule.Without(sc.nodes, []string{leader, sc.leader, sc.node})
 	leaving := bystanders[len(bystanders)-1]
-	if sc.Settle(sc.Request(moves.Remove, leaving, serveLimit)) {
+	if sc.Members.Settle(sc.Members.Request(moves.Remove, leaving, serveLimit)) {
 		sc.nonvoters = append(sc.nonvoters, leaving)
 	}
 }
 
 // lastBystander returns another node than [scene.bystander], in a cluster of four nodes or more.
-func (sc *scene) lastBystander() string {
-	others := sc.Others(sc.leader, sc.node)
+func lastBystander(sc *scene) string {
+	others := sc.Nodes.Others(sc.leader, sc.node)
 	return others[len(others)-1]
 }
 
@@ -150,12 +150,12 @@ func (sc *scene) reunite(pause *moves.Fault) {
 	if sc.HasOption(bareQuorum.Name) && isSure && !sc.hasMetBareQuorum {
 		sc.hasMetBareQuorum = true
 		voters := sc.voters(struck)
-		followers := slices.DeleteFunc(slices.Clone(voters), sc.Leads)
+		followers := slices.DeleteFunc(slices.Clone(voters), sc.Nodes.Leads)
 		quorum := sc.quorumOf(struck, append(followers, voters...))
-		sc.ConnectAndReset(quorum...)
-		sc.End(pause)
-		sc.Need(struck, quorum...)
+		sc.Links.ConnectAndReset(quorum...)
+		sc.Faults.End(pause)
+		sc.Leaders.Need(struck, quorum...)
 		sc.successor = ""
 	}
-	sc.Connect(sc.nodes...)
+	sc.Links.Connect(sc.nodes...)
 }

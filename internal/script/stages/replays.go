@@ -25,46 +25,47 @@ var replay = procedure{
 
 // crashWithLog lets the node crash with changes in its log and with open requests, whose answers the leader sends too
 // late. The others then make further changes.
-func (sc *scene) crashWithLog() (down *moves.Fault, missed moves.Writes) {
+func crashWithLog(sc *scene) (down *moves.Fault, missed moves.Writes) {
 	sc.loseMember(sc.leader)
-	sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
 	sc.hold(only(sc.leader), only(sc.node))
-	sc.Offer(sc.node, sc.node, sc.node)
-	sc.Ask(sc.node)
-	down = sc.Inject(moves.Kill, sc.node)
+	sc.Clients.Offer(sc.node, sc.node, sc.node)
+	sc.Clients.Ask(sc.node)
+	down = sc.Faults.Inject(moves.Kill, sc.node)
 	sc.missDemotion()
-	return down, sc.Change(sc.leader, fewChanges)
+	return down, sc.Registers.Change(sc.leader, fewChanges)
 }
 
 // nodeStarting comes at a random time, because a node says nothing until it has started.
 func nodeStarting(sc *scene) {
 	if sc.May(moves.SlowSync) {
-		sc.slowDisk = sc.SlowDownSoon(sc.node)
+		sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
 	}
-	down, _ := sc.crashWithLog()
-	sc.End(down)
+	down, _ := crashWithLog(sc)
+	sc.Faults.End(down)
 	sc.Wait(0.02 + sc.Random.Float64()/5)
-	sc.interrupt(sc.SawUp(sc.node, follow.No, "%s was still starting"))
+	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.No, "%s was still starting"))
 }
 
 func nodeAlone(sc *scene) {
-	down, missed := sc.crashWithLog()
+	down, missed := crashWithLog(sc)
 	sc.restart(down, sc.node)
-	lags := sc.Lacks(missed, sc.node)
-	sc.OfferUpdates(sc.node)
-	sc.Offer(slices.Repeat(only(sc.node), 4)...) // so many that some have the numbers of those before the crash
-	sc.Ask(sc.node)
-	sc.interrupt(lags, sc.SawUp(sc.node, follow.Yes, "%s answers again"))
+	lags := sc.Logs.Lacks(missed, sc.node)
+	sc.Registers.OfferUpdates(sc.node)
+	// There are so many requests that some reuse numbers from before the crash.
+	sc.Clients.Offer(slices.Repeat(only(sc.node), 4)...)
+	sc.Clients.Ask(sc.node)
+	sc.interrupt(lags, sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"))
 }
 
 func nodeCatchingUp(sc *scene) {
-	down, missed := sc.crashWithLog()
-	delay := sc.DelayLinks(sc.node, 1)
-	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
+	down, missed := crashWithLog(sc)
+	delay := sc.Links.DelayLinks(sc.node, 1)
+	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, missed)
 	sc.restart(down, sc.node)
 	sc.release()
 	sc.brake(delay)
-	sc.Ask(sc.node)
-	sc.Watch(sc.Delays(pick(sc, 0.1, 0.1, 2)), func() bool { return sc.HasCaughtUp(catchUp).IsSeen() })
-	sc.interrupt(sc.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Lags(catchUp))
+	sc.Clients.Ask(sc.node)
+	sc.Watch(sc.Delays(pick(sc, 0.1, 0.1, 2)), func() bool { return sc.Snapshots.HasCaughtUp(catchUp).IsSeen() })
+	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Snapshots.Lags(catchUp))
 }

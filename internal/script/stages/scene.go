@@ -8,11 +8,11 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Numbers of changes.
+// These are the numbers of changes that scripts make.
 const (
 	fewChanges  = 8
-	someChanges = 40  // enough for another snapshot, with most settings
-	backlog     = 160 // more than a system with a low snapshot threshold keeps
+	someChanges = 40  // With most settings this is enough for another snapshot.
+	backlog     = 160 // This is more than a system with a low snapshot threshold keeps.
 )
 
 // serveLimit is how long a script waits for nodes that may be unable to serve, in elections.
@@ -22,28 +22,28 @@ const serveLimit = 5
 type scene struct {
 	*moves.Player
 	by      interruption
-	when    string  // see [stage]
-	overlap overlap // the zero one if there is no second procedure
+	when    string  // when describes the [stage] that is interrupted.
+	overlap overlap // overlap is the zero value if there is no second procedure.
 
 	nodes        []string
-	leader, node string // the two sides of the procedure
-	exposed      string // which of them is to be exposed
+	leader, node string // These are the two sides of the procedure.
+	exposed      string // exposed is the side that is to be exposed.
 	// successor is the leader that has just repaired the log of the exposed node, or "". That node is exposed at once,
 	// because a restart or further writes could repair its state too.
 	successor   string
-	nonvoters   []string // the nodes that are known to be removed, or to be learners
-	hasNewVoter bool     // that a node has missed
+	nonvoters   []string // nonvoters has the nodes that are known to be removed, or to be learners.
+	hasNewVoter bool     // hasNewVoter is true if a node has missed the addition of a voter.
 
-	brakes []*moves.Fault // hold the procedure at its stage until the interruption has begun
+	brakes []*moves.Fault // brakes hold the procedure at its stage until the interruption has begun.
 	// slowDisk is a brake that only a crash or an election releases early, so that a snapshot of the leader can meet a
 	// node which still stores an earlier one. It may be nil.
 	slowDisk *moves.Fault
 	// mustServe says that a connected majority must serve during the interruption. That is not so while links are slow,
 	// or while nodes may disagree about the members.
 	mustServe bool
-	change    *memberChange // that is interrupted, or nil
+	change    *memberChange // change is the change of the members that is interrupted, or nil.
 	loss      lossOfChange
-	proposals *moves.Proposals // for a second change
+	proposals *moves.Proposals // proposals requests a second change.
 	// leavingPause holds the node whose removal that is, until it is complete.
 	leavingPause *moves.Fault
 	// isQuorumUnknown says that a second procedure may have changed who leads or votes.
@@ -59,16 +59,16 @@ type scene struct {
 // newScene begins an attempt, which may have one of some overlaps.
 func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 	nodes := s.Begin()
-	s.Prepare(nodes[0])
+	s.Registers.Prepare(nodes[0])
 	sc := &scene{
 		Player: s, by: by, overlap: chooseOverlap(s, overlaps),
 		nodes: nodes, leader: nodes[0], node: nodes[1], exposed: nodes[1], mustServe: true,
 	}
 	if sc.overlap.Name == withSecondChange.Name {
-		sc.proposals = s.PrepareProposals()
+		sc.proposals = s.Members.PrepareProposals()
 	}
 	if s.HasOption(slowGoroutines.Name) {
-		s.DelayGoroutines(pick(sc, 0.5, 1, 2)) // a request of the script times out after three elections
+		s.Faults.DelayGoroutines(pick(sc, 0.5, 1, 2)) // A request of the script times out after three elections.
 	}
 	return sc
 }
@@ -98,12 +98,12 @@ func (sc *scene) struck() string {
 func (sc *scene) brake(f *moves.Fault) { sc.brakes = append(sc.brakes, f) }
 
 // hold is a brake that holds back the messages from some nodes to others.
-func (sc *scene) hold(from, to []string) { sc.brake(sc.Block(moves.Partition, from, to)) }
+func (sc *scene) hold(from, to []string) { sc.brake(sc.Links.Block(moves.Partition, from, to)) }
 
 // holdLinks is a brake that holds back all messages of a node, so that its campaigns disturb nobody.
 func (sc *scene) holdLinks(node string) {
-	sc.hold(sc.Others(node), only(node))
-	sc.hold(only(node), sc.Others(node))
+	sc.hold(sc.Nodes.Others(node), only(node))
+	sc.hold(only(node), sc.Nodes.Others(node))
 }
 
 // release ends the brakes.
@@ -124,22 +124,22 @@ func (sc *scene) releaseAll() {
 // finish ends some faults, and waits until they are healed.
 func (sc *scene) finish(faults ...*moves.Fault) {
 	for _, f := range faults {
-		sc.End(f)
+		sc.Faults.End(f)
 	}
 	for _, f := range faults {
-		sc.AwaitHealed(f)
+		sc.Faults.AwaitHealed(f)
 	}
 }
 
 // restart lets a node start that a fault has ended, and waits a moment for its first answer.
 func (sc *scene) restart(crash *moves.Fault, node string) {
-	sc.End(crash)
-	sc.Watch(1, func() bool { return sc.Status(node).Up })
+	sc.Faults.End(crash)
+	sc.Watch(1, func() bool { return sc.Nodes.Status(node).Up })
 }
 
 // voters returns the voters but some.
 func (sc *scene) voters(except ...string) []string {
-	return schedule.Without(sc.Others(except...), sc.nonvoters)
+	return schedule.Without(sc.Nodes.Others(except...), sc.nonvoters)
 }
 
 // proceedWithout lets the other voters commit a write, and then some changes. A node that is absent gets a read at the
@@ -148,29 +148,29 @@ func (sc *scene) proceedWithout(absent string) {
 	others := sc.voters(absent)
 	var leader string
 	if sc.mustServe && absent == sc.leader {
-		leader = sc.Need(sc.node, others...)
+		leader = sc.Leaders.Need(sc.node, others...)
 	} else {
-		leader = sc.TryServe(serveLimit, others...)
+		leader = sc.Leaders.TryServe(serveLimit, others...)
 	}
-	sc.Ask(absent)
+	sc.Clients.Ask(absent)
 	switch {
 	case leader == "":
 	case sc.loss == replacedBySnapshot:
-		sc.Change(leader, backlog)
+		sc.Registers.Change(leader, backlog)
 	default:
-		sc.Change(leader, sc.missedChanges(0, fewChanges, someChanges))
+		sc.Registers.Change(leader, sc.missedChanges(0, fewChanges, someChanges))
 	}
 }
 
 // awaitAnswers waits until a node has answered some writes, or is likely to have given them up.
 func (sc *scene) awaitAnswers(open moves.Writes) {
-	const requestLife = 8 // elections
-	sc.Watch(requestLife, func() bool { return sc.Open(open).Count() == 0 })
+	const requestLife = 8 // The unit is the time of an election.
+	sc.Watch(requestLife, func() bool { return sc.Clients.Open(open).Count() == 0 })
 }
 
 // currentLeader returns the leader of some nodes that may be unable to serve, or else the first leader.
 func (sc *scene) currentLeader(nodes ...string) string {
-	return cmp.Or(sc.TryServe(serveLimit, nodes...), sc.leader)
+	return cmp.Or(sc.Leaders.TryServe(serveLimit, nodes...), sc.leader)
 }
 
 func (sc *scene) oneIn(n int) bool { return sc.Random.IntN(n) == 0 }

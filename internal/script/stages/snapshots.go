@@ -56,24 +56,25 @@ var takeSnapshot = procedure{
 // fallBehind lets the node miss more changes than the leader keeps, and leaves it running but isolated. It may be a
 // former leader with a tail, and it may have been down, because each leaves it with another state to replace.
 func (sc *scene) fallBehind() moves.Writes {
-	sc.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
 	if sc.oneIn(3) {
 		sc.node = sc.leader
 		sc.exposed = sc.node
-		sc.ConnectAndReset(sc.Others(sc.node)...)
-		sc.Tail(sc.node, pick(sc, fewChanges/2, someChanges/2))
-		sc.leader = sc.Serve(sc.Others(sc.node)...)
+		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
+		sc.Clients.Tail(sc.node, pick(sc, fewChanges/2, someChanges/2))
+		sc.leader = sc.Leaders.Serve(sc.Nodes.Others(sc.node)...)
 	} else {
-		sc.Wait(0.15) // for the node to apply them
-		sc.isolateWithRequests()
+		sc.Wait(0.15) // Wait for the node to apply them.
+		isolateWithRequests(sc)
 	}
 	down := new(moves.Fault)
-	if sc.May(moves.Kill) && (!sc.ResetsConnections() || sc.oneIn(4)) { // a cut alone would deliver the entries later
-		down = sc.Inject(moves.Kill, sc.node)
+	// A cut alone would deliver the entries later.
+	if sc.May(moves.Kill) && (!sc.Links.ResetsConnections() || sc.oneIn(4)) {
+		down = sc.Faults.Inject(moves.Kill, sc.node)
 	}
 	sc.loseMember(sc.leader)
 	sc.missDemotion()
-	missed := sc.Change(sc.leader, backlog)
+	missed := sc.Registers.Change(sc.leader, backlog)
 	sc.Expect(missed.Count() > backlog/4, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
 	sc.restart(down, sc.node)
 	return missed
@@ -81,25 +82,25 @@ func (sc *scene) fallBehind() moves.Writes {
 
 // isolateWithRequests isolates the node just after it has forwarded some requests, so that it waits for answers which
 // only a snapshot will bring.
-func (sc *scene) isolateWithRequests() {
+func isolateWithRequests(sc *scene) {
 	sc.hold(only(sc.leader), only(sc.node))
-	sc.OfferUpdates(sc.node)
-	sc.Wait(0.05) // for the node to forward them
-	sc.ConnectAndReset(sc.Others(sc.node)...)
+	sc.Registers.OfferUpdates(sc.node)
+	sc.Wait(0.05) // Wait for the node to forward them.
+	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 	sc.release()
 }
 
 // beginCatchUp connects a node that has fallen behind.
 func (sc *scene) beginCatchUp(missed moves.Writes) moves.CatchUp {
-	catchUp := sc.BeginCatchUp(sc.node, sc.leader, missed)
-	sc.Connect(sc.nodes...)
+	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, missed)
+	sc.Links.Connect(sc.nodes...)
 	return catchUp
 }
 
 // followLeader notes who leads now, because a node that returns with a higher term causes an election.
 func (sc *scene) followLeader() {
-	for _, node := range sc.Others(sc.node) {
-		if !sc.Leads(sc.leader) && sc.Leads(node) {
+	for _, node := range sc.Nodes.Others(sc.node) {
+		if !sc.Nodes.Leads(sc.leader) && sc.Nodes.Leads(node) {
 			sc.leader = node
 		}
 	}
@@ -109,20 +110,20 @@ func (sc *scene) followLeader() {
 // for one that is a stream.
 func snapshotOnItsWay(sc *scene) {
 	missed := sc.fallBehind()
-	slow := []*moves.Fault{sc.DelayLinks(sc.node, 1)}
+	slow := []*moves.Fault{sc.Links.DelayLinks(sc.node, 1)}
 	if sc.May(moves.LimitRate) && !sc.oneIn(3) {
-		slow = append(slow, sc.Throttle(sc.node))
+		slow = append(slow, sc.Links.Throttle(sc.node))
 	}
-	stores := sc.Stores(sc.node, moves.FileWritten, false)
+	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten, false)
 	isOnItsWay := func(c moves.CatchUp) moves.Observation {
 		if stored := stores(); stored.IsSeen() {
 			return stored
 		}
-		return sc.Sends(c)
+		return sc.Snapshots.Sends(c)
 	}
 	catchUp := sc.beginCatchUp(missed)
 	if sc.by.movesLeader() {
-		sc.interruptTransfer(catchUp, isOnItsWay)
+		interruptTransfer(sc, catchUp, isOnItsWay)
 	} else {
 		sc.interruptRepeatedly(catchUp, isOnItsWay)
 	}
@@ -136,31 +137,31 @@ const betweenMessages = 0.2
 // interruptTransfer interrupts the transfer of a snapshot once. A leader may log its beginning several round trips
 // before the first part arrives, and many systems show no transfer until it has ended. A node that has caught up too
 // soon falls behind again, and the second transfer is interrupted after most of the time that the first one took.
-func (sc *scene) interruptTransfer(c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
+func interruptTransfer(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
 	sc.mustServe = false
 	began := sc.Elapsed()
 	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
 	delays := pick(sc, 1.0, 3.0)
-	if sc.by.kind == deposes { // which loses the parts that are on their way, so more must have arrived
+	if sc.by.kind == deposes { // That loses the parts that are on their way, so more must have arrived.
 		delays = pick(sc, 7.0, 9.0)
 	}
-	if sc.changeDuring(c, sc.Delays(delays+betweenMessages)) {
+	if changeDuring(sc, c, sc.Delays(delays+betweenMessages)) {
 		took := sc.Elapsed() - began
-		sc.ConnectAndReset(sc.Others(sc.node)...)
-		c = sc.beginCatchUp(sc.Change(sc.leader, backlog))
-		sc.changeDuring(c, took*pick(sc, 0.6, 0.75))
-		beginning = sc.Sends(c.From(sc.leader))
+		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
+		c = sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
+		changeDuring(sc, c, took*pick(sc, 0.6, 0.75))
+		beginning = sc.Snapshots.Sends(c.From(sc.leader))
 	}
-	sc.interrupt(beginning, sc.Lags(c))
+	sc.interrupt(beginning, sc.Snapshots.Lags(c))
 }
 
 // changeDuring lets a node catch up for the time of some elections, and reports whether it has. The other nodes take
 // newer snapshots meanwhile, so that a new leader sends another one.
-func (sc *scene) changeDuring(c moves.CatchUp, elections float64) (hasCaughtUp bool) {
+func changeDuring(sc *scene, c moves.CatchUp, elections float64) (hasCaughtUp bool) {
 	end := sc.Elapsed() + elections
-	isDone := func() bool { return sc.HasCaughtUp(c).IsSeen() }
+	isDone := func() bool { return sc.Snapshots.HasCaughtUp(c).IsSeen() }
 	if sc.by.kind == deposes && !isDone() {
-		sc.Change(sc.leader, someChanges)
+		sc.Registers.Change(sc.leader, someChanges)
 	}
 	return isDone() || sc.Watch(end-sc.Elapsed(), isDone)
 }
@@ -175,14 +176,14 @@ func (sc *scene) awaitBeginning(
 	sc.Watch(elections, func() bool {
 		sc.followLeader()
 		beginning = hasBegun(c.From(sc.leader))
-		return beginning.IsSeen() || sc.HasCaughtUp(c).IsSeen()
+		return beginning.IsSeen() || sc.Snapshots.HasCaughtUp(c).IsSeen()
 	})
 	return beginning
 }
 
 // awaitCatchUp lets a node catch up for a number of delays of its links, and reports whether it has.
 func (sc *scene) awaitCatchUp(c moves.CatchUp, delays float64) bool {
-	return sc.Watch(sc.Delays(delays), func() bool { return sc.HasCaughtUp(c).IsSeen() })
+	return sc.Watch(sc.Delays(delays), func() bool { return sc.Snapshots.HasCaughtUp(c).IsSeen() })
 }
 
 // someParts returns the number of delays after which none, one or two parts of a snapshot have arrived.
@@ -203,11 +204,11 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 		if beginning.IsSeen() {
 			sc.awaitCatchUp(c, sc.someParts()+2*float64(turn))
 		}
-		if turn > 0 && sc.HasCaughtUp(c).IsSeen() {
+		if turn > 0 && sc.Snapshots.HasCaughtUp(c).IsSeen() {
 			break
 		}
 		if !stage.IsSeen() {
-			stage = moves.All(beginning, sc.Lags(c))
+			stage = moves.All(beginning, sc.Snapshots.Lags(c))
 			if stage.IsSeen() {
 				sc.Confirm(stage)
 			}
@@ -223,15 +224,15 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 // log.
 func snapshotBeingStored(sc *scene) {
 	missed := sc.fallBehind()
-	sc.slowDisk = sc.SlowDownSoon(sc.node)
-	stores := sc.Stores(sc.node, moves.FileWritten, false)
+	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
+	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten, false)
 	sc.beginCatchUp(missed)
 	sc.Confirm(sc.AwaitSeen(catchUpLimit, stores))
 	sc.followLeader()
 	// Only the snapshot has the answer to this read.
-	sc.AskSoon(sc.node)
-	if sc.by.kind != timesOut { // which needs a further fsync to stall
-		sc.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
+	sc.Clients.AskSoon(sc.node)
+	if sc.by.kind != timesOut { // A timeout needs a further fsync to stall.
+		sc.Disks.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}
 	sc.strike()
 }
@@ -241,16 +242,16 @@ func snapshotBeingStored(sc *scene) {
 // other snapshot before the interruption.
 func snapshotCutShort(sc *scene) {
 	missed := sc.fallBehind()
-	sc.awaitSnapshotOfLeader()
-	held := sc.SetTrap(moves.StalledCreation, sc.node, catchUpLimit)
+	awaitSnapshotOfLeader(sc)
+	held := sc.Disks.SetTrap(moves.StalledCreation, sc.node, catchUpLimit)
 	catchUp := sc.beginCatchUp(missed)
 	hasBegun := sc.awaitTrap(held, catchUpLimit)
 	sc.Expect(hasBegun.IsSeen(), "%s created no file while it caught up", sc.node)
 	sc.followLeader()
-	down := sc.Inject(moves.Kill, sc.leader)
+	down := sc.Faults.Inject(moves.Kill, sc.leader)
 	sc.finish(held.Fault)
-	sc.Wait(0.2) // for the node to read what has arrived
-	sc.Confirm(hasBegun, sc.Lags(catchUp))
+	sc.Wait(0.2) // Wait for the node to read what has arrived.
+	sc.Confirm(hasBegun, sc.Snapshots.Lags(catchUp))
 	sc.holdLinks(sc.node)
 	sc.restart(down, sc.leader)
 	sc.leader = sc.currentLeader(sc.voters(sc.node)...)
@@ -258,21 +259,22 @@ func snapshotCutShort(sc *scene) {
 }
 
 // awaitSnapshotOfLeader makes enough changes for another snapshot, and waits for it, because large ones are rare.
-func (sc *scene) awaitSnapshotOfLeader() {
-	const limit = 15 // elections
-	synced, compacted := sc.Stores(sc.leader, moves.FileSynced, false), sc.Stores(sc.leader, moves.FileReplaces, false)
-	sc.Change(sc.leader, someChanges)
+func awaitSnapshotOfLeader(sc *scene) {
+	const limit = 15 // The unit is the time of an election.
+	synced := sc.Snapshots.Stores(sc.leader, moves.FileSynced, false)
+	compacted := sc.Snapshots.Stores(sc.leader, moves.FileReplaces, false)
+	sc.Registers.Change(sc.leader, someChanges)
 	sc.Watch(limit, func() bool { return synced().IsSeen() || compacted().IsSeen() })
 }
 
 func snapshotStored(sc *scene) {
 	missed := sc.fallBehind()
-	sc.brake(sc.DelayLinks(sc.node, 1))
+	sc.brake(sc.Links.DelayLinks(sc.node, 1))
 	catchUp := sc.beginCatchUp(missed)
-	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.HasCaughtUp(catchUp) })
+	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
 	sc.followLeader()
 	sc.hold(only(sc.node), only(sc.leader))
-	sc.interrupt(sc.AwaitSeen(0.2, func() moves.Observation { return sc.GotSnapshot(catchUp.From(sc.leader)) }))
+	sc.interrupt(sc.AwaitSeen(0.2, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp.From(sc.leader)) }))
 }
 
 // ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
@@ -287,15 +289,15 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 			taker = sc.leader
 		}
 		if stage == moves.FileReplaces {
-			sc.brake(sc.DelayLinks(taker, shortDelay))
+			sc.brake(sc.Links.DelayLinks(taker, shortDelay))
 		} else {
-			sc.slowDisk = sc.SlowDownSoon(taker)
+			sc.slowDisk = sc.Disks.SlowDownSoon(taker)
 		}
-		sc.leaveBareQuorum()
-		sc.Wait(0.15) // for the node to apply the earlier writes
-		reached := sc.ChangeUntil(sc.leader, taker, backlog, sc.Stores(taker, stage, true))
-		if stage == moves.FileReplaces && sc.oneIn(2) { // otherwise its log may be empty
-			sc.Write(sc.leader, 1)
+		leaveBareQuorum(sc)
+		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
+		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.Stores(taker, stage, true))
+		if stage == moves.FileReplaces && sc.oneIn(2) { // Otherwise its log may be empty.
+			sc.Clients.Write(sc.leader, 1)
 		}
 		sc.interrupt(reached)
 	}
@@ -308,67 +310,69 @@ const shortDelay = 0.3
 func compactedAfterLeader(sc *scene) {
 	sc.loseMember(sc.leader)
 	sc.exposed = sc.struck()
-	sc.brake(sc.DelayLinks(sc.node, shortDelay))
-	sc.Wait(0.15) // for the node to apply the earlier writes
-	sc.interrupt(sc.compactAfterLeader())
+	sc.brake(sc.Links.DelayLinks(sc.node, shortDelay))
+	sc.Wait(0.15) // Wait for the node to apply the earlier writes.
+	sc.interrupt(compactAfterLeader(sc))
 }
 
 // compactAfterLeader lets the node compact its log at a later entry than the leader has, and commits one more write. If
 // the node leads next, its snapshot is newer than that of the former leader, but older than that one's state.
 //
 // The node learns of the commits of two quick writes at once, which shifts its snapshots against those of the leader.
-func (sc *scene) compactAfterLeader() moves.Observation {
-	compacts := func(node string) func() moves.Observation { return sc.Stores(node, moves.FileReplaces, true) }
-	sc.Change(sc.leader, fewChanges)
-	sc.Wait(0.15) // for the node to apply them
+func compactAfterLeader(sc *scene) moves.Observation {
+	compacts := func(node string) func() moves.Observation { return sc.Snapshots.Stores(node, moves.FileReplaces, true) }
+	sc.Registers.Change(sc.leader, fewChanges)
+	sc.Wait(0.15) // Wait for the node to apply them.
 	for steps, quiet := 0, 0; steps < someChanges && quiet < fewChanges; steps++ {
 		nodeCompacts, leaderCompacts := compacts(sc.node), compacts(sc.leader)
 		for range pick(sc, 1, 2) {
-			sc.Write(sc.leader, 1)
+			sc.Clients.Write(sc.leader, 1)
 		}
-		reached := sc.AwaitSeen(0.45, nodeCompacts) // long enough for a heartbeat with the commit, and for the snapshot
+		// This is long enough for a heartbeat with the commit, and for the snapshot.
+		reached := sc.AwaitSeen(0.45, nodeCompacts)
 		if !reached.IsSeen() {
 			quiet++
 			continue
 		}
 		quiet = 0
-		sc.Write(sc.leader, 1)
+		sc.Clients.Write(sc.leader, 1)
 		if !leaderCompacts().IsSeen() {
 			return reached
 		}
 	}
-	reached := sc.ChangeUntil(sc.leader, sc.node, backlog, compacts(sc.node)) // snapshots are rare, or always aligned
-	sc.Write(sc.leader, 1)
+	// The snapshots may be rare, or always aligned.
+	reached := sc.Registers.ChangeUntil(sc.leader, sc.node, backlog, compacts(sc.node))
+	sc.Clients.Write(sc.leader, 1)
 	return reached
 }
 
 // ownSnapshotOvertaken stalls the node's own snapshot while the node falls behind and catches up again. Its disk is
 // slow afterwards, so that its next snapshot does not replace an outdated one at once.
 func ownSnapshotOvertaken(sc *scene) {
-	stall, isWriting := sc.stallOwnSnapshot()
-	sc.ConnectAndReset(sc.Others(sc.node)...)
-	catchUp := sc.beginCatchUp(sc.Change(sc.leader, backlog))
-	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.HasCaughtUp(catchUp) })
+	stall, isWriting := stallOwnSnapshot(sc)
+	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
+	catchUp := sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
+	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
 	sc.followLeader()
-	sc.Wait(0.1) // for the node to complete the snapshot of the leader
-	sc.slowDisk = sc.SlowDownSoon(sc.node)
+	sc.Wait(0.1) // Wait for the node to complete the snapshot of the leader.
+	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
 	sc.finish(stall)
-	sc.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
+	sc.Disks.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
 	sc.interrupt(isWriting, isOvertaken)
 }
 
 // stallOwnSnapshot lets the node get several committed entries at once. Its first fsync is then that of its log, and
 // one of the next few is that of its snapshot.
-func (sc *scene) stallOwnSnapshot() (stall *moves.Fault, isWriting moves.Observation) {
+func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observation) {
 	const mostPassing = 3
 	for passing := 1; ; passing++ {
-		sc.ConnectAndReset(sc.Others(sc.node)...)
-		sc.Change(sc.leader, someChanges/2)
-		stall = sc.StallOnce(sc.node, passing)
-		stores := sc.Stores(sc.node, moves.FileWritten, true)
-		sc.Connect(sc.nodes...)
+		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
+		sc.Registers.Change(sc.leader, someChanges/2)
+		stall = sc.Disks.StallOnce(sc.node, passing)
+		stores := sc.Snapshots.Stores(sc.node, moves.FileWritten, true)
+		sc.Links.Connect(sc.nodes...)
 		sc.AwaitSeen(connectLimit, stores)
-		sc.Wait(0.05) // for an fsync that does not stall to end
+		sc.Wait(0.05) // Wait for an fsync that does not stall to end.
 		isWriting = stores()
 		sc.followLeader()
 		if isWriting.IsSeen() || passing == mostPassing {
@@ -380,7 +384,7 @@ func (sc *scene) stallOwnSnapshot() (stall *moves.Fault, isWriting moves.Observa
 
 // leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
 // slow node, and the others lack the entries of its snapshot.
-func (sc *scene) leaveBareQuorum() {
+func leaveBareQuorum(sc *scene) {
 	for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
 		sc.holdLinks(spare)
 	}

@@ -18,19 +18,19 @@ import (
 // Cell is one way to interrupt one stage of a procedure. Saved runs have its name, so that must not change.
 type Cell struct {
 	Procedure, Stage, Interruption string
-	Statement                      string // a sentence without its full stop
+	Statement                      string // Statement is a sentence without its full stop.
 	Play                           func(*moves.Player)
-	Repeats                        int // how often a test plays it; 0: once
+	Repeats                        int // Repeats is how often a test plays the script. The default is once.
 
-	Faults    []moves.Kind // that it needs besides partitions
-	Options   []Option     // that a test has if the system allows them
-	Overlaps  []Option     // of which a test may have one
+	Faults    []moves.Kind // Faults lists what the script injects besides partitions.
+	Options   []Option     // A test has all of these options that the system allows.
+	Overlaps  []Option     // A test may have one of these overlaps.
 	MinNodes  int
-	Snapshots bool // it needs frequent snapshots
-	CatchesUp bool // a node gets a snapshot of the leader, which the script looks for in the logs
-	KeepsLog  bool // a snapshot from the leader would repair what the script is to show
-	Forwards  bool // followers must forward writes, which only a run can tell
-	IsLikely  bool // public reports have bugs in it, so a short search plays it first
+	Snapshots bool // Snapshots is true if the script needs frequent snapshots.
+	CatchesUp bool // CatchesUp is true if the script looks in the logs for a snapshot of the leader.
+	KeepsLog  bool // KeepsLog is true if a snapshot from the leader would repair what the script is to show.
+	Forwards  bool // Forwards is true if followers must forward writes, which only a run can tell.
+	IsLikely  bool // IsLikely is true if bugs were reported in this cell, so a short search plays it first.
 	// Habit is a setting of the nodes on libraries, as NAME=VALUE, that makes the stage last. It may be empty.
 	Habit string
 	// IsLikelyWithHabit replaces IsLikely for a system that has the habit.
@@ -43,9 +43,9 @@ func (c Cell) Name() string { return c.Procedure + "." + c.Stage + "." + c.Inter
 // Option is something that a script uses if it may, and can do without. Saved runs have its name.
 type Option struct {
 	Name      string
-	Fault     moves.Kind // that it needs
+	Fault     moves.Kind // Fault is the fault that the option needs.
 	MinNodes  int
-	Snapshots bool // it needs frequent snapshots
+	Snapshots bool // Snapshots is true if the script needs frequent snapshots.
 }
 
 // The options of the scripts. With Removals a script that changes no members lets a node miss or replay the removal of
@@ -83,7 +83,7 @@ type procedure struct {
 // stage is a stage of a procedure.
 type stage struct {
 	name string
-	when string // completes "The cluster survives a new leader"
+	when string // when completes a sentence such as "The cluster survives a new leader".
 	// reach leads a scene to the stage, and calls [scene.interrupt] there.
 	reach func(*scene)
 	// reachFor replaces reach for some interruptions, by their names.
@@ -91,7 +91,7 @@ type stage struct {
 	faults   []moves.Kind
 	keepsLog bool
 	habit    string
-	likely   []string // the names of the interruptions for [Cell].IsLikely, or with a habit for IsLikelyWithHabit
+	likely   []string // likely names the interruptions for [Cell].IsLikely, or with a habit for IsLikelyWithHabit.
 	// repeats is how often a test plays such a cell, if the stage is quickly reached and its bugs show only by chance.
 	repeats int
 }

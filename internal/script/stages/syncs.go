@@ -12,49 +12,49 @@ var syncEntries = procedure{
 	stages: []stage{
 		{
 			name: "leader", when: "while an fsync of the leader stalls", keepsLog: true,
-			reach: func(sc *scene) { sc.stallEntries(sc.leader) },
+			reach: func(sc *scene) { stallEntries(sc, sc.leader) },
 			habit: asyncWrites, likely: []string{newLeader, newLeaders},
 		},
 		{
 			name: "follower", when: "while an fsync of the node stalls", keepsLog: true,
-			reach: func(sc *scene) { sc.stallEntries(sc.node) },
+			reach: func(sc *scene) { stallEntries(sc, sc.node) },
 			habit: asyncWrites, likely: []string{newLeader, nodeTimeout},
 		},
 	},
 }
 
 // stallEntries stalls the fsync of an entry that the other nodes can commit, so a new leader replaces only later ones.
-func (sc *scene) stallEntries(node string) {
-	sc.Wait(0.15) // for the earlier writes to be stored
-	stall := sc.SetTrap(moves.StalledSync, node, 1)
-	sc.TryWrite(sc.leader, 0.1)
-	sc.interruptStalled(node, stall, sc.awaitTrap(stall, 0.25))
+func stallEntries(sc *scene, node string) {
+	sc.Wait(0.15) // Wait for the earlier writes to be stored.
+	stall := sc.Disks.SetTrap(moves.StalledSync, node, 1)
+	sc.Clients.TryWrite(sc.leader, 0.1)
+	interruptStalled(sc, node, stall, sc.awaitTrap(stall, 0.25))
 }
 
 // snapshotStalled lets the leader send later entries, or a newer snapshot, while the node still syncs the first one.
 func snapshotStalled(sc *scene) {
 	missed := sc.fallBehind()
-	stall := sc.SetTrap(moves.StalledSync, sc.node, catchUpLimit)
+	stall := sc.Disks.SetTrap(moves.StalledSync, sc.node, catchUpLimit)
 	catchUp := sc.beginCatchUp(missed)
 	isStalled := sc.awaitTrap(stall, catchUpLimit)
 	sc.followLeader()
-	sc.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
-	sc.Wait(0.25) // for the leader to send them
-	sc.interruptStalled(sc.node, stall, isStalled)
-	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.GotSnapshot(catchUp) }))
+	sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
+	sc.Wait(0.25) // Wait for the leader to send them.
+	interruptStalled(sc, sc.node, stall, isStalled)
+	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }))
 }
 
 func (sc *scene) awaitTrap(trap moves.Trap, elections float64) moves.Observation {
-	return sc.AwaitSeen(elections, func() moves.Observation { return sc.Affected(trap) })
+	return sc.AwaitSeen(elections, func() moves.Observation { return sc.Disks.Affected(trap) })
 }
 
 // interruptStalled ends the stall of a node only when the messages after the interruption have reached it. No quorum
 // has to serve until then, because it may need that node.
-func (sc *scene) interruptStalled(node string, stall moves.Trap, observed moves.Observation) {
+func interruptStalled(sc *scene, node string, stall moves.Trap, observed moves.Observation) {
 	sc.exposed = node
 	sc.mustServe = false
 	sc.isQuorumUnknown = true
-	if sc.by.kind == crashes && sc.struck() == node { // it could not start again
+	if sc.by.kind == crashes && sc.struck() == node { // The node could not start again otherwise.
 		sc.brake(stall.Fault)
 	}
 	sc.interrupt(observed)

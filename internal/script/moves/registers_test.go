@@ -19,17 +19,17 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-// changesWith returns the state after [Player.Prepare], and the changes of one move, of a system with some updates.
+// changesWith returns the state after [Registers.Prepare], and the changes of one move, of a system with some updates.
 func changesWith(updates ...string) (state map[int64]int64, changes []change) {
 	s := New(Cluster{Updates: updates})
-	s.numbered = 3
-	s.attempt.registers = registers{unchanged: []int64{2, 3}}
+	s.Registers.numbered = 3
+	s.Registers.attempt = registerState{unchanged: []int64{2, 3}}
 	if slices.Contains(updates, register.CAS) {
-		s.attempt.registers.swapped = 1
-		s.attempt.registers.value = 1
+		s.Registers.attempt.swapped = 1
+		s.Registers.attempt.value = 1
 	}
 	for n := range 40 {
-		changes = append(changes, s.nthChange(n))
+		changes = append(changes, s.Registers.nthChange(n))
 	}
 	return map[int64]int64{1: 1, 2: 2, 3: 3}, changes
 }
@@ -55,10 +55,10 @@ func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
 		before, changes := changesWith(updates...)
 		used := slices.Compact(slices.Sorted(slices.Values(lists.Map(changes, func(c change) string { return c.op.F }))))
 		if !slices.Equal(used, updates) {
-			t.Errorf("a system with %q gets %q", updates, used)
+			t.Errorf("a system with %q gets %q, want all of its updates and no other", updates, used)
 		}
 		if applied(before, changes)[2] == before[2] {
-			t.Errorf("with %q no register is overwritten", updates)
+			t.Errorf("with %q no register is overwritten, want one", updates)
 		}
 	}
 }
@@ -73,7 +73,8 @@ func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
 			end := index + repeated
 			restored := applied(applied(before, changes[:end]), changes[index:])
 			if maps.Equal(restored, want) == shows {
-				t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v", updates, index, end, restored)
+				t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v; want a difference from %v: %t",
+					updates, index, end, restored, want, shows)
 			}
 		}
 	}
@@ -101,10 +102,10 @@ func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
 		for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {
 			files := map[string][]follow.Change{"n1": log}
 			withPlayer(t, withFiles(files), func(s *Player) {
-				stores := s.Stores("n1", stage, c.isOwn)
+				stores := s.Snapshots.Stores("n1", stage, c.isOwn)
 				files["n1"] = slices.Concat(log, c.changes)
 				if o := stores(); o.IsSeen() != (stage == c.want) {
-					t.Errorf("%s, stage %d: %+v", name, stage, o)
+					t.Errorf("%s: the observation of stage %d is %+v, want only stage %d to be seen", name, stage, o, c.want)
 				}
 			})
 		}
@@ -130,10 +131,10 @@ func TestChangesGoOnWhenTheKeysThatAreFollowedAreUsedUp(t *testing.T) {
 		s.cluster.Callers = loop.NewCallers()
 		s.work = clock.NewGroup(s.ctx, s.cluster.Clock)
 		defer s.work.Stop()
-		s.written = 10_000
-		s.ChangeUntil("n1", "n2", 2, func() Observation { return Observation{} })
-		if s.written <= 10_001 {
-			t.Errorf("the changes ended after key %d", s.written)
+		s.Clients.written = 10_000
+		s.Registers.ChangeUntil("n1", "n2", 2, func() Observation { return Observation{} })
+		if s.Clients.written <= 10_001 {
+			t.Errorf("the changes ended after key %d, want them to go beyond key 10001", s.Clients.written)
 		}
 	})
 }

@@ -16,7 +16,7 @@ func TestANodeWhoseTermRisesWhileItIsAloneHasNoPreVote(t *testing.T) {
 			return status
 		}}
 		withPlayer(t, cluster, func(s *Player) {
-			s.TimeOutWithPreVote("n1")
+			s.Nodes.TimeOutWithPreVote("n1")
 			if s.attempt.outcome != want {
 				t.Errorf("with a term that rises by %d the outcome is %q, want %q", rise, s.attempt.outcome, want)
 			}

@@ -12,17 +12,17 @@ import (
 func TestAFormerLeaderHasNotCaughtUpWhileItHasOnlyItsTail(t *testing.T) {
 	status := histories.Status{Up: true, Term: 3, Last: 30}
 	withPlayer(t, Cluster{Status: func(context.Context, string) histories.Status { return status }}, func(s *Player) {
-		s.hasLastIndex = true
+		s.Nodes.hasLastIndex = true
 		missed := writesOf(1, 80)
 		missed.term = 3
 		missed.lastIndex = 12
-		catchUp := s.BeginCatchUp("n1", "n2", missed)
-		if o := s.HasCaughtUp(catchUp); o.IsSeen() {
-			t.Errorf("with its tail: %+v", o)
+		catchUp := s.Snapshots.BeginCatchUp("n1", "n2", missed)
+		if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() {
+			t.Errorf("with its tail: got %+v, want it not to be seen", o)
 		}
 		status.Last = 170
-		if o := s.HasCaughtUp(catchUp); !o.IsSeen() {
-			t.Errorf("with the log of the leader: %+v", o)
+		if o := s.Snapshots.HasCaughtUp(catchUp); !o.IsSeen() {
+			t.Errorf("with the log of the leader: got %+v, want it to be seen", o)
 		}
 	})
 }
@@ -43,10 +43,10 @@ func TestANodeHasNotCaughtUpWhileItHasOnlyThePartsOfASnapshot(t *testing.T) {
 	} {
 		files := map[string][]follow.Change{"n1": {log}}
 		withPlayer(t, withFiles(files), func(s *Player) {
-			catchUp := s.BeginCatchUp("n1", "n2", writesOf(5, 40))
+			catchUp := s.Snapshots.BeginCatchUp("n1", "n2", writesOf(5, 40))
 			files["n1"] = append(files["n1"], c.changes...)
-			if o := s.HasCaughtUp(catchUp); o.IsSeen() != c.want {
-				t.Errorf("%s: %+v", name, o)
+			if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() != c.want {
+				t.Errorf("%s: got %+v, want it to be seen: %t", name, o, c.want)
 			}
 		})
 	}

@@ -1,0 +1,293 @@
+package moves
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+// Clients writes and reads keys. It writes each key once, with the key's own number as the value, so that no later
+// write can cover a loss. The operations come from [Cluster].Marks, so a key may also be a set, a bank, or an element
+// of a shared queue.
+type Clients struct {
+	core   *core
+	nodes  *Nodes
+	faults *Faults
+	links  *Links
+
+	written int64   // written counts the keys of all attempts.
+	window  int     // window is how many requests of [Clients.Write] and [Clients.Read] are open at a time.
+	keys    []int64 // keys has the sample of the keys that is read again. The lock of the core guards it.
+
+	attempt clientState
+}
+
+// clientState has the requests of one attempt.
+type clientState struct {
+	firstKey int   // firstKey is the position of the attempt's first key in [Clients].keys.
+	written  int64 // written counts the keys of the earlier attempts.
+	requests []*request
+	latest   request       // latest is the last acknowledged write.
+	absent   []string      // absent has the nodes that were cut off or down at that acknowledgement.
+	silence  time.Duration // silence is how long [Clients.insist] waited when it last got no answer.
+}
+
+// Writes are the writes of one move, which a script can look for on the nodes.
+type Writes struct {
+	requests []*request
+	// term and lastIndex come from the status of the node before it got the writes. They are 0 unless that status has
+	// the last index.
+	term, lastIndex uint64
+	cameLate        bool // cameLate is true if the node no longer led when the writes had been sent.
+}
+
+// Count returns the number of the writes.
+func (w Writes) Count() int { return len(w.requests) }
+
+func (w Writes) keys() []int64 { return lists.Map(w.requests, func(r *request) int64 { return r.key }) }
+
+// Write writes new keys at a node, and returns at the last acknowledgement.
+func (s *Clients) Write(node string, count int) Writes {
+	w := s.newWrites(node)
+	keys := s.newKeys(count)
+	w.requests = s.completeAll(write, node, keys)
+	if s.core.isActive() {
+		s.noteAcknowledgement(w.requests[count-1])
+	}
+	s.core.tell("%s acknowledges %s", node, describeKeys(keys))
+	return w
+}
+
+// writeFirst is [Clients.Write] at a healthy leader. If that answers some concurrent writes but lets others time out,
+// the script continues with one request at a time, because the same would end every attempt.
+func (s *Clients) writeFirst(leader string) {
+	term := s.nodes.Term(leader)
+	timeout := s.core.requestTimeout()
+	keys := s.newKeys(s.window)
+	requests := lists.Map(keys, func(key int64) *request { return s.send(write, leader, key, timeout) })
+	if !s.core.await(timeout+s.core.cluster.Patience, func() bool { return haveEnded(requests) }) {
+		s.core.Expect(false, "a client of %s did not return", leader)
+		return
+	}
+	failed := lists.Filter(requests, func(r *request) bool { return !r.succeeded() })
+	wasAnswered := func(r *request) bool { return r.endedAt-r.sentAt < timeout/2 }
+	switch {
+	case len(failed) == 0:
+		s.noteAcknowledgement(requests[len(requests)-1])
+		s.core.tell("%s acknowledges %s", leader, describeKeys(keys))
+	case s.window > 1 && !slices.ContainsFunc(failed, wasAnswered) && s.nodes.Term(leader) == term:
+		s.Write(leader, 1)
+		if s.core.isActive() {
+			s.window = 1
+		}
+		s.core.tellAs(evidence.ScriptSerial, "a healthy leader left concurrent writes unanswered, "+
+			"but answered a single one, so the script continues with one request at a time")
+	default:
+		s.core.Expect(false, "a write at %s did not succeed: %s", leader, failed[0].result.Error)
+	}
+}
+
+// Read reads the keys of the attempt at a node, whether or not their writes were acknowledged.
+func (s *Clients) Read(node string) {
+	s.core.tell("the keys are read at %s", node)
+	if s.core.cluster.Marks.SharesKey() {
+		s.drain(node)
+		return
+	}
+	s.completeAll(read, node, s.keys[s.attempt.firstKey:])
+}
+
+// thoroughEvery is the distance between the new keys that [Clients.ReadThoroughly] reads.
+const thoroughEvery = 3
+
+// ReadThoroughly is like [Clients.Read] with a denser sample, which shows a lost part of a snapshot.
+func (s *Clients) ReadThoroughly(node string) {
+	s.Read(node)
+	if s.core.cluster.Marks.SharesKey() {
+		return
+	}
+	var keys []int64
+	for n := s.written; n > s.attempt.written; n -= thoroughEvery {
+		keys = append(keys, int64(follow.NthKey(n)))
+	}
+	s.completeAll(read, node, keys)
+}
+
+// drain dequeues from the shared queue until it is empty. Only a broken one returns more elements than were written.
+func (s *Clients) drain(node string) {
+	for range s.written/window + 1 {
+		requests := s.completeAll(read, node, make([]int64, window))
+		isEmpty := func(r *request) bool { return !r.succeeded() || r.result.Output.IsNil() }
+		if !s.core.isActive() || slices.ContainsFunc(requests, isEmpty) {
+			return
+		}
+	}
+}
+
+// Glance sends the reads of [Clients.Read] all at once, and waits for about one delayed round trip.
+func (s *Clients) Glance(node string) {
+	s.core.tell("the keys are read at %s", node)
+	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
+	s.core.await(3*s.core.linkDelay(), func() bool { return haveEnded(requests) })
+}
+
+// OpenClients opens the clients for a long [Clients.Tail] at a leader that still has its quorum. Client programs could
+// otherwise take so long to start that the leader has stepped down.
+func (s *Clients) OpenClients(leader string, count int) {
+	if count <= window || s.window == 1 {
+		return
+	}
+	requests := s.sendAll(write, leader, s.newKeys(count))
+	s.core.await(s.core.timeOf(3), func() bool { return haveEnded(requests) })
+}
+
+// Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
+func (s *Clients) Tail(leader string, count int) Writes {
+	w := s.offer(leader, count)
+	w.cameLate = s.nodes.hasRoles && s.nodes.Status(leader).Role == "follower"
+	s.core.Wait(0.1)
+	taken := s.core.await(0, func() bool { return 2*len(lists.Filter(w.requests, (*request).wasRefused)) <= count })
+	if s.links.attempt.partition != nil {
+		s.links.attempt.tail.requests = append(s.links.attempt.tail.requests, w.requests...)
+	}
+	s.core.Expect(taken, "%s refused the writes that were to stay uncommitted", leader)
+	return w
+}
+
+// Offer sends a few writes to each of some nodes, which may refuse them or leave them open.
+func (s *Clients) Offer(nodes ...string) (all Writes) {
+	for _, node := range nodes {
+		all.requests = append(all.requests, s.offer(node, 2).requests...)
+	}
+	return all
+}
+
+// TryWrite sends one write to a node, and waits for its answer for the time of some elections at most.
+func (s *Clients) TryWrite(node string, elections float64) Writes {
+	w := s.offer(node, 1)
+	s.core.await(s.core.timeOf(elections), func() bool { return haveEnded(w.requests) })
+	return w
+}
+
+func (s *Clients) offer(node string, count int) Writes {
+	w := s.newWrites(node)
+	keys := s.newKeys(count)
+	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets writes of %s, which are left open", node, describeKeys(keys))
+	w.requests = s.sendAll(write, node, keys)
+	return w
+}
+
+// Ask sends a read of the last acknowledged key to a node, which may refuse it or leave it open.
+func (s *Clients) Ask(node string) {
+	s.AskSoon(node)
+	s.core.Wait(0.05) // Wait for the request to arrive.
+}
+
+// AskSoon is like [Clients.Ask], but returns before the request has arrived.
+func (s *Clients) AskSoon(node string) {
+	s.core.tell("%s gets a read of %s", node, keyName(s.attempt.latest.key))
+	s.sendAll(read, node, []int64{s.attempt.latest.key})
+}
+
+// AskUntilAnswered keeps reading the last acknowledged key at some nodes, so that it gets the very first answer.
+func (s *Clients) AskUntilAnswered(nodes ...string) {
+	s.core.tell("%s is read at %s until there is an answer", keyName(s.attempt.latest.key), lists.And(nodes))
+	s.insist(read, nodes, func() int64 { return s.attempt.latest.key })
+}
+
+// AskFollower is [Clients.AskUntilAnswered] for a follower, unless followers refuse requests.
+func (s *Clients) AskFollower(node string) {
+	if !s.core.cluster.OnlyLeaderWrites {
+		s.AskUntilAnswered(node)
+	}
+}
+
+// NeedForwarding ends a script if followers refuse writes.
+func (s *Clients) NeedForwarding() {
+	s.core.require(!s.core.cluster.OnlyLeaderWrites, "followers that forward writes to the leader")
+}
+
+// Open returns the writes among some that have no answer yet.
+func (s *Clients) Open(all ...Writes) (open Writes) {
+	s.core.locked(func() {
+		for _, w := range all {
+			open.requests = append(open.requests, lists.Filter(w.requests, (*request).isOpen)...)
+		}
+	})
+	return open
+}
+
+// Acknowledged observes the last write that was acknowledged.
+func (s *Clients) Acknowledged() Observation {
+	latest := s.attempt.latest
+	return Seen("%s acknowledged %s%s", latest.node, keyName(latest.key), histories.InTerm(" in term %d", latest.term))
+}
+
+// ClientsWait observes that some writes are still open, unless their node has answered them.
+func (s *Clients) ClientsWait(w Writes) Observation {
+	timedOut := func(r *request) bool { return r.ended && r.endedAt-r.sentAt >= s.core.timeOf(openTime) }
+	if s.core.await(0, func() bool { return slices.ContainsFunc(w.requests, timedOut) }) {
+		return Saw(false, "the clients of the tail still waited when it was replaced")
+	}
+	return Seen("%d of its clients wait, and the others have their answers", s.Open(w).Count())
+}
+
+// CutInTime observes that the last move on the links came so soon after the last acknowledgement that the followers
+// cannot have heard of the commit. It needs [Links.Delay].
+func (s *Clients) CutInTime() Observation {
+	return s.Followed(s.links.attempt.partition, s.links.attempt.delay)
+}
+
+// Followed observes that a fault took effect within some time after the last acknowledgement.
+func (s *Clients) Followed(f *Fault, within time.Duration) Observation {
+	if !s.core.isActive() {
+		return Observation{}
+	}
+	latest := s.attempt.latest
+	after := s.faults.stateOf(f).since - latest.endedAt
+	if after >= within {
+		return Saw(false, "the %s came within %s of the acknowledgement", f.kind.fault, words.Duration(within))
+	}
+	return Seen("the %s came %s after %s acknowledged %s", f.kind.fault, words.Duration(after), latest.node,
+		keyName(latest.key))
+}
+
+// readEverywhere reads a key at each node of a healed cluster. The checker of liveness measures the time until every
+// node has answered, so that must not depend on what the script does next.
+func (s *Clients) readEverywhere() {
+	if !s.core.isActive() {
+		return
+	}
+	ctx, cancel := s.core.cluster.Clock.WithTimeout(s.core.ctx, s.core.cluster.Patience)
+	defer cancel()
+	op := s.opOf(read, s.attempt.latest.key)
+	// It reads twice, so that the checker of sessions has a pair to compare.
+	err := s.core.cluster.Callers.ReadEverywhere(ctx, op, op)
+	if ctx.Err() != nil {
+		s.core.giveUp(stuck)
+	}
+	s.core.locked(func() { s.core.err = cmp.Or(s.core.err, err) })
+}
+
+// FinalReads returns the reads of the keys of all attempts. It is safe for concurrent use.
+func (s *Clients) FinalReads() []workloads.Op {
+	s.core.mu.Lock()
+	defer s.core.mu.Unlock()
+	keys := s.keys
+	if len(keys) == 0 || s.core.cluster.Marks.SharesKey() { // The reads also show whether the nodes have recovered.
+		keys = []int64{int64(follow.NthKey(1))}
+	}
+	return lists.Map(keys, func(key int64) workloads.Op {
+		op := s.opOf(read, key)
+		op.Final = true
+		op.Drains = s.core.cluster.Marks.Takes()
+		return op
+	})
+}

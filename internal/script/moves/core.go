@@ -1,0 +1,278 @@
+package moves
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/marks"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Cluster is what the moves act on.
+type Cluster struct {
+	Nodes []string
+	// ScriptNodes is the number of nodes for which the script is written. If it is 0, the script uses all nodes.
+	ScriptNodes  int
+	ScriptFaults []schedule.Step // ScriptFaults has one step of each kind that the script needs.
+	Options      []string        // Options has the names in [schedule.Script].May.
+	NeverLead    []string        // NeverLead lists the witnesses.
+	Clock        clock.Clock
+	Seed         uint64
+	Callers      *clientloop.Callers
+	Marks        marks.Marks // Marks turns a write or a read of a key into an operation of the workload.
+	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
+	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
+	// Status returns the status of a node, whose term is 0 if it is unknown. It is nil if neither a status nor a log
+	// shows the roles.
+	Status func(ctx context.Context, node string) histories.Status
+	// StatusAdvice says what the user needs for a status, if that is not a key of a system file.
+	StatusAdvice string
+	// Recorded returns the last status of a node that the history has.
+	Recorded func(node string) histories.Status
+	// Follow finds the files in which the keys are stored. It may be nil.
+	Follow    func(context.Context) *follow.Record
+	Snapshots *SnapshotLog
+	// Transfer asks the cluster to transfer its leadership. It may be nil.
+	Transfer func(ctx context.Context, to string) error
+	// Members returns the members that a node lists, or "" if the node does not answer. It may be nil.
+	Members func(ctx context.Context, node string) string
+	// Intercept lets the next change of the members or transfer call a function just before it is sent to a leader,
+	// unless end was called. It may be nil.
+	Intercept func(leader string, before func(context.Context)) (end func())
+	// PrepareRemovals lists the members at some nodes. It returns a function that asks whichever of them leads for a
+	// removal, without the nemesis. It may be nil.
+	PrepareRemovals func(ctx context.Context, leaders []string) (remove func(ctx context.Context, node string))
+	// OtherQuorums says why a minority of the nodes may commit or elect. It is empty if only a majority may.
+	OtherQuorums string
+	// CountsAllVotes reports false if the system may have taken a vote that a node would otherwise need.
+	CountsAllVotes func(ctx context.Context, node string) bool
+	// ReviewVoters records what may explain that a node has committed without some others, at a time of the history.
+	ReviewVoters func(ctx context.Context, node string, lacking []string, at time.Duration)
+	Demands      Demands
+	Record       func(histories.Event) // Record adds an event of the observer to the history.
+
+	Updates          []string // Updates lists the operations that change a register.
+	SingleTries      bool     // SingleTries is true if an attempt that has missed its situation is not repeated.
+	OnlyLeaderWrites bool     // OnlyLeaderWrites is true if followers refuse writes.
+	AllVote          bool     // AllVote is true if each node has a vote, and a copy of every key.
+	AsksNodes        bool     // AsksNodes is true if a status is a new answer, and not a log line or an earlier poll.
+	NoDemotion       bool     // NoDemotion is true if a node becomes a learner only by joining as one.
+	IsReference      bool     // IsReference is true in the simulation of reference nodes.
+	Resets           bool     // Resets is true if [Links.ConnectAndReset] can reset connections.
+
+	Election  time.Duration // Election is about how long it takes to replace a leader. The default is a second.
+	OpTimeout time.Duration
+	Patience  time.Duration // Patience is the time within which a connected quorum must serve.
+	TimeLimit time.Duration // TimeLimit is the duration of the run. No attempt begins in its second half.
+}
+
+// Demands are the probes that a script can ask for. The checker of quorums demands nothing while a fault has changed
+// the members, but a script knows which nodes vote. The probes record their results, and the checkers judge those.
+type Demands struct {
+	// Write demands a write of a quorum that needs a node, and has been silent for some time. It is nil if no quorum
+	// must serve.
+	Write func(ctx context.Context, needed string, quorum []string, silence time.Duration)
+	// Members demands that a leader lists the requested members, and that its followers agree. It may be nil.
+	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
+	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
+	CatchUp func(ctx context.Context, learner string) (isMet bool)
+	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile.
+	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
+}
+
+// core is what all subjects need: the cluster, its clock, the record of the moves, and the outcome of the attempt. It
+// knows none of the subjects.
+type core struct {
+	cluster  Cluster
+	ctx      context.Context // ctx is the context that [Player.Play] was given.
+	work     *clock.Group    // work runs the open requests.
+	attempt  attempt
+	misses   int // misses counts the attempts that have missed their situation.
+	obstacle obstacle
+
+	// mu guards the following fields, the keys of [Clients], and the states of requests and faults. It is never held
+	// while time passes.
+	mu   sync.Mutex
+	wake func() // wake resumes the script while it waits in [core.await].
+	err  error  // err is the first failure of the harness.
+}
+
+// attempt is how far one attempt has come. A subject that has state for an attempt keeps it in a field of this name.
+type attempt struct {
+	outcome, why string      // Both are empty as long as every move has had its effect.
+	situation    Observation // situation combines all that was passed to [Player.Confirm].
+}
+
+// obstacle is why a script makes no further attempt.
+type obstacle int
+
+const (
+	noObstacle obstacle = iota
+	// refused means that the system lacks something or refuses a move, so another attempt would end in the same way.
+	refused
+	// stuck means that the cluster does not serve or heal, so even the reads after the attempt would only wait.
+	stuck
+)
+
+// Expect ends the attempt unless an observation is as the script needs it. The text says what has happened instead.
+func (s *core) Expect(observed bool, format string, args ...any) {
+	if !observed && s.isActive() {
+		s.attempt.outcome = evidence.ScriptMissed
+		s.attempt.why = fmt.Sprintf(format, args...)
+	}
+}
+
+// require ends the script unless the system has something.
+func (s *core) require(has bool, what string) {
+	if !has && s.isActive() {
+		s.attempt.outcome = evidence.ScriptUnfit
+		s.attempt.why = "it needs " + what
+	}
+}
+
+// giveUp lets the current attempt be the last one.
+func (s *core) giveUp(why obstacle) { s.obstacle = max(s.obstacle, why) }
+
+// evenIfMissed makes some moves although the attempt may have ended. If it had, it keeps its first outcome.
+func (s *core) evenIfMissed(moves func()) {
+	outcome, why := s.attempt.outcome, s.attempt.why
+	s.attempt.outcome = ""
+	moves()
+	if outcome != "" {
+		s.attempt.outcome = outcome
+		s.attempt.why = why
+	}
+}
+
+// isActive reports whether the attempt continues.
+func (s *core) isActive() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.attempt.outcome == "" && s.ctx.Err() == nil && s.err == nil
+}
+
+// May reports whether the script may inject a kind of fault.
+func (s *core) May(kind Kind) bool {
+	return slices.ContainsFunc(s.cluster.ScriptFaults, func(step schedule.Step) bool {
+		return kind.Is(Kind{fault: step.Fault, params: step.Params})
+	})
+}
+
+// HasOption reports whether the test of the script has an option.
+func (s *core) HasOption(name string) bool { return slices.Contains(s.cluster.Options, name) }
+
+// NeedReferenceNodes ends a script unless it runs in the simulation of reference nodes.
+func (s *core) NeedReferenceNodes() {
+	s.require(s.cluster.IsReference, "`checker simulate` without a system")
+}
+
+// Wait lets the time of a number of elections pass.
+func (s *core) Wait(elections float64) {
+	if s.isActive() {
+		clock.Sleep(s.ctx, s.cluster.Clock, s.timeOf(elections))
+	}
+}
+
+// Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.
+func (s *core) Watch(elections float64, holds func() bool) bool {
+	return s.watchFor(s.timeOf(elections), holds)
+}
+
+func (s *core) watchFor(limit time.Duration, holds func() bool) bool {
+	for end := s.now() + limit; s.isActive() && s.now() < end; {
+		if holds() {
+			return true
+		}
+		// The pause is so short that a move still fits before the next message.
+		clock.Sleep(s.ctx, s.cluster.Clock, s.linkDelay()/4)
+	}
+	return false
+}
+
+// await waits for a condition on requests and faults, which it checks under the lock, and reports whether it holds.
+func (s *core) await(limit time.Duration, holds func() bool) bool {
+	end := s.now() + limit
+	for s.isActive() {
+		s.mu.Lock()
+		held := holds()
+		if held || s.now() >= end {
+			s.wake = nil
+			s.mu.Unlock()
+			return held
+		}
+		wake, wait := s.cluster.Clock.NewWaiter()
+		s.wake = wake
+		s.mu.Unlock()
+		wait(s.ctx, end)
+	}
+	return false
+}
+
+// locked calls f under the lock, and lets [core.await] check its condition again.
+func (s *core) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+	if s.wake != nil {
+		s.wake()
+		s.wake = nil
+	}
+}
+
+// Elapsed returns the time since some origin, in elections.
+func (s *core) Elapsed() float64 { return float64(s.now()) / float64(s.cluster.Election) }
+
+// Delays returns the time of some usual delays, in elections.
+func (s *core) Delays(count float64) float64 {
+	return count * float64(s.linkDelay()) / float64(s.cluster.Election)
+}
+
+func (s *core) now() time.Duration { return s.cluster.Clock.Now() }
+
+func (s *core) timeOf(elections float64) time.Duration {
+	return time.Duration(elections * float64(s.cluster.Election)).Round(time.Microsecond)
+}
+
+// linkDelay returns the usual delay of [Links.Delay]. A cut fits into it, and elections still succeed. It has an upper
+// bound, because a system with slow elections may have other timeouts of a second, which a round trip must not exceed.
+func (s *core) linkDelay() time.Duration { return min(s.timeOf(0.08), 200*time.Millisecond) }
+
+// requestTimeout returns the timeout of a request that is to succeed.
+func (s *core) requestTimeout() time.Duration { return max(s.cluster.OpTimeout, s.timeOf(3)) }
+
+// faultLimit returns how long a fault may take to begin or to end. The nemesis has limits of its own, which are lower.
+func (s *core) faultLimit() time.Duration { return 4 * s.cluster.Patience }
+
+// Interrupts records with what, and at which stage, the next moves interrupt a procedure.
+func (s *core) Interrupts(how string) {
+	s.tellAs(evidence.ScriptInterrupts, "the script causes %s", how)
+}
+
+// tell adds a sentence to the story of an attempt that continues.
+func (s *core) tell(format string, args ...any) { s.tellAs(evidence.ScriptMoved, format, args...) }
+
+func (s *core) tellAs(key, format string, args ...any) {
+	if s.isActive() {
+		s.record(key, fmt.Sprintf(format, args...))
+	}
+}
+
+func (s *core) record(key, text string) {
+	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: key, Error: text})
+}
+
+// look returns where the keys are now, or nil if that is not observed.
+func (s *core) look() *follow.Record {
+	if s.cluster.Follow == nil {
+		return nil
+	}
+	return s.cluster.Follow(s.ctx)
+}

@@ -1,0 +1,214 @@
+package moves
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Links cuts and delays the messages between nodes. Clients always reach all nodes.
+type Links struct {
+	core   *core
+	nodes  *Nodes
+	faults *Faults
+
+	attempt linkState
+}
+
+// linkState is the state of the links in one attempt.
+type linkState struct {
+	partition *Fault           // partition is nil while all nodes are connected.
+	cuts      []faultspec.Pair // cuts has the links that the partition cuts.
+	delay     time.Duration    // delay is the time that [Links.Delay] has added to all messages.
+	tail      Writes           // tail has the writes that no quorum can commit with the current links.
+	handicap  *Fault           // handicap is the active fault of [Links.handicapSpare], or nil.
+}
+
+// Connect connects exactly these nodes, and isolates each other one. Clients reach all nodes. As in any partition, TCP
+// delivers what was sent over a cut link when the link returns, unless the connection has ended.
+func (s *Links) Connect(nodes ...string) { s.Split(nodes) }
+
+// ConnectAndReset is like [Links.Connect], but what is sent over a cut link is lost, because the next move on the
+// links resets its connection. On a cluster that cannot do that it is [Links.Connect], so a script that depends on the
+// loss lists [Reset] among its faults.
+func (s *Links) ConnectAndReset(nodes ...string) {
+	if !s.core.cluster.Resets {
+		s.Connect(nodes...)
+		return
+	}
+	s.nodes.placeSpareIn(nodes)
+	s.replacePartition(Reset, s.nodes.pairsBetween(nodes))
+	if len(nodes) == 0 {
+		s.core.tell("all links are cut, and what they carry is lost")
+	} else {
+		s.core.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
+	}
+}
+
+// Split connects exactly the nodes within each group. A node may be in several groups.
+func (s *Links) Split(groups ...[]string) {
+	s.nodes.placeSpareIn(groups...)
+	cut := s.nodes.pairsBetween(groups...)
+	wanted := Partition.With("pairs", pairList(cut))
+	if active := s.attempt.partition; active != nil && maps.Equal(active.kind.params, wanted.params) {
+		return
+	}
+	s.setCuts(cut)
+	switch {
+	case len(cut) == 0:
+		s.core.tell("all nodes are connected")
+	case len(groups[0]) == 0:
+		s.core.tell("all links are cut")
+	default:
+		s.core.tell("only %s are connected", lists.Join(groups, ", and ", lists.And))
+	}
+}
+
+// Deafen holds back everything that is sent to a node, while its own messages arrive.
+func (s *Links) Deafen(node string) {
+	s.setCuts(schedule.Between(s.nodes.membersOf(s.nodes.Others(node)...), s.nodes.membersOf(node)))
+	s.core.tell("the messages to %s are held back", node)
+}
+
+// Hold also holds back what one node sends to another one.
+func (s *Links) Hold(from, to string) {
+	s.setCuts(append(slices.Clone(s.attempt.cuts), faultspec.Pair{From: from, To: to}))
+	s.core.tell("the messages from %s to %s are held back", from, to)
+}
+
+// Release lets arrive what one node has sent to another one. The opposite direction stays as it is.
+func (s *Links) Release(from, to string) {
+	released := faultspec.Pair{From: from, To: to}
+	s.setCuts(lists.Filter(s.attempt.cuts, func(pair faultspec.Pair) bool { return pair != released }))
+	s.core.tell("the messages from %s to %s arrive", from, to)
+}
+
+// Block cuts what some nodes send to others until the fault is ended, whatever other moves do to the links. The kind is
+// [Partition], which delivers the messages then, or [Reset], which loses them with their connections.
+func (s *Links) Block(kind Kind, from, to []string) *Fault {
+	f := s.BlockSoon(kind, from, to)
+	s.faults.awaitEffect(f)
+	return f
+}
+
+// BlockSoon is like [Links.Block], but does not wait for the proof of the cut, which takes longer than the cut does.
+func (s *Links) BlockSoon(kind Kind, from, to []string) *Fault {
+	route := "the messages from " + lists.And(from) + " to " + lists.And(to)
+	f := s.faults.begin(kind.With("pairs", pairList(schedule.Between(from, to))), nil)
+	if kind.Is(Reset) {
+		s.core.tell("%s are lost", route)
+		f.ending = "their connections break, and new ones work"
+	} else {
+		s.core.tell("%s are held back", route)
+		f.ending = route + " are released"
+	}
+	return f
+}
+
+// delayFactors change the delay after each attempt that has missed. The measured election includes more than one
+// timeout in some systems, whose leaders then lose their lease under the usual delay.
+var delayFactors = [maxMisses]float64{1, 0.5, 1, 0.25, 2}
+
+// Delay delays all messages between nodes, so that a later move fits between two of them.
+func (s *Links) Delay() *Fault {
+	by := time.Duration(float64(s.core.linkDelay()) * delayFactors[s.core.misses]).Round(time.Millisecond)
+	by = max(by, time.Millisecond)
+	all := s.core.cluster.Nodes
+	f := s.faults.Inject(Delay.With("by", by).With("pairs", pairList(schedule.AllPairs(all))), all...)
+	s.core.tell("all messages take %s longer", by)
+	s.attempt.delay = by
+	return f
+}
+
+// DelayLinks is like [Links.Delay] for the links of one node, with a share of the usual delay.
+func (s *Links) DelayLinks(node string, share float64) *Fault {
+	by := max(time.Duration(share*float64(s.core.linkDelay())).Round(time.Millisecond), time.Millisecond)
+	own, others := []string{node}, s.nodes.Others(node)
+	pairs := slices.Concat(schedule.Between(own, others), schedule.Between(others, own))
+	kind := Delay.With("by", by).With("pairs", pairList(pairs))
+	kind.ends = ""
+	f := s.faults.Inject(kind, s.core.cluster.Nodes...)
+	s.core.tell("the messages of %s take %s longer", node, by)
+	return f
+}
+
+// Throttle limits the rate of the links to a node, so that a small snapshot takes about half an election.
+func (s *Links) Throttle(node string) *Fault {
+	const bytesPerElection, leastRate = 8 << 10, 4 << 10
+	rate := max(int(bytesPerElection/s.core.cluster.Election.Seconds()), leastRate)
+	return s.faults.Inject(LimitRate.With("rate", rate), node)
+}
+
+// CutsStopSentMessages reports whether a cut also stops the delayed messages that are on their way.
+func (s *Links) CutsStopSentMessages() bool { return !s.core.cluster.IsReference }
+
+// ResetsConnections reports whether [Links.ConnectAndReset] loses what is sent over a cut link.
+func (s *Links) ResetsConnections() bool { return s.core.cluster.Resets }
+
+// FollowedCut observes that a fault took effect within the time of some elections after the last move on the links.
+func (s *Links) FollowedCut(f *Fault, elections float64) Observation {
+	if !s.core.isActive() {
+		return Observation{}
+	}
+	after := s.faults.stateOf(f).since - s.faults.stateOf(s.attempt.partition).since
+	if within := s.core.timeOf(elections); after >= within {
+		return Saw(false, "the fault %s came within %s of the cut", f.kind.fault, words.Duration(within))
+	}
+	return Seen(f.kind.begins+" %s after the cut", lists.And(f.nodes), words.Duration(after))
+}
+
+func (s *Links) setCuts(pairs []faultspec.Pair) { s.replacePartition(Partition, pairs) }
+
+// replacePartition begins the new partition first, so that a link which both cut is never open.
+func (s *Links) replacePartition(kind Kind, pairs []faultspec.Pair) {
+	if !s.core.isActive() {
+		return
+	}
+	s.checkTail()
+	former := s.attempt.partition
+	s.attempt.partition = nil
+	s.attempt.cuts = pairs
+	if len(pairs) > 0 {
+		s.attempt.partition = s.faults.Inject(kind.With("pairs", pairList(pairs)))
+	}
+	if former != nil {
+		s.faults.End(former)
+		s.faults.AwaitHealed(former)
+	}
+	s.endHandicap()
+}
+
+// checkTail reports the writes of a [Clients.Tail] that were acknowledged. It is called before the links change, and at
+// the end of a script, because no quorum can commit them until then.
+func (s *Links) checkTail() {
+	s.core.forbidAcknowledgement(s.core.acknowledgedOf(s.attempt.tail))
+	s.attempt.tail = Writes{}
+}
+
+// handicapSpare connects the spare only to a node that is to win an election, because its log is as good as that
+// node's. This lasts until the next move on the links.
+func (s *Links) handicapSpare(node string) {
+	if s.nodes.attempt.spare.node == "" || s.attempt.handicap != nil {
+		return
+	}
+	s.nodes.moveSpare(node)
+	spare, others := []string{s.nodes.attempt.spare.node}, s.nodes.Others(node)
+	pairs := slices.Concat(schedule.Between(spare, others), schedule.Between(others, spare))
+	s.attempt.handicap = s.faults.Inject(Partition.With("pairs", pairList(pairs)))
+}
+
+func (s *Links) endHandicap() {
+	if handicap := s.attempt.handicap; handicap != nil {
+		s.attempt.handicap = nil
+		s.faults.End(handicap)
+		s.faults.AwaitHealed(handicap)
+	}
+}
+
+func pairList(pairs []faultspec.Pair) string { return strings.Join(schedule.PairNames(pairs), ",") }

@@ -1,0 +1,205 @@
+package moves
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Nodes reads the statuses of the nodes. It also knows for which nodes of the cluster each node of the script stands,
+// because the cluster may have more nodes than the script is written for.
+type Nodes struct {
+	core *core
+
+	// These fields say what the statuses of this system contain. [Player.Begin] finds that out.
+	hasRoles, hasTerms, hasLastIndex bool
+
+	attempt nodeState
+}
+
+// nodeState is the part that each node has in one attempt.
+type nodeState struct {
+	groups []*group // groups is nil if each node of the script is a single one.
+	spare  spare
+	aside  []*Fault // These faults keep the further nodes out of the script, so [Player.Heal] does not end them.
+	leader string   // leader is the single node that was last seen to lead.
+}
+
+// Others returns all nodes of the script but these.
+func (s *Nodes) Others(nodes ...string) []string {
+	standsForItself := func(node string) bool { return s.groupOf(node).members[0] == node && !s.isAside(node) }
+	return schedule.Without(lists.Filter(s.core.cluster.Nodes, standsForItself), nodes)
+}
+
+// Status returns what a node says about itself, if anything. For a group it returns the status of the leader, or else
+// of a member with the highest term. A group is up when all of its members are.
+func (s *Nodes) Status(node string) (status histories.Status) {
+	isUp := true
+	for i, member := range s.membersOf(node) {
+		own := s.statusOf(member)
+		isUp = isUp && own.Up
+		if i == 0 || own.Term > status.Term || own.Term == status.Term && own.Role == "leader" {
+			status = own
+		}
+	}
+	status.Up = isUp
+	return status
+}
+
+// statusOf returns the status of a single node.
+func (s *Nodes) statusOf(node string) histories.Status {
+	if s.core.cluster.Status == nil || !s.core.isActive() {
+		return histories.Status{}
+	}
+	return s.core.cluster.Status(s.core.ctx, node)
+}
+
+// Term returns the term of a node, or 0 if it reports none.
+func (s *Nodes) Term(node string) uint64 { return s.Status(node).Term }
+
+// Leads reports whether a node says that it leads.
+func (s *Nodes) Leads(node string) bool { return s.Status(node).Role == "leader" }
+
+// IsUp reports whether a node answers. That is unknown unless the script can ask it for its status.
+func (s *Nodes) IsUp(node string) follow.Answer {
+	switch {
+	case !s.core.cluster.AsksNodes:
+		return follow.Unknown
+	case s.Status(node).Up:
+		return follow.Yes
+	}
+	return follow.No
+}
+
+// NeedRoles ends a script unless the nodes say who leads.
+func (s *Nodes) NeedRoles() {
+	s.core.require(s.core.cluster.Status != nil, s.adviceForRoles())
+}
+
+func (s *Nodes) adviceForRoles() string {
+	return cmp.Or(s.core.cluster.StatusAdvice, "`status` or `leader-line` in the system file")
+}
+
+// NeedTerms ends a script unless the nodes report their terms. It waits for their first statuses, because a client
+// program that reports them may still be starting.
+func (s *Nodes) NeedTerms() {
+	var statuses []histories.Status
+	isDown := func(status histories.Status) bool { return !status.Up }
+	if s.core.cluster.Status != nil {
+		s.core.watchFor(s.core.cluster.Patience, func() bool {
+			statuses = lists.Map(s.core.cluster.Nodes, s.Status)
+			return !slices.ContainsFunc(statuses, isDown)
+		})
+	}
+	reports := slices.ContainsFunc(statuses, hasCurrentTerm)
+	if !reports && slices.ContainsFunc(statuses, isDown) {
+		s.core.Expect(false, "the nodes did not report their statuses")
+		s.core.giveUp(refused) // Further attempts would only wait as long.
+	}
+	s.core.require(reports, cmp.Or(s.core.cluster.StatusAdvice,
+		"`status` with the current `term` in the system file, as a request or with `program: true`"))
+}
+
+func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !status.AppliedTerm }
+
+// TimeOutWithPreVote lets an isolated follower time out, and ends a script if that raises its term.
+func (s *Nodes) TimeOutWithPreVote(node string) {
+	const silence = 2 // The unit is the time of an election.
+	term := s.Term(node)
+	s.core.Expect(term > 0, "%s reported no term while it was isolated", node)
+	hasCampaigned := s.core.Watch(silence, func() bool { return s.Term(node) > term })
+	s.core.require(!hasCampaigned, "PreVote")
+	s.core.tell("%s hears nothing for the time of %d elections, and stays in term %d", node, silence, term)
+}
+
+// AwaitRecordedTerm returns the term of a node when the history has it too, so that the checkers can compare it with
+// other ones. It returns 0 if the node reports none.
+func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
+	s.core.Watch(1, func() bool {
+		term = s.statusOf(node).Term
+		return term == 0 || s.core.cluster.Recorded(node).Term == term
+	})
+	return term
+}
+
+// KeepTerm waits for so long that the checkers take the current term of a node to be stored.
+func (s *Nodes) KeepTerm(node string) {
+	const stored = 1200 * time.Millisecond
+	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {
+		clock.Sleep(s.core.ctx, s.core.cluster.Clock, stored)
+	}
+}
+
+// WithTerms returns an observation that rests on terms, unless the nodes report none.
+func (s *Nodes) WithTerms(o Observation) Observation {
+	if !s.hasTerms {
+		return Hidden("%s would show the elections", cmp.Or(s.core.cluster.StatusAdvice, "`status` with the current `term`"))
+	}
+	return o
+}
+
+// SawUp observes that [Nodes.IsUp] has an answer for a node. The format has a verb for the node.
+func (s *Nodes) SawUp(node string, want follow.Answer, format string) Observation {
+	answer := s.IsUp(node)
+	if answer == follow.Unknown {
+		advice := cmp.Or(s.core.cluster.StatusAdvice, "`status` as a request or with `program: true`")
+		return Hidden("%s would show whether %s was up", advice, node)
+	}
+	return Saw(answer == want, format, node)
+}
+
+// StillLeads observes that a node which has lost its quorum says that it leads.
+func (s *Nodes) StillLeads(node string) Observation {
+	if !s.hasRoles {
+		advice := cmp.Or(s.core.cluster.StatusAdvice, "`status` with a `term`")
+		return Hidden("%s would show whether %s still led", advice, node)
+	}
+	return Saw(s.Leads(node), "%s still took itself for the leader after a read", node)
+}
+
+// ForbidLowerTerm reports a node whose term is below one in which it has voted or stored an entry.
+func (s *Nodes) ForbidLowerTerm(node string, used, now uint64) {
+	if s.hasTerms && now < used {
+		s.core.forbid(evidence.ScriptForbidden, node, "%s is in term %d, although it had answered in term %d",
+			node, now, used)
+	}
+}
+
+// withoutLastIndex returns the observation of something that needs the last index of a node, which it has not reported.
+func (s *Nodes) withoutLastIndex(node, what string) Observation {
+	if s.hasLastIndex {
+		return Hidden("%s reported no last index at that moment, which would show %s", node, what)
+	}
+	return Hidden("`last` in `status` would show %s", what)
+}
+
+func (s *Nodes) awaitLeader(elections float64, nodes []string) (leader string) {
+	s.core.Watch(elections, func() bool {
+		leader = s.leaderAmong(s.membersOf(nodes...))
+		return leader != ""
+	})
+	return s.noteLeader(leader)
+}
+
+// leaderAmong returns the node that leads the highest term of some single nodes, or "".
+func (s *Nodes) leaderAmong(nodes []string) (leader string) {
+	var highest uint64
+	for _, node := range nodes {
+		status := s.statusOf(node)
+		if status.Term > highest {
+			highest = status.Term
+			leader = ""
+		}
+		if status.Role == "leader" && status.Term == highest {
+			leader = node
+		}
+	}
+	return leader
+}

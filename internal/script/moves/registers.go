@@ -1,0 +1,228 @@
+package moves
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// Registers overwrites, deletes and swaps keys, because a write of a new key cannot show that a node merges a snapshot
+// into its old state, or applies an entry twice. The keys of these registers are small numbers, which are not looked
+// for in the files of the nodes.
+type Registers struct {
+	core    *core
+	nodes   *Nodes
+	clients *Clients
+
+	numbered int64 // numbered counts the keys and the values of all attempts, so that none is used twice.
+
+	attempt registerState
+}
+
+// registerState has the keys of one attempt that are written more than once.
+type registerState struct {
+	unchanged []int64  // Each of these keys is changed only once, so that no later change can cover a loss.
+	swapped   int64    // swapped is the key that gets all swaps, or 0 if the system has no swaps.
+	value     int64    // value is what that key holds if all swaps have taken effect.
+	early     *request // early is the last swap that was to be refused.
+	offered   int64    // offered is the key that gets the writes of [Registers.OfferUpdates].
+	isOffered bool     // isOffered is true if that key has got a write since the last [Registers.Change].
+}
+
+// spareRegisters is how many of the registers are changed only once.
+const spareRegisters = 10
+
+// change is an update with its key.
+type change struct {
+	key int64
+	op  workloads.Op
+}
+
+// Prepare writes the registers that [Registers.Change] overwrites, deletes and swaps, if the system has registers.
+func (s *Registers) Prepare(leader string) {
+	if !s.core.cluster.Marks.InRegisters() || !s.core.isActive() {
+		return
+	}
+	keys := make([]int64, 2+spareRegisters)
+	for i := range keys {
+		keys[i] = s.newNumber()
+		s.clients.keep(keys[i])
+	}
+	s.clients.completeAll(write, leader, keys)
+	s.attempt = registerState{offered: keys[1], unchanged: keys[2:]}
+	if slices.Contains(s.core.cluster.Updates, register.CAS) {
+		s.attempt.swapped = keys[0]
+		s.attempt.value = keys[0]
+	}
+	s.core.tell("%s acknowledges %s", leader, describeKeys(keys))
+}
+
+// newNumber returns a key or a value that no register has had.
+func (s *Registers) newNumber() int64 {
+	s.numbered++
+	return s.numbered
+}
+
+// Change makes a number of changes of every kind at a leader. It ends early, but without ending the attempt, if one of
+// them gets no answer. The result has the writes of new keys that were acknowledged.
+func (s *Registers) Change(leader string, count int) Writes {
+	s.overwriteOffered(leader)
+	w := s.clients.newWrites(leader)
+	made := 0
+	for made < count && s.core.isActive() {
+		requests := s.sendChanges(leader, made, s.clients.window)
+		s.core.await(s.core.requestTimeout(), func() bool { return haveEnded(requests) })
+		if !s.core.await(0, func() bool { return haveAnswers(requests) }) {
+			break
+		}
+		made += len(requests)
+		w.requests = append(w.requests, lists.Filter(requests, (*request).isFollowed)...)
+	}
+	if w.Count() > 0 {
+		s.clients.noteAcknowledgement(w.requests[w.Count()-1])
+		s.clients.keepLast(w.keys())
+		s.core.tell("%s answers %d changes, among them writes of %s", leader, made, describeKeys(w.keys()))
+	}
+	return w
+}
+
+// ChangeUntil is like [Registers.Change], but returns as soon as something is seen, while its last changes may be open.
+// It goes no faster than a node stores the changes, so that a slow node needs no snapshot from the leader. Single
+// changes alternate with several, so that such a node learns of two commits at once, and takes its snapshots at other
+// entries.
+func (s *Registers) ChangeUntil(leader, node string, count int, observe func() Observation) (o Observation) {
+	s.core.tell("%s gets changes", leader)
+	var sent Writes
+	for made := 0; made < count && s.core.isActive() && !o.IsSeen(); {
+		isSingle := made%window == 0
+		requests := s.sendChanges(leader, made, 1)
+		if !isSingle && s.clients.window > 1 {
+			requests = append(requests, s.sendChanges(leader, made+1, window-2)...)
+		}
+		made += len(requests)
+		sent.requests = append(sent.requests, lists.Filter(requests, (*request).isFollowed)...)
+		var last follow.Key // No key is followed once the keys of a script are used up.
+		if sent.Count() > 0 {
+			last = follow.Key(sent.requests[sent.Count()-1].key)
+		}
+		s.core.watchFor(s.core.requestTimeout(), func() bool {
+			hasEnded := s.core.await(s.core.linkDelay()/4, func() bool { return haveEnded(requests) })
+			o = observe()
+			return o.IsSeen() || hasEnded && (isSingle || s.core.look().Holds(node, last, follow.Latest) != follow.No)
+		})
+		if !s.core.await(0, func() bool { return haveAnswers(requests) }) {
+			break
+		}
+		if !isSingle && !o.IsSeen() { // The node's answer is on its way.
+			o = s.core.AwaitSeen(s.core.Delays(0.75), observe)
+		}
+	}
+	s.clients.keepLast(sent.keys())
+	return o
+}
+
+// OfferUpdates is like [Clients.Offer] with updates of registers, if the system has those. They show a request that a
+// node forwards again after a lost answer: a swap is then refused although it has taken effect, and a write replaces
+// the one of the next [Registers.Change].
+func (s *Registers) OfferUpdates(node string) Writes {
+	r := &s.attempt
+	if r.swapped != 0 && len(r.unchanged) > 0 {
+		s.leaveOpen(node, "compare-and-swap", s.changeOnce(register.CAS, histories.Ints(r.unchanged[0], s.newNumber())))
+	}
+	if r.offered != 0 {
+		s.leaveOpen(node, "write", s.overwrite(r.offered))
+		r.isOffered = true
+	}
+	return s.clients.Offer(node)
+}
+
+func (s *Registers) leaveOpen(node, what string, c change) {
+	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets a %s of %s, which is left open", node, what, keyName(c.key))
+	s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, s.core.timeOf(openTime))
+}
+
+// overwriteOffered reads the register of an open write, which proves that the write has taken effect, and replaces it.
+func (s *Registers) overwriteOffered(leader string) {
+	r := &s.attempt
+	if !r.isOffered {
+		return
+	}
+	r.isOffered = false
+	for _, op := range []workloads.Op{s.clients.opOf(read, r.offered), s.overwrite(r.offered).op} {
+		sent := s.clients.sendOp(op, s.nodes.frontOf(leader), r.offered, s.core.requestTimeout())
+		s.core.await(s.core.requestTimeout(), func() bool { return sent.ended })
+		if !s.core.await(0, sent.succeeded) {
+			return
+		}
+	}
+	s.core.tell("%s answers a read and a write of %s", leader, keyName(r.offered))
+}
+
+func (s *Registers) overwrite(key int64) change {
+	return change{key, workloads.Op{F: register.Write, Key: keyName(key), Value: histories.Int(s.newNumber())}}
+}
+
+// sendChanges sends the next changes of a move that has made a number of them.
+func (s *Registers) sendChanges(leader string, made, count int) (requests []*request) {
+	for n := made; n < made+count; n++ {
+		c := s.nthChange(n)
+		r := s.clients.sendOp(c.op, s.nodes.frontOf(leader), c.key, s.core.requestTimeout())
+		if c.op.F == register.CAS && n%window == earlySwapAt {
+			s.attempt.early = r
+		}
+		requests = append(requests, r)
+	}
+	return requests
+}
+
+// These are the positions of the two swaps among each [window] changes of a move, and of its only overwrite and delete.
+const earlySwapAt, swapAt, overwriteAt, deleteAt = 1, 2, 3, 7
+
+// nthChange returns a change of a move. Those that have no other part write a new key.
+func (s *Registers) nthChange(n int) change {
+	r := &s.attempt
+	switch {
+	case n%window == earlySwapAt && r.swapped != 0:
+		return s.earlySwap()
+	case n%window == swapAt && r.swapped != 0:
+		r.value += swapStep
+		return r.swap(r.value-swapStep, r.value)
+	case n == overwriteAt && len(r.unchanged) > 0:
+		return s.changeOnce(register.Write, histories.Int(s.newNumber()))
+	case n == deleteAt && len(r.unchanged) > 0 && slices.Contains(s.core.cluster.Updates, register.Delete):
+		return s.changeOnce(register.Delete, histories.Nil)
+	}
+	key := s.clients.newKey()
+	return change{key, s.clients.opOf(write, key)}
+}
+
+func (s *Registers) changeOnce(f string, value histories.Value) change {
+	r := &s.attempt
+	key := r.unchanged[0]
+	r.unchanged = r.unchanged[1:]
+	return change{key, workloads.Op{F: f, Key: keyName(key), Value: value}}
+}
+
+// swapStep is the difference between two values of the swapped register. It keeps them apart from all other numbers.
+const swapStep = 1000
+
+// earlySwap returns a swap that expects the value which only the next one will write. So it is refused, unless a node
+// applies it again to a later state, and then that node keeps a value which no client has seen. It also succeeds if the
+// next one overtakes it.
+func (s *Registers) earlySwap() change {
+	r := &s.attempt
+	if r.early != nil && s.core.await(0, r.early.succeeded) {
+		r.value += swapStep / 2
+	}
+	return r.swap(r.value+swapStep, r.value+swapStep+swapStep/2)
+}
+
+func (r *registerState) swap(expected, replacement int64) change {
+	op := workloads.Op{F: register.CAS, Key: keyName(r.swapped), Value: histories.Ints(expected, replacement)}
+	return change{r.swapped, op}
+}
