@@ -44,6 +44,9 @@ var mayImport = map[string][]string{
 	"simulation":               {"internal/search", "internal/publish", "internal/run", "internal/script", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/run", "internal/script", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/search/.":        {"harness", "internal/search", "internal/deploy", "internal/virtual", "internal/publish", "internal/run", "internal/script", "mistakes", "reports", "checkers", "nemesis", "systems", "histories"},
+	"internal/search/trial":    {"harness", "internal/search/tally", "internal/publish", "internal/run", "reports", "checkers", "nemesis/schedule", "histories"},
+	"internal/search/subject":  {"harness", "internal/search/coverage", "internal/search/explore", "internal/search/trial", "internal/virtual", "internal/run", "internal/script", "reports", "checkers", "nemesis", "histories"},
+	"internal/search/sources":  {"harness", "internal/search/explore", "internal/search/nearby", "internal/search/subject", "internal/search/trial", "internal/run", "internal/script", "reports", "nemesis/schedule", "histories"},
 	"internal/search":          {"internal/run/aside", "internal/run/evidence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
@@ -132,7 +135,8 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 
 // folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
 func folderOf(dir string) string {
-	if dir == "internal/search/." { // The driver of a search lies between harness.Run and its public names in harness/hunt.
+	aboveHarness := []string{"internal/search/.", "internal/search/trial", "internal/search/subject", "internal/search/sources"}
+	if slices.Contains(aboveHarness, dir) { // These lie between harness.Run and the public names in harness/hunt.
 		return "harness"
 	}
 	if dir == "internal/scheduler" { // it would be in nemesis/internal, if simulation/faults could import it there

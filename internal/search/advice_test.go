@@ -5,8 +5,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
+	for promise, wantsAdvice := range map[string]bool{traits.LateNode: false, traits.EmptyNode: true} {
+		s := calibrated(t, harness.DefaultPlan())
+		s.subject.System.Survives = []string{promise}
+		if advice := s.conclusion().missingPromises(); strings.Contains(advice, traits.LateNode) != wantsAdvice {
+			t.Errorf("with %s the advice is %q, want %s in it: %t", promise, advice, traits.LateNode, wantsAdvice)
+		}
+	}
+}
 
 func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 	for has, want := range map[string]string{
@@ -23,5 +35,18 @@ func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 		if got, _, _ := strings.Cut(missingAbility(works, performs), " "); got != want {
 			t.Errorf("with %q: %q, want %q", has, got, want)
 		}
+	}
+}
+
+func TestTheChangesOfGroupsAreAdvisedOnlyToASystemThatHasGroups(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	s.subject.System, _ = s.subject.Plan.Space() // the default plan is valid
+	s.subject.Described.Survey = schedule.Survey{"n1": nil}
+	if advice := strings.Join(s.conclusion().lifecycleAdvice(), " "); !strings.Contains(advice, "`.Group`") || !strings.Contains(advice, "`recreate`") {
+		t.Errorf("with groups the advice is %q, want `.Group` and `recreate`", advice)
+	}
+	s.subject.System.MaxGroups = 0
+	if advice := s.conclusion().lifecycleAdvice(); advice != nil {
+		t.Errorf("without groups the advice is %q, want none", advice)
 	}
 }

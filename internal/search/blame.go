@@ -2,14 +2,14 @@ package search
 
 import (
 	"cmp"
-	"math"
 	"slices"
-	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -23,21 +23,21 @@ type scriptFailure struct {
 }
 
 // inspectFailure returns what the run of a failure says about the rules.
-func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
+func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 	f := scriptFailure{Failure: rules.Failure{
-		Rule: failure.Rule, Symptom: failure.Kind, Exit: failure.Cause, Mechanism: o.run.Cause().Mechanism,
+		Rule: failure.Rule, Symptom: failure.Kind, Exit: failure.Cause, Mechanism: o.Run.Cause().Mechanism,
 	}}
-	at := violationTime(o)
-	history := o.run.History
+	at := trial.ViolationTime(o)
+	history := o.Run.History
 	f.Circumstances = rules.CircumstancesAt(history, at)
 	rule, known := rules.Named(failure.Rule)
 	if !known {
 		return f
 	}
-	if rule.Size() != calibrationNodes {
+	if rule.Size() != subject.CalibrationNodes {
 		f.Circumstances = append(f.Circumstances, "another size")
 	}
-	f.reach = rule.ReachAt(history, at, o.lowersSnapshots())
+	f.reach = rule.ReachAt(history, at, o.LowersSnapshots())
 	f.isUnrelated = !rule.IsViolatedBy(f.Failure)
 	f.InSituation = f.reach.Why == "" && !f.isUnrelated
 	if attempts := evidence.Attempts(history); len(attempts) > 0 {
@@ -46,47 +46,38 @@ func inspectFailure(o *outcome, failure reports.Failure) scriptFailure {
 	return f
 }
 
-// violationTime returns the time of the first violation of a test, or the latest possible one if that is unknown.
-func violationTime(o *outcome) time.Duration {
-	at := time.Duration(math.MaxInt64)
-	for _, v := range checkers.Conflicts(o.judgement.Results...) {
-		at = min(at, cmp.Or(v.At, at))
-	}
-	return at
-}
-
 // blameRules leaves one failure for each bug, in the order in which to read them, and enters them in the checklist. A
 // search with drawn tests has only one failure of each kind anyway.
-func (s *search) blameRules() {
-	found := s.result.Failures
+func (c *conclusion) blameRules() {
+	found := c.ledger.result.Failures
 	bugs := make([]rules.Bug, len(found))
 	for i := range bugs {
 		bugs[i].Shown = i
 	}
-	if s.onlyRules != nil {
-		bugs = rules.Bugs(lists.Map(s.scriptFailures, func(f scriptFailure) rules.Failure { return f.Failure }))
+	if c.subject.OnlyRules != nil {
+		bugs = rules.Bugs(lists.Map(c.ledger.scriptFailures, func(f scriptFailure) rules.Failure { return f.Failure }))
 	}
-	s.result.Failures = nil
+	c.ledger.result.Failures = nil
 	for _, bug := range bugs {
 		shown := found[bug.Shown]
-		s.blame(shown, s.scriptFailures[bug.Shown])
+		c.blame(shown, c.ledger.scriptFailures[bug.Shown])
 		for _, i := range bug.Repeats {
 			shown.Tests += found[i].Tests
-			s.block(found[i], s.scriptFailures[i], shown)
+			c.block(found[i], c.ledger.scriptFailures[i], shown)
 		}
-		s.result.Failures = append(s.result.Failures, shown)
+		c.ledger.result.Failures = append(c.ledger.result.Failures, shown)
 	}
 }
 
 // blame enters a failure in the line of its rule, and returns that line.
-func (s *search) blame(f reports.Failure, script scriptFailure) *reports.Rule {
-	i := slices.IndexFunc(s.result.Rules, func(line reports.Rule) bool { return line.Name == f.Rule })
+func (c *conclusion) blame(f reports.Failure, script scriptFailure) *reports.Rule {
+	i := slices.IndexFunc(c.ledger.result.Rules, func(line reports.Rule) bool { return line.Name == f.Rule })
 	if i < 0 {
 		return new(reports.Rule)
 	}
-	line := &s.result.Rules[i]
+	line := &c.ledger.result.Rules[i]
 	reach := script.reach
-	observeSituation(line, reach)
+	rulelist.ObserveSituation(line, reach)
 	// The rule may have held before a repetition failed.
 	line.Story = nil
 	line.Report = f.Report
@@ -104,11 +95,11 @@ func (s *search) blame(f reports.Failure, script scriptFailure) *reports.Rule {
 }
 
 // block says in the line of a rule that its run has failed because of a bug that another failure shows.
-func (s *search) block(f reports.Failure, script scriptFailure, shown reports.Failure) {
+func (c *conclusion) block(f reports.Failure, script scriptFailure, shown reports.Failure) {
 	if f.Rule == shown.Rule {
 		return
 	}
-	line := s.blame(f, script)
+	line := c.blame(f, script)
 	line.Result = reports.RuleNotReached
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
 	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"

@@ -24,7 +24,7 @@ func TestAnElectionIsSlowOnlyIfItFarExceedsTheTimeoutsOfItsSystem(t *testing.T) 
 	} {
 		settings := []explore.Setting{{Name: "election-timeout", Values: []string{c.timeout}}}
 		if got := slowElection(reports.Calibration{Election: c.election, Start: c.start}, settings); (got != "") != c.isSlow {
-			t.Errorf("%+v: %q", c, got)
+			t.Errorf("%+v: the warning is %q, want one: %t", c, got, c.isSlow)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestTheLoadOfAPodIsTheUsageOfItsCgroup(t *testing.T) {
 	} {
 		got, err := cgroupBusy(c.root)
 		if got != c.want || (err != nil) != (c.want == 0) {
-			t.Errorf("%s: %s, %v", name, got, err)
+			t.Errorf("%s: got %s and the error %v, want %s", name, got, err, c.want)
 		}
 	}
 }

@@ -4,20 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"sync"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/contrast"
+	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
@@ -56,15 +55,15 @@ func (c *compared) counts(f *reports.Failure) (failed, families, passed int) {
 // addToComparison adds a test that has failed, or that has passed to its end and without a known finding. original is
 // the failure that the test was made to resemble, or nil. A checklist compares nothing, because its failures of one
 // kind can be of different bugs.
-func (s *search) addToComparison(o *outcome, seen observation, original *reports.Failure) {
-	c := &s.compared
+func (l *ledger) addToComparison(o *trial.Outcome, seen observation, original *reports.Failure) {
+	c := &l.compared
 	isSimilar := original != nil
-	switch violation := s.violationOf(o); {
-	case s.onlyRules != nil || o.suspect(violation):
+	switch violation := o.CountedViolation(); {
+	case l.subject.OnlyRules != nil || o.IsSuspect(violation):
 	case violation != nil:
-		failure := tally.FailureOf(o.judgement, violation)
-		failure.Run = o.run
-		family := o.run.Dir
+		failure := tally.FailureOf(o.Judgement, violation)
+		failure.Run = o.Run
+		family := o.Run.Dir
 		if isSimilar {
 			family = "variants"
 			if failure.Checker == original.Checker {
@@ -72,11 +71,11 @@ func (s *search) addToComparison(o *outcome, seen observation, original *reports
 				failure.Kind = original.Kind
 			}
 		}
-		test := failedTest(o.run, cmp.Or(o.rule(), family))
+		test := failedTest(o.Run, cmp.Or(o.Rule(), family))
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.like(&failure).Add(test)
-	case o.decided() && !o.facts.Interrupted && !o.hasKnown():
+	case o.Decided() && !o.Facts.Interrupted && !o.HasKnown():
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.passed.IsFull() || isSimilar && c.similar >= max(minSimilar, c.passed.Len()/similarPart) {
@@ -85,7 +84,7 @@ func (s *search) addToComparison(o *outcome, seen observation, original *reports
 		if isSimilar {
 			c.similar++
 		}
-		c.passed.Add(passedTest(o.run, seen))
+		c.passed.Add(passedTest(o.Run, seen))
 	}
 }
 
@@ -98,33 +97,34 @@ const similarPart, minSimilar = 4, 3
 const maxShrunkRuns = 24
 
 // compareShrunk adds some of the runs that shrinking has left in directories, evenly from the first to the last.
-func (s *search) compareShrunk(f *reports.Failure, dirs []string) {
+func (s *shrinker) compareShrunk(f *reports.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
-		o, err := loadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
+		o, err := trial.LoadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
 		if err == nil {
 			// A run that was cut short may lack its files.
-			s.addToComparison(o, observe(o, nil), f)
+			o.By = s.runner.by
+			s.ledger.addToComparison(o, observe(o, nil), f)
 		}
 	}
 }
 
 // compareVariants runs tests for the comparison with a failure, until it has enough or ctx ends. They are not part of
 // the result, and an error only ends them.
-func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
-	original, err := savedTest(harness.Directory(f.Run.Dir))
+func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
+	original, err := trial.LoadTest(harness.Directory(f.Run.Dir))
 	// The failures so far do not count, because the runs of shrinking may all have one seed.
-	before, _, passedBefore := s.compared.counts(f)
-	everyTestFails := !original.faults.HasFaults() && passedBefore == 0
-	if err != nil || s.onlyRules != nil || everyTestFails {
+	before, _, passedBefore := s.ledger.compared.counts(f)
+	everyTestFails := !original.Faults.HasFaults() && passedBefore == 0
+	if err != nil || s.subject.OnlyRules != nil || everyTestFails {
 		return
 	}
-	original.plan.Runs = s.Plan.Runs
+	original.Plan.Runs = s.subject.Plan.Runs
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	wanted := s.timing.comparedFailures
-	for n := 0; n < variantsPerFailure*wanted && s.testers.await(ctx); n++ {
-		failed, families, passed := s.compared.counts(f)
+	wanted := s.subject.Timing.ComparedFailures
+	for n := 0; n < variantsPerFailure*wanted && s.runner.testers.await(ctx); n++ {
+		failed, families, passed := s.ledger.compared.counts(f)
 		lacksFailed := failed < before+wanted
 		// A script cannot be shrunk, so only other tests that fail show which of its moves matter.
 		lacksOthers := passed < passedPerFailure*wanted || f.Rule != "" && families < wantedFamilies
@@ -135,26 +135,26 @@ func (s *search) compareVariants(ctx context.Context, f *reports.Failure) {
 		if !lacksFailed {
 			turn = neighbourTurn + n%2
 		}
-		if !lacksOthers || s.result.Calibration == nil {
+		if !lacksOthers || s.ledger.result.Calibration == nil {
 			turn = variantTurn
 		}
-		next, resembled, err := s.nextToCompare(f, original, turn, n/turns%similarShare == 1)
+		next, resembled, err := s.nextToCompare(f, original, turn, n/turns%variants.SimilarShare == 1)
 		if err != nil {
 			break
 		}
-		s.testers.start(func() error {
-			o, err := s.run(ctx, next)
+		s.runner.testers.start(func() error {
+			o, err := s.runner.run(ctx, next)
 			if err != nil {
 				cancel()
 				return nil
 			}
-			s.addToComparison(o, observe(o, nil), resembled)
-			discard(o.run.Dir)
+			s.ledger.addToComparison(o, observe(o, nil), resembled)
+			discard(o.Run.Dir)
 			return nil
 		})
 	}
 	// Only an earlier test can have returned an error, and the result has that already.
-	_ = s.testers.group.Wait()
+	_ = s.runner.testers.group.Wait()
 }
 
 // For each failed test that a comparison wants, it wants passedPerFailure others, and runs at most variantsPerFailure.
@@ -171,56 +171,39 @@ const variantTurn, neighbourTurn, drawnTurn, turns = 0, 1, 2, 3
 
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
 // variants of a script have all its moves in common, so its neighbours in the table of cells are tried too.
-func (s *search) nextToCompare(
-	f *reports.Failure, failed test, turn int, keepsSeed bool,
-) (next test, resembled *reports.Failure, err error) {
+func (s *shrinker) nextToCompare(
+	f *reports.Failure, failed trial.Test, turn int, keepsSeed bool,
+) (next trial.Test, resembled *reports.Failure, err error) {
 	switch turn {
 	case drawnTurn:
-		next, err = s.draw()
-		return next, nil, err
+		drawnTest, err := s.ledger.next(s.drawn)
+		if err != nil {
+			return next, nil, err
+		}
+		return *drawnTest, nil, nil
 	case neighbourTurn:
-		if neighbour, has := s.neighbourOf(f.Rule); has {
+		if neighbour, has := s.cells.NeighbourOf(f.Rule); has {
 			return neighbour, f, nil
 		}
 	}
-	return s.variantOf(failed, keepsSeed), f, nil
-}
-
-// neighbourOf returns the test of a cell that has either the stage or the interruption of a script.
-func (s *search) neighbourOf(script string) (t test, has bool) {
-	own, _ := rules.Named(script)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	neighbours := lists.Filter(s.cells, func(c *cell) bool {
-		if own.Cell == nil {
-			return false
-		}
-		sharesStage := c.Cell.Procedure == own.Cell.Procedure && c.Cell.Stage == own.Cell.Stage
-		return sharesStage != (c.Cell.Interruption == own.Cell.Interruption)
-	})
-	if len(neighbours) == 0 {
-		return t, false
-	}
-	seed := s.nextScriptSeed()
-	random := rand.New(rand.NewPCG(seed, 0))
-	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
+	return variants.Of(s.subject, failed, keepsSeed), f, nil
 }
 
 // explainAll adds to the run of each failure what its tests have in common, and writes its reports again.
-func (s *search) explainAll() {
-	for i := range s.result.Failures {
-		f := &s.result.Failures[i]
-		if f.Checker == startChecker {
+func (s *shrinker) explainAll() {
+	for i := range s.ledger.result.Failures {
+		f := &s.ledger.result.Failures[i]
+		if f.Checker == trial.StartChecker {
 			continue
 		}
-		shared := contrast.Shared(failedTest(f.Run, ""), s.compared.like(f), &s.compared.passed)
+		shared := contrast.Shared(failedTest(f.Run, ""), s.ledger.compared.like(f), &s.ledger.compared.passed)
 		if len(shared) == 0 {
 			continue
 		}
 		if err := saveShared(harness.Directory(f.Run.Dir), shared); err != nil {
-			s.note("what the failed tests have in common was not saved: %v", err)
+			s.ledger.note("what the failed tests have in common was not saved: %v", err)
 		} else if err := redescribe(f, harness.Directory(f.Run.Dir)); err != nil {
-			s.note("a report was not written: %v", err)
+			s.ledger.note("a report was not written: %v", err)
 		}
 	}
 }

@@ -8,31 +8,46 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/search/changes"
+	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
+
+// A conclusion is the step that gives a search its verdict, its checklist and its advice after the last test.
+type conclusion struct {
+	subject *subject.Subject
+	ledger  *ledger
+	// changed has the changed lines of the program, or is nil.
+	changed *changes.Set
+	// ignoresIndexes is true if a test has refuted the indexes in the statuses.
+	ignoresIndexes bool
+	// hasPreloaded is true if a test has begun with a large state.
+	hasPreloaded bool
+}
 
 // confirmations is how often a violation on an overloaded machine is repeated.
 const confirmations = 2
 
 // confirm repeats each suspect while no other test runs. It becomes a failure if it happens on a machine that is not
 // overloaded. Otherwise its test is undecided, and so is the search unless a repetition has passed.
-func (s *search) confirm(ctx context.Context) error {
-	for _, suspect := range s.suspects {
-		again, err := s.repeatAlone(ctx, suspect)
+func (r *runner) confirm(ctx context.Context) error {
+	for _, suspect := range r.ledger.suspects {
+		again, err := r.repeatAlone(ctx, suspect)
 		if err != nil {
 			return err
 		}
 		if again == tally.Violation {
-			discard(suspect.run.Dir)
+			discard(suspect.Run.Dir)
 			continue
 		}
-		s.tally.Add(tally.Undecided, 1)
-		tally.CollectUndecided(&s.result, reports.Undecided{
-			Reason: "overloaded machine", Tests: 1, Example: suspect.title(), Report: suspect.report(),
+		r.ledger.tally.Add(tally.Undecided, 1)
+		tally.CollectUndecided(&r.ledger.result, reports.Undecided{
+			Reason: "overloaded machine", Tests: 1, Example: suspect.Title(), Report: suspect.Report(),
 		})
 		if again != tally.Passed {
-			s.tally.Obstruct(harness.StatusUnknown,
+			r.ledger.tally.Obstruct(harness.StatusUnknown,
 				"The system did not answer in time, but the machine was overloaded, which may be the cause")
 		}
 	}
@@ -40,71 +55,71 @@ func (s *search) confirm(ctx context.Context) error {
 }
 
 // repeatAlone repeats a suspect, and records its violation if that happens again.
-func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outcome, error) {
+func (r *runner) repeatAlone(ctx context.Context, suspect *trial.Outcome) (tally.Outcome, error) {
 	result := tally.Undecided
 	for range confirmations {
-		if s.hasFoundEnough() {
+		if r.ledger.hasFoundEnough() {
 			break
 		}
-		overloaded := s.stalls.Watch()
+		overloaded := r.stalls.Watch()
 		if !wait.Sleep(ctx, time.Second) || overloaded() {
 			// A repetition would prove nothing if the machine is overloaded even without a test.
 			continue
 		}
-		s.say("repeating alone: %s", suspect.title())
-		again, err := s.run(ctx, suspect.test)
+		r.ledger.say("repeating alone: %s", suspect.Title())
+		again, err := r.run(ctx, suspect.Test)
 		if err != nil {
 			return result, err
 		}
-		if s.hasFailed(again) {
-			first := s.addFailure(again, s.violationOf(again))
+		if again.HasFailed() {
+			first := r.ledger.addFailure(again, again.CountedViolation())
 			if !first {
-				discard(again.run.Dir)
+				discard(again.Run.Dir)
 			}
 			return tally.Violation, nil
 		}
-		if again.decided() {
+		if again.Decided() {
 			result = tally.Passed
 		}
-		discard(again.run.Dir)
+		discard(again.Run.Dir)
 	}
 	return result, nil
 }
 
 // conclude completes the result.
-func (s *search) conclude(interrupted bool) {
-	if problem := s.storage.problem(); problem != "" {
-		s.tally.Obstruct(harness.StatusUnknown, problem)
+func (c *conclusion) conclude(interrupted bool) {
+	if problem := c.ledger.storage.problem(); problem != "" {
+		c.ledger.tally.Obstruct(harness.StatusUnknown, problem)
 	}
-	r := &s.result
-	r.Coverage = s.coverage.Result(s.scope())
-	s.changed.Report(&r.Coverage)
-	if total := s.testingTime + s.overhead; total > 0 {
-		r.Outside = float64(s.overhead) / float64(total)
+	result := &c.ledger.result
+	result.Coverage = c.ledger.coverage.Result(c.subject.Scope())
+	c.changed.Report(&result.Coverage)
+	if total := c.ledger.testingTime + c.ledger.overhead; total > 0 {
+		result.Outside = float64(c.ledger.overhead) / float64(total)
 	}
 	if interrupted {
-		s.tally.Interrupt()
+		c.ledger.tally.Interrupt()
 	}
-	if r.Calibration != nil {
-		s.nameUndecidedValues()
+	if result.Calibration != nil {
+		c.ledger.nameUndecidedValues()
 	}
-	s.tally.Conclude(r)
-	if len(r.Failures) == 0 && r.Calibration != nil {
-		r.Advice = s.advice()
+	c.ledger.tally.Conclude(result)
+	if len(result.Failures) == 0 && result.Calibration != nil {
+		result.Advice = c.advice()
 	}
 }
 
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.
-func (s *search) save() error {
-	r := &s.result
-	r.Latest = s.lastRun
-	if len(r.Failures) > 0 {
-		r.Latest = r.Failures[0].Run.Dir
+func (c *conclusion) save() error {
+	result := &c.ledger.result
+	result.Latest = c.ledger.lastRun
+	if len(result.Failures) > 0 {
+		result.Latest = result.Failures[0].Run.Dir
 	}
-	for i, listed := range r.Coverage.Listed {
+	for i, listed := range result.Coverage.Listed {
 		if !files.Exists(listed.Report) {
-			r.Coverage.Listed[i].Report = ""
+			result.Coverage.Listed[i].Report = ""
 		}
 	}
-	return publish.Exploration(s.Plan.Runs, r)
+	return publish.Exploration(c.subject.Plan.Runs, result)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -47,7 +49,8 @@ const (
 // addCause records the faults and settings of a test in which a line was logged a number of times. The start of the
 // cluster is over before any step waits, so a line counts only if it was logged more often than that explains.
 func (f *frequency) addCause(cause []string, count, nodes int) {
-	atStart := min((f.calm+calibrationNodes-1)/calibrationNodes, maxStartLines) * max(nodes, calibrationNodes)
+	perNode := (f.calm + subject.CalibrationNodes - 1) / subject.CalibrationNodes
+	atStart := min(perNode, maxStartLines) * max(nodes, subject.CalibrationNodes)
 	contains := func(all, some []string) bool { return len(schedule.Without(some, all)) == 0 }
 	if count <= atStart || slices.ContainsFunc(f.causes, func(known []string) bool { return contains(cause, known) }) {
 		return
@@ -84,19 +87,19 @@ func lengthOf(history []histories.Event) time.Duration {
 	return history[len(history)-1].Time
 }
 
-func (s *search) lowSettingsOf(o *outcome) []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.system.LowSettings(o.plan.Settings)
+func (l *ledger) lowSettingsOf(o *trial.Outcome) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.subject.System.LowSettings(o.Plan.Settings)
 }
 
 // observe reads the history and the logs of a test.
-func observe(o *outcome, lowSettings []string) observation {
-	history := coverage.AimedAt(o.run.History)
+func observe(o *trial.Outcome, lowSettings []string) observation {
+	history := coverage.AimedAt(o.Run.History)
 	seen := observation{
-		length: lengthOf(o.run.History), states: coverage.States(o.run.Nodes, history),
+		length: lengthOf(o.Run.History), states: coverage.States(o.Run.Nodes, history),
 		events: make(map[schedule.Trigger]int), began: make(map[int]bool),
-		causes: append(slices.Sorted(maps.Keys(o.effectiveFaults())), lowSettings...),
+		causes: append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
 	}
 	leaders := make(schedule.Leaders)
 	for i := range history {
@@ -111,7 +114,7 @@ func observe(o *outcome, lowSettings []string) observation {
 		}
 	}
 	seen.templates = make(map[string]map[string]int)
-	for node, path := range o.run.Logs {
+	for node, path := range o.Run.Logs {
 		seen.templates[node] = countTemplates(path)
 		for template, count := range seen.templates[node] {
 			seen.events[schedule.Trigger{Log: template}] += count
@@ -121,23 +124,23 @@ func observe(o *outcome, lowSettings []string) observation {
 }
 
 // add adds a test that ended at a time of the search.
-func (c *reached) add(o *outcome, seen observation, at time.Duration) {
+func (c *reached) add(o *trial.Outcome, seen observation, at time.Duration) {
 	elected := schedule.Trigger{State: schedule.Elected}
 	t := coverage.Test{
-		Results: o.judgement.Results, States: seen.states, Elections: seen.events[elected], Code: o.code,
+		Results: o.Judgement.Results, States: seen.states, Elections: seen.events[elected], Code: o.Code,
 		ListedTest: reports.ListedTest{
-			Seed: o.plan.Seed, Verdict: o.judgement.Verdict, Title: o.title(), Rule: o.rule(), Calibrates: o.role != drawn,
-			Nodes: o.plan.Nodes, Report: o.report(),
+			Seed: o.Plan.Seed, Verdict: o.Judgement.Verdict, Title: o.Title(), Rule: o.Rule(),
+			Calibrates: o.Role != trial.Drawn, Nodes: o.Plan.Nodes, Report: o.Report(),
 		},
 	}
-	if o.decided() {
+	if o.Decided() {
 		// A search does not need each of its steps to take effect.
 		t.Verdict = string(checkers.Valid)
 	}
-	if o.began() {
-		t.Workload = o.plan.Workload
+	if o.Began() {
+		t.Workload = o.Plan.Workload
 	}
-	if o.began() && o.plan.Preload > 0 {
+	if o.Began() && o.Plan.Preload > 0 {
 		c.Preloaded++
 	}
 	before := c.Elections
@@ -147,16 +150,16 @@ func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 		seen.events[elected] = elections
 	}
 	needs := make(map[checkers.Need]bool)
-	for _, result := range o.judgement.Results {
+	for _, result := range o.Judgement.Results {
 		needs[result.Needs] = true
 	}
 	for need := range needs {
 		c.needs[need]++
 	}
-	c.addEvents(o, seen, o.role != drawn && len(o.faults.Steps) == 0)
+	c.addEvents(o, seen, o.Role != trial.Drawn && len(o.Faults.Steps) == 0)
 }
 
-func (c *reached) addEvents(o *outcome, seen observation, routine bool) {
+func (c *reached) addEvents(o *trial.Outcome, seen observation, routine bool) {
 	for trigger, count := range seen.events {
 		if c.triggers[trigger] == nil && (trigger.Log == "" || c.Templates < maxTemplates) {
 			c.triggers[trigger] = new(frequency)
@@ -169,13 +172,13 @@ func (c *reached) addEvents(o *outcome, seen observation, routine bool) {
 			if routine {
 				known.calm = max(known.calm, count)
 			}
-			known.addCause(seen.causes, count, o.plan.Nodes)
+			known.addCause(seen.causes, count, o.Plan.Nodes)
 			if known.calm == 0 && strings.Contains(strings.ToLower(trigger.Log), "snapshot") {
 				c.Snapshots += count
 			}
 		}
 	}
-	for i, step := range o.faults.Steps {
+	for i, step := range o.Faults.Steps {
 		began, due := seen.began[i+1]
 		if step.When == nil || !due || c.triggers[*step.When] == nil {
 			continue

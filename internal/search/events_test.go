@@ -44,7 +44,7 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 		end := checkers.ProcessEnd{Node: "n1", Time: 4 * time.Second, Exit: exit}
 		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{end}}}}
 		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
-			t.Errorf("after an exit with the signal %q: %v", signal, events)
+			t.Errorf("after an exit with the signal %q the events are %v, want %q last", signal, events, want)
 		}
 	}
 
@@ -52,7 +52,7 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 		found := checkers.LogLine{Node: "n1", Text: "PANIC index is missing", Excused: excuse}
 		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LogsEvidence{Found: []checkers.LogLine{found}}}}
 		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
-			t.Errorf("without an exit, and with the excuse %q: %v", excuse, events)
+			t.Errorf("with the excuse %q the events are %v, want %q last", excuse, events, want)
 		}
 	}
 }

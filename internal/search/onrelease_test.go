@@ -6,23 +6,24 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestABugIsCalledOldOnlyIfTheReleaseFailsInTheSameWay(t *testing.T) {
-	judged := func(verdict checkers.Verdict, kind string) *outcome {
+	judged := func(verdict checkers.Verdict, kind string) *trial.Outcome {
 		results := []checkers.Result{{Checker: "linearizable", Verdict: verdict}}
-		return &outcome{judgement: &harness.Judgement{Kind: kind, Results: results}, run: new(reports.Run)}
+		return &trial.Outcome{Judgement: &harness.Judgement{Kind: kind, Results: results}, Run: new(reports.Run)}
 	}
 	lost, stale, passed := judged(checkers.Invalid, "lost-write"), judged(checkers.Invalid, "stale-read"), judged(checkers.Valid, "")
-	for want, outcomes := range map[string][]*outcome{
+	for want, outcomes := range map[string][]*trial.Outcome{
 		"fails the same test in the same way":      {lost},
 		"only in a variant":                        {passed, lost},
 		"in another way":                           {stale, passed},
 		"has no verdict":                           {judged(checkers.Unknown, ""), passed},
 		"passes the same test and 1 of 2 variants": {passed, passed, stale},
 	} {
-		if got := describeRepetitions(outcomes, lost.judgement); !strings.Contains(got, want) {
+		if got := describeRepetitions(outcomes, lost.Judgement); !strings.Contains(got, want) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -17,14 +17,14 @@ import (
 const minLogInterval, maxLogInterval = 10 * time.Second, 9 * time.Minute
 
 // showProgress prints the state until stop is called.
-func (s *search) showProgress() (stop func()) {
+func (l *ledger) showProgress() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var showing sync.WaitGroup
 	showing.Go(func() {
-		for pause := minLogInterval; wait.Sleep(ctx, s.line.Interval(pause)); pause = min(3*pause, maxLogInterval) {
-			s.line.Show(s.state())
+		for pause := minLogInterval; wait.Sleep(ctx, l.line.Interval(pause)); pause = min(3*pause, maxLogInterval) {
+			l.line.Show(l.state())
 		}
-		s.line.Erase()
+		l.line.Erase()
 	})
 	return func() {
 		cancel()
@@ -33,8 +33,8 @@ func (s *search) showProgress() (stop func()) {
 }
 
 // say prints a permanent line.
-func (s *search) say(format string, args ...any) {
-	s.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), s.line.Width()))
+func (l *ledger) say(format string, args ...any) {
+	l.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), l.line.Width()))
 }
 
 // indented prints the permanent lines of another package.
@@ -46,24 +46,24 @@ func (i indented) Write(text []byte) (int, error) {
 }
 
 // state returns the line of progress.
-func (s *search) state() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := &s.result
-	c := s.coverage
-	elapsed := inSeconds(time.Since(s.started))
-	line := fmt.Sprintf("%s of %s  ", elapsed, inSeconds(s.Budget))
-	if s.onlyRules != nil || s.Tests > 0 {
+func (l *ledger) state() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := &l.result
+	c := l.coverage
+	elapsed := inSeconds(time.Since(l.subject.Started))
+	line := fmt.Sprintf("%s of %s  ", elapsed, inSeconds(l.subject.Budget))
+	if l.subject.OnlyRules != nil || l.subject.Tests > 0 {
 		// Such a search ends after a number of tests, so its budget means nothing.
 		line = fmt.Sprintf("%s  ", elapsed)
 	}
-	if s.left() < 0 {
+	if l.subject.Left() < 0 {
 		return line + "waiting for the last tests"
 	}
-	if r.Calibration == nil && !s.Near {
+	if r.Calibration == nil && l.hasCalibration {
 		return line + "calibrating"
 	}
-	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(s.tally.Tests(), "test"),
+	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(l.tally.Tests(), "test"),
 		reports.Plural(c.FaultCount(), "fault"), reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
 		reports.Plural(len(r.Failures), "failure"))
 }

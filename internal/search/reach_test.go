@@ -7,39 +7,41 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // unstarted returns a test whose cluster did not start.
-func unstarted(t *testing.T, nodes int) *outcome {
-	o := ran(t, "")
-	o.plan.Nodes = nodes
-	o.culprit = sizeCulprit
-	o.judgement = &harness.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
+func unstarted(t *testing.T, nodes int) *trial.Outcome {
+	o := subjecttest.Ran(t, "")
+	o.Plan.Nodes = nodes
+	o.Culprit = trial.SizeCulprit
+	o.Judgement = &harness.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
 	return o
 }
 
 // concluded records some tests and as many valid ones, and one more.
-func concluded(t *testing.T, s *search, tests ...*outcome) (harness.Status, string) {
-	s.record(ran(t, ""))
+func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status, string) {
+	s.ledger.record(subjecttest.Ran(t, ""))
 	for _, o := range tests {
-		s.record(o)
-		s.record(ran(t, ""))
+		s.ledger.record(o)
+		s.ledger.record(subjecttest.Ran(t, ""))
 	}
-	s.conclude(false)
-	return harness.Status(s.result.Status), s.result.Headline
+	s.conclusion().conclude(false)
+	return harness.Status(s.ledger.result.Status), s.ledger.result.Headline
 }
 
 func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.T) {
 	for _, stalled := range []bool{false, true} {
 		s, o := calibrated(t, harness.DefaultPlan()), unstarted(t, 1)
-		o.wasOverloaded = stalled
+		o.WasOverloaded = stalled
 		status, headline := concluded(t, s, o)
-		if (s.system.MinNodes == 2) == stalled || status != harness.StatusValid || strings.Count(headline, "of 1 node,") != 1 {
-			t.Errorf("stalled %t: at least %d nodes: %s", stalled, s.system.MinNodes, headline)
+		if (s.subject.System.MinNodes == 2) == stalled || status != harness.StatusValid || strings.Count(headline, "of 1 node,") != 1 {
+			t.Errorf("overloaded %t: at least %d nodes and %q, want a valid search that names the size, and avoids it unless overloaded", stalled, s.subject.System.MinNodes, headline)
 		}
 	}
 	if _, headline := concluded(t, calibrated(t, harness.DefaultPlan())); strings.Contains(headline, "left out") {
-		t.Error(headline)
+		t.Errorf("the headline is %q, want nothing left out", headline)
 	}
 }
 
@@ -54,40 +56,40 @@ func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
 		{nil, "clusters of 7 nodes, with which no test was decided"},
 	} {
 		s := calibrated(t, harness.DefaultPlan())
-		s.reach.starts = map[startValues]bool{{"7 nodes", 4}: false, {"7 nodes", 0}: false, {"3 nodes", 0}: false}
+		s.ledger.reach.starts = map[startValues]bool{{"7 nodes", 4}: false, {"7 nodes", 0}: false, {"3 nodes", 0}: false}
 		for _, values := range c.starts {
-			s.reach.starts[values] = true
+			s.ledger.reach.starts[values] = true
 		}
 		o := unstarted(t, 7)
-		o.culprit = noCulprit
-		o.plan.Groups = 4
-		if err := s.findCulprit(t.Context(), o); err != nil {
+		o.Culprit = trial.NoCulprit
+		o.Plan.Groups = 4
+		if err := s.runner.findCulprit(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 		if _, headline := concluded(t, s, o); !strings.Contains(headline, c.want) {
-			t.Errorf("if %v start: %s", c.starts, headline)
+			t.Errorf("if %v start, the headline is %q, want %q", c.starts, headline, c.want)
 		}
 	}
 }
 
 func TestAPromisedValueIsNeverAvoided(t *testing.T) {
-	withSetting := func() *outcome {
-		o := ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
-		o.plan.Settings = []string{"batch=0"}
+	withSetting := func() *trial.Outcome {
+		o := subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
+		o.Plan.Settings = []string{"batch=0"}
 		return o
 	}
-	withSize := func() *outcome { return unstarted(t, 1) }
-	for says, undecided := range map[string]func() *outcome{"batch=0": withSetting, "1 node": withSize} {
+	withSize := func() *trial.Outcome { return unstarted(t, 1) }
+	for says, undecided := range map[string]func() *trial.Outcome{"batch=0": withSetting, "1 node": withSize} {
 		for tests, want := range map[int]harness.Status{1: harness.StatusValid, maxUndecided: harness.StatusUnknown} {
 			s := calibrated(t, harness.DefaultPlan())
-			s.system.Sizes = []int{1, 3, 5}
-			var all []*outcome
+			s.subject.System.Sizes = []int{1, 3, 5}
+			var all []*trial.Outcome
 			for range tests {
 				all = append(all, undecided())
 			}
 			status, headline := concluded(t, s, all...)
-			if status != want || !strings.Contains(headline, says) || s.system.MinNodes > 0 {
-				t.Errorf("%d tests with %s: %s: %s", tests, says, status, headline)
+			if status != want || !strings.Contains(headline, says) || s.subject.System.MinNodes > 0 {
+				t.Errorf("%d tests with %s give %s and %q, want %s and the value named", tests, says, status, headline, want)
 			}
 		}
 	}
@@ -95,40 +97,26 @@ func TestAPromisedValueIsNeverAvoided(t *testing.T) {
 
 func TestAFailedStartTestIsAFailure(t *testing.T) {
 	o := unstarted(t, 1)
-	o.role = startTest
-	o.accuseOfNoStart()
+	o.Role = trial.StartTest
+	o.AccuseOfNoStart()
 	s := calibrated(t, harness.DefaultPlan())
-	if status, _ := concluded(t, s, o); status != harness.StatusInvalid || !strings.HasSuffix(s.result.Failures[0].Title, "1 node") {
-		t.Errorf("%+v", s.result)
+	if status, _ := concluded(t, s, o); status != harness.StatusInvalid || !strings.HasSuffix(s.ledger.result.Failures[0].Title, "1 node") {
+		t.Errorf("the result is %+v, want a failure that names 1 node", s.ledger.result)
 	}
 }
 
 func TestValuesAreMadeSmallerOnlyIfTheHarnessWorked(t *testing.T) {
 	for _, problems := range [][]rundir.Problem{nil, {{Kind: rundir.HarnessFailed}}} {
 		s := calibrated(t, harness.DefaultPlan())
-		s.system.MaxValueSize = 1 << 20
-		o := ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
-		o.plan.ValueSize = 1 << 20
-		o.judgement.Failures = problems
+		s.subject.System.MaxValueSize = 1 << 20
+		o := subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
+		o.Plan.ValueSize = 1 << 20
+		o.Judgement.Failures = problems
 		_, headline := concluded(t, s, o)
-		if want := problems == nil; s.system.MaxValueSize < 1<<20 != want || strings.Contains(headline, "values above") != want {
-			t.Errorf("%v: up to %d bytes: %s", problems, s.system.MaxValueSize, headline)
+		want := problems == nil
+		isLowered := s.subject.System.MaxValueSize < 1<<20
+		if isLowered != want || strings.Contains(headline, "values above") != want {
+			t.Errorf("after %v, values have up to %d bytes and the headline is %q, want smaller values: %t", problems, s.subject.System.MaxValueSize, headline, want)
 		}
-	}
-}
-
-func TestASearchDrawsEachDeclaredSizeAndNoOther(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
-	s.system.Sizes = []int{1, 4, 9}
-	seen := make(map[int]bool)
-	for range 16 {
-		next, err := s.draw()
-		if err != nil {
-			t.Fatal(err)
-		}
-		seen[next.plan.Nodes] = true
-	}
-	if len(seen) != 3 || !seen[1] || !seen[4] || !seen[9] {
-		t.Error(seen)
 	}
 }

@@ -7,19 +7,19 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // replayAll says of each failure in virtual time whether its test gives the same history in a new process.
-func (s *search) replayAll(ctx context.Context) {
-	if s.timing.wallClock {
+func (s *shrinker) replayAll(ctx context.Context) {
+	if s.subject.Timing.WallClock {
 		return
 	}
-	for i := range s.result.Failures {
-		f := &s.result.Failures[i]
-		if f.Checker == startChecker {
+	for i := range s.ledger.result.Failures {
+		f := &s.ledger.result.Failures[i]
+		if f.Checker == trial.StartChecker {
 			// A cluster that did not start has no history.
 			continue
 		}
@@ -40,35 +40,21 @@ func (s *search) replayAll(ctx context.Context) {
 // replayFailure runs the saved plan of a failure, as its printed command does.
 func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
 	dir := harness.Directory(f.Run.Dir)
-	saved, err := savedTest(dir)
+	saved, err := trial.LoadTest(dir)
 	if err != nil {
 		return replay.Comparison{}, err
 	}
 	virtual.EndSimulators()
-	result, err := testOptions.Run(ctx, saved.plan)
+	result, err := trial.RunOptions.Run(ctx, saved.Plan)
 	if err != nil {
 		return replay.Comparison{}, err
 	}
 	defer discard(result.Report.Dir)
-	first, firstErr := loadOutcome(dir)
-	second, secondErr := loadOutcome(harness.Directory(result.Report.Dir))
+	first, firstErr := trial.LoadOutcome(dir)
+	second, secondErr := trial.LoadOutcome(harness.Directory(result.Report.Dir))
 	if err := errors.Join(firstErr, secondErr); err != nil {
 		return replay.Comparison{}, err
 	}
 	failsAgain := tally.ViolationOf(result.Judgement, []string{f.Checker}) != nil
-	return replay.Compare(replay.RecordOf(first.run.History), replay.RecordOf(second.run.History), failsAgain), nil
-}
-
-// savedTest returns the test of a run directory.
-func savedTest(dir harness.Directory) (t test, err error) {
-	t.plan, err = harness.LoadPlan(dir.Plan())
-	if err != nil {
-		return t, err
-	}
-	if t.plan.SystemFile != "" {
-		t.plan.SystemFile = dir.System()
-	}
-	t.plan.Schedule = dir.Schedule()
-	t.faults, err = schedule.Load(t.plan.Schedule)
-	return t, err
+	return replay.Compare(replay.RecordOf(first.Run.History), replay.RecordOf(second.Run.History), failsAgain), nil
 }

@@ -12,8 +12,25 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/shrink"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/search/sources/cells"
+	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
+
+// A shrinker is the step that makes failures smaller, and finds out what their tests have in common.
+type shrinker struct {
+	subject *subject.Subject
+	ledger  *ledger
+	runner  *runner
+	// drawn and cells supply tests with which a failure is compared.
+	drawn *drawn.Source
+	cells *cells.Source
+	// budget is the time for all failures.
+	budget   time.Duration
+	parallel int
+}
 
 // shrinkConfidence is lower than in checker shrink, since a search has little time for many cases.
 const shrinkConfidence = 0.75
@@ -23,24 +40,24 @@ const variantsShare = 4
 
 // shrinkAll repeats and shrinks the failures, each in an equal part of the time that is left. A failure that does not
 // happen again remains one, since its run has the evidence.
-func (s *search) shrinkAll(ctx context.Context) {
-	deadline := time.Now().Add(s.Shrink)
-	for i := range s.result.Failures {
-		f := &s.result.Failures[i]
-		budget := time.Until(deadline) / time.Duration(len(s.result.Failures)-i)
+func (s *shrinker) shrinkAll(ctx context.Context) {
+	deadline := time.Now().Add(s.budget)
+	for i := range s.ledger.result.Failures {
+		f := &s.ledger.result.Failures[i]
+		budget := time.Until(deadline) / time.Duration(len(s.ledger.result.Failures)-i)
 		if budget <= 0 || ctx.Err() != nil {
 			return
 		}
-		if f.Checker == startChecker {
+		if f.Checker == trial.StartChecker {
 			// A start test has neither faults nor clients to remove.
 			continue
 		}
-		s.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
+		s.ledger.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
 		options := shrink.Options{
-			Confidence: shrinkConfidence, Budget: budget - budget/variantsShare, Runs: s.Plan.Runs, Checker: f.Checker,
-			Parallel: s.Parallel, Each: testOptions,
+			Confidence: shrinkConfidence, Budget: budget - budget/variantsShare, Runs: s.subject.Plan.Runs, Checker: f.Checker,
+			Parallel: s.parallel, Each: trial.RunOptions,
 		}
-		if s.timedCheckers[f.Checker] && s.timing.wallClock {
+		if s.ledger.timedCheckers[f.Checker] && s.subject.Timing.WallClock {
 			// The load of other runs could make a smaller test fail.
 			options.Parallel = 1
 		}
@@ -61,14 +78,14 @@ func (s *search) shrinkAll(ctx context.Context) {
 }
 
 // runsBeside returns the directories of the runs that shrinking has made of a test.
-func (s *search) runsBeside(first string) (dirs []string) {
+func (s *shrinker) runsBeside(first string) (dirs []string) {
 	// After an error the runs are merely neither compared nor removed.
 	others, _ := os.ReadDir(filepath.Dir(first))
 	for _, other := range others {
 		dir := filepath.Join(filepath.Dir(first), other.Name())
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
-		isKept := dir == first || slices.ContainsFunc(s.result.Known, showsKnown)
-		if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.started.Truncate(time.Second)) {
+		isKept := dir == first || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
+		if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.subject.Started.Truncate(time.Second)) {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -79,8 +96,8 @@ func (s *search) runsBeside(first string) (dirs []string) {
 const seeTroubleshooting = "; see " + reports.Troubleshooting
 
 // shrink replaces the run of a failure by the smallest one that fails, and says how the repetitions went.
-func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
-	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.line})
+func (s *shrinker) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
+	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.ledger.line})
 	if smallest == nil && ctx.Err() != nil {
 		return ""
 	}
@@ -109,11 +126,11 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 
 // redescribe writes the reports of a run again, and makes it the one that shows a failure.
 func redescribe(f *reports.Failure, dir harness.Directory) (err error) {
-	var o outcome
-	if o.judgement, o.run, err = harness.Redraw(dir); err != nil {
+	var o trial.Outcome
+	if o.Judgement, o.Run, err = harness.Redraw(dir); err != nil {
 		return err
 	}
-	if o.facts, err = harness.LoadFacts(dir); err != nil {
+	if o.Facts, err = harness.LoadFacts(dir); err != nil {
 		return err
 	}
 	describe(f, &o)

@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -32,41 +32,38 @@ const (
 	maxVirtualStall = 10 * time.Minute
 )
 
-// errStuck ends a test that has stalled, and has used up its time.
-var errStuck = errors.New("the test was still stuck when the search ended it")
-
 // watchStall returns the context for a test, and a function to call after the test. It takes half a minute to prove
 // that a cluster is stuck. So a test that has stalled does not end with the budget, which would discard every such bug
 // of the last half minute. In real time it only waits, and leaves its place to another one.
-func (s *search) watchStall(ctx context.Context) (running context.Context, done func()) {
+func (r *runner) watchStall(ctx context.Context) (running context.Context, done func()) {
 	if ctx.Err() != nil {
 		return ctx, func() {}
 	}
 	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	running, hasStalled := s.meterStall(running)
+	running, hasStalled := r.meterStall(running)
 	began := time.Now()
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer cancel(nil)
 		waits := false
-		defer func() { s.testers.noteStall(waits, false) }()
+		defer func() { r.testers.noteStall(waits, false) }()
 		for running.Err() == nil {
 			ended := ctx.Done()
 			stalled := hasStalled()
-			if s.timing.wallClock {
-				s.testers.noteStall(waits, stalled)
+			if r.subject.Timing.WallClock {
+				r.testers.noteStall(waits, stalled)
 				waits = stalled
 			} else if stalled && time.Since(began) > maxVirtualStall {
-				cancel(errStuck)
+				cancel(trial.ErrStuck)
 			}
 			if ctx.Err() != nil {
-				if !stalled || s.left() > 0 || wait.Closed(s.stopped) {
+				if !stalled || r.subject.Left() > 0 || wait.Closed(r.stopped) {
 					return
 				}
-				if s.left() < -maxProof {
-					cancel(errStuck)
+				if r.subject.Left() < -maxProof {
+					cancel(trial.ErrStuck)
 				}
-				ended = s.stopped
+				ended = r.stopped
 			}
 			select {
 			case <-ended:
@@ -82,36 +79,36 @@ func (s *search) watchStall(ctx context.Context) (running context.Context, done 
 }
 
 // meterStall returns the context for a test that begins now, and a function that reports whether it has stalled.
-func (s *search) meterStall(ctx context.Context) (metered context.Context, hasStalled func() bool) {
-	if !s.timing.wallClock {
+func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasStalled func() bool) {
+	if !r.subject.Timing.WallClock {
 		began := time.Now()
 		return ctx, func() bool {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			return s.longestTest > 0 && time.Since(began) > max(minVirtualStall, 2*s.longestTest)
+			r.ledger.mu.Lock()
+			defer r.ledger.mu.Unlock()
+			return r.ledger.longestTest > 0 && time.Since(began) > max(minVirtualStall, 2*r.ledger.longestTest)
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	limit := max(minStall, stallElections*s.system.Election)
+	r.ledger.mu.Lock()
+	defer r.ledger.mu.Unlock()
+	limit := max(minStall, stallElections*r.subject.System.Election)
 	metered, meter := activity.With(ctx)
 	return metered, func() bool { return meter.Quiet() > limit }
 }
 
 // reportStuck keeps the search from being valid, because a test that was stuck may have been about to prove a bug.
-func (s *search) reportStuck(o *outcome) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	name := fmt.Sprintf("the test with the seed %d", o.plan.Seed)
-	if rule := o.rule(); rule != "" {
+func (l *ledger) reportStuck(o *trial.Outcome) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	name := fmt.Sprintf("the test with the seed %d", o.Plan.Seed)
+	if rule := o.Rule(); rule != "" {
 		name = "the test of " + rule
 	}
-	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.took), o.run.Command)
-	s.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
-	s.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
-	s.tally.Add(tally.Undecided, 1)
-	tally.CollectUndecided(&s.result, reports.Undecided{
-		Reason: "still stuck", Tests: 1, Example: name, Report: o.report(),
+	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.Took), o.Run.Command)
+	l.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
+	l.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
+	l.tally.Add(tally.Undecided, 1)
+	tally.CollectUndecided(&l.result, reports.Undecided{
+		Reason: "still stuck", Tests: 1, Example: name, Report: o.Report(),
 	})
-	s.keep(o)
+	l.keep(o)
 }

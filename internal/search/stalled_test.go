@@ -10,7 +10,16 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/activity"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
+
+// startedSearch returns a search that begins now, and is not calibrated.
+func startedSearch(cluster string, budget time.Duration) *search {
+	of := &subject.Subject{Timing: subject.TimingOf(cluster), Budget: budget, Started: time.Now(), Shard: 1, Shards: 1}
+	return newSearchOf(Options{Parallel: 1}, of)
+}
 
 func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 	const budget, never = time.Minute, time.Hour
@@ -27,27 +36,25 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 			defer stop()
 			ctx, expire := context.WithTimeout(searching, budget)
 			defer expire()
-			s := &search{
-				Options: Options{Budget: budget}, timing: realTime, started: time.Now(), testers: newTesters(1),
-				stopped: searching.Done(),
-			}
-			running, done := s.watchStall(ctx)
+			s := startedSearch("local", budget)
+			s.runner.stopped = searching.Done()
+			running, done := s.runner.watchStall(ctx)
 			var counted int64
 			for ; running.Err() == nil; time.Sleep(100 * time.Millisecond) {
-				if now := time.Since(s.started); now < c.stalls || now >= c.recovers {
+				if now := time.Since(s.subject.Started); now < c.stalls || now >= c.recovers {
 					activity.Of(running).Note()
 				}
-				counted = max(counted, s.testers.stalled.Load())
+				counted = max(counted, s.runner.testers.stalled.Load())
 			}
 			done()
-			if stuck := errors.Is(context.Cause(running), errStuck); stuck != (name == "it stays stuck") {
-				t.Errorf("%s: stuck is %t", name, stuck)
+			if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != (name == "it stays stuck") {
+				t.Errorf("%s: stuck is %t, want %t", name, stuck, !stuck)
 			}
-			if took := time.Since(s.started); took < c.want || took > c.want+2*stallPoll {
+			if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
 				t.Errorf("%s: the test ended after %s, want %s", name, took, c.want)
 			}
-			if (counted == 1) != (c.stalls == budget/2) || s.testers.stalled.Load() != 0 {
-				t.Errorf("%s: %d had stalled, and %d remain", name, counted, s.testers.stalled.Load())
+			if (counted == 1) != (c.stalls == budget/2) || s.runner.testers.stalled.Load() != 0 {
+				t.Errorf("%s: %d had stalled, and %d remain, want one only during a stall", name, counted, s.runner.testers.stalled.Load())
 			}
 		})
 	}
@@ -56,17 +63,15 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) {
 	for longest, want := range map[time.Duration]bool{0: false, time.Second: true, 40 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &search{
-				Options: Options{Budget: time.Minute}, timing: virtualTime, started: time.Now(), testers: newTesters(1),
-				longestTest: longest,
-			}
-			ctx, expire := context.WithTimeout(t.Context(), s.Budget)
+			s := startedSearch("virtual", time.Minute)
+			s.ledger.longestTest = longest
+			ctx, expire := context.WithTimeout(t.Context(), s.subject.Budget)
 			defer expire()
-			running, done := s.watchStall(ctx)
+			running, done := s.runner.watchStall(ctx)
 			<-running.Done()
 			done()
-			if stuck := errors.Is(context.Cause(running), errStuck); stuck != want || (s.left() < 0) != want {
-				t.Errorf("after tests of up to %s: stuck is %t, with %s left", longest, stuck, s.left())
+			if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != want || (s.subject.Left() < 0) != want {
+				t.Errorf("after tests of up to %s: stuck is %t with %s left, want %t", longest, stuck, s.subject.Left(), want)
 			}
 		})
 	}
@@ -75,15 +80,13 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 	for longest, want := range map[time.Duration]time.Duration{time.Second: maxVirtualStall, time.Hour: 2 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &search{
-				Options: Options{Budget: 1000 * time.Hour}, timing: virtualTime, started: time.Now(), testers: newTesters(1),
-				longestTest: longest,
-			}
-			running, done := s.watchStall(t.Context())
+			s := startedSearch("virtual", 1000*time.Hour)
+			s.ledger.longestTest = longest
+			running, done := s.runner.watchStall(t.Context())
 			<-running.Done()
 			done()
-			if took := time.Since(s.started); !errors.Is(context.Cause(running), errStuck) || took.Round(time.Second) != want {
-				t.Errorf("after tests of up to %s: %v after %s", longest, context.Cause(running), took)
+			if took := time.Since(s.subject.Started); !errors.Is(context.Cause(running), trial.ErrStuck) || took.Round(time.Second) != want {
+				t.Errorf("after tests of up to %s: got %v after %s, want it stuck after %s", longest, context.Cause(running), took, want)
 			}
 		})
 	}
@@ -93,17 +96,17 @@ func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 	for stuck, want := range map[bool]harness.Status{false: harness.StatusValid, true: harness.StatusUnknown} {
 		s := calibrated(t, harness.DefaultPlan())
 		for range 5 {
-			s.record(ran(t, ""))
+			s.ledger.record(subjecttest.Ran(t, ""))
 		}
-		last := ran(t, "")
-		last.interrupted = true
-		last.stuck = stuck
+		last := subjecttest.Ran(t, "")
+		last.Interrupted = true
+		last.Stuck = stuck
 		const command = "checker run --config last.yaml"
-		last.run.Command = command
-		s.record(last)
-		isNamed := strings.Contains(strings.Join(s.tally.Warnings(), ""), command)
-		if got := s.tally.Verdict(); got.Status != want || isNamed != stuck {
-			t.Errorf("stuck is %t: %v, with the warnings %q", stuck, got, s.tally.Warnings())
+		last.Run.Command = command
+		s.ledger.record(last)
+		isNamed := strings.Contains(strings.Join(s.ledger.tally.Warnings(), ""), command)
+		if got := s.ledger.tally.Verdict(); got.Status != want || isNamed != stuck {
+			t.Errorf("stuck is %t: got %v and the warnings %q, want %s, and the command only if stuck", stuck, got, s.ledger.tally.Warnings(), want)
 		}
 	}
 }

@@ -6,47 +6,55 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
+
+// testSizes starts a cluster of each declared size, so that even a short search misses none.
+func (r *runner) testSizes(ctx context.Context) error {
+	for _, size := range r.subject.System.Sizes {
+		if r.ledger.result.Calibration == nil || ctx.Err() != nil || r.ledger.hasFoundEnough() {
+			break
+		}
+		if r.ledger.reach.worksWith(size) {
+			continue
+		}
+		if err := r.testStart(ctx, *r.subject.WithNodes(size)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // This file finds the value with which the cluster of a test did not start. A value is blamed only if the cluster fails
 // with it again, without any fault, and starts without it. The run itself has already examined what its faults need.
 
-// culprit is the value of a test that explains its failed start.
-type culprit int
-
-const (
-	noCulprit culprit = iota
-	groupsCulprit
-	sizeCulprit
-)
-
 // findCulprit takes back one value of a test after the other, until its cluster starts. It records a failure if the
 // system has promised that value.
-func (s *search) findCulprit(ctx context.Context, o *outcome) error {
-	s.mu.Lock()
-	usual := s.calibrationPlan()
-	isSizePromised := slices.Contains(s.system.Sizes, o.plan.Nodes) ||
-		s.reach.worksWith(o.plan.Nodes) && len(s.system.Settings) > 0
-	s.mu.Unlock()
-	usual.Seed = o.plan.Seed
-	usual.ReadyLimit = o.plan.ReadyLimit
+func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
+	r.ledger.mu.Lock()
+	usual := r.subject.CalibrationPlan()
+	isSizePromised := slices.Contains(r.subject.System.Sizes, o.Plan.Nodes) ||
+		r.ledger.reach.worksWith(o.Plan.Nodes) && len(r.subject.System.Settings) > 0
+	r.ledger.mu.Unlock()
+	usual.Seed = o.Plan.Seed
+	usual.ReadyLimit = o.Plan.ReadyLimit
 	withSettings := usual
-	withSettings.Settings = o.plan.Settings
+	withSettings.Settings = o.Plan.Settings
 	withSize := withSettings
-	withSize.Nodes = o.plan.Nodes
+	withSize.Nodes = o.Plan.Nodes
 	withGroups := withSize
-	withGroups.Groups = o.plan.Groups
+	withGroups.Groups = o.Plan.Groups
 
-	first, err := s.firstThatStarts(ctx, &withGroups, &withSize, &withSettings, &usual)
+	first, err := r.firstThatStarts(ctx, &withGroups, &withSize, &withSettings, &usual)
 	switch {
 	case first == &withSize:
-		o.culprit = groupsCulprit
+		o.Culprit = trial.GroupsCulprit
 	case first == &withSettings && isSizePromised:
-		return s.testStart(ctx, withSize)
+		return r.testStart(ctx, withSize)
 	case first == &withSettings:
-		o.culprit = sizeCulprit
+		o.Culprit = trial.SizeCulprit
 	case first == &usual:
-		return s.testStart(ctx, withSettings)
+		return r.testStart(ctx, withSettings)
 	}
 	return err
 }
@@ -58,25 +66,25 @@ type startValues struct {
 }
 
 // firstThatStarts returns nil if none starts, or if ctx has ended. The same values are tried only once.
-func (s *search) firstThatStarts(ctx context.Context, plans ...*harness.Plan) (*harness.Plan, error) {
+func (r *runner) firstThatStarts(ctx context.Context, plans ...*harness.Plan) (*harness.Plan, error) {
 	for _, plan := range plans {
-		values := startValues{valuesOf(plan), plan.Groups}
-		s.mu.Lock()
-		starts, known := s.reach.starts[values]
-		s.mu.Unlock()
+		values := startValues{trial.ValuesOf(plan), plan.Groups}
+		r.ledger.mu.Lock()
+		starts, known := r.ledger.reach.starts[values]
+		r.ledger.mu.Unlock()
 		if !known {
-			o, err := s.run(ctx, test{plan: *plan, role: control})
+			o, err := r.run(ctx, trial.Test{Plan: *plan, Role: trial.Control})
 			if err != nil {
 				return nil, err
 			}
-			discard(o.run.Dir)
-			if o.interrupted {
+			discard(o.Run.Dir)
+			if o.Interrupted {
 				return nil, nil
 			}
-			starts = o.began()
-			s.mu.Lock()
-			s.reach.starts[values] = starts
-			s.mu.Unlock()
+			starts = o.Began()
+			r.ledger.mu.Lock()
+			r.ledger.reach.starts[values] = starts
+			r.ledger.mu.Unlock()
 		}
 		if starts {
 			return plan, nil
@@ -90,23 +98,23 @@ const startPatience = 2
 
 // testStart starts a cluster without faults, and records a failure if it does not start twice. The same values are
 // tested only once.
-func (s *search) testStart(ctx context.Context, plan harness.Plan) error {
-	if _, isTested := s.startTests.LoadOrStore(valuesOf(&plan), true); isTested {
+func (r *runner) testStart(ctx context.Context, plan harness.Plan) error {
+	if _, isTested := r.startTests.LoadOrStore(trial.ValuesOf(&plan), true); isTested {
 		return nil
 	}
-	first := test{plan: plan, role: startTest}
-	if !s.set[plankey.ReadyLimit] {
-		first.plan.ReadyLimit *= startPatience
+	first := trial.Test{Plan: plan, Role: trial.StartTest}
+	if !r.subject.Set[plankey.ReadyLimit] {
+		first.Plan.ReadyLimit *= startPatience
 	}
-	o, err := s.runWithRetry(ctx, first)
+	o, err := r.runWithRetry(ctx, first)
 	if err != nil {
 		return err
 	}
-	if s.violationOf(o) != nil || o.harnessFailed() {
-		s.record(o)
+	if o.CountedViolation() != nil || o.HarnessFailed() {
+		r.ledger.record(o)
 	} else {
 		// A recorded start would count as a decided test, although it has tested nothing.
-		discard(o.run.Dir)
+		discard(o.Run.Dir)
 	}
 	return nil
 }

@@ -6,19 +6,15 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
-
-// missesData reports whether the disk faults of a test did not reach the state of the nodes.
-func (o *outcome) missesData() bool {
-	return len(histories.StorageProblems(histories.StorageIn(o.run.History))) > 0
-}
 
 // storage has where each node has written in the tests so far. One test may have hit only a node without state, or hit
 // it before its first write, so all tests together decide whether disk faults reach the data.
 type storage map[string]histories.Storage
 
-func (s storage) add(o *outcome) {
-	for _, next := range histories.StorageIn(o.run.History) {
+func (s storage) add(o *trial.Outcome) {
+	for _, next := range histories.StorageIn(o.Run.History) {
 		known := s[next.Node]
 		if len(next.ReadBack) > 0 || len(known.ReadBack) == 0 && !known.Used {
 			s[next.Node] = next

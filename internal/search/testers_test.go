@@ -81,7 +81,7 @@ func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 			all := newTesters(3)
 			all.load = load
 			if got := fill(t.Context(), all, all.await); got != 3 {
-				t.Errorf("%d at a time", got)
+				t.Errorf("%d tests run at a time, want 3", got)
 			}
 			if !all.await(t.Context()) {
 				t.Error("no test may follow those that have ended")
@@ -104,7 +104,7 @@ func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
 				m.testers.noteStall(false, true)
 			}
 			if got := fill(t.Context(), m.testers, m.testers.await); got != c.want {
-				t.Errorf("%+v: %d at a time", c, got)
+				t.Errorf("%+v: %d tests run at a time, want %d", c, got, c.want)
 			}
 		})
 	}
@@ -129,7 +129,7 @@ func TestAnIdleMomentOfAnOverloadedMachineAdmitsNoTest(t *testing.T) {
 			load.hasRoom()
 			time.Sleep(c.idle)
 			if got := load.hasRoom(); got != c.want {
-				t.Errorf("%+v: a test is admitted: %t", c, got)
+				t.Errorf("%+v: a test is admitted: %t, want %t", c, got, c.want)
 			}
 		})
 	}

@@ -1,16 +1,16 @@
-package search
+package drawn
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -27,7 +27,7 @@ type preloads struct {
 }
 
 const (
-	// preloadAt is the position of such a test among each [basicEvery] tests.
+	// preloadAt is the position of such a test among each [subject.BasicEvery] tests.
 	preloadAt = 4
 	// These tests get at most one part in preloadShare of the time.
 	preloadShare = 4
@@ -47,36 +47,37 @@ const (
 
 // nextPreload returns the amount with which the next test begins, which is 0 for most tests. In virtual time a large
 // state takes no longer to recover than a small one.
-func (s *search) nextPreload() harness.Bytes {
+func (s *Source) nextPreload() harness.Bytes {
 	p := &s.preloads
-	isPossible := s.timing.wallClock && !s.set[plankey.Preload] && s.system.PreloadEntrySize > 0
-	hasTime := s.Budget >= minBudgetForProbes && s.left() > time.Minute && p.took <= time.Since(s.started)/preloadShare
-	if !isPossible || !hasTime || !s.isDue(preloadAt) {
+	isPossible := s.subject.Timing.WallClock && !s.subject.Set[plankey.Preload] && s.subject.System.PreloadEntrySize > 0
+	hasTime := s.subject.Budget >= subject.MinBudgetForProbes && s.subject.Left() > time.Minute
+	isWithinShare := p.took <= time.Since(s.subject.Started)/preloadShare
+	if !isPossible || !hasTime || !isWithinShare || !s.isDue(preloadAt) {
 		return 0
 	}
 	if p.drawn == 0 {
-		rate := int64(cmp.Or(s.timing.backlogRate, s.system.Throughput))
+		rate := int64(cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput))
 		keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
-		if measured := s.result.Calibration; measured != nil {
+		if measured := s.subject.Calibration; measured != nil {
 			keys = max(keys, min(int64(compactionSeconds*measured.Throughput), compactionKeys))
 		}
-		p.amount = harness.Bytes(min(keys*s.system.PreloadEntrySize, firstPreload))
+		p.amount = harness.Bytes(min(keys*s.subject.System.PreloadEntrySize, firstPreload))
 	}
 	return p.amount
 }
 
 // drawWithPreload returns a test whose faults make nodes recover their state, and whose probes restart all of them. It
 // takes too long to leave that to chance. Every second one has frequent snapshots instead of a long log.
-func (s *search) drawWithPreload(
+func (s *Source) drawWithPreload(
 	seed uint64, system explore.System, amount harness.Bytes,
 ) (harness.Plan, schedule.Schedule) {
-	plan := s.Plan
+	plan := s.subject.Plan
 	plan.Preload = amount
-	plan.Nemesis = s.survivable([]string{"kill", "partition", powerFailure, "remove"})
+	plan.Nemesis = s.subject.Survivable([]string{"kill", "partition", powerFailure, "remove"})
 	// With several groups, each would get only a part of the amount.
 	system.MaxGroups = 0
-	plan, faults := plan.Draw(seed, system, s.set.With(plankey.Nemesis).HasNamed)
-	if slices.Contains(plan.Nemesis, "kill") && !s.set[plankey.ProbeFaults] {
+	plan, faults := plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis).HasNamed)
+	if slices.Contains(plan.Nemesis, "kill") && !s.subject.Set[plankey.ProbeFaults] {
 		plan.ProbeFaults = []string{faultspec.ProbeKill}
 	}
 	if s.preloads.drawn%2 == 0 {
@@ -87,42 +88,31 @@ func (s *search) drawWithPreload(
 }
 
 // allowForPreload gives the nodes of a test the time to recover its preload.
-func (s *search) allowForPreload(plan *harness.Plan) {
+func (s *Source) allowForPreload(plan *harness.Plan) {
 	allowance := plan.PreloadAllowance()
-	if !s.set[plankey.ReadyLimit] {
+	if !s.subject.Set[plankey.ReadyLimit] {
 		plan.ReadyLimit += allowance
 	}
-	if !s.set[plankey.RecoveryLimit] {
+	if !s.subject.Set[plankey.RecoveryLimit] {
 		plan.RecoveryLimit += allowance
 	}
 }
 
-// measurePreload adapts the next amount to the outcome of a test.
-func (s *search) measurePreload(o *outcome) {
+// measurePreload adapts the next amount to the outcome of a test. The system has never promised to take an amount, so
+// one that it has refused is lowered for good.
+func (s *Source) measurePreload(o *trial.Outcome) {
 	p := &s.preloads
-	amount := o.plan.Preload
-	if amount == 0 || s.set[plankey.Preload] {
+	amount := o.Plan.Preload
+	if amount == 0 || s.subject.Set[plankey.Preload] {
 		return
 	}
-	p.took += o.took
-	isQuick := o.took < s.Budget/(2*preloadShare)
-	if o.decided() && isQuick && !p.wasRefused {
-		p.amount = min(2*amount, largestPreload, harness.Bytes(mostPreloadKeys*s.system.PreloadEntrySize))
+	p.took += o.Took
+	isQuick := o.Took < s.subject.Budget/(2*preloadShare)
+	switch {
+	case o.Decided() && isQuick && !p.wasRefused:
+		p.amount = min(2*amount, largestPreload, harness.Bytes(mostPreloadKeys*s.subject.System.PreloadEntrySize))
+	case o.LacksPreload() && !o.Decided() && o.CountedViolation() == nil:
+		p.wasRefused = true
+		p.amount = amount / 4
 	}
-}
-
-// narrowPreload lowers the amount after the system has not taken one, which it has never promised.
-func (s *search) narrowPreload(amount harness.Bytes) bool {
-	if s.set[plankey.Preload] {
-		return false
-	}
-	s.preloads.wasRefused = true
-	s.preloads.amount = amount / 4
-	s.tally.LeaveOut(fmt.Sprintf("a preload of %s, which the system did not accept in time", amount))
-	return true
-}
-
-// lacksPreload reports whether the nodes have started, but have not accepted the whole preload.
-func (o *outcome) lacksPreload() bool {
-	return slices.ContainsFunc(o.facts.Failures, func(p rundir.Problem) bool { return p.Kind == rundir.PreloadFailed })
 }

@@ -1,0 +1,90 @@
+package search
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/memory"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// calibrateBesideRules calibrates, and starts the scripts that need no measured time as soon as the system has served.
+// A search has no further rules if the system does not replace its leader.
+func (s *search) calibrateBesideRules(ctx context.Context) error {
+	list := s.driver.rules
+	scripts, cancelScripts := context.WithCancel(ctx)
+	calibrating, endCalibration := context.WithCancel(context.Background())
+	calibrated := make(chan struct{})
+	defer close(calibrated)
+	var starting sync.WaitGroup
+	startEarlyRules := func() {
+		most := int(s.subject.Budget / budgetPerEarlyRule)
+		for begun := 0; begun < most && list.HasEarly() && s.runner.testers.awaitRoom(calibrating); begun++ {
+			name := list.Take()
+			s.driver.start(func() error { return s.testRuleEarly(scripts, name, calibrated) })
+		}
+	}
+	hasServed := false
+	c := calibrator{subject: s.subject, ledger: s.ledger, runner: s.runner, parallel: s.options.Parallel}
+	err := c.calibrate(ctx, func(start time.Duration) {
+		hasServed = true
+		if s.followsLoad {
+			s.runner.testers.load = newLoad(busyTime, s.runner.stalls.Total, memory.Available, start)
+		}
+		starting.Go(startEarlyRules)
+	})
+	endCalibration()
+	starting.Wait()
+
+	s.ledger.mu.Lock()
+	defer s.ledger.mu.Unlock()
+	isListed := err == nil && (s.subject.OnlyRules != nil || s.subject.HasScripts())
+	list.EndCalibration(isListed, hasServed)
+	if !isListed {
+		cancelScripts()
+		return err
+	}
+	context.AfterFunc(ctx, cancelScripts)
+	return nil
+}
+
+// testRuleEarly runs the script of a rule before the calibration has ended. Its limits may be too short for the system,
+// so the script runs again unless its result does not depend on them.
+func (s *search) testRuleEarly(ctx context.Context, name string, calibrated <-chan struct{}) error {
+	list := s.driver.rules
+	testOfRule := func() *trial.Test {
+		s.ledger.mu.Lock()
+		defer s.ledger.mu.Unlock()
+		return list.TestOf(name)
+	}
+	t := testOfRule()
+	if t == nil {
+		return nil
+	}
+	o, err := s.runner.run(ctx, *t)
+	<-calibrated
+	if err != nil {
+		return err
+	}
+	// A violation counts even if no other script will run.
+	isWanted := list.IsListed() || o.Violation(nil) != nil
+	if isWanted && standsWithAnyLimits(o) {
+		s.ledger.observe(list, o)
+		return nil
+	}
+	discard(o.Run.Dir)
+	t = testOfRule()
+	if t == nil || ctx.Err() != nil {
+		return nil
+	}
+	return s.runner.test(ctx, ctx, list, *t)
+}
+
+// standsWithAnyLimits reports whether a test has passed, or has found a violation that does not depend on time.
+func standsWithAnyLimits(o *trial.Outcome) bool {
+	if violation := o.Violation(nil); violation != nil {
+		return !violation.Timed
+	}
+	return o.Decided()
+}

@@ -1,0 +1,160 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/contrast"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// A ledger adds up the outcomes of all tests, and prints the progress of the search.
+type ledger struct {
+	subject *subject.Subject
+	line    *progress.Line
+	// collects is true if the search continues after a violation.
+	collects bool
+	// hasCalibration is false in a search of variants.
+	hasCalibration bool
+	// progress is [Options].Progress.
+	progress func(tests, failures int)
+	// stop ends the tests, including those that outlast the budget.
+	stop     context.CancelFunc
+	compared compared
+
+	// mu guards the fields below. While tests run, it also guards the subject and the sources, because an outcome
+	// changes them together with the result.
+	mu       sync.Mutex
+	result   reports.Exploration
+	tally    tally.Tally
+	coverage *reached
+	reach    reach
+	storage  storage
+	// suspects has one violation of each kind that the load of the machine may explain.
+	suspects []*trial.Outcome
+	// scriptFailures has an element for each failure of the result.
+	scriptFailures []scriptFailure
+	// timedCheckers says for each checker with a failure whether that failure depends on time.
+	timedCheckers map[string]bool
+	// comparisons has an element for each shipped entry that has excused a test of a working copy.
+	comparisons []*comparison
+	// testingTime adds up the time from the first operation to the last final read of each test.
+	testingTime time.Duration
+	// overhead adds up the time for starting, stopping and judging the tests.
+	overhead time.Duration
+	// longestTest is the duration of the longest test that has ended within the budget.
+	longestTest time.Duration
+	// lastRun is the directory of the last run that was kept.
+	lastRun string
+	// hasExample is true once a valid test with drawn faults was kept.
+	hasExample bool
+}
+
+func newLedger(s *subject.Subject, o Options) *ledger {
+	return &ledger{
+		subject: s, collects: o.Collect, hasCalibration: !o.Near, progress: o.Progress,
+		line:     &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
+		compared: compared{failed: make(map[string]*contrast.Tests)},
+		coverage: newReached(), reach: newReach(), storage: make(storage), timedCheckers: make(map[string]bool),
+	}
+}
+
+// ask answers a question about the ledger, the subject or a source under the lock.
+func (l *ledger) ask(question func() bool) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return question()
+}
+
+// next returns the next test of a source.
+func (l *ledger) next(source sources.Source) (*trial.Test, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return source.Next()
+}
+
+// observe passes an outcome to its source, and then counts, keeps or removes its run.
+func (l *ledger) observe(source sources.Source, o *trial.Outcome) {
+	l.mu.Lock()
+	use := source.Observe(o)
+	l.mu.Unlock()
+	l.use(o, use)
+}
+
+func (l *ledger) use(o *trial.Outcome, use sources.Use) {
+	switch use {
+	case sources.Count:
+		l.record(o)
+	case sources.Keep:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.keep(o)
+	case sources.Discard:
+		discard(o.Run.Dir)
+	}
+}
+
+// MeanOverhead implements [drawn.Progress]. The caller holds the lock, as for the three methods below.
+func (l *ledger) MeanOverhead() time.Duration {
+	return l.overhead / time.Duration(max(1, l.tally.Tests()))
+}
+
+// Events implements [drawn.Progress].
+func (l *ledger) Events() []explore.Event { return l.coverage.events() }
+
+// Faults implements [drawn.Progress].
+func (l *ledger) Faults() map[string]int { return l.coverage.Faults }
+
+// LeaveOut implements [drawn.Progress].
+func (l *ledger) LeaveOut(what string) { l.tally.LeaveOut(what) }
+
+func (l *ledger) warn(kind, text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.say("warning: %s", text)
+	l.tally.Warn(rundir.Warning{Kind: kind, Text: text})
+}
+
+// noteAccident says why a test was repeated, because its run is not kept. Only the first accident with each title gets
+// a note, since the details of the later ones differ in times and ports.
+func (l *ledger) noteAccident(o *trial.Outcome) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	summary := "a test ran again after: " + o.Title()
+	if slices.ContainsFunc(l.result.Notes, func(note string) bool { return strings.HasPrefix(note, summary) }) {
+		return
+	}
+	details := lists.Map(o.Judgement.Failures, func(p rundir.Problem) string { return p.Text })
+	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), 300)))
+}
+
+// hasFoundEnough reports whether the search has a failure, and was not asked to collect more.
+func (l *ledger) hasFoundEnough() bool { return !l.collects && len(l.result.Failures) > 0 }
+
+func (l *ledger) reportProgress() {
+	if l.progress != nil {
+		l.progress(l.tally.Tests(), len(l.result.Failures))
+	}
+}
+
+// note adds a remark to the result, once.
+func (l *ledger) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(l.result.Notes, text) {
+		l.result.Notes = append(l.result.Notes, text)
+	}
+}

@@ -1,0 +1,115 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// A runner runs single tests on the cluster. It is safe for concurrent use.
+type runner struct {
+	subject *subject.Subject
+	ledger  *ledger
+	testers *testers
+	stalls  *clock.StallMeter
+	// by and counts select the violations that count. See [Options].
+	by     []string
+	counts func(dir string) bool
+	// stopped is closed when the search stops, which the end of the budget does not do.
+	stopped <-chan struct{}
+
+	// startTests has the values for which a start test has begun.
+	startTests sync.Map
+	// ignoresIndexes is set once a test has refuted the indexes in the statuses.
+	ignoresIndexes atomic.Bool
+	indexWarning   sync.Once
+}
+
+// test runs and records the test of a source, which ends early with the budget. The start test after a failed start
+// ends only with ctx, because without it a bug would pass as an undecided test.
+func (r *runner) test(ctx, budget context.Context, source sources.Source, t trial.Test) error {
+	if t.OutlastsBudget {
+		budget = ctx
+	}
+	o, err := r.runWithRetry(budget, t)
+	if err != nil {
+		return err
+	}
+	if t.HasDrawnValues && !o.Began() && !o.Interrupted && !o.Lost() {
+		if len(r.subject.System.Settings)+len(r.subject.System.Sizes) == 0 {
+			// The system promises no value, so the failed start cannot be a violation.
+			ctx = budget
+		}
+		if err := r.findCulprit(ctx, o); err != nil {
+			return err
+		}
+	}
+	r.ledger.observe(source, o)
+	return nil
+}
+
+// run runs a test. A violation counts even if its verdict could not be saved, which a note of [ledger.keep] then says.
+func (r *runner) run(ctx context.Context, t trial.Test) (o *trial.Outcome, err error) {
+	// With a name of its own, a report does not take other tests for earlier runs of the same one.
+	t.Plan.Name = fmt.Sprintf("%.80s-%d", r.subject.Plan.Name, cmp.Or(t.Number, t.Plan.Seed))
+	t.Plan.IgnoreIndexes = t.Plan.IgnoreIndexes || r.ignoresIndexes.Load()
+	o = &trial.Outcome{Test: t, By: r.by}
+	began := time.Now()
+	overloaded := r.stalls.Watch()
+	ctx, stopWatching := r.watchStall(ctx)
+	defer stopWatching()
+	result, err := t.Options().Run(ctx, t.Plan)
+	if err != nil && (result.Judgement == nil || result.Judgement.Status != harness.StatusInvalid) {
+		return nil, fmt.Errorf("run the test with the seed %d: %w", t.Plan.Seed, err)
+	}
+	if result.HasNewLimits {
+		discard(result.Report.Dir)
+		return nil, errOutdated
+	}
+	o.Judgement = result.Judgement
+	o.Run = result.Report
+	o.Facts = result.Facts
+	o.Code = result.Code
+	o.Took = time.Since(began)
+	o.WasOverloaded = r.subject.Timing.WallClock && overloaded()
+	o.Interrupted = ctx.Err() != nil
+	o.Stuck = errors.Is(context.Cause(ctx), trial.ErrStuck)
+	if t.Role == trial.StartTest && o.NodeDidNotStart() && !o.Interrupted {
+		o.AccuseOfNoStart()
+	}
+	r.learnIndexes(o)
+	o.Ignored = r.counts != nil && o.Violation(nil) != nil && !r.counts(o.Run.Dir)
+	return o, nil
+}
+
+// runWithRetry runs a test, and in real time once more after an accident such as a lost host. One such accident then
+// does not spoil a long search, and yet no test remains without a result because of it.
+func (r *runner) runWithRetry(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
+	first, err := r.run(ctx, t)
+	if err != nil || !r.subject.Timing.WallClock || !first.MayBeAccident() || first.Interrupted {
+		return first, err
+	}
+	second, err := r.run(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	if second.Interrupted && !second.Decided() && second.Violation(nil) == nil {
+		discard(second.Run.Dir)
+		return first, nil
+	}
+	if !second.MayBeAccident() {
+		r.ledger.noteAccident(first)
+	}
+	discard(first.Run.Dir)
+	return second, nil
+}

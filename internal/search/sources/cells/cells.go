@@ -1,0 +1,166 @@
+// Package cells is the source of the tests that interrupt a procedure of Raft at one of its stages. A cell is one entry
+// in the table of stages and interruptions. The cells in which public bugs were found come first, and get more tests.
+package cells
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Source chooses the cells, and draws their tests.
+type Source struct {
+	subject *subject.Subject
+	// table has a line for each of [rules.Cells], or none in a search without scripts.
+	table reports.Stages
+	// cells has the cells that this shard can still test.
+	cells []*cell
+	// byName also has the cells that were given up, because their tests may still run.
+	byName map[string]*cell
+	// hadLargeEntries is true once a cell has had large values together with small messages.
+	hadLargeEntries bool
+}
+
+// New returns the source of a calibrated search. A shard has only some of the cells, and their order depends on the
+// seed.
+func New(of *subject.Subject) *Source {
+	s := &Source{subject: of, byName: make(map[string]*cell)}
+	if of.OnlyRules != nil || !of.HasScripts() {
+		return s
+	}
+	all := rules.Cells()
+	s.table = make(reports.Stages, len(all))
+	for i, rule := range all {
+		line := &s.table[i]
+		*line = reports.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
+		line.Why = of.WhyUntestable(rule)
+		if s.hasHabit(rule.Cell.Habit) {
+			withHabit := *rule.Cell
+			withHabit.IsLikely = withHabit.IsLikelyWithHabit
+			rule.Cell = &withHabit
+		}
+		if line.Why == "" && i%of.Shards == of.Shard-1 {
+			c := &cell{Rule: rule, line: line}
+			s.cells = append(s.cells, c)
+			s.byName[rule.Name] = c
+		}
+	}
+	order := rand.New(rand.NewPCG(of.Plan.Seed, subject.FirstScriptSeed))
+	order.Shuffle(len(s.cells), func(i, j int) { s.cells[i], s.cells[j] = s.cells[j], s.cells[i] })
+	return s
+}
+
+// Next returns a test of the cell that has had the fewest for its weight.
+func (s *Source) Next() (*trial.Test, error) {
+	c := s.nextCell()
+	if c == nil {
+		return nil, nil
+	}
+	c.begun++
+	// The public bugs of a likely cell need nothing more.
+	isVaried := c.begun > 1 || !c.Cell.IsLikely
+	t := s.cellTest(c.Rule, s.subject.NextScriptSeed(), isVaried)
+	return &t, nil
+}
+
+// Observe counts a test in the line of its cell.
+func (s *Source) Observe(o *trial.Outcome) sources.Use {
+	c := s.byName[o.Rule()]
+	reach := c.ReachIn(o.Run.History)
+	if reach.Unfit && c.Cell.Forwards && !o.HasFailed() {
+		s.leaveOutForwarding(reach.Why)
+	} else {
+		c.line.Add(sources.InterruptionOf(c.Rule, o))
+	}
+	return sources.CountIfTested(o)
+}
+
+// Report adds the table of the stages, in which an untried cell has no test.
+func (s *Source) Report(result *reports.Exploration) { result.Stages = s.table }
+
+// HasUntriedLikelyCell reports whether the next cell has had public bugs, but no test yet.
+func (s *Source) HasUntriedLikelyCell() bool {
+	next := s.nextCell()
+	return next != nil && next.Cell.IsLikely && next.begun == 0
+}
+
+// A cell is one entry in the table of stages and interruptions, such as a restart while a snapshot is being sent.
+type cell struct {
+	rules.Rule
+	line *reports.Interruption
+	// begun counts the tests of the cell, including the ones that still run.
+	begun int
+}
+
+// nextCell returns the cell that has had the fewest tests for its weight, or nil. Among equal ones it takes the cell
+// whose procedure has had the fewest for each of its likely cells, then the longest script, and then the cell whose
+// interruption has had the fewest in its procedure.
+func (s *Source) nextCell() *cell {
+	if len(s.cells) == 0 {
+		return nil
+	}
+	columnOf := func(c *cell) string { return c.Cell.Procedure + "." + c.Cell.Interruption }
+	// begun counts the tests by procedure and by column, and likely counts the likely cells by procedure.
+	begun := make(map[string]int)
+	likely := make(map[string]int)
+	for _, c := range s.cells {
+		begun[c.Cell.Procedure] += c.begun
+		begun[columnOf(c)] += c.begun
+		if c.Cell.IsLikely {
+			likely[c.Cell.Procedure]++
+		}
+	}
+	unobserved := s.table.Unobserved(unobservedTests)
+	cost := func(c *cell) float64 {
+		weight := 1.0
+		if c.Cell.IsLikely {
+			weight = likelyCellWeight
+		}
+		if unobserved[c.line.Row()] {
+			weight /= likelyCellWeight
+		}
+		return float64(c.begun+1) / weight
+	}
+	share := func(c *cell) float64 {
+		return float64(begun[c.Cell.Procedure]) / float64(max(likely[c.Cell.Procedure], 1))
+	}
+	return slices.MinFunc(s.cells, func(a, b *cell) int {
+		return cmp.Or(cmp.Compare(cost(a), cost(b)), cmp.Compare(share(a), share(b)),
+			b.Repeats-a.Repeats, begun[columnOf(a)]-begun[columnOf(b)])
+	})
+}
+
+// leaveOutForwarding ends the tests of the cells whose followers must forward writes.
+func (s *Source) leaveOutForwarding(why string) {
+	for i, rule := range rules.Cells() {
+		if line := &s.table[i]; rule.Cell.Forwards && line.Tests == 0 {
+			line.Why = why
+		}
+	}
+	s.cells = slices.DeleteFunc(s.cells, func(c *cell) bool { return c.Cell.Forwards })
+}
+
+// NeighbourOf returns the test of a cell that has either the stage or the interruption of a script.
+func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
+	own, _ := rules.Named(script)
+	neighbours := lists.Filter(s.cells, func(c *cell) bool {
+		if own.Cell == nil {
+			return false
+		}
+		sharesStage := c.Cell.Procedure == own.Cell.Procedure && c.Cell.Stage == own.Cell.Stage
+		return sharesStage != (c.Cell.Interruption == own.Cell.Interruption)
+	})
+	if len(neighbours) == 0 {
+		return t, false
+	}
+	seed := s.subject.NextScriptSeed()
+	random := rand.New(rand.NewPCG(seed, 0))
+	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
+}

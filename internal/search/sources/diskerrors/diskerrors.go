@@ -1,0 +1,145 @@
+// Package diskerrors is the source of the tests in which a single operation of a disk fails. It lets the operations of
+// each procedure of Raft fail one after the other, because each of them has its own code for the error.
+package diskerrors
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Source advances the series of disk errors.
+type Source struct {
+	subject *subject.Subject
+	// table has a line for each of [rules.DiskErrors], or none in a search without scripts.
+	table reports.Stages
+	// series has the series that this shard can test.
+	series []*diskSeries
+}
+
+const (
+	// A pass ends after maxSeriesMisses, because the system may not have the procedure.
+	maxSeriesMisses = 2
+	// A series of fsyncs gets fsyncWeight tests for each test of another one, because each step of a procedure ends with
+	// an fsync, while its writes mostly share their error handling.
+	fsyncWeight = 3
+)
+
+// New returns the source of a calibrated search. A shard has only some of the series.
+func New(of *subject.Subject) *Source {
+	s := &Source{subject: of}
+	if of.OnlyRules != nil || !of.HasScripts() {
+		return s
+	}
+	all := rules.DiskErrors()
+	s.table = make(reports.Stages, len(all))
+	for i, series := range all {
+		line := &s.table[i]
+		*line = reports.Interruption{Procedure: series.Procedure, Stage: series.Operation, By: "disk-error"}
+		line.Why = of.WhyUntestable(series.Scripts[0])
+		if line.Why == "" && i%of.Shards == of.Shard-1 {
+			s.series = append(s.series, &diskSeries{DiskSeries: series, line: line})
+		}
+	}
+	return s
+}
+
+// NextPass returns the pass, from 1, to which the next test belongs. It returns 0 if no series waits for a test.
+func (s *Source) NextPass() int {
+	series := s.nextSeries()
+	if series == nil {
+		return 0
+	}
+	return series.passes + 1
+}
+
+// Next returns the next test of the series that has come least far.
+func (s *Source) Next() (*trial.Test, error) {
+	series := s.nextSeries()
+	if series == nil {
+		return nil, nil
+	}
+	rule := series.Scripts[series.next]
+	// This field makes the test choose low thresholds.
+	rule.Snapshots = series.HasSnapshots
+	seed := s.subject.NextScriptSeed()
+	t, support := s.subject.ScriptTest(rule, seed)
+	if !support.Works {
+		return nil, nil
+	}
+	if series.passes > 0 {
+		t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
+	}
+	series.isRunning = true
+	return &t, nil
+}
+
+// Observe counts a test in the line of its series, and lets the series continue.
+func (s *Source) Observe(o *trial.Outcome) sources.Use {
+	at := slices.IndexFunc(s.series, func(d *diskSeries) bool { return d.Scripts[d.next].Name == o.Rule() })
+	series := s.series[at]
+	script := series.Scripts[series.next]
+	series.line.Add(sources.InterruptionOf(script, o))
+	var reach rules.Reach
+	// A bug may have ended the script before it saw the error, and must not keep the later operations from failing.
+	if !o.HasFailed() && !o.HasKnown() {
+		reach = script.ReachIn(o.Run.History)
+	}
+	series.advance(reach)
+	return sources.CountIfTested(o)
+}
+
+// Report adds the table of the series, in which an untried one has no test.
+func (s *Source) Report(result *reports.Exploration) { result.DiskErrors = s.table }
+
+// nextSeries returns the series that has come least far, or nil. A series has one test at a time, because the outcome
+// decides which operation fails next.
+func (s *Source) nextSeries() *diskSeries {
+	waiting := lists.Filter(s.series, func(d *diskSeries) bool { return !d.isRunning })
+	if len(waiting) == 0 {
+		return nil
+	}
+	return slices.MinFunc(waiting, func(a, b *diskSeries) int { return cmp.Or(a.passes-b.passes, a.cost()-b.cost()) })
+}
+
+// A diskSeries lets one operation of a procedure fail after the other, each in a test of its own. A pass ends when the
+// procedure completes without the error, and the next pass has other habits.
+type diskSeries struct {
+	rules.DiskSeries
+	line *reports.Interruption
+	// passes counts the passes that have ended, and next is the position of the next script.
+	passes, next int
+	// misses counts the tests in a row that have not reached the procedure.
+	misses    int
+	isRunning bool
+}
+
+func (d *diskSeries) cost() int {
+	if d.Operation == faultspec.OnFsync {
+		return d.next + 1
+	}
+	return (d.next + 1) * fsyncWeight
+}
+
+// advance chooses the next script by how far the last one has come.
+func (d *diskSeries) advance(reach rules.Reach) {
+	d.isRunning = false
+	if reach.Why == "" {
+		d.next++
+		d.misses = 0
+	} else {
+		d.misses++
+	}
+	if reach.Unobserved != "" || d.misses == maxSeriesMisses || d.next == len(d.Scripts) {
+		d.passes++
+		d.next = 0
+		d.misses = 0
+	}
+}

@@ -1,0 +1,77 @@
+package diskerrors
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testing.T) {
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	played := make(map[string][]string)
+	for s.NextPass() == 1 {
+		series := s.nextSeries()
+		next, err := s.Next()
+		if next == nil {
+			t.Fatalf("the series %s has no test, and the error %v", series.Procedure, err)
+		}
+		name := next.Rule()
+		played[series.Procedure] = append(played[series.Procedure], name[strings.LastIndex(name, ".")+1:])
+		switch {
+		case series.Procedure == "take-snapshot":
+			series.advance(rules.Reach{Why: "it takes none"})
+		case series.next < map[string]int{"fsync": 2, "write": 1}[series.Operation]:
+			series.advance(rules.Reach{Evidence: []string{"it has failed"}})
+		default:
+			series.advance(rules.Reach{Unobserved: "there is no such operation"})
+		}
+	}
+	for procedure, want := range map[string]string{
+		"vote":          "fsync-1 fsync-2 fsync-3 write-1 create-1 write-2",
+		"take-snapshot": "fsync-1 fsync-1 write-1 write-1 create-1 create-1",
+	} {
+		if !slices.Equal(played[procedure], strings.Fields(want)) {
+			t.Errorf("the first pass of %s has %q, want %s", procedure, played[procedure], want)
+		}
+	}
+}
+
+func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	var running []*trial.Test
+	for s.NextPass() > 0 {
+		next, err := s.Next()
+		if next == nil {
+			t.Fatalf("a waiting series has no test, and the error %v", err)
+		}
+		running = append(running, next)
+	}
+	if len(running) != len(s.series) {
+		t.Fatalf("%d tests have begun, want one for each of %d series", len(running), len(s.series))
+	}
+	for _, test := range running {
+		o := subjecttest.Ran(t, "")
+		o.Test = *test
+		s.Observe(o)
+	}
+	for _, series := range s.series {
+		if series.isRunning || series.line.Tests != 1 {
+			t.Errorf("the series %+v still runs: %t, want it to have ended one test", series.line, series.isRunning)
+		}
+	}
+}
+
+func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), false))
+	var result reports.Exploration
+	s.Report(&result)
+	if why := result.DiskErrors[0].Why; s.NextPass() > 0 || !strings.Contains(why, "data") {
+		t.Errorf("%d series remain, and the first is left out because %q, want none because of `data`", len(s.series), why)
+	}
+}

@@ -1,0 +1,237 @@
+package drawn
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	// A test lasts at least minLength, so that it has several faults.
+	minLength = 5 * time.Second
+	// minCheckTimeout is the shortest timeout that a checker gets.
+	minCheckTimeout = 10 * time.Second
+	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
+	maxRejected = 100
+)
+
+// drawSeed returns the test of a seed. overhead is how long it takes to start, stop and judge a test.
+func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
+	system := s.subject.System
+	preload := s.nextPreload()
+	system.WantsAbsences = s.hasAbsences()
+	if scripted, due := s.randomMoves(seed); due && !system.WantsAbsences && preload == 0 {
+		return scripted
+	}
+	system.Events = s.progress.Events()
+	system.Covered = s.progress.Faults()
+	if s.subject.DrawnTests > 2*subject.BasicEvery && s.subject.Budget >= subject.MinBudgetForProbes {
+		// A short search has no time for a test in which a node misses a long backlog.
+		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
+	}
+	if system.WantsAbsences {
+		// The test derives its rate from the time of an election.
+		system.Throughput = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
+	} else if s.subject.Timing.WallClock && s.subject.DrawnTests%subject.BasicEvery != busyAt {
+		quietRate := max(subject.MinQuietRate, quietOperations/system.ElectionOf(seed).Seconds())
+		system.Throughput = min(system.Throughput, quietRate)
+	}
+	groupsHadTheirShare := s.withManyGroups > time.Since(s.subject.Started)/manyGroupsShare
+	if !s.subject.Timing.WallClock && (s.subject.DrawnTests <= 2*subject.BasicEvery || groupsHadTheirShare) {
+		system.MaxGroups = min(system.MaxGroups, fewGroups)
+	}
+	system.Workloads = withMoreWatches(system.Workloads)
+	hasFirstAbsences := system.WantsAbsences && s.subject.DrawnTests == s.subject.Timing.AbsencesAt[0]
+	if hasFirstAbsences && slices.Contains(system.Workloads, "watch") {
+		// The scripts have snapshots too, but never below an open watch.
+		system.Workloads = []string{"watch"}
+	}
+	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
+	// The last ones end with the budget.
+	left := max(s.subject.Left()-overhead, minLength)
+	shortest := min(max(7*overhead/2, minLength), left)
+	longest := min(max(shortest, s.subject.Budget/4, 6*system.Election), left)
+	plan, faults := s.drawPlan(seed, system)
+	basicLength := min(max(20*system.ElectionOf(seed), shortest), longest)
+	switch {
+	case s.isDue(basicAt):
+		plan, faults = s.subject.Basic(seed, system.Throughput, basicLength)
+	case s.isDue(groupsAt) && system.MaxGroups > 1 && !s.subject.Set[plankey.RaftGroups]:
+		plan, faults = s.basicWithGroups(seed, system.Throughput, basicLength)
+	case preload > 0:
+		system.Length = basicLength
+		plan, faults = s.drawWithPreload(seed, system, preload)
+	case plan.TimeLimit < shortest || plan.TimeLimit > longest:
+		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
+		plan, faults = s.drawPlan(seed, system)
+	}
+	s.scaleLimits(&plan, seed)
+	s.allowForPreload(&plan)
+	s.subject.LowerSnapshots(&plan, librarySnapshots[s.subject.DrawnTests%uint64(len(librarySnapshots))])
+	if !s.subject.Set[plankey.CheckTimeout] {
+		// One history must not take the rest of the budget, or exceed it by much.
+		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheckTimeout, s.subject.Left()/8).Round(time.Second))
+	}
+	if len(faults.Steps) == 0 && plan.Schedule == "" && !s.subject.Described.Durable {
+		// The run draws the faults itself.
+		plan.Nemesis = s.subject.Survivable(plan.Nemesis)
+	}
+	return trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
+}
+
+// withMoreWatches lists the workload watch several times among many others, because those share most of their code.
+func withMoreWatches(workloads []string) []string {
+	const workloadsPerCopy = 6
+	if !slices.Contains(workloads, "watch") {
+		return workloads
+	}
+	return slices.Concat(workloads, slices.Repeat([]string{"watch"}, len(workloads)/workloadsPerCopy))
+}
+
+// In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after
+// the first ones, and only while they have had less than one part in manyGroupsShare of the search.
+const (
+	fewGroups       = 8
+	manyGroupsShare = 5
+)
+
+// These are the positions of the tests with fixed faults among each [subject.BasicEvery] tests.
+const (
+	basicAt         = 1
+	powerFailuresAt = 2
+	groupsAt        = 3
+)
+
+// hasAbsences reports whether an absent node is to miss many changes in the next test. Without snapshots or changes of
+// the members it would only get entries, which the other tests cover.
+func (s *Source) hasAbsences() bool {
+	hasSnapshots := slices.ContainsFunc(s.subject.System.Settings, func(own explore.Setting) bool { return own.Low != "" })
+	isUseful := hasSnapshots || s.subject.System.Works(subject.WithDefaults("remove"))
+	return isUseful && slices.ContainsFunc(s.subject.Timing.AbsencesAt, s.isDue)
+}
+
+// isDue reports whether the next test has a position, and the user has left its faults to the search.
+func (s *Source) isDue(position uint64) bool {
+	return s.subject.DrawnTests%subject.BasicEvery == position && !s.subject.Set.HasAny(plankey.ChoosesFaults)
+}
+
+const powerFailure, orderlyStop = "power-failure", "term"
+
+// hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
+func (s *Source) hasOnlyPowerFailures() bool {
+	isDue := s.subject.Timing.TestsPowerAlone && s.isDue(powerFailuresAt)
+	return isDue && s.subject.System.Works(subject.WithDefaults(powerFailure))
+}
+
+// hasOnlyStops reports whether the next test has only orderly stops. In real time a minute has too few faults to leave
+// it to chance whether the code for a shutdown runs, so the first test whose faults are not fixed is such a test.
+func (s *Source) hasOnlyStops() bool {
+	position := uint64(groupsAt)
+	if s.subject.System.MaxGroups > 1 {
+		position = busyAt
+	}
+	isDue := s.subject.DrawnTests == position && s.isDue(position)
+	return isDue && s.subject.Timing.WallClock && s.subject.System.Works(subject.WithDefaults(orderlyStop))
+}
+
+// drawOnly draws a test that has a single kind of fault.
+func (s *Source) drawOnly(fault string, seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+	plan := s.subject.Plan
+	plan.Nemesis = []string{fault}
+	return plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis).HasNamed)
+}
+
+// drawPlan draws the plan and the faults of the next test, unless that is a basic one.
+func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+	if s.hasOnlyStops() {
+		return s.drawOnly(orderlyStop, seed, system)
+	}
+	if !s.hasOnlyPowerFailures() {
+		return s.subject.Plan.Draw(seed, system, s.subject.Set.HasNamed)
+	}
+	plan, faults := s.drawOnly(powerFailure, seed, system)
+	// A file that a node writes only at its first start is durable after its first power failure. So that one hits all
+	// nodes, and loses pages, which leaves such a file empty on some nodes and full of zeros on others.
+	first := slices.IndexFunc(faults.Steps, func(step schedule.Step) bool { return step.When == nil })
+	if first >= 0 {
+		faults.Steps[first].Target = schedule.All
+		faults.Steps[first].Params = schedule.Params{"lost": faultspec.PowerPages}
+	}
+	return plan, faults
+}
+
+// basicWithGroups is like [Subject.Basic], but has several Raft groups that often take snapshots. The scripts have one
+// group, so without this test a short search would seldom see the groups share their files and connections.
+func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
+	groups := min(s.subject.System.MaxGroups, fewGroups)
+	plan, faults := s.subject.Basic(seed, min(rate*float64(groups), s.subject.System.Throughput), length)
+	plan.Groups = groups
+	plan.ExtraClients = s.subject.Plan.ExtraClients
+	s.lowerSnapshotSettings(&plan)
+	return plan, faults
+}
+
+// lowerSnapshotSettings gives a drawn plan the values that make snapshots frequent.
+func (s *Source) lowerSnapshotSettings(plan *harness.Plan) {
+	for _, setting := range s.subject.System.Settings {
+		if setting.Low != "" {
+			drawn := slices.IndexFunc(plan.Settings, func(entry string) bool {
+				return strings.HasPrefix(entry, setting.Name+"=")
+			})
+			plan.Settings[drawn] = setting.Name + "=" + setting.Low
+		}
+	}
+}
+
+// librarySnapshots has the values of --library-snapshots that the drawn tests get in turn, beginning with the second
+// one. Some tests leave the program as it is, because frequent snapshots hide the bugs of long logs. The number of
+// values has no common divisor with [subject.BasicEvery], so each kind of test gets all of them.
+var librarySnapshots = []int{0, 20, 50, 10, 0, 100, 1000}
+
+// randomMovesAt is the position of a test with random moves among each [subject.BasicEvery] drawn tests.
+const randomMovesAt = 4
+
+// randomMoves returns a test whose script draws its moves, if one is due.
+func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
+	every := s.subject.Timing.MovesEvery
+	if s.subject.DrawnTests%every != randomMovesAt%every || !s.subject.HasScripts() {
+		return t, false
+	}
+	turn := s.subject.DrawnTests / every
+	kinds := uint64(len(rules.Random))
+	// Crashes can hide what partitions cause.
+	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) {
+		// This field makes the test choose a low threshold.
+		rule.Snapshots = turn%2 == 1
+		if t, support := s.subject.ScriptTest(rule, seed); support.Works {
+			t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
+			return t, true
+		}
+	}
+	return t, false
+}
+
+// scaleLimits adapts the limits of a test to the time of an election with its settings. The longer a stuck cluster is
+// given, the likelier a chance election repairs it. But not all timers of a system become shorter with its elections.
+func (s *Source) scaleLimits(plan *harness.Plan, seed uint64) {
+	const leastFactor = 0.4
+	factor := max(float64(s.subject.System.ElectionOf(seed))/float64(s.subject.System.Election), leastFactor)
+	limits := map[*plankey.Key]*time.Duration{
+		plankey.RecoveryLimit: &plan.RecoveryLimit, plankey.ReadyLimit: &plan.ReadyLimit,
+	}
+	for key, limit := range limits {
+		if !s.subject.Set[key] && s.subject.Timing.WallClock {
+			*limit = max(subject.MinLimit, time.Duration(factor*float64(*limit))).Round(time.Second)
+		}
+	}
+}

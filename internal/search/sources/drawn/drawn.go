@@ -1,0 +1,79 @@
+// Package drawn is the source of the tests whose workload, nodes, settings and faults are drawn from a seed. A short
+// search has too few tests to leave the most useful ones to chance, so some positions of the sequence have fixed
+// faults.
+package drawn
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// Progress is what the tests of all sources have shown so far.
+type Progress interface {
+	// Events returns the events at which a test can aim its faults.
+	Events() []explore.Event
+	// Faults counts the faults that have taken effect.
+	Faults() map[string]int
+	// MeanOverhead returns how long it takes to start, stop and judge a test.
+	MeanOverhead() time.Duration
+	// LeaveOut names something in the verdict that cannot be tested.
+	LeaveOut(what string)
+}
+
+// Source draws tests.
+type Source struct {
+	subject  *subject.Subject
+	progress Progress
+	preloads preloads
+	// withManyGroups adds up the real time of the tests with more than fewGroups.
+	withManyGroups time.Duration
+}
+
+// New returns the source of a search. The subject must be calibrated before the first test is drawn.
+func New(s *subject.Subject, progress Progress) *Source {
+	return &Source{subject: s, progress: progress}
+}
+
+// Next draws the next test of this shard. It fails if the system allows none of many plans in a row.
+func (s *Source) Next() (*trial.Test, error) {
+	var err error
+	for range maxRejected {
+		next := s.drawSeed(s.subject.NextSeed(), s.progress.MeanOverhead())
+		err = next.Options().Validate(next.Plan)
+		if err == nil {
+			next.HasDrawnValues = true
+			return &next, nil
+		}
+		if s.subject.WithNodes(next.Plan.Nodes).Validate() != nil {
+			s.progress.LeaveOut(trial.ClustersOf(next.Plan.Nodes) + ", which the description of the system does not allow")
+		}
+	}
+	return nil, fmt.Errorf("draw a test: %w", err)
+}
+
+// Observe measures the kinds of test that get only a share of the time. A stuck test says nothing about their cost.
+func (s *Source) Observe(o *trial.Outcome) sources.Use {
+	if o.Stuck {
+		return sources.Count
+	}
+	s.measurePreload(o)
+	if o.Plan.Groups > fewGroups {
+		s.withManyGroups += o.Took
+	}
+	return sources.Count
+}
+
+// HasPreloaded reports whether a test has begun with a large state.
+func (s *Source) HasPreloaded() bool { return s.preloads.drawn > 0 }
+
+// In real time the requests of a test take processor time from the faults of others. So most tests have only a number
+// of operations for each election, and the one at busyAt among each [subject.BasicEvery] has the full rate.
+const (
+	quietOperations = 20
+	busyAt          = 7
+)

@@ -1,0 +1,279 @@
+package drawn
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// noProgress is a search whose tests have shown nothing yet.
+type noProgress struct{}
+
+func (noProgress) Events() []explore.Event     { return nil }
+func (noProgress) Faults() map[string]int      { return nil }
+func (noProgress) MeanOverhead() time.Duration { return 0 }
+func (noProgress) LeaveOut(string)             {}
+
+func newSource(plan harness.Plan, isDurable bool) *Source {
+	return New(subjecttest.Calibrated(plan, isDurable), noProgress{})
+}
+
+func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
+	afterTest := func(problems ...rundir.Problem) func(*Source) {
+		return func(s *Source) {
+			o := subjecttest.Ran(t, "")
+			o.Plan.Preload = firstPreload
+			o.Facts.Failures = problems
+			o.Judgement.Failures = problems
+			s.preloads.drawn++
+			s.Observe(o)
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(*Source)
+		want   harness.Bytes
+	}{
+		"long":           {func(*Source) {}, firstPreload},
+		"short":          {func(s *Source) { s.subject.Budget = 2 * time.Minute }, 0},
+		"virtual":        {func(s *Source) { s.subject.Timing = subject.TimingOf("virtual") }, 0},
+		"turned off":     {func(s *Source) { s.subject.Set = s.subject.Set.With(plankey.Preload) }, 0},
+		"over its share": {func(s *Source) { s.preloads.took = time.Hour }, 0},
+		"accepted":       {afterTest(), 2 * firstPreload},
+		"refused":        {afterTest(rundir.Problem{Kind: rundir.PreloadFailed}), firstPreload / 4},
+	} {
+		s := newSource(harness.DefaultPlan(), true)
+		s.subject.System.PreloadEntrySize = 32 << 10
+		s.subject.DrawnTests = preloadAt - 1
+		c.change(s)
+		plan := s.drawSeed(s.subject.NextSeed(), 0).Plan
+		if c.want > 0 && !slices.Contains(plan.ProbeFaults, faultspec.ProbeKill) {
+			t.Errorf("%s: the probes are %q, want one that restarts all nodes", name, plan.ProbeFaults)
+		}
+		if got := plan.Preload; got != c.want {
+			t.Errorf("%s: the preload is %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestASearchDrawsEachDeclaredSizeAndNoOther(t *testing.T) {
+	s := newSource(harness.DefaultPlan(), true)
+	s.subject.System.Sizes = []int{1, 4, 9}
+	seen := make(map[int]bool)
+	for range 16 {
+		next, err := s.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		seen[next.Plan.Nodes] = true
+	}
+	if len(seen) != 3 || !seen[1] || !seen[4] || !seen[9] {
+		t.Errorf("the sizes are %v, want 1, 4 and 9", seen)
+	}
+}
+
+// drawnFaults returns the faults of many tests.
+func drawnFaults(t *testing.T, s *Source) map[string]bool {
+	t.Helper()
+	drawn := make(map[string]bool)
+	for range 30 {
+		next, err := s.Next()
+		plan, faults := next.Plan, next.Faults
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(faults.Steps) == 0 { // the run draws them
+			maps.Copy(drawn, lists.Set(plan.Nemesis))
+		}
+		for _, step := range faults.Steps {
+			drawn[step.Fault] = true
+		}
+	}
+	return drawn
+}
+
+func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
+	testenv.Slow(t)
+	s := newSource(harness.DefaultPlan(), true)
+	if drawn := drawnFaults(t, s); !drawn["kill"] || !drawn["power-failure"] || drawn["upgrade"] {
+		t.Errorf("with data the faults are %v, want kill and power-failure, but no upgrade", drawn)
+	}
+	plan := harness.DefaultPlan()
+	drawn := drawnFaults(t, newSource(plan, false))
+	for _, fault := range slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"}) {
+		if drawn[fault] || !drawn["partition"] {
+			t.Errorf("without data, want partitions but no %s, got %v", fault, drawn)
+		}
+	}
+	for _, entries := range [][]string{plan.Nemesis, {"all"}} {
+		swarm := plan
+		swarm.Swarm, swarm.Nemesis = true, entries
+		drawn := drawnFaults(t, newSource(swarm, false))
+		if drawn["kill"] || drawn["disk"] || drawn["all"] || !drawn["partition"] || !drawn["pause"] {
+			t.Errorf("--swarm with %v has %v, want partition and pause, but nothing that ends a process", entries, drawn)
+		}
+	}
+	for entry, want := range map[string]bool{"kill": true, "all": false} {
+		if plan.Nemesis = []string{entry}; drawnFaults(t, newSource(plan, false))["kill"] != want {
+			t.Errorf("--nemesis %s: want kills: %t, got the opposite", entry, want)
+		}
+	}
+}
+
+func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
+	first, err := newSource(harness.DefaultPlan(), true).Next()
+	plan, faults := first.Plan, first.Faults
+	if err != nil || len(faults.Steps) > 0 || plan.NemesisInterval != 900*time.Millisecond || plan.Nodes != 3 ||
+		!slices.Equal(plan.Nemesis, harness.DefaultPlan().Nemesis) {
+		t.Errorf("got %+v and the error %v, want the default faults on 3 nodes, every 900 ms", plan, err)
+	}
+	chosen := harness.DefaultPlan()
+	chosen.Nemesis = []string{"clock"}
+	if first, err := newSource(chosen, true).Next(); err != nil || !first.Faults.Uses("clock") {
+		t.Errorf("got %+v and the error %v, want a clock fault", first.Faults, err)
+	}
+}
+
+func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *testing.T) {
+	for _, isDurable := range []bool{true, false} {
+		s := newSource(harness.DefaultPlan(), isDurable)
+		s.subject.DrawnTests = 2
+		third, err := s.Next()
+		if err != nil || len(third.Faults.Steps) == 0 {
+			t.Fatalf("got %+v and the error %v, want a test with steps", third, err)
+		}
+		for _, step := range third.Faults.Steps {
+			if (step.Fault == "term") != isDurable {
+				t.Errorf("with durable data %t, it has the fault %s, want term only and always with data", isDurable, step.Fault)
+			}
+		}
+	}
+}
+
+func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
+	onlyPowerFailures := func(kind subject.Timing, hasData bool) bool {
+		s := newSource(harness.DefaultPlan(), true)
+		s.subject.Timing = kind
+		s.subject.System.Works = func(fault schedule.Fault, _ schedule.Params) bool {
+			return hasData || fault.About().GroupName() != "disk"
+		}
+		s.subject.DrawnTests = 1
+		second, err := s.Next()
+		if err != nil || !second.Faults.HasFaults() {
+			t.Fatalf("got %+v and the error %v, want a test with faults", second, err)
+		}
+		steps := second.Faults.Steps
+		if len(steps) == 0 { // it has a script
+			return false
+		}
+		hasOthers := slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
+		return !hasOthers && steps[0].Target == schedule.All && steps[0].Params["lost"] == faultspec.PowerPages
+	}
+	if !onlyPowerFailures(subject.TimingOf("virtual"), true) {
+		t.Error("it has other faults, or does not begin with lost pages on all nodes")
+	}
+	if onlyPowerFailures(subject.TimingOf("virtual"), false) || onlyPowerFailures(subject.TimingOf("local"), true) {
+		t.Error("the second test has only power failures, want that neither without data nor in real time")
+	}
+}
+
+func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
+	testenv.Slow(t)
+	mostGroups := func(took time.Duration) (most int) {
+		s := newSource(harness.DefaultPlan(), true)
+		s.subject.Timing = subject.TimingOf("virtual")
+		s.subject.Started = time.Now().Add(-10 * time.Minute)
+		s.subject.System.MaxGroups = 64
+		s.subject.System.Groups = func(int, string) explore.Groups { return explore.Groups{} }
+		s.withManyGroups = took
+		for range 100 {
+			most = max(most, s.drawSeed(s.subject.NextSeed(), 0).Plan.Groups)
+		}
+		return most
+	}
+	if early, late := mostGroups(time.Minute), mostGroups(3*time.Minute); early <= fewGroups || late != fewGroups {
+		t.Errorf("at most %d groups after a tenth of the time, and %d after a third, want more than %d only at first", early, late, fewGroups)
+	}
+}
+
+func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
+	third := func(plan harness.Plan, maxGroups int) harness.Plan {
+		s := newSource(plan, true)
+		s.subject.System.MaxGroups = maxGroups
+		s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"1000", "200", "8", "1"}}}
+		s.subject.DescribeSystem()
+		s.subject.DrawnTests = groupsAt - 1
+		return s.drawSeed(s.subject.NextSeed(), 0).Plan
+	}
+	plan := third(harness.DefaultPlan(), 6)
+	if plan.Groups != 6 || plan.ExtraClients || !slices.Equal(plan.Settings, []string{"snapshot-entries=8"}) {
+		t.Errorf("got %+v, want 6 groups with snapshot-entries=8 and no extra clients", plan)
+	}
+	if groups := third(harness.DefaultPlan(), 0).Groups; groups != 0 {
+		t.Errorf("a system with a fixed number of groups gets %d, want 0", groups)
+	}
+	chosen := harness.DefaultPlan()
+	chosen.Groups = 2
+	if groups := third(chosen, 6).Groups; groups != 2 {
+		t.Errorf("%d groups instead of the 2 that the user has chosen", groups)
+	}
+}
+
+func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembers(t *testing.T) {
+	for _, c := range []struct {
+		low     string
+		members bool
+		want    int
+	}{{"", false, 0}, {"5", false, 2}, {"", true, 2}} {
+		s := newSource(harness.DefaultPlan(), true)
+		s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
+		s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool { return c.members || !f.About().ChangesMembers() }
+		tests := 0
+		for s.subject.DrawnTests = range uint64(subject.BasicEvery) {
+			if s.hasAbsences() {
+				tests++
+			}
+		}
+		if tests != c.want {
+			t.Errorf("%+v: %d tests have absences, want %d", c, tests, c.want)
+		}
+	}
+}
+
+func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
+	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
+		plan := harness.DefaultPlan()
+		plan.ReadyLimit = time.Second // set by the user
+		s := newSource(plan, true)
+		s.subject.System.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
+		plan.RecoveryLimit = time.Minute
+		if s.scaleLimits(&plan, 1); plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
+			t.Errorf("at a pace of %g the limits are %s and %s, want %s and 1s", pace, plan.RecoveryLimit, plan.ReadyLimit, want)
+		}
+	}
+}
+
+func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemHas(t *testing.T) {
+	for _, workloads := range [][]string{{"watch", "register", "set"}, {"register"}} {
+		s := newSource(harness.DefaultPlan(), true)
+		s.subject.System.Workloads = workloads
+		s.subject.System.Works = s.subject.Described.Works
+		s.subject.DrawnTests = s.subject.Timing.AbsencesAt[0]
+		for seed := range uint64(4) {
+			if got := s.drawSeed(seed, 0).Plan.Workload; got != workloads[0] {
+				t.Errorf("%v, seed %d: the workload is %s, want %s", workloads, seed, got, workloads[0])
+			}
+		}
+	}
+}

@@ -1,0 +1,71 @@
+// Package lifecycles is the source of the tests for the promises in the key survives of a system file, such as a node
+// that starts late or without its data.
+package lifecycles
+
+import (
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// firstSeed separates the seeds of these tests from the seeds of the scripts, because they name the runs.
+const firstSeed = 1 << 24
+
+// Source lets the kinds of promised faults take turns.
+type Source struct {
+	subject *subject.Subject
+	// turns counts the calls of Next, including those whose test did not fit.
+	turns int
+}
+
+// New returns the source of a calibrated search.
+func New(s *subject.Subject) *Source { return &Source{subject: s} }
+
+// NextPass returns the pass through the kinds of faults, from 1, to which the next test belongs. It returns 0 if the
+// system promises nothing, or the user has chosen the tests.
+func (s *Source) NextPass() int {
+	kinds := s.subject.System.LifecycleKinds()
+	if kinds == 0 || s.subject.Tests > 0 || s.subject.Set.HasAny(plankey.ChoosesFaults) {
+		return 0
+	}
+	return 1 + s.turns/kinds
+}
+
+// Next returns the test of the next kind, unless the plan or the rest of the budget does not allow it.
+func (s *Source) Next() (*trial.Test, error) {
+	if s.NextPass() == 0 {
+		return nil, nil
+	}
+	turn := s.turns*s.subject.Shards + s.subject.Shard - 1
+	s.turns++
+	t, fits := s.lifecycleTest(turn)
+	if !fits {
+		return nil, nil
+	}
+	return &t, nil
+}
+
+// Observe counts every test, because no outcome changes the order of the kinds.
+func (s *Source) Observe(*trial.Outcome) sources.Use { return sources.Count }
+
+// lifecycleTest returns the test of a turn, and whether the plan and the budget allow it.
+func (s *Source) lifecycleTest(turn int) (t trial.Test, fits bool) {
+	nodes := s.subject.CalibrationPlan().Nodes
+	if nodes < subject.CalibrationNodes {
+		return t, false
+	}
+	seed := s.subject.Plan.Seed + firstSeed + uint64(turn)
+	faults, length := s.subject.System.DrawLifecycle(seed, turn, nodes)
+	plan, _ := s.subject.Basic(seed, min(s.subject.System.Throughput, subject.MinQuietRate), length)
+	first := faults.Steps[0]
+	if first.DuringStart {
+		length += first.At + first.Duration
+	} else if !s.subject.Set[plankey.RecoveryLimit] {
+		// A node that doubles its pauses may wait as long again.
+		plan.RecoveryLimit += first.Duration
+	}
+	t = trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
+	hasTime := !s.subject.Timing.WallClock || s.subject.Left() > length
+	return t, hasTime && t.Options().Validate(plan) == nil
+}

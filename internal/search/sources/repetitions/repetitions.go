@@ -1,0 +1,55 @@
+// Package repetitions is the source that plays the rules of Raft again. The checklist plays each rule once, without
+// habits and mostly with the default settings. Some bugs need other ones, such as another way to confirm reads.
+package repetitions
+
+import (
+	"math/rand/v2"
+
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Source repeats the rules that have held, in turn. Any other rule has shown its finding already, or was not reached
+// and probably does not suit the system.
+type Source struct {
+	subject *subject.Subject
+	// held has the rules in the order in which they are to be repeated.
+	held []rules.Rule
+}
+
+// New returns a source that has no rule yet.
+func New(s *subject.Subject) *Source { return &Source{subject: s} }
+
+// AddIfHeld notes the result of a rule in the checklist.
+func (s *Source) AddIfHeld(rule rules.Rule, result reports.RuleResult) {
+	if result == reports.RuleHeld {
+		s.held = append(s.held, rule)
+	}
+}
+
+// Next draws the settings and the habits for a test of the next rule.
+func (s *Source) Next() (*trial.Test, error) {
+	if len(s.held) == 0 {
+		return nil, nil
+	}
+	rule := s.held[0]
+	s.held = append(s.held[1:], rule)
+
+	seed := s.subject.NextScriptSeed()
+	random := rand.New(rand.NewPCG(seed, subject.FirstRuleSeed))
+	// These fields make the test choose low thresholds.
+	rule.Snapshots = rule.Snapshots || random.IntN(2) == 0
+	rule.Batches = rule.Batches || random.IntN(2) == 0
+	t, support := s.subject.ScriptTest(rule, seed)
+	if !support.Works {
+		return nil, nil
+	}
+	t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
+	return &t, nil
+}
+
+// Observe leaves the line of the rule as it is. The conclusion changes that line if the test has failed.
+func (s *Source) Observe(o *trial.Outcome) sources.Use { return sources.CountIfTested(o) }

@@ -1,0 +1,53 @@
+package repetitions
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
+	of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+	of.System.Habits = []explore.Setting{{Name: "reads", Values: []string{"log", "barrier"}}}
+	s := New(of)
+	held := rules.All[:2]
+	for _, rule := range held {
+		s.AddIfHeld(rule, reports.RuleHeld)
+	}
+	const tests = 40
+	seeds := make(map[uint64]bool)
+	withHabit := 0
+	for i := range tests {
+		next, err := s.Next()
+		if next == nil {
+			t.Fatalf("test %d is missing, and the error is %v", i, err)
+		}
+		if want := held[i%len(held)].Name; next.Rule() != want {
+			t.Fatalf("test %d has the rule %q, want %q", i, next.Rule(), want)
+		}
+		seeds[next.Plan.Seed] = true
+		if slices.Contains(next.Plan.Settings, "reads=barrier") {
+			withHabit++
+		}
+	}
+	if len(seeds) != tests {
+		t.Errorf("the tests have %d seeds, want %d", len(seeds), tests)
+	}
+	if withHabit == 0 || withHabit == tests {
+		t.Errorf("%d of %d tests have the habit, want only some", withHabit, tests)
+	}
+}
+
+func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	s.AddIfHeld(rules.All[0], reports.RuleNotApplicable)
+	s.AddIfHeld(rules.All[1], reports.RuleNotReached)
+	if next, err := s.Next(); next != nil || err != nil {
+		t.Errorf("got the test %+v and the error %v, want neither", next, err)
+	}
+}

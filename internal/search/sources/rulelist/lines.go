@@ -1,0 +1,114 @@
+package rulelist
+
+import (
+	"cmp"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/aside"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/pairs"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// withUnjudgedPairs corrects the line of a rule that has held only because its run has set something aside.
+func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
+	if line.Result != checklist.Held {
+		return line
+	}
+	rule, _ := rules.Named(o.Rule())
+	for _, seen := range pairs.SetAsideIn(o.Run.History, o.Facts.Controls) {
+		switch {
+		case seen.Question == aside.SameRun:
+			// No rule depends on a field of the state machines that no read shows.
+		case seen.Excuse == pairs.StaleRead.Name() && !rule.Reads:
+		case seen.Excuse == pairs.StaleRead.Name(), seen.QualifiesVerdict():
+			return checklist.Line{Result: checklist.NotApplicable, Why: aside.Prefix + seen.String()}
+		}
+	}
+	return line
+}
+
+// learnFrom adds to the result what a script has found out about the system. Only scripts write keys that can be found
+// in the files, so the first one that finds them completes the calibration.
+func (s *Source) learnFrom(o *trial.Outcome, reach rules.Reach) {
+	if reach.Serial != "" {
+		s.note("%s", reach.Serial)
+	}
+	measured := s.subject.Calibration
+	if measured == nil || measured.KeysVisible {
+		return
+	}
+	var pairs histories.Pairing
+	for i := range o.Run.History {
+		e := &o.Run.History[i]
+		if invoke := pairs.Add(e); invoke != nil && e.Type == histories.OK {
+			key, _ := follow.KeyOf(histories.Operation{Key: invoke.Key, Input: invoke.Value})
+			measured.KeysLag, measured.KeysVisible = o.Run.Keys.Lag(key, e.Time)
+			return
+		}
+	}
+}
+
+// ObserveSituation says in a line what its script has observed.
+func ObserveSituation(line *reports.Rule, reach rules.Reach) {
+	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
+	switch {
+	case reach.Forbidden:
+		line.Observed = reports.SituationUnobserved
+	case reach.Why != "":
+		line.Observed = reports.SituationAbsent
+	case reach.Unobserved != "":
+		line.Observed = reports.SituationUnobserved
+	default:
+		line.Observed = reports.SituationConfirmed
+	}
+}
+
+// resultOf returns what the run of a script says about its rule.
+func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.RuleResult, why string) {
+	violation := o.CountedViolation()
+	switch {
+	case o.IsSuspect(violation):
+		return reports.RuleNotReached, "the machine was overloaded: " + o.Title()
+	case violation != nil:
+		// [conclusion.blameRules] corrects this if the test is the first with its bug.
+		return reports.RuleNotReached, "its run failed like an earlier test: " + o.Title()
+	case o.HasKnown():
+		return reports.RuleNotReached, "a known finding occurred"
+	case o.Stuck:
+		return reports.RuleNotReached, trial.ErrStuck.Error()
+	case o.Interrupted && !o.Decided():
+		return reports.RuleNotReached, "the search ended first"
+	case o.NodeDidNotStart() && o.Plan.Nodes != subject.CalibrationNodes:
+		return reports.RuleNotReached, trial.ClustersOf(o.Plan.Nodes) + " do not start" +
+			s.ofFile("; `cluster-sizes` lists those that do")
+	case len(o.Judgement.Failures) > 0:
+		return reports.RuleNotReached, o.Title()
+	}
+	undecided := ""
+	if !o.Decided() {
+		undecided = cmp.Or(o.Judgement.Headline, "its run is undecided")
+	}
+	line := withUnjudgedPairs(checklist.LineOf(reach, undecided, o.LowersSnapshots()), o)
+	switch {
+	case reach.NoSnapshot && o.LowersSnapshots():
+		line.Why += ", although the test had " + lists.And(lists.Filter(o.Plan.Settings, trial.SnapshotSetting.MatchString)) +
+			s.ofFile(`; log a line such as "installed a snapshot" when a node gets one`)
+	case reach.NoSnapshot:
+		line.Why += s.ofFile("; `vary` has no threshold for snapshots")
+	}
+	return reports.RuleResult(line.Result), reports.Lines(line.Why)
+}
+
+// ofFile returns advice about a key of the system file, or "" if the user has no such file.
+func (s *Source) ofFile(advice string) string {
+	if s.subject.Plan.SystemFile == "" {
+		return ""
+	}
+	return advice
+}

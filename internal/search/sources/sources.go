@@ -1,0 +1,70 @@
+// Package sources defines what a kind of test offers to a search. Each subpackage is one such source.
+//
+// A source chooses tests and learns from their outcomes, but it runs nothing and does not decide when its turn comes.
+// The search calls its methods under one lock, so a source needs none, and its tests need no cluster.
+package sources
+
+import (
+	"cmp"
+
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// A Source proposes the tests of one kind.
+type Source interface {
+	// Next returns the next test, or nil if the source has none now. An error ends the search.
+	Next() (*trial.Test, error)
+	// Observe learns from a test that Next has returned, and says what becomes of its run. Several tests of a source
+	// may run at a time, so their outcomes arrive in any order.
+	Observe(o *trial.Outcome) Use
+}
+
+// A Reporter is a source with a fixed list of things to try.
+type Reporter interface {
+	// Report adds to the result what the source has tried, what it has left untried, and why. The search calls it after
+	// its last test.
+	Report(result *reports.Exploration)
+}
+
+// Use says what the search does with the run of a test.
+type Use int
+
+const (
+	// Count adds the test to the verdict of the search.
+	Count Use = iota
+	// Keep does not count the test, but keeps its run for a person to read.
+	Keep
+	// Discard removes a run that has tested nothing.
+	Discard
+)
+
+// CountIfTested counts the run of a script, unless it has neither a verdict nor a finding.
+func CountIfTested(o *trial.Outcome) Use {
+	if o.Decided() || o.HasFindings() {
+		return Count
+	}
+	return Discard
+}
+
+// InterruptionOf counts the test of a script for its table. One that did not come to its end counts only if it has a
+// finding, because the table shows what is missing.
+func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
+	failed := o.HasFailed()
+	reach := script.ReachIn(o.Run.History)
+	if failed {
+		reach = script.ReachAt(o.Run.History, trial.ViolationTime(o), true)
+	}
+	switch {
+	case failed && reach.Why == "":
+		return reports.Interruption{Tests: 1, Failed: 1}
+	case o.Decided() && len(reach.Evidence) > 0:
+		return reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])}
+	case o.Decided() && reach.Unobserved != "":
+		return reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)}
+	case !o.Interrupted:
+		return reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.Title()))}
+	}
+	return reports.Interruption{}
+}

@@ -1,0 +1,194 @@
+package subject
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	// minScriptElection is the shortest election during which a script can make several moves, and minTimedElection
+	// the shortest one in which a real fault fits between two messages.
+	minScriptElection = 250 * time.Millisecond
+	minTimedElection  = 500 * time.Millisecond
+	// MinThreshold keeps a node from taking a snapshot for nearly every entry, which would hide its log.
+	MinThreshold = 5
+)
+
+// Only the names of settings say what they do. A wrong guess costs nothing, because the system supports each value.
+var (
+	batchSetting = lazy.Compile(`(?i)batch|message|append`)
+	// Small files let a truncation or a crash meet the end of one.
+	segmentSetting = lazy.Compile(`(?i)segment`)
+)
+
+// These offsets separate the seeds of the calibration, of the rules and of the other scripts, because they name the
+// runs.
+const (
+	FirstRuleSeed   = 100
+	FirstScriptSeed = 1000
+)
+
+// WhyUntestable says why the script of a rule or a cell cannot run. It returns "" if it can.
+func (s *Subject) WhyUntestable(rule rules.Rule) string {
+	if _, support := s.ScriptTest(rule, 0); !support.Works {
+		return support.Why
+	}
+	return ""
+}
+
+// SupportsOption returns a function that reports whether the search can play a cell with an option.
+func (s *Subject) SupportsOption(rule rules.Rule) func(stages.Option) bool {
+	return func(o stages.Option) bool {
+		return s.SupportOfRule(rule.With([]string{o.Name})).Works && s.SizeOfAtLeast(rule, o.MinNodes) > 0
+	}
+}
+
+// SizeOfAtLeast returns the smallest cluster with a number of nodes or more on which the search can play a cell, or 0.
+func (s *Subject) SizeOfAtLeast(rule rules.Rule, least int) int {
+	for _, size := range rule.Sizes() {
+		if size >= least && s.supportOfSize(rule, size).Works {
+			return size
+		}
+	}
+	return 0
+}
+
+// scriptWorkload returns the workload whose operations the scripts use. It returns "" for an application without pairs.
+func (s *Subject) scriptWorkload() string {
+	switch {
+	case s.Plan.Workload != requests.Application:
+		return s.Plan.Workload
+	case slices.Contains(s.System.Workloads, requests.Pairs):
+		return requests.Pairs
+	}
+	return ""
+}
+
+// AllowsScripts reports whether the options leave it to a search to run scripts beside its drawn tests.
+func (s *Subject) AllowsScripts() bool {
+	return s.Tests == 0 && !s.Set.HasAny(plankey.ExcludesScripts)
+}
+
+// HasScripts reports whether a calibrated search runs scripts. They need a system that replaces its leader.
+func (s *Subject) HasScripts() bool {
+	elects := s.Calibration != nil && s.Calibration.Election > 0
+	return elects && s.AllowsScripts()
+}
+
+// ScriptTest returns the test of a rule, or else who lacks what for it.
+func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, support schedule.Support) {
+	support = s.SupportOfRule(rule)
+	if !support.Works {
+		return t, support
+	}
+	settings, election := scriptSettings(rule, s.System)
+	plan := s.Plan
+	plan.Seed = seed
+	plan.Workload = s.scriptWorkload()
+	plan.Nodes = s.sizeFor(rule)
+	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
+	plan.Settings = slices.Concat(plan.Settings, settings)
+	plan.MinOK = 1
+	if rule.Snapshots {
+		s.LowerSnapshots(&plan, MinThreshold)
+	}
+	sequels := s.sequelsOf(rule)
+	// The script injects its own faults, so this list only informs a reader of the plan.
+	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
+	reset := moves.Reset.Step()
+	partition, _ := schedule.Named(reset.Fault)
+	resets := s.Works(partition, partition.About().WithDefaults(reset.Params))
+	t = trial.Test{Role: trial.Drawn}
+	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, resets)
+	t.Faults.Script.May = sequels
+	t.Plan = plan
+	if err := t.Options().Validate(plan); err != nil {
+		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
+	}
+	return t, support
+}
+
+// sequelsOf returns the names of the further rounds of a rule that the system and the cluster allow.
+func (s *Subject) sequelsOf(rule rules.Rule) (names []string) {
+	for _, sequel := range rule.Sequels {
+		isPromised := sequel.Promise == "" || slices.Contains(s.System.Survives, sequel.Promise)
+		if isPromised && s.SupportsOption(rule)(sequel.Option) {
+			names = append(names, sequel.Name)
+		}
+	}
+	return names
+}
+
+// NextScriptSeed returns the seed for the test of a cell or of a repeated rule.
+func (s *Subject) NextScriptSeed() uint64 {
+	s.scriptSeeds++
+	return s.Plan.Seed + FirstScriptSeed + s.scriptSeeds*uint64(s.Shards) + uint64(s.Shard)
+}
+
+// scriptSettings returns the settings that suit a script, and the time of an election with them.
+func scriptSettings(rule rules.Rule, system explore.System) (settings []string, election time.Duration) {
+	election = system.Election
+	shortest := minScriptElection
+	if rule.Timed {
+		shortest = minTimedElection
+	}
+	for _, setting := range system.Settings {
+		value := ""
+		switch {
+		case setting.Pace != nil:
+			value, election = fastestPace(setting, election, shortest)
+		case rule.Snapshots && trial.SnapshotSetting.MatchString(setting.Name),
+			rule.Batches && batchSetting.MatchString(setting.Name), segmentSetting.MatchString(setting.Name):
+			value = LowThreshold(setting.Values)
+		}
+		if value != "" {
+			settings = append(settings, setting.Name+"="+value)
+		}
+	}
+	return settings, election.Round(time.Millisecond)
+}
+
+// fastestPace returns the value with the shortest election that a script can follow, or "" for the default.
+func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value string, election time.Duration) {
+	election = usual
+	for i, pace := range setting.Pace {
+		if paced := time.Duration(pace * float64(usual)); paced >= shortest && paced < election {
+			value = setting.Values[i]
+			election = paced
+		}
+	}
+	return value, election
+}
+
+// LowThreshold returns the positive number among the values that is nearest to [MinThreshold], or else the shortest
+// duration, or "" if there is neither.
+func LowThreshold(values []string) (best string) {
+	var least int64
+	for _, value := range values {
+		// Both functions return 0 for another kind of value.
+		number, _ := strconv.ParseInt(value, 10, 64)
+		duration, _ := time.ParseDuration(value)
+		size := cmp.Or(number, int64(duration))
+		distance := max(size-MinThreshold, 2*(MinThreshold-size))
+		if size > 0 && (best == "" || distance < least) {
+			best = value
+			least = distance
+		}
+	}
+	return best
+}

@@ -1,0 +1,22 @@
+package subject
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+)
+
+func TestAScriptGetsTheSettingsThatSuitIt(t *testing.T) {
+	system := explore.System{Election: time.Second, Settings: []explore.Setting{
+		{Name: "election-timeout", Values: []string{"1s", "300ms", "50ms"}, Pace: []float64{1, 0.3, 0.05}},
+		{Name: "snapshot-every", Values: []string{"0", "100", "10", "1"}},
+		{Name: "batch", Values: []string{"64", "1"}},
+	}}
+	settings, election := scriptSettings(rules.Rule{Snapshots: true}, system)
+	if !slices.Equal(settings, []string{"election-timeout=300ms", "snapshot-every=10"}) || election != 300*time.Millisecond {
+		t.Errorf("got %q with elections of %s, want election-timeout=300ms and snapshot-every=10", settings, election)
+	}
+}

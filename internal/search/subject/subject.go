@@ -1,0 +1,152 @@
+// Package subject describes the system under test as far as a search knows it, and builds the plans that several
+// sources need: the plan of the calibration, the basic test, and the test of a script.
+//
+// It knows nothing about the sources or the result of the search, and runs no test.
+package subject
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Subject is what a search knows about its system, and what the user has asked of it. The calibration completes it,
+// and tests that do not start narrow System. It has no lock, so the search holds its own while tests run.
+type Subject struct {
+	// Plan has the values that all tests share.
+	Plan harness.Plan
+	// Set has the keys whose values the user has fixed for every test.
+	Set       plankey.Set
+	Described harness.Description
+	// System is the space from which tests are drawn.
+	System explore.System
+	Timing Timing
+	// Calibration is nil until the system has been measured.
+	Calibration *reports.Calibration
+	// HasMachines is true if the hooks of a library can compare the state machines.
+	HasMachines atomic.Bool
+
+	// Budget is the time from Started for the calibration and the tests.
+	Budget  time.Duration
+	Started time.Time
+	// Tests is the number of tests that the user has asked for, or 0 for as many as the budget allows.
+	Tests int
+	// Shard, from 1, selects one of Shards disjoint sequences of tests.
+	Shard, Shards int
+	// OnlyRules has the rules of a search that tests nothing else. It is nil in a search with drawn tests.
+	OnlyRules []rules.Rule
+
+	// DrawnTests counts the seeds that [Subject.NextSeed] has returned.
+	DrawnTests uint64
+	// scriptSeeds counts the seeds that [Subject.NextScriptSeed] has returned.
+	scriptSeeds uint64
+	// supportCache has the results of [Subject.worksCached].
+	supportCache sync.Map
+}
+
+// ApplyCalibration derives the description of the system and the limits of the tests from the measurements, for a
+// number of concurrent tests. The limits are generous, because they only cost time when a system fails.
+func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
+	s.Calibration = &measured
+	election := max(cmp.Or(measured.Election, max(assumedElection, measured.Start)), minElection).Round(time.Millisecond)
+	s.System.Election = election
+	s.System.Latency = measured.Latency
+	share := measured.Throughput / float64(2*parallel)
+	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
+	limit := max(MinLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	limit *= s.Timing.patience
+	if !s.Set[plankey.RecoveryLimit] {
+		s.Plan.RecoveryLimit = limit
+	}
+	if !s.Set[plankey.ReadyLimit] {
+		s.Plan.ReadyLimit = limit
+	}
+}
+
+const (
+	// A shorter election cannot be measured, because the status of a node is polled no more often.
+	minElection = 100 * time.Millisecond
+	// assumedElection applies if no election can be measured.
+	assumedElection = time.Second
+
+	// ModestRate is the rate that each test gets if the system can serve it. Otherwise tests share the throughput that
+	// was measured, but a slow system is limited by its timers and not by the processors.
+	ModestRate = 200
+	// Above maxRate judging takes too long.
+	maxRate = 5000
+)
+
+// MinLimit is the least time that a node has to start or to recover.
+const MinLimit = 10 * time.Second
+
+// MinBudgetForProbes is the budget from which a search in real time probes for latent damage, which can take a minute.
+const MinBudgetForProbes = 5 * time.Minute
+
+// DescribeSystem completes the description of the system with everything that needs no measurement.
+func (s *Subject) DescribeSystem() {
+	s.System.Works = s.worksCached
+	s.System.AwaitsRecovery = true
+	s.System.Probes = !s.Timing.WallClock || s.Budget >= MinBudgetForProbes
+	s.System.HidesRaces = !s.Timing.WallClock
+	s.System.MinOperations = s.Timing.minOperations
+	s.System.Checksums = s.Described.Checksums && s.Described.Durable
+	for i, setting := range s.System.Settings {
+		if setting.Pace == nil && trial.SnapshotSetting.MatchString(setting.Name) {
+			s.System.Settings[i].Low = LowThreshold(setting.Values)
+		}
+	}
+	if s.Timing.WallClock {
+		s.System.Settings = lists.Map(s.System.Settings, explore.Setting.ByTime)
+	}
+}
+
+// NextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
+// random number so that searches with similar seeds share no tests.
+func (s *Subject) NextSeed() uint64 {
+	s.DrawnTests++
+	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
+}
+
+// UseDeclaredSizes rejects a declared size that cannot be run. A number of nodes that the user has set, or for which
+// the user has chosen the faults, replaces the declared ones.
+func (s *Subject) UseDeclaredSizes() error {
+	if s.Set[plankey.Nodes] || s.Plan.Schedule != "" {
+		s.System.Sizes = nil
+	}
+	for _, size := range s.System.Sizes {
+		if err := s.WithNodes(size).Validate(); err != nil {
+			return fmt.Errorf("cluster-sizes has %d: %w", size, err)
+		}
+	}
+	if len(s.System.Sizes) > 0 && !slices.Contains(s.System.Sizes, s.Plan.Nodes) {
+		s.Plan.Nodes = slices.Max(s.System.Sizes)
+	}
+	return nil
+}
+
+// ChangedKeys returns the keys of a plan that have another value than by default.
+func ChangedKeys(plan harness.Plan) plankey.Set {
+	changed := make(plankey.Set)
+	usual := reflect.ValueOf(harness.DefaultPlan())
+	for field, value := range reflect.ValueOf(plan).Fields() {
+		changed[plankey.OfField(field)] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
+	}
+	changed[plankey.Workload] = plan.Workload != plan.DefaultWorkload()
+	return changed
+}
+
+// Left returns the rest of the budget, which is negative while the last tests end.
+func (s *Subject) Left() time.Duration { return s.Budget - time.Since(s.Started) }

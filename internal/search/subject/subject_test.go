@@ -1,0 +1,116 @@
+package subject_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/systems/example"
+)
+
+func TestShardsShareNoTest(t *testing.T) {
+	seen := make(map[uint64]bool)
+	for shard := 1; shard <= 3; shard++ {
+		s := &subject.Subject{Plan: harness.Plan{Seed: 7}, Shard: shard, Shards: 3}
+		for range 10 {
+			seen[s.NextSeed()] = true
+		}
+	}
+	if len(seen) != 30 {
+		t.Errorf("the shards have %d different seeds, want 30", len(seen))
+	}
+}
+
+func TestARuleSaysWhoLacksWhatForIt(t *testing.T) {
+	noRoot := []faultspec.Ability{{Name: faultspec.Disks, Why: "it takes root"}}
+	plain := phases.Abilities("mine", new(systems.Capabilities))
+	for _, c := range []struct {
+		rule    string
+		missing []faultspec.Ability
+		durable bool
+		lack    faultspec.Lack
+		says    string
+	}{
+		{"failed-sync", nil, true, "", ""},
+		{"failed-sync", noRoot, true, faultspec.MachineLacks, "it needs the fault disk: it takes root"},
+		{"failed-sync", noRoot, false, faultspec.SystemLacks, "`data`"},
+		{"log-survives-restart", nil, false, faultspec.SystemLacks, "`data`"},
+		{"new-member-catches-up", plain, true, faultspec.SystemLacks, "`members`"},
+		{"new-member-catches-up", nil, false, faultspec.SystemLacks, "`data`"},
+		{"failed-transfer-ends", plain, true, faultspec.SystemLacks, "`transfer`"},
+	} {
+		s := subjecttest.Calibrated(harness.DefaultPlan(), c.durable)
+		s.Described.Survey["n1"] = slices.Concat(c.missing, s.Described.Survey["n1"])
+		rule, _ := rules.Named(c.rule)
+		got := s.SupportOfRule(rule)
+		if got.Lack != c.lack || !strings.Contains(got.Why, c.says) || got.Works != (c.lack == "") {
+			t.Errorf("%s, which should say %q: %+v", c.rule, c.says, got)
+		}
+	}
+}
+
+func TestVirtualTimeNamesTheMissingKeyOrKindOfFault(t *testing.T) {
+	s := subjecttest.Calibrated(harness.DefaultPlan(), true)
+	s.Described.Survey = (&virtual.System{Adapter: example.System{}, Data: "data"}).Survey()
+	for name, want := range map[string]string{
+		"snapshot-is-sent-again": "cluster: it needs the fault packet with kind=reset",
+		"new-member-catches-up":  "system: example has no interface for membership changes (`members`",
+	} {
+		rule, _ := rules.Named(name)
+		if got := s.SupportOfRule(rule); !strings.HasPrefix(string(got.Lack)+": "+got.Why, want) {
+			t.Errorf("%s: got %+v, want %q", name, got, want)
+		}
+	}
+}
+
+func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
+	s := subjecttest.Calibrated(harness.DefaultPlan(), false)
+	s.System.Sizes = []int{3, 5}
+	for name, want := range map[string]string{
+		"log-is-repaired": "", "log-survives-restart": "`data`", "half-commits-nothing": "4 or 6 nodes",
+		"follower-read": "linearizable reads",
+	} {
+		rule, _ := rules.Named(name)
+		if _, lack := s.ScriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
+			t.Errorf("%s: %+v, want %q", name, lack, want)
+		}
+	}
+}
+
+func TestAScriptOfThreeNodesRunsOnTheSmallestClusterThatItCanDivide(t *testing.T) {
+	s := subjecttest.Calibrated(harness.DefaultPlan(), true)
+	rule, _ := rules.Named("log-survives-restart")
+	for want, sizes := range map[int][]int{3: {3, 5}, 5: {4, 5, 7}, 7: {7}, 4: {2, 4}, 0: {2, 8}} {
+		s.System.Sizes = sizes
+		if test, _ := s.ScriptTest(rule, 1); test.Plan.Nodes != want {
+			t.Errorf("of %v it gets %d nodes, want %d", sizes, test.Plan.Nodes, want)
+		}
+	}
+}
+
+func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T) {
+	rule, _ := rules.Named("follower-catches-up")
+	for _, c := range []struct {
+		isDurable      bool
+		survives, want string
+	}{{false, "", ""}, {true, "", "idle-restart"}, {true, "empty-node", "idle-restart idle-wipe"}} {
+		s := subjecttest.Calibrated(harness.DefaultPlan(), c.isDurable)
+		s.System.Survives = strings.Fields(c.survives)
+		scripted, support := s.ScriptTest(rule, 1)
+		if !support.Works {
+			t.Fatalf("the rule does not apply: %s", support.Why)
+		}
+		may := scripted.Faults.Script.May
+		if rounds := rule.With(may).Rounds; strings.Join(may, " ") != c.want || rounds != 1+len(may) {
+			t.Errorf("%+v: got %d rounds with %q, want the first round and %q", c, rounds, may, c.want)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+// Package subjecttest lets the parts of a search be tested without a cluster.
+package subjecttest
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Calibrated returns a system in real time with an hour of budget, on a cluster that has every fault.
+func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
+	var abilities []faultspec.Ability
+	for _, fault := range schedule.Faults() {
+		for _, name := range fault.About().Abilities() {
+			abilities = append(abilities, faultspec.Ability{Name: name, How: "somehow"})
+		}
+	}
+	set := subject.ChangedKeys(plan)
+	// With a random seed, a few dozen tests sometimes lack a fault.
+	plan.Seed = cmp.Or(plan.Seed, 1)
+	s := &subject.Subject{
+		Plan: plan, Set: set, Timing: subject.TimingOf(plan.Cluster),
+		Described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: isDurable},
+		Budget:    time.Hour, Started: time.Now(), Shard: 1, Shards: 1,
+	}
+	s.System.Works = s.Works
+	measured := reports.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000}
+	s.ApplyCalibration(measured, 1)
+	return s
+}
+
+// Ran returns a test with a directory, in which a kill took effect and some checkers had a finding.
+func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome {
+	t.Helper()
+	return &trial.Outcome{
+		Test: trial.Test{Plan: harness.DefaultPlan()}, Run: &reports.Run{Dir: t.TempDir()},
+		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings,
+			checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: &checkers.FaultsEvidence{
+				ByName: map[string]int{"kill": 1},
+			}},
+			checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.Statistics{
+				Operations: map[string]checkers.Counts{"": {OK: 100}},
+			}})},
+	}
+}

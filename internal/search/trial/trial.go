@@ -1,0 +1,95 @@
+// Package trial has the two values that the parts of a search exchange: a [Test] that is to run, and the [Outcome] of
+// one that has run. It runs nothing itself.
+package trial
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Test is a plan, with faults that replace its own if there are any.
+type Test struct {
+	Plan   harness.Plan
+	Faults schedule.Schedule
+	Role   Role
+	// Number replaces the seed in the name of the test, if other tests have the same seed.
+	Number uint64
+
+	// HasFailovers is true if a test of the calibration may disturb an application after it has measured it.
+	HasFailovers bool
+	// HasDrawnValues is true if the size, the settings or the groups were drawn, and so may explain a failed start.
+	HasDrawnValues bool
+	// OutlastsBudget is true if the test must not be interrupted when the budget ends.
+	OutlastsBudget bool
+}
+
+// A Role says why a test runs.
+type Role int
+
+const (
+	// Drawn is the role of every test that looks for a bug.
+	Drawn Role = iota
+	// Calibration measures the system.
+	Calibration
+	// StartTest checks that the system starts with values that it promises to support.
+	StartTest
+	// Control finds out which value has kept the cluster of another test from starting.
+	Control
+)
+
+// RunOptions apply to every test. Describe has run the install command, which concurrent runs must not repeat, and the
+// search draws the reports of the runs that it keeps.
+var RunOptions = harness.RunOptions{Installed: true, OmitReports: true}
+
+// Options returns the options with which the test runs.
+func (t *Test) Options() harness.RunOptions {
+	options := RunOptions
+	options.OmitFailovers = t.Role == Calibration && !t.HasFailovers
+	if t.Faults.HasFaults() {
+		options.Faults = &t.Faults
+	}
+	return options
+}
+
+// ClustersOf describes the clusters of a size.
+func ClustersOf(nodes int) string { return "clusters of " + reports.Plural(nodes, "node") }
+
+// ValuesOf describes the size and the settings of a plan.
+func ValuesOf(plan *harness.Plan) string {
+	return strings.Join(append([]string{reports.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
+}
+
+// LoadTest returns the test of a run directory.
+func LoadTest(dir harness.Directory) (t Test, err error) {
+	t.Plan, err = harness.LoadPlan(dir.Plan())
+	if err != nil {
+		return t, err
+	}
+	if t.Plan.SystemFile != "" {
+		t.Plan.SystemFile = dir.System()
+	}
+	t.Plan.Schedule = dir.Schedule()
+	t.Faults, err = schedule.Load(t.Plan.Schedule)
+	return t, err
+}
+
+// LowersSnapshots reports whether the test has a setting that makes snapshots frequent.
+func (t *Test) LowersSnapshots() bool {
+	return slices.ContainsFunc(t.Plan.Settings, SnapshotSetting.MatchString)
+}
+
+// Rule returns the rule of the test's script, or "" if it has none.
+func (t *Test) Rule() string {
+	if t.Faults.Script == nil {
+		return ""
+	}
+	return t.Faults.Script.Rule
+}
+
+// SnapshotSetting matches the names of the settings that decide how often a system takes snapshots.
+var SnapshotSetting = lazy.Compile(`(?i)snap|compact|keep|retain|trail`)

@@ -1,0 +1,155 @@
+package search
+
+import (
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/sources/diskerrors"
+	"github.com/capsize-raft/capsize/internal/search/sources/lifecycles"
+)
+
+// This file decides which source may start a test when. The tests begin in rounds: one of the leading sources starts a
+// test, and then each following source whose turn is due.
+
+// A phase is a sequence of rounds. It ends when none of its leading sources starts a test.
+type phase struct {
+	// continues reports whether a round, from 0, may begin.
+	continues func(round int) bool
+	// Only the first of leaders that has a test starts it.
+	leaders   []turn
+	followers []turn
+}
+
+// A turn is the share of a source in a phase.
+type turn struct {
+	source sources.Source
+	// isDue is asked at most once in each round, with the number of tests that this turn has started so far.
+	isDue func(round, begun int) bool
+	// elections is how long a test lasts. In real time none begins that the budget would end before that.
+	elections time.Duration
+
+	begun int
+}
+
+// The scripts of rules and of cells last about this many election times.
+const ruleElections, cellElections = 6, 12
+
+// phases is the table of the sources of a calibrated search, with their order and their shares.
+func (d *driver) phases() []phase {
+	promised := lifecycles.New(d.subject)
+	diskErrors := diskerrors.New(d.subject)
+	// These sources follow the tests of both phases.
+	rare := []turn{
+		{source: promised, isDue: afterRounds(func() int { return d.lifecycleDistance(promised.NextPass()) })},
+		{
+			source: diskErrors, elections: cellElections,
+			isDue: afterRounds(func() int { return d.diskErrorDistance(diskErrors.NextPass()) }),
+		},
+	}
+
+	// The rules come first, because each reaches a situation that drawn tests seldom meet.
+	withRules := phase{
+		continues: func(int) bool { return true },
+		leaders:   []turn{{source: d.rules, isDue: always, elections: ruleElections}},
+	}
+	if d.subject.OnlyRules != nil {
+		return []phase{withRules}
+	}
+	// The rules may take the whole budget, so some drawn tests and the cells with public bugs begin between them.
+	withRules.followers = slices.Concat([]turn{
+		{source: d.drawn, isDue: d.isDrawnTestDue, elections: ruleElections},
+		{source: d.cells, isDue: func(int, int) bool { return d.cells.HasUntriedLikelyCell() }, elections: cellElections},
+	}, rare)
+
+	// Afterwards cells and drawn tests alternate, and the drawn tests take over when no cell is possible.
+	afterRules := phase{
+		continues: func(round int) bool {
+			return d.isWanted(round) && d.subject.Left() > d.ledger.MeanOverhead()+d.subject.Timing.ShortestTest
+		},
+		leaders: []turn{
+			{source: d.cells, isDue: oneIn(2), elections: cellElections},
+			{source: d.drawn, isDue: always},
+		},
+		followers: slices.Concat([]turn{
+			{source: d.repetitions, isDue: oneIn(d.subject.Timing.TestsPerRepetition), elections: ruleElections},
+		}, rare),
+	}
+	return []phase{withRules, afterRules}
+}
+
+func always(int, int) bool { return true }
+
+// oneIn makes a turn due in the last of each n rounds.
+func oneIn(n int) func(round, begun int) bool {
+	return func(round, _ int) bool { return (round+1)%n == 0 }
+}
+
+// afterRounds makes a turn due when a number of rounds has passed since it last was, also across phases. While the
+// distance is 0, the turn is not due.
+func afterRounds(distance func() int) func(round, begun int) bool {
+	passed := 0
+	return func(int, int) bool {
+		passed++
+		if wanted := distance(); wanted == 0 || passed < wanted {
+			return false
+		}
+		passed = 0
+		return true
+	}
+}
+
+// isWanted reports whether the number of tests that the user has asked for allows a further round.
+func (d *driver) isWanted(round int) bool { return d.subject.Tests == 0 || round < d.subject.Tests }
+
+// isDrawnTestDue lets a drawn test follow the first rule, and then lets the distance between them grow.
+func (d *driver) isDrawnTestDue(round, begun int) bool {
+	dueIn := 0
+	for i := 1; i <= begun; i++ {
+		dueIn += min(firstRulesPerDrawnTest*i, d.rulesPerDrawnTest())
+	}
+	return round >= dueIn
+}
+
+// A test for a promise of the key survives follows at most this many others.
+const testsPerLifecycle = 24
+
+// lifecycleDistance returns the rounds between the tests of promises in a pass. The author of a system file has asked
+// for them, so there the distance begins with one test, and grows with each pass.
+func (d *driver) lifecycleDistance(pass int) int {
+	if pass > 0 && d.subject.Plan.SystemFile == "" {
+		return testsPerLifecycle
+	}
+	return min(pass, testsPerLifecycle)
+}
+
+// After its first pass, a series of disk errors only tries other habits, so it gets a test after this many others.
+const testsPerRepeatedDiskError = 10
+
+// diskErrorDistance returns the rounds between the tests of disk errors in a pass.
+func (d *driver) diskErrorDistance(pass int) int {
+	switch pass {
+	case 0:
+		return 0
+	case 1:
+		return d.subject.Timing.TestsPerDiskError
+	default:
+		return testsPerRepeatedDiskError
+	}
+}
+
+// The rules could take all of a short budget, so their share grows with it.
+const (
+	// The first drawn tests have what no script has, such as watches and a large state.
+	firstRulesPerDrawnTest = 3
+	maxRulesPerDrawnTest   = 12
+	// For each budgetPerRule of the budget, one rule begins between two drawn tests.
+	budgetPerRule = 5 * time.Second
+	// For each budgetPerEarlyRule, one rule begins during the calibration, when its duration is still unknown.
+	budgetPerEarlyRule = 5 * time.Second
+)
+
+// rulesPerDrawnTest returns how many scripts of rules begin for each drawn test.
+func (d *driver) rulesPerDrawnTest() int {
+	return min(max(int(d.subject.Budget/budgetPerRule), 1), maxRulesPerDrawnTest)
+}

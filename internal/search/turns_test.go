@@ -1,0 +1,153 @@
+package search
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/sources/cells"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// A fakeSource proposes a number of tests, and adds its letter to a list for each.
+type fakeSource struct {
+	letter string
+	left   int
+	order  *[]string
+
+	observed, reported int
+}
+
+func (f *fakeSource) Next() (*trial.Test, error) {
+	if f.left == 0 {
+		return nil, nil
+	}
+	f.left--
+	*f.order = append(*f.order, f.letter)
+	return new(trial.Test), nil
+}
+
+func (f *fakeSource) Observe(*trial.Outcome) sources.Use {
+	f.observed++
+	return sources.Discard
+}
+
+func (f *fakeSource) Report(*reports.Exploration) { f.reported++ }
+
+// withoutCluster returns the driver of a search whose tests end at once, and tell their sources so.
+func withoutCluster(t *testing.T, s *search) *driver {
+	s.driver.cells = cells.New(s.subject)
+	s.driver.test = func(_, _ context.Context, source sources.Source, test trial.Test) error {
+		o := subjecttest.Ran(t, "")
+		o.Test = test
+		s.ledger.ask(func() bool { return source.Observe(o) == sources.Count })
+		return nil
+	}
+	return s.driver
+}
+
+func TestAFollowerGetsItsShareAndALeaderTakesOverFromAnEmptyOne(t *testing.T) {
+	var order []string
+	first := &fakeSource{letter: "a", left: 2, order: &order}
+	second := &fakeSource{letter: "b", left: 4, order: &order}
+	follower := &fakeSource{letter: "c", left: 9, order: &order}
+	p := phase{
+		continues: func(int) bool { return true },
+		leaders:   []turn{{source: first, isDue: oneIn(2)}, {source: second, isDue: always}},
+		followers: []turn{{source: follower, isDue: afterRounds(func() int { return 3 })}},
+	}
+	d := withoutCluster(t, calibrated(t, harness.DefaultPlan()))
+	if err := d.run(t.Context(), t.Context(), p, p); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := strings.Join(order, ""), "babcabbc"; got != want {
+		t.Errorf("the sources had the turns %s, want %s", got, want)
+	}
+	if follower.observed != 2 || follower.reported != 1 {
+		t.Errorf("the follower has observed %d tests and reported %d times, want 2 and 1", follower.observed, follower.reported)
+	}
+}
+
+func TestNoScriptBeginsThatTheBudgetWouldEnd(t *testing.T) {
+	for cluster, wantsTests := range map[string]bool{"local": false, "virtual": true} {
+		plan := harness.DefaultPlan()
+		plan.Cluster = cluster
+		s := calibrated(t, plan)
+		s.subject.System.Election = s.subject.Budget
+		var order []string
+		source := &fakeSource{left: 1, order: &order}
+		p := phase{
+			continues: func(int) bool { return true },
+			leaders:   []turn{{source: source, isDue: always, elections: ruleElections}},
+		}
+		if err := withoutCluster(t, s).run(t.Context(), t.Context(), p); err != nil {
+			t.Fatal(err)
+		}
+		if hasTests := len(order) > 0; hasTests != wantsTests {
+			t.Errorf("on the cluster %s a test has begun: %t, want %t", cluster, hasTests, wantsTests)
+		}
+	}
+}
+
+func TestTheDrawnTestsBetweenTheRulesBecomeRarer(t *testing.T) {
+	d := calibrated(t, harness.DefaultPlan()).driver
+	var rounds []int
+	for round := range 50 {
+		if d.isDrawnTestDue(round, len(rounds)) {
+			rounds = append(rounds, round)
+		}
+	}
+	if want := []int{0, 3, 9, 18, 30, 42}; !slices.Equal(rounds, want) {
+		t.Errorf("drawn tests follow the rules %v, want %v", rounds, want)
+	}
+}
+
+func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
+	for isOver, want := range map[bool]string{true: "the budget was too short for 2 rules: ", false: ""} {
+		of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+		of.OnlyRules = rules.All[:2]
+		var out strings.Builder
+		s := newSearchOf(Options{Parallel: 1, Out: &out}, of)
+		budget, expire := context.WithCancel(t.Context())
+		if isOver {
+			of.Budget = 0
+			expire()
+			want += rules.All[0].Name + " " + rules.All[1].Name
+		}
+		s.driver.rules.EndCalibration(true, true)
+		s.estimateRules()
+		d := withoutCluster(t, s)
+		err := d.run(t.Context(), budget, d.phases()...)
+		expire()
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.conclusion().noteRulesLeft()
+		if got := strings.Join(s.ledger.result.Notes, ""); got != want {
+			t.Errorf("the notes are %q, want %q", got, want)
+		}
+		estimate := strings.Join(strings.Fields(out.String()), " ")
+		if !strings.Contains(estimate, "will take about") || strings.Contains(estimate, "the budget may end") != isOver {
+			t.Errorf("the estimate is %q, want a time, and a warning only without enough budget", estimate)
+		}
+	}
+}
+
+func TestTheShareOfTheRulesGrowsWithTheBudgetWithoutAJump(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	last := 1
+	for s.subject.Budget = time.Second; s.subject.Budget <= time.Minute; s.subject.Budget += time.Second {
+		share := s.driver.rulesPerDrawnTest()
+		if share < last || share > last+1 {
+			t.Errorf("%s: %d rules for each drawn test, want %d or one more", s.subject.Budget, share, last)
+		}
+		last = share
+	}
+}
