@@ -151,7 +151,7 @@ func TestTheSameMistakeIsWrongUsageInEveryCommand(t *testing.T) {
 	}
 	lines := []string{"report", "shrink", "help zzz", "completion zzz", "nightly merge", "nightly bad.yaml", "regress --corpus .",
 		"serve --runs nowhere", "serve --runs empty --listen nonsense", "explore --budget -1s", "shrink --budget -1s",
-		"mutants --budget -1s", "power --budget -1s", "nightly --system raftnode --budget -1s"}
+		"rules --budget -1s", "mutants --budget -1s", "power --budget -1s", "nightly --system raftnode --budget -1s"}
 	for _, command := range []string{"check %", "report %", "shrink %", "export % out", "trace % n1", "nightly merge %"} {
 		lines = append(lines, strings.Replace(command, "%", "nowhere", 1), strings.Replace(command, "%", "empty", 1))
 	}

@@ -26,6 +26,9 @@ held, violated, not reached or not applicable. See docs/rules.md.
 The scripts choose the nodes, the operations and the faults. With --cluster
 virtual, a Go program runs in virtual time.
 
+After the calibration it estimates how long the scripts will take. If --budget
+ends first, it lists the rules that are left.
+
 The results are in <runs>/explore/<time>, like those of checker explore.
 
 Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
@@ -58,6 +61,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&list, "list", false, "print the rules instead of testing them")
+	f.DurationVar(&options.RulesBudget, "budget", 0, "time for the calibration and the scripts; 0 for no limit")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	addJSONFlag(cmd, "print the result as JSON")
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
@@ -79,6 +83,9 @@ func completeRules(cmd *cobra.Command, o *hunt.Exploration) error {
 		if cmd.Flags().Changed(name) {
 			return &harness.UsageError{Reason: "--" + name + " has no effect, because the script of each rule chooses that"}
 		}
+	}
+	if o.RulesBudget < 0 {
+		return harness.InvalidValue("--budget", o.RulesBudget, "a duration such as 2m, or 0 for no limit")
 	}
 	if err := validateParallel(o.Parallel); err != nil {
 		return err

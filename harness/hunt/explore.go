@@ -17,8 +17,9 @@ func Explore(ctx context.Context, e Exploration) (*reports.Exploration, error) {
 	return search.Run(ctx, e)
 }
 
-// Rules is like [Explore], but runs only the scripts of the rules of Raft, each once and without a budget. A name
-// selects a rule or a topic, and without names all rules run. It is checker rules.
+// Rules is like [Explore], but runs only the scripts of the rules of Raft, each once. It ignores Budget, and has no
+// limit unless RulesBudget is set. A name selects a rule or a topic, and without names all rules run. It is checker
+// rules.
 func Rules(ctx context.Context, e Exploration, names ...string) (*reports.Exploration, error) {
 	return search.Rules(ctx, e, names)
 }
