@@ -18,6 +18,20 @@ func failsCalls(f *histories.Fault) bool {
 	return f.Name == windows.DiskFault && f.Params["kind"] != "flip"
 }
 
+// releasedEffects has what a run that was built in Go without Faults has always meant by these names.
+var releasedEffects = histories.FaultEffects{
+	"files": {SparesData: true, LimitsCalls: true}, "processes": {SparesData: true, LimitsCalls: true},
+	"memory": {SparesData: true}, "failpoint": {SparesData: true},
+}
+
+// effectOnStops returns the effect of a fault for [allowsStop] and [refutesStop].
+func (x *Excuser) effectOnStops(f *histories.Fault) histories.FaultEffect {
+	if len(x.Run.Faults) == 0 {
+		return releasedEffects.Of(f.Name)
+	}
+	return x.Run.Faults.Of(f.Name)
+}
+
 // allowsStop reports whether a correct process may stop in this way while a fault with MayEnd is active.
 //
 // Runtimes have too many ways to report exhausted resources to list them, and without memory or with damaged files they
@@ -62,7 +76,7 @@ func (x *Excuser) stoppingSteps(f *check.Finding) []windows.Step {
 func (x *Excuser) injectedError(f *check.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
 		isWithin := !f.Stop.Untimed && w.MayStop.Overlaps(windows.Of(f))
-		effect := x.Run.Faults.Of(w.Fault.Name)
+		effect := x.effectOnStops(w.Fault)
 		if isWithin && allowsStop(w.Fault, effect, f.Stop) || f.Stop.Cause().Is(crashes.InjectedError) {
 			return "under " + windows.StepName(w.Fault)
 		}
@@ -115,7 +129,7 @@ func (x *Excuser) unclearStall(f *check.Finding) string {
 // A nil dereference right after the logged error is no such case, because no program stops in that way on purpose.
 func (x *Excuser) unclearStop(f *check.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
-		effect := x.Run.Faults.Of(w.Fault.Name)
+		effect := x.effectOnStops(w.Fault)
 		switch {
 		case !w.MayStop.Overlaps(windows.Of(f)), refutesStop(w.Fault, effect, f.Stop):
 		case allowsStop(w.Fault, effect, f.Stop): // Healing may have killed the process while it crashed.

@@ -124,8 +124,8 @@ func (f Form) reportsError(answer requests.Answer) bool {
 	return !f.hasErrorField && errorField.Match(answer.Data)
 }
 
-// mentionsError reports whether an answer has a word for an error in place of what the form's own answers said. An answer
-// that says the same and only adds such a word is a success with a warning.
+// mentionsError reports whether an answer has a word for an error in place of what the form's own answers said. An
+// answer that says the same and only adds such a word is a success with a warning.
 func (f Form) mentionsError(answer requests.Answer) bool {
 	return !f.hasErrorWord && errorWord.Match(answer.Data) && !isSubset(f.facts, outlineOf(answer).facts)
 }
