@@ -124,11 +124,10 @@ func (w *Workload) write(ctx context.Context, client requests.Client, n Number) 
 
 // Probe shows whether a node serves changes or reads, with requests that remove no value. A refusal is service too.
 func (w *Workload) Probe(ctx context.Context, client requests.Client, op workloads.Op) error {
-	p := *w.Pairs[0]
 	if op.F == register.Read {
-		_, err := p.Look(ctx, client, p.Sample)
-		return err
+		return w.probeReads(ctx, client)
 	}
+	p := *w.Pairs[0]
 	if op.Key != keyscan.ReadyKey {
 		// The caller has chosen the key for its Raft group.
 		p.SharedKey = op.Key
@@ -136,6 +135,22 @@ func (w *Workload) Probe(ctx context.Context, client requests.Client, op workloa
 	err := p.Write(ctx, client, w.Unused(w.Pairs[0]))
 	if errors.As(err, new(*histories.Refusal)) {
 		return nil
+	}
+	return err
+}
+
+// probeReads succeeds if the node serves any of the reads. A follower may serve one and leave another to the leader, and
+// the checks expect a node that has served a read to do so again.
+func (w *Workload) probeReads(ctx context.Context, client requests.Client) (err error) {
+	isTried := make(map[string]bool)
+	for _, p := range w.Pairs {
+		if isTried[p.Read.Name] {
+			continue
+		}
+		isTried[p.Read.Name] = true
+		if _, err = p.Look(ctx, client, p.Sample); !errors.As(err, new(*histories.NotLeader)) {
+			break
+		}
 	}
 	return err
 }

@@ -1,0 +1,33 @@
+package pairs
+
+import (
+	"context"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// follower serves only the read with its name.
+type follower string
+
+func (f follower) Send(_ context.Context, name, _ string, _ int64) (requests.Answer, error) {
+	if name != string(f) {
+		return requests.Answer{}, new(histories.NotLeader)
+	}
+	return ok("{}"), nil
+}
+
+func TestAFollowerServesReadsIfItServesAnyOfThem(t *testing.T) {
+	w := &Workload{Pairs: []*Pair{
+		{Read: requests.Request{Name: "exact"}, Sample: FirstOfDiscovery},
+		{Read: requests.Request{Name: "local"}, Sample: FirstOfDiscovery},
+	}}
+	for node, want := range map[follower]bool{"local": true, "none": false} {
+		if err := w.Probe(t.Context(), node, workloads.Op{F: register.Read}); (err == nil) != want {
+			t.Errorf("a follower that serves %s returns %v", node, err)
+		}
+	}
+}
