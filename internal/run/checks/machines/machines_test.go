@@ -266,3 +266,9 @@ func TestOnlyAWarningIsSetAsideAsAGuess(t *testing.T) {
 		t.Errorf("a complete comparison has the guesses %+v", got)
 	}
 }
+
+func TestAnIntegerEqualsTheFloatThatJSONMakesOfIt(t *testing.T) {
+	if a, b := string(render(uint64(178))), string(render(178.0)); a != b || a == string(render(178.5)) {
+		t.Errorf("178 is rendered as %s, and 178.0 as %s", a, b)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strconv"
@@ -45,6 +46,9 @@ func (r *renderer) value(v reflect.Value, depth int) {
 		r.text = strconv.AppendInt(r.text, v.Int(), 10)
 	case v.CanUint() && kind != reflect.Uintptr:
 		r.text = strconv.AppendUint(r.text, v.Uint(), 10)
+	case v.CanFloat() && math.Abs(v.Float()) < 1<<63:
+		// An integer becomes a float when a snapshot in JSON is loaded, and must still be equal to the original.
+		r.text = strconv.AppendFloat(r.text, v.Float(), 'f', -1, 64)
 	case v.CanFloat():
 		r.string(fmt.Sprint(v.Float())) // JSON has no NaN
 	case kind == reflect.String:
