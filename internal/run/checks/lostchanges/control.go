@@ -140,16 +140,19 @@ func (k *control) shows(ctx context.Context, p *pairs.Pair, n pairs.Number, limi
 	return k.client.await(ctx, p, n, limit) == nil
 }
 
+// misses reports whether a node gives a clear answer without a value.
+func (k *control) misses(ctx context.Context, node string, p *pairs.Pair, n pairs.Number) bool {
+	sight, err := k.client.look(ctx, node, p, n)
+	return err == nil && sight == pairs.Missing
+}
+
 // repeatReads reads a register before its write, which may fill a cache, and then often enough to use it up.
 func (k *control) repeatReads(ctx context.Context, t *trial) {
 	if t.Kind != dropsValues && t.Kind != isCached {
 		return
 	}
 	n := k.workload.Unused(t.pair)
-	isMissed := func(node string) bool {
-		sight, err := k.client.look(ctx, node, t.pair, n)
-		return err == nil && sight == pairs.Missing
-	}
+	isMissed := func(node string) bool { return k.misses(ctx, node, t.pair, n) }
 	var asked []string
 	if t.WasMissed || t.Kind == isCached {
 		asked = lists.Filter(k.Nodes, isMissed)
@@ -333,7 +336,11 @@ func (k *control) losingWitnesses(ctx context.Context, trials []*trial, step fun
 	}
 	step()
 	return lists.Filter(trials, func(t *trial) bool {
-		return !lists.All(before[t], func(n pairs.Number) bool { return k.shows(ctx, t.pair, n, showTime) })
+		return !lists.All(before[t], func(n pairs.Number) bool {
+			// One node that still shows the value may only not have caught up with the step.
+			isMissed := slices.ContainsFunc(k.Nodes, func(node string) bool { return k.misses(ctx, node, t.pair, n) })
+			return !isMissed && k.shows(ctx, t.pair, n, showTime)
+		})
 	})
 }
 

@@ -67,17 +67,21 @@ func (a *audit) recordSight(ctx context.Context, n pairs.Number) bool {
 	return a.Registers.of(n).lastShown > 0
 }
 
-// judgeUnacknowledged records the answers that had a status of success, although no read has shown their values.
-func (a *audit) judgeUnacknowledged() {
-	unseen := lists.Filter(a.records(), func(r pairs.Record) bool { return r.Multiple == 0 && !r.IsAcknowledged() })
-	first := func(outcome pairs.Outcome) (pairs.Send, bool) {
-		for _, r := range unseen {
-			if sent, has := r.First(outcome); has {
-				return sent, true
-			}
+// firstSend returns the oldest attempt with an outcome, and reports whether there is one.
+func firstSend(all []pairs.Record, outcome pairs.Outcome) (pairs.Send, bool) {
+	for _, r := range all {
+		if sent, has := r.First(outcome); has {
+			return sent, true
 		}
-		return pairs.Send{}, false
 	}
+	return pairs.Send{}, false
+}
+
+// judgeUnacknowledged records the answers that had a status of success, but have not counted as acknowledgements.
+func (a *audit) judgeUnacknowledged() {
+	open := lists.Filter(a.records(), func(r pairs.Record) bool { return !r.IsAcknowledged() })
+	unseen := lists.Filter(open, func(r pairs.Record) bool { return r.Multiple == 0 })
+	first := func(outcome pairs.Outcome) (pairs.Send, bool) { return firstSend(unseen, outcome) }
 	change := "the change " + a.pair.Change.Name
 	// A lost change is no violation if its client was told that the work was not done, or had failed.
 	if sent, has := first(pairs.Accepted); has {
@@ -100,6 +104,10 @@ func (a *audit) judgeUnacknowledged() {
 	if sent, has := first(pairs.Unusual); has {
 		q := question{Kind: answersUnusually, Before: a.ledger.Between(0, sent.Ended).Most()}
 		a.ask(grounds.ByGuess("unusual-answer", remedy), change+" has no effect after an unusual success", sent.Answer, q)
+	} else if sent, has := firstSend(open, pairs.Unusual); has {
+		// Nothing was lost, but a leader that answers without a quorum looks the same if it is elected again.
+		excuse := grounds.ByFact("delayed-effect").Unless(remedy)
+		a.SetAside(excuse, change+" takes effect only some time after an unusual success", sent.Answer)
 	}
 }
 

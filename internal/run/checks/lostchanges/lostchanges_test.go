@@ -171,14 +171,18 @@ func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 		"a read lags":                  with("valid .*gives stale answers", lags),
 		"a node may lag for ever":      with("valid .*do not reach every node", mayLag, n3Freezes),
 		"a change fails with 200":      with("valid .*reports errors with", inFault("post", 200, `{"error":"lost"}`)),
-		"a change mentions an error":   with("valid .*mentions errors with", inFault("post", 200, "timeout")),
-		"a named change gets 202":      with("valid .*status 202", named, inFault("post", 202, "done")),
-		"a fresh read fails with 200":  with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
-		"a fresh read fails with 409":  with("valid", fresh, inFault("list", 409, "")),
-		"followers reject with 200":    with("valid .*showed [1-9]", fresh, followersSay200),
-		"a read repeats its ID":        with("valid .*showed [1-9]", named, echoing(`{"id":%q,"exists":%t}`)),
-		"the stated count":             with(outside, retaining(requests.Retention{Count: 50}), keepingLatest(50)),
-		"the stated time":              with(outside, named, retaining(requests.Retention{Time: 4 * time.Second}), expiring(4*time.Second)),
+		"an unusual success takes effect later": with("valid .*only some time after an unusual success",
+			hooked(func(b *board, c *call) bool {
+				return c.isInFault && c.name == "post" && b.perform(c) && c.say(200, "version 0", nil)
+			}), hiding(func(c *call, e entry, _ int) bool { return c.isInFault && e.written > 15*time.Second })),
+		"a change mentions an error":  with("valid .*mentions errors with", inFault("post", 200, "timeout")),
+		"a named change gets 202":     with("valid .*status 202", named, inFault("post", 202, "done")),
+		"a fresh read fails with 200": with("valid", fresh, inFault("list", 200, `{"error":"no leader"}`)),
+		"a fresh read fails with 409": with("valid", fresh, inFault("list", 409, "")),
+		"followers reject with 200":   with("valid .*showed [1-9]", fresh, followersSay200),
+		"a read repeats its ID":       with("valid .*showed [1-9]", named, echoing(`{"id":%q,"exists":%t}`)),
+		"the stated count":            with(outside, retaining(requests.Retention{Count: 50}), keepingLatest(50)),
+		"the stated time":             with(outside, named, retaining(requests.Retention{Time: 4 * time.Second}), expiring(4*time.Second)),
 		"reads fail just before the stated time": with(outside, retaining(requests.Retention{Time: 4 * time.Second}),
 			expiring(4*time.Second), hooked(func(_ *board, c *call) bool {
 				isSlow := c.name == "list" && strings.HasPrefix(c.key, "k2") && c.now > 20*time.Second && c.now < 21*time.Second
@@ -197,9 +201,12 @@ func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 func TestAGuessMakesTheRunUnknownAndNamesTheLineThatSettlesIt(t *testing.T) {
 	const oldest = "unknown .*exactly the oldest.*`retention: "
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"a clock fault":                      with("unknown .*changed a clock.*`shown-by: list`", clockChanges, loses),
-		"a cleanup at each election":         with(oldest, restarts, failsOver, pruning),
-		"the oldest vanish without restart":  with(oldest, failsOver, losesOld),
+		"a clock fault":                     with("unknown .*changed a clock.*`shown-by: list`", clockChanges, loses),
+		"a cleanup at each election":        with(oldest, restarts, failsOver, pruning),
+		"the oldest vanish without restart": with(oldest, failsOver, losesOld),
+		"the old leader cleans up late": with(oldest, restarts, failsOver, losesOld, func(b *board) {
+			hiding(func(c *call, _ entry, newer int) bool { return b.Leader != "n1" && c.node != "n1" && newer > 30 })(b)
+		}),
 		"the control cannot elect":           with(oldest, restarts, losesOld),
 		"an unusual success is lost":         with("unknown .*unusual answer: version 0.*`shown-by: list`", inFault("post", 200, "version 0")),
 		"a fresh read has an unusual answer": with("unknown .*unusual answer.*`means: not-found`", fresh, inFault("list", 200, "{}")),
