@@ -139,8 +139,8 @@ func (w *Workload) Probe(ctx context.Context, client requests.Client, op workloa
 	return err
 }
 
-// probeReads succeeds if the node serves any of the reads. A follower may serve one and leave another to the leader, and
-// the checks expect a node that has served a read to do so again.
+// probeReads succeeds if the node serves any of the reads. A follower may serve one and leave another to the leader,
+// and the checks expect a node that has served a read to do so again.
 func (w *Workload) probeReads(ctx context.Context, client requests.Client) (err error) {
 	isTried := make(map[string]bool)
 	for _, p := range w.Pairs {
