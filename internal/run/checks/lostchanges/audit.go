@@ -84,7 +84,7 @@ func (a *audit) writeNewest(ctx context.Context) (isHidden bool) {
 		a.newest = n
 		// Followers learn a little later that the value is committed.
 		a.WaitUntil(ctx, showTime, func() bool {
-			_, lagging := a.readersOf(ctx, n)
+			_, lagging := a.readersAmong(ctx, a.Nodes, n)
 			return len(lagging) == 0
 		})
 	}
@@ -94,11 +94,11 @@ func (a *audit) writeNewest(ctx context.Context) (isHidden bool) {
 // readers returns the nodes that have caught up, and those that answer without the newest value. If there is no such
 // value, every node that gives a clear answer counts as caught up.
 func (a *audit) readers(ctx context.Context) (current, lagging []string) {
-	current, lagging = a.readersOf(ctx, cmp.Or(a.newest, a.pair.Sample))
+	current, lagging = a.readersAmong(ctx, a.Nodes, cmp.Or(a.newest, a.pair.Sample))
 	if len(current) == 0 && a.newest != 0 {
 		// The value may have expired.
 		a.writeNewest(ctx)
-		current, lagging = a.readersOf(ctx, cmp.Or(a.newest, a.pair.Sample))
+		current, lagging = a.readersAmong(ctx, a.Nodes, cmp.Or(a.newest, a.pair.Sample))
 	}
 	if a.newest == 0 {
 		return append(current, lagging...), nil
@@ -106,11 +106,7 @@ func (a *audit) readers(ctx context.Context) (current, lagging []string) {
 	return current, lagging
 }
 
-// readersOf returns the nodes that show a value, and the nodes that answer without it.
-func (a *audit) readersOf(ctx context.Context, n pairs.Number) (with, without []string) {
-	return a.readersAmong(ctx, a.Nodes, n)
-}
-
+// readersAmong returns those of some nodes that show a value, and those that answer without it.
 func (a *audit) readersAmong(ctx context.Context, nodes []string, n pairs.Number) (with, without []string) {
 	for _, node := range nodes {
 		switch sight, err := a.client.look(ctx, node, a.pair.Pair, n); {

@@ -70,7 +70,7 @@ func (a *audit) judgeLaggingNodes(ctx context.Context) {
 		if err != nil || !a.Sleep(ctx, showTime) {
 			return
 		}
-		current, lagging = a.readersOf(ctx, n)
+		current, lagging = a.readersAmong(ctx, a.Nodes, n)
 	}
 	if len(lagging) == 0 || len(current) == 0 {
 		return
