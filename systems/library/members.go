@@ -36,6 +36,8 @@ type system struct {
 type addition struct {
 	id uint64
 	as string // voter or learner
+	// isAcknowledged is true if the cluster has confirmed the addition.
+	isAcknowledged bool
 }
 
 const (
@@ -109,11 +111,18 @@ func (s *system) Change(ctx context.Context, c clusters.Cluster, changes ...syst
 	var at uint64
 	list := func(ctx context.Context, c clusters.Cluster, node string) ([]systems.Member, error) {
 		l, err := s.list(ctx, c, node)
+		if err != nil {
+			return nil, err
+		}
+		now := l.on(c.Nodes())
+		if err := s.checkNotReplaced(now, changes); err != nil {
+			return nil, err
+		}
 		at = l.At
-		return l.on(c.Nodes()), err
+		return now, nil
 	}
 	asked := members.System{Status: s.Capabilities().Status, Members: list}
-	return asked.Change(ctx, c, changes, func(ctx context.Context, leader string, now []systems.Member) error {
+	err := asked.Change(ctx, c, changes, func(ctx context.Context, leader string, now []systems.Member) error {
 		// An earlier request may have added the member. Another one would be dropped, but replace the noted ID.
 		if slices.ContainsFunc(now, func(m systems.Member) bool { return m.Joint }) {
 			return errJoint
@@ -121,6 +130,38 @@ func (s *system) Change(ctx context.Context, c clusters.Cluster, changes ...syst
 		body := map[string]any{"at": at, "changes": s.requested(c, at, now, changes)}
 		return s.call(ctx, c, leader, http.MethodPost, "/members", body, new(struct{}))
 	})
+	if err == nil {
+		s.noteAcknowledged(changes)
+	}
+	return err
+}
+
+// noteAcknowledged remembers which additions the cluster has confirmed.
+func (s *system) noteAcknowledged(changes []systems.MemberChange) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, change := range changes {
+		if change.Op == systems.AddVoter || change.Op == systems.AddLearner {
+			added := s.joined[change.Node]
+			added.isAcknowledged = true
+			s.joined[change.Node] = added
+		}
+	}
+}
+
+// checkNotReplaced returns an error if a list still has the former member of a node that is to be changed. A leader
+// that has just restarted lists such members until it has applied its log. A request would then name a member that no
+// longer exists, and hashicorp/raft acknowledges the removal of such a member without changing anything.
+func (s *system) checkNotReplaced(now []systems.Member, changes []systems.MemberChange) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, change := range changes {
+		listedID, added := members.On(now, change.Node).ID, s.joined[change.Node]
+		if added.isAcknowledged && listedID != 0 && listedID < added.id {
+			return fmt.Errorf("it still lists %s as member %d, which member %d has replaced", change.Node, listedID, added.id)
+		}
+	}
+	return nil
 }
 
 // requested returns what a node reads as the changes, and notes the IDs of new members.
@@ -134,7 +175,7 @@ func (s *system) requested(
 		one := change{wanted.Op, members.On(now, wanted.Node).ID}
 		if wanted.Op == systems.AddVoter || wanted.Op == systems.AddLearner {
 			one.ID = at*idsPerChange + uint64(slices.Index(c.Nodes(), wanted.Node)) + 1
-			added := addition{one.ID, "voter"}
+			added := addition{id: one.ID, as: "voter"}
 			if wanted.Op == systems.AddLearner {
 				added.as = "learner"
 			}

@@ -136,6 +136,25 @@ func TestANodeJoinsAsAMemberThatNeverWas(t *testing.T) {
 	}
 }
 
+// A leader that has just restarted lists the members that it has applied so far.
+func TestARemovalDoesNotNameAMemberThatWasReplaced(t *testing.T) {
+	cluster, s := start(t)
+	first := list{At: cluster.members.At, Members: slices.Clone(cluster.members.Members)}
+	for _, op := range []systems.MemberOp{systems.RemoveMember, systems.AddLearner} {
+		if err := s.Change(t.Context(), cluster, systems.MemberChange{Op: op, Node: "n3"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cluster.members, cluster.later = first, []list{cluster.members}
+	cluster.requests = nil
+
+	err := s.Change(t.Context(), cluster, systems.MemberChange{Op: systems.RemoveMember, Node: "n3"})
+	want := []string{`/members {"at":19,"changes":[{"op":"remove","id":18003}]}`}
+	if err != nil || !slices.Equal(cluster.requests, want) {
+		t.Errorf("the removal returned %v after the requests %q, want no error after %q", err, cluster.requests, want)
+	}
+}
+
 func TestAReplacementIsNotRepeatedInItsJointConfiguration(t *testing.T) {
 	cluster, s := start(t)
 	n1, n2 := member{ID: 1, Voter: true}, member{ID: 2, Voter: true}
