@@ -145,7 +145,7 @@ func strain(what string) {
 			strained = append(strained, held)
 		}
 	case "files":
-		for range 50 {
+		for range 100 {
 			if file, err := os.Open(os.DevNull); err == nil {
 				strained = append(strained, file)
 			}
@@ -310,8 +310,10 @@ func TestEachResourceIsLimitedAndGivenBack(t *testing.T) {
 		params  map[string]string
 		proof   string
 	}{
-		"memory":    {agent.LimitMemory, map[string]string{"room": "32MiB"}, "RLIMIT_DATA"},
-		"files":     {agent.LimitFiles, map[string]string{"room": "30"}, "RLIMIT_NOFILE"},
+		"memory": {agent.LimitMemory, map[string]string{"room": "32MiB"}, "RLIMIT_DATA"},
+		// The node closes a few connections after it has used up its descriptors. A sixteenth of the room may be free
+		// at the limit, so the room must be large enough to allow for them.
+		"files":     {agent.LimitFiles, map[string]string{"room": "80"}, "RLIMIT_NOFILE"},
 		"processes": {agent.LimitProcesses, map[string]string{"room": "20"}, "processes: "},
 		"io":        {agent.LimitIO, map[string]string{"of": "write"}, "262144"},
 	} {
