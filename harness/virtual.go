@@ -253,7 +253,7 @@ func (r *run) planVirtualFaults(planned nemesis.Schedule, survey schedule.Survey
 		return complete, err
 	}
 	for i, step := range complete.PossibleSteps() {
-		about := schedule.Planned{Fault: step.Fault}.About()
+		about := step.About()
 		if support := survey.Support(about, about.WithDefaults(step.Params)); !support.Works {
 			return complete, fmt.Errorf("step %d: the fault %s: %s", i+1, cmp.Or(step.Entry, step.Fault), support.Why)
 		}

@@ -31,6 +31,12 @@ type FaultEffect struct {
 	SparesData bool
 	// ChangesProcessClock is true if the processes of the nodes see another time than their hosts do.
 	ChangesProcessClock bool
+	// DisturbsDisk is true if the operations of a running process on its disk fail, wait or return wrong data. The
+	// parameters kind and delay of a step then say how, and have the same values as for the fault disk.
+	DisturbsDisk bool
+	// ChangesFiles is true if the fault damages the files of a node while its process is down. The parameter kind of a
+	// step then names the damage.
+	ChangesFiles bool
 }
 
 // ProcessEffect is what a fault does to the processes of its nodes.

@@ -14,53 +14,19 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// The reasons why some code may know a fault by its name.
-const (
-	simulatesFault = "it decides how a simulator implements one particular fault"
-	wordsFault     = "it chooses the words in which a report tells of one particular fault"
-	composesSteps  = "it builds a sequence of particular faults, which it names itself"
-	hasNoEffects   = "its released functions get a fault without the effects of the registry"
-	readsParams    = "it interprets parameters that only one particular fault has"
-)
-
-// comparersOfFaultNames has the files that compare the name of a fault with a literal, with the number of comparisons.
-var comparersOfFaultNames = map[string]struct {
-	count  int
-	reason string
-}{
-	"harness/conform/members.go":          {3, composesSteps},
-	"internal/deploy/emergency.go":        {1, composesSteps},
-	"internal/run/story/events.go":        {1, wordsFault},
-	"internal/run/timeline/changes.go":    {6, wordsFault},
-	"internal/run/timeline/events.go":     {3, wordsFault},
-	"internal/run/timeline/faults.go":     {2, hasNoEffects},
-	"internal/run/timeline/stops.go":      {2, hasNoEffects},
-	"internal/search/explore/members.go":  {3, composesSteps},
-	"internal/virtual/real.go":            {1, readsParams},
-	"internal/virtual/simulator/cover.go": {1, simulatesFault},
-	"nemesis/schedule/schedule.go":        {1, readsParams},
-	"simulation/faults/effects.go":        {10, simulatesFault},
-	"simulation/faults/faults.go":         {1, simulatesFault},
-	"simulation/faults/members.go":        {7, simulatesFault},
-	"simulation/faults/state.go":          {25, simulatesFault},
-	"simulation/reference/faults.go":      {2, simulatesFault},
-	"simulation/reference/reference.go":   {1, simulatesFault},
-}
+// faultDispatch is the file in which the simulators get from the name of a fault to its implementation.
+const faultDispatch = "simulation/faults/implementations.go"
 
 // Code that compares names overlooks a new fault with the same property, so the property belongs in its description.
 func TestFaultsAreAskedForTheirPropertiesInsteadOfTheirNames(t *testing.T) {
-	files := goFiles(t, false)
-	for name, file := range files {
-		found, allowed := comparedFaultNames(file), comparersOfFaultNames[name]
-		if len(found) > allowed.count {
-			t.Errorf("%s compares the name of a fault with %q, want at most %d comparisons; "+
-				"add a property to schedule.About or histories.FaultEffect", name, found, allowed.count)
+	for name, file := range goFiles(t, false) {
+		found := comparedFaultNames(file)
+		if name != faultDispatch && len(found) > 0 {
+			t.Errorf("%s compares the name of a fault with %q; want a property in schedule.About or histories.FaultEffect",
+				name, found)
 		}
-	}
-	for name, allowed := range comparersOfFaultNames {
-		if files[name] == nil || len(comparedFaultNames(files[name])) < allowed.count {
-			t.Errorf("%s has fewer than the %d comparisons that are allowed because %s; lower that number",
-				name, allowed.count, allowed.reason)
+		if name == faultDispatch && len(slices.Compact(slices.Sorted(slices.Values(found)))) < len(found) {
+			t.Errorf("%s compares the name of a fault with %q; want each name only once", name, found)
 		}
 	}
 }

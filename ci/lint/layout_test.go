@@ -50,7 +50,7 @@ var mayImport = map[string][]string{
 	"internal/search":          {"internal/run/aside", "internal/run/evidence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
-	"internal/run":             {"internal/script", "internal/checks", "internal/adapters/listed", "workloads", "checkers", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"internal/run":             {"internal/script", "internal/checks", "internal/adapters/listed", "workloads", "checkers", "nemesis/builtin", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/script":          {"internal/run/clientloop", "internal/run/clock", "internal/run/evidence", "internal/run/follow", "internal/run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"systems":                  {"internal/adapters", "raftnode/kv", "clusters", "mistakes", "histories"},
 	"internal/adapters":        {"raftnode/kv", "mistakes", "histories"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/marks"
+	_ "github.com/capsize-raft/capsize/nemesis/builtin" // It registers the faults.
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -84,7 +85,7 @@ func membersAreListed(ctx context.Context, b *bench) (Outcome, string) {
 // keepsWrite returns the test that a step takes effect and is healed, and that an earlier write is still there.
 func keepsWrite(step schedule.Step) func(context.Context, *bench) (Outcome, string) {
 	return func(ctx context.Context, b *bench) (Outcome, string) {
-		if step.Fault != "maintain" && len(b.Cluster.Nodes()) < 3 {
+		if step.About().ChangesMembers() && len(b.Cluster.Nodes()) < 3 {
 			return Untested, "the test needs three nodes"
 		}
 		var key string
@@ -117,7 +118,7 @@ func keepsWrite(step schedule.Step) func(context.Context, *bench) (Outcome, stri
 
 // tryStep performs a step, on a follower unless it is maintenance, and returns its evidence.
 func (b *bench) tryStep(ctx context.Context, step schedule.Step) (Outcome, string) {
-	if step.Fault != "maintain" {
+	if step.About().ChangesMembers() {
 		outcome, follower := retry(ctx, func() (Outcome, string, error) {
 			leaders, err := b.leaders(ctx)
 			if err != nil {
@@ -139,7 +140,7 @@ func (b *bench) tryStep(ctx context.Context, step schedule.Step) (Outcome, strin
 		return result(Broken, "%v", err)
 	}
 	telling := histories.TookEffect
-	if step.Fault == "add" { // it is tried as the end of a removal
+	if step.About().NeedsRemovedNode() { // It is tried as the end of a removal.
 		telling = histories.Healed
 	}
 	outcome, seen := judgeStep(events, telling)

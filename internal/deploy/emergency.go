@@ -114,12 +114,12 @@ func (d *Deployment) endTraces(ctx context.Context) error {
 // tried as a removal after which the node joins as a voter.
 func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error) {
 	step.Duration = time.Millisecond
-	about := schedule.Planned{Fault: step.Fault}.About()
+	about := step.About()
 	if support := d.survey.Support(about, about.WithDefaults(step.Params)); !support.Works {
 		return nil, support.Why, nil
 	}
 	config := d.nemesisConfig()
-	if step.Fault == "add" {
+	if about.NeedsRemovedNode() {
 		step.Fault = "remove"
 		config.Members = withoutLearners{config.Members, d.Can.MemberLimits}
 	}

@@ -16,7 +16,7 @@ func (s *System) RealCluster(usual string, faults schedule.Schedule) (string, er
 	if cluster == "local" && needsAddresses {
 		cluster = "netns"
 	}
-	garbles := func(step schedule.Step) bool { return step.Fault == "packet" && step.Params["kind"] == "garble" }
+	garbles := func(step schedule.Step) bool { return step.Needs(faultspec.PacketGarble) }
 	switch {
 	case slices.ContainsFunc(faults.PossibleSteps(), schedule.Step.DelaysGoroutines):
 		return "", errors.New("only a simulation can delay goroutines")

@@ -19,4 +19,4 @@ var ErrNotAlone = errors.New("it runs alone, but other faults were active")
 func (a About) IsEmergency() bool { return a.Group == EmergencyGroup }
 
 // IsEmergency reports whether the step's fault is of [EmergencyGroup].
-func (s Step) IsEmergency() bool { return Planned{Fault: s.Fault}.About().IsEmergency() }
+func (s Step) IsEmergency() bool { return s.About().IsEmergency() }

@@ -64,6 +64,14 @@ type About struct {
 	LeavesWorkUnfinished bool
 	// EndsAtElection is true if a step ends at the next election, unless it names another event.
 	EndsAtElection bool
+	// BeginsWithRequest is true if the nodes react as soon as they are asked to do something, although the fault takes
+	// effect only when they have done it, which may never happen.
+	BeginsWithRequest bool
+	// DelaysGoroutines reports whether one kind of goroutine falls behind on the nodes. If it is nil, none does.
+	DelaysGoroutines func(Params) bool
+	// OffersTarget returns the target, [Removed] or [Learner], with which another step can continue a change of the
+	// members while this one is active. If it is nil or returns "", no step can.
+	OffersTarget func(Params) string
 
 	// Cards are the steps that random schedules choose from.
 	Cards []StepTemplate
@@ -109,6 +117,9 @@ func (a About) ChangesMembers() bool { return slices.Contains(a.Abilities(), Mem
 
 // Upgrades reports whether the fault changes the release of nodes.
 func (a About) Upgrades() bool { return slices.Contains(a.Abilities(), Upgrades) }
+
+// NeedsRemovedNode reports whether the fault acts on a node that another active step has removed.
+func (a About) NeedsRemovedNode() bool { return optional(a.Target, a.WithDefaults(nil)) == Removed }
 
 // Always returns a function that ignores its parameters, for the fields of [About].
 func Always[V any](v V) func(Params) V { return func(Params) V { return v } }
@@ -209,6 +220,9 @@ func (p Planned) MayEnd() bool { return optional(p.About().MayEnd, p.Params) }
 
 // WipesData reports whether the nodes of the step start again without any of their data.
 func (p Planned) WipesData() bool { return optional(p.About().WipesData, p.Params) }
+
+// LosesUnsynced reports whether the nodes of the step lose what they have not synced.
+func (p Planned) LosesUnsynced() bool { return optional(p.About().LosesUnsynced, p.Params) }
 
 // Breaks returns the assumption of Raft that the step breaks; the zero value if it breaks none.
 func (p Planned) Breaks() Assumption { return optional(p.About().Beyond, p.Params) }

@@ -124,7 +124,7 @@ func (l *Leadership) aim(step Step, view View) (group, leader string) {
 
 // End returns the event at which the step ends early, or nil. A hold ends at the next election unless it names another.
 func (s Step) End() *Trigger {
-	if s.Until == nil && (Planned{Fault: s.Fault}).About().EndsAtElection {
+	if s.Until == nil && s.About().EndsAtElection {
 		return &Trigger{State: Elected}
 	}
 	return s.Until

@@ -318,8 +318,15 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 
 // DelaysGoroutines reports whether the step lets one kind of goroutine fall behind. Such a step often lasts for a whole
 // test, so [Step].AfterRecovery does not wait for its end.
-func (s Step) DelaysGoroutines() bool {
-	return s.Fault == "cpu" && Params(s.Params).Duration("delay") > 0
+func (s Step) DelaysGoroutines() bool { return optional(s.About().DelaysGoroutines, s.Params) }
+
+// About returns the description of the step's fault, or the zero value if that is not registered.
+func (s Step) About() About { return Planned{Fault: s.Fault}.About() }
+
+// Needs reports whether a valid step needs an ability with the parameters that it has.
+func (s Step) Needs(ability string) bool {
+	about := s.About()
+	return slices.Contains(optional(about.Needs, about.WithDefaults(s.Params)), ability)
 }
 
 // Needs reports whether a step needs an ability, or a fault that the random parts may choose.

@@ -28,7 +28,7 @@ var errNoEffect = errors.New("it made no difference to the process")
 // damageOf returns the kind of damage that a step does to the files of its nodes; "" for none.
 func damageOf(p schedule.Planned) string {
 	switch {
-	case p.Fault == "file":
+	case p.About().Effect.ChangesFiles:
 		return p.Params["kind"]
 	case p.WipesData():
 		return damage.Wipe
@@ -38,18 +38,15 @@ func damageOf(p schedule.Planned) string {
 
 // inject does what a step does once, when it begins.
 func (n *Nemesis) inject(s *step) error {
+	if inject := s.implementation().inject; inject != nil {
+		inject(n.cluster, s.Planned)
+	}
+	if damageOf(s.Planned) != faultspec.DamageSwap {
+		return nil
+	}
 	for _, node := range s.Planned.Nodes {
-		switch {
-		case s.Planned.Fault == "transfer":
-			n.cluster.Transfer(node)
-			return nil
-		case s.Planned.Fault == "readdress":
-			n.cluster.Kill(node, "")
-			n.cluster.Readdress(node)
-		case damageOf(s.Planned) == faultspec.DamageSwap:
-			if _, err := n.damage(s, node, damage.Keep); err != nil {
-				return err
-			}
+		if _, err := n.damage(s, node, damage.Keep); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -57,34 +54,68 @@ func (n *Nemesis) inject(s *step) error {
 
 // awaitEffect makes a step active when its fault has taken effect.
 func (n *Nemesis) awaitEffect(s *step) {
-	p := s.Planned
-	switch {
+	switch await := s.implementation().await; {
 	case s.running != nil:
 		n.awaitProcedure(s)
-	case changesMembers(p.Fault):
+	case s.claimsMembers():
 		n.awaitMembers(s)
-	case damageOf(p) != "":
+	case damageOf(s.Planned) != "":
 		n.injectDamage(s)
-	case p.Fault == "transfer" && n.cluster.Leader() != p.Nodes[0]:
-		n.await(s, transferLimit, fmt.Errorf("%s did not become the leader within %s", p.Nodes[0], transferLimit))
-	case p.Fault == "term" && n.cluster.Stop != nil && slices.ContainsFunc(p.Nodes, n.cluster.Runs):
-		n.await(s, p.Params.Duration("patience"),
-			fmt.Errorf("a process did not exit within %s, so it was killed", p.Params["patience"]))
-	case p.Fault == "disk" && n.cluster.Affected != nil && len(n.affected(s)) < len(p.Nodes):
-		if n.now-s.Since >= p.Params.Duration("patience") && len(n.scheduler.InEffect()) > 1 {
-			n.activate(s, nil) // under another fault the process may have no reason to use its disk
-			return
-		}
-		n.await(s, p.Params.Duration("patience"),
-			fmt.Errorf("no operation was affected within %s, so %w", p.Params["patience"], errNoEffect))
-	case p.Fault == "kill-at" && len(n.affected(s)) < len(p.Nodes):
-		n.await(s, p.Params.Duration("patience"),
-			fmt.Errorf("a process did not make that call within %s", p.Params["patience"]))
-	case p.Fault == "hold" && n.now-s.Since < p.Params.Duration("stagger"):
-		s.Next = s.Since + p.Params.Duration("stagger")
+	case await != nil:
+		await(n, s)
 	default:
 		n.activate(s, nil)
 	}
+}
+
+func (n *Nemesis) awaitTransfer(s *step) {
+	successor := s.Planned.Nodes[0]
+	if n.cluster.Leader() == successor {
+		n.activate(s, nil)
+		return
+	}
+	n.await(s, transferLimit, fmt.Errorf("%s did not become the leader within %s", successor, transferLimit))
+}
+
+func (n *Nemesis) awaitExits(s *step) {
+	p := s.Planned
+	if n.cluster.Stop == nil || !slices.ContainsFunc(p.Nodes, n.cluster.Runs) {
+		n.activate(s, nil)
+		return
+	}
+	n.await(s, p.Params.Duration("patience"),
+		fmt.Errorf("a process did not exit within %s, so it was killed", p.Params["patience"]))
+}
+
+func (n *Nemesis) awaitDiskOperations(s *step) {
+	p := s.Planned
+	switch patience := p.Params.Duration("patience"); {
+	case n.cluster.Affected == nil || len(n.affected(s)) == len(p.Nodes):
+		n.activate(s, nil)
+	case n.now-s.Since >= patience && len(n.scheduler.InEffect()) > 1:
+		n.activate(s, nil) // Under another fault the process may have no reason to use its disk.
+	default:
+		n.await(s, patience, fmt.Errorf("no operation was affected within %s, so %w", p.Params["patience"], errNoEffect))
+	}
+}
+
+func (n *Nemesis) awaitKillPoints(s *step) {
+	p := s.Planned
+	if len(n.affected(s)) == len(p.Nodes) {
+		n.activate(s, nil)
+		return
+	}
+	n.await(s, p.Params.Duration("patience"),
+		fmt.Errorf("a process did not make that call within %s", p.Params["patience"]))
+}
+
+func (n *Nemesis) awaitStagger(s *step) {
+	end := s.Since + s.Planned.Params.Duration("stagger")
+	if n.now >= end {
+		n.activate(s, nil)
+		return
+	}
+	s.Next = end
 }
 
 // await lets a step take effect later, or records that it has not done so within a time.
@@ -100,7 +131,7 @@ func (n *Nemesis) await(s *step, limit time.Duration, late error) {
 func (n *Nemesis) affected(s *step) []string {
 	return lists.Filter(s.Planned.Nodes, func(node string) bool {
 		hasFired := func(rule faultspec.Rule) bool { return n.cluster.Affected(node, rule) }
-		return slices.ContainsFunc(diskRulesOf(s.Planned), hasFired)
+		return slices.ContainsFunc(s.diskRules(), hasFired)
 	})
 }
 
@@ -139,30 +170,43 @@ func (n *Nemesis) damage(s *step, node, kind string) (damage.Reply, error) {
 func (n *Nemesis) heal(s *step) {
 	n.record(n.scheduler.Event(s.Planned, histories.Heal, nil))
 	s.losesData = false
-	switch {
+	switch heal := s.implementation().heal; {
 	case s.running != nil:
 		n.healProcedure(s)
-	case changesMembers(s.Planned.Fault):
+	case s.claimsMembers():
 		s.Next = n.now + poll
 	case damageOf(s.Planned) != "" && !faultspec.MustRejoin(s.Planned.Params):
 		s.Next = n.now + refusalTime
-	case s.Planned.Fault == "hold":
-		s.Next = n.now + s.Planned.Params.Duration("after")
-	case s.Planned.Fault == "partition" && s.Planned.Params.Is("connections", "reset"):
-		n.cluster.Reset(s.Planned.Pairs)
-		n.healed(s, nil)
+	case heal != nil:
+		heal(n, s)
 	default:
-		n.restartAffected(s)
-		n.healed(s, nil)
+		n.healAtOnce(s)
 	}
 }
+
+func (n *Nemesis) healAtOnce(s *step) {
+	n.restartAffected(s)
+	n.healed(s, nil)
+}
+
+func (n *Nemesis) healPartition(s *step) {
+	if s.Planned.Params.Is("connections", "reset") {
+		n.cluster.Reset(s.Planned.Pairs)
+		n.healed(s, nil)
+		return
+	}
+	n.healAtOnce(s)
+}
+
+// healHold only sets the time for [Nemesis.continueHealing], because the messages are held for a little longer.
+func (n *Nemesis) healHold(s *step) { s.Next = n.now + s.Planned.Params.Duration("after") }
 
 // continueHealing is called when a step that heals is due.
 func (n *Nemesis) continueHealing(s *step) {
 	switch {
 	case s.running != nil:
 		n.healProcedure(s)
-	case changesMembers(s.Planned.Fault):
+	case s.claimsMembers():
 		n.restore(s)
 	case damageOf(s.Planned) != "":
 		n.restoreFiles(s)

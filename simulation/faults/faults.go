@@ -192,16 +192,16 @@ func (n *Nemesis) advance(s *step) {
 		n.awaitEffect(s)
 	case s.Phase == scheduler.Healing:
 		n.continueHealing(s)
-	case s.Planned.Fault == "churn" && s.running == nil:
+	case s.implementation().takesTurns && s.running == nil:
 		n.churn(s)
 	default:
-		s.Next = n.now + min(s.Since+s.Duration-n.now, changeAfter(s.Planned, n.now-s.Since))
+		s.Next = n.now + min(s.Since+s.Duration-n.now, s.changeAfter(n.now-s.Since))
 	}
 }
 
 // admit returns why a step cannot begin, and whether that may change soon.
 func (n *Nemesis) admit(s *step) (isTransient bool, err error) {
-	if changesMembers(s.Planned.Fault) && n.cluster.Want != nil {
+	if s.claimsMembers() && n.cluster.Want != nil {
 		if err := n.checkVoters(s); err != nil {
 			return true, err
 		}
@@ -217,7 +217,7 @@ func (n *Nemesis) begin(s *step) {
 		n.start(s, max(n.cluster.Procedures.Limit, procedure.Limit), procedure.Inject)
 		return
 	}
-	if changesMembers(s.Planned.Fault) {
+	if s.claimsMembers() {
 		n.claim(s)
 		s.Next = n.now + poll
 		return
@@ -264,7 +264,7 @@ func (n *Nemesis) activate(s *step, proof []string) {
 	n.scheduler.Activate(n.now, &s.Step)
 	s.settledAt = n.now
 	s.wasActive = true
-	s.Next = n.now + min(s.Duration, changeAfter(s.Planned, 0))
+	s.Next = n.now + min(s.Duration, s.changeAfter(0))
 }
 
 // recordMiss records that a fault did not take effect.
@@ -278,7 +278,7 @@ func (n *Nemesis) recordMiss(s *step, err error) {
 func (n *Nemesis) miss(s *step, err error) {
 	n.recordMiss(s, err)
 	n.restartAffected(s)
-	if !changesMembers(s.Fault) {
+	if !s.claimsMembers() {
 		n.end(s)
 		return
 	}

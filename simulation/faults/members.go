@@ -26,40 +26,45 @@ const (
 	restoreLimit = 60 * time.Second
 )
 
-func changesMembers(fault string) bool {
-	return slices.Contains([]string{"remove", "add", "demote", "promote", "replace", "churn"}, fault)
-}
+// claimsMembers reports whether the fault of a step is simulated by telling the cluster what its members must be.
+func (s *step) claimsMembers() bool { return s.implementation().claim != nil }
 
 // claim returns what a step wants some nodes to be. Of several steps the latest one decides.
 func (s *step) claim() (nodes []string, want Member) {
-	if s.Phase != scheduler.Injecting && s.Phase != scheduler.Active || s.running != nil {
+	if s.Phase != scheduler.Injecting && s.Phase != scheduler.Active || s.running != nil || !s.claimsMembers() {
 		return nil, Member{}
 	}
-	switch p := s.Planned; p.Fault {
-	case "remove":
-		return p.Nodes, Member{State: faultspec.Removed}
-	case "add":
-		if p.Params.Is("as", "learner") {
-			return p.Nodes, Member{State: faultspec.Learner}
-		}
-		return p.Nodes, Member{AtOnce: true}
-	case "demote":
-		return p.Nodes, Member{State: faultspec.Learner}
-	case "promote":
-		return p.Nodes, Member{}
-	case "replace":
-		return p.Nodes, Member{Replaced: s.ID}
-	case "churn":
-		if s.turn%2 == 0 {
-			return s.changing(), Member{State: faultspec.Removed}
-		}
+	return s.implementation().claim(s)
+}
+
+func claimRemoval(s *step) ([]string, Member) { return s.changing(), Member{State: faultspec.Removed} }
+
+func claimAddition(s *step) ([]string, Member) {
+	if s.Planned.Params.Is("as", "learner") {
+		return claimLearner(s)
+	}
+	return s.Planned.Nodes, Member{AtOnce: true}
+}
+
+func claimLearner(s *step) ([]string, Member) {
+	return s.Planned.Nodes, Member{State: faultspec.Learner}
+}
+
+func claimVoter(s *step) ([]string, Member) { return s.Planned.Nodes, Member{} }
+
+func claimReplacement(s *step) ([]string, Member) { return s.Planned.Nodes, Member{Replaced: s.ID} }
+
+// claimInTurn claims nothing in an odd turn, so that the node joins again.
+func claimInTurn(s *step) ([]string, Member) {
+	if s.turn%2 == 0 {
+		return claimRemoval(s)
 	}
 	return nil, Member{}
 }
 
 // changing returns the nodes that a step changes now: the fault churn changes one after the other.
 func (s *step) changing() []string {
-	if s.Planned.Fault == "churn" {
+	if s.implementation().takesTurns {
 		return s.Planned.Nodes[s.turn/2%len(s.Planned.Nodes):][:1]
 	}
 	return s.Planned.Nodes
@@ -123,7 +128,7 @@ func (n *Nemesis) settled(nodes []string) (proof []string) {
 // isJoining reports whether a node is not yet what it must be after a step that took it out of the cluster.
 func (n *Nemesis) isJoining(node string) bool {
 	return slices.ContainsFunc(n.steps, func(s *step) bool {
-		return s.Phase == scheduler.Healing && s.running == nil && changesMembers(s.Planned.Fault) &&
+		return s.Phase == scheduler.Healing && s.running == nil && s.claimsMembers() &&
 			slices.Contains(s.Planned.Nodes, node) && n.cluster.Member(node) == ""
 	})
 }

@@ -2,12 +2,9 @@ package faults
 
 import (
 	"cmp"
-	"fmt"
-	"math"
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/scheduler"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -37,134 +34,38 @@ type effect struct {
 	nameless    []string // the nodes that cannot resolve the names of the others
 }
 
-// servingTime is how long a rolling restart leaves a node alone before the next one.
-const servingTime = time.Second
-
 // effectOf returns what a step does now.
 func (n *Nemesis) effectOf(s *step) effect {
-	p := s.Planned
-	elapsed := n.now - s.Since
-	switch {
-	case s.Phase == scheduler.Active, s.Phase == scheduler.Injecting && (p.Fault == "term" || p.Fault == "disk"):
-		return activeEffect(p, elapsed)
-	case s.Phase == scheduler.Injecting && p.Fault == "kill-at":
-		return effect{disks: p.Nodes, rules: diskRulesOf(p)}
-	case s.Phase == scheduler.Injecting && p.Fault == "hold":
-		// The nodes still send, so that the answers are among what is held.
-		isReceived := func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) }
-		return effect{held: lists.Filter(p.Shaped, isReceived)}
-	case s.Phase == scheduler.Healing && p.Fault == "hold" && elapsed < p.Params.Duration("after"):
-		return activeEffect(p, elapsed)
-	case s.Phase == scheduler.Healing && p.Fault == "hold":
-		return effect{held: p.Shaped}
+	var inPhase func(schedule.Planned, time.Duration) effect
+	switch s.Phase {
+	case scheduler.Injecting:
+		inPhase = s.implementation().injecting
+	case scheduler.Active:
+		inPhase = s.implementation().active
+	case scheduler.Healing:
+		inPhase = s.implementation().healing
+	default: // The step has not begun, or is over.
 	}
-	return effect{}
+	if inPhase == nil {
+		return effect{}
+	}
+	return inPhase(s.Planned, n.now-s.Since)
 }
 
-// activeEffect returns what a step does, elapsed after it took effect.
-func activeEffect(p schedule.Planned, elapsed time.Duration) effect {
-	switch p.Fault {
-	case "partition":
-		if period := p.Params.Duration("period"); period > 0 && elapsed%period >= period/2 {
-			return effect{}
-		}
-		return effect{cut: p.Pairs}
-	case "packet":
-		return effect{shaped: p.Shaped, shape: p.Shape}
-	case faultspec.DNS:
-		return effect{nameless: p.Nodes}
-	case "pause":
-		return effect{paused: p.Nodes}
-	case "hold":
-		if p.Params.Is("clients", "hold") {
-			return effect{held: p.Shaped, heldClients: p.Nodes}
-		}
-		return effect{held: p.Shaped}
-	case "kill", "readdress":
-		return effect{down: p.Nodes}
-	case "term":
-		return effect{down: p.Nodes, asked: true}
-	case "power-failure":
-		return effect{down: p.Nodes, lost: p.Params["lost"]}
-	case "kill-at": // the operation waits until the process is dead
-		e := effect{down: p.Nodes, disks: p.Nodes, rules: diskRulesOf(p)}
-		if !p.Params.Is("lost", "none") {
-			e.lost = p.Params["lost"]
-		}
-		return e
-	case "cpu":
-		if delay := p.Params.Duration("delay"); delay > 0 {
-			return effect{delayed: p.Nodes, delay: delay}
-		}
-		return effect{starved: p.Nodes, cores: p.Params.Number("cores")}
-	case "crash-loop":
-		if down := p.Params.Duration("down"); elapsed%(down+p.Params.Duration("up")) < down {
-			return effect{down: p.Nodes}
-		}
-	case "rolling-restart":
-		down := p.Params.Duration("down")
-		if turn := elapsed / (down + servingTime); elapsed%(down+servingTime) < down {
-			return effect{down: p.Nodes[int(turn)%len(p.Nodes):][:1], asked: p.Params.Is("signal", "term")}
-		}
-	case "clock":
-		return effect{slow: p.Nodes, rate: p.Clock.Monotonic.Rate, wall: p.Clock.Realtime}
-	case "disk":
-		return effect{disks: p.Nodes, rules: p.Disk}
+// diskRules returns the rules of a step for the disks of its nodes.
+func (s *step) diskRules() []faultspec.Rule {
+	if rules := s.implementation().diskRules; rules != nil {
+		return rules(s.Planned)
 	}
-	return effect{}
-}
-
-// diskRulesOf returns the rules of a step for the disks of its nodes. Those of kill-at hold up the operation at which
-// a process dies.
-func diskRulesOf(p schedule.Planned) []faultspec.Rule {
-	if p.Fault != "kill-at" {
-		return p.Disk
-	}
-	stall := func(on string) faultspec.Rule {
-		return faultspec.Rule{ID: fmt.Sprintf("%d/%s", p.ID, on), On: on, Effect: faultspec.EffectStall}
-	}
-	var rules []faultspec.Rule
-	if fsyncs := p.Params.Count("fsyncs"); fsyncs > 0 {
-		rule := stall(faultspec.OnFsync)
-		rule.After = fsyncs - 1
-		rules = append(rules, rule)
-	}
-	if writes := p.Params.Count("writes"); writes > 0 {
-		rule := stall(faultspec.OnWrite)
-		rule.ID += "-number"
-		rule.After = writes - 1
-		rules = append(rules, rule)
-	}
-	if bytes := p.Params.Size("bytes"); bytes > 0 {
-		rule := stall(faultspec.OnWrite)
-		rule.AfterBytes = bytes - 1
-		rules = append(rules, rule)
-	}
-	return rules
+	return s.Planned.Disk
 }
 
 // changeAfter returns how long after elapsed the effect of a step may change.
-func changeAfter(p schedule.Planned, elapsed time.Duration) time.Duration {
-	within := func(first, second time.Duration) time.Duration {
-		if at := elapsed % (first + second); at < first {
-			return first - at
-		} else {
-			return first + second - at
-		}
+func (s *step) changeAfter(elapsed time.Duration) time.Duration {
+	if changeAfter := s.implementation().changeAfter; changeAfter != nil {
+		return changeAfter(s.Planned, elapsed)
 	}
-	switch p.Fault {
-	case "partition":
-		if period := p.Params.Duration("period"); period > 0 {
-			return within(period/2, period-period/2)
-		}
-	case "crash-loop":
-		return within(p.Params.Duration("down"), p.Params.Duration("up"))
-	case "rolling-restart":
-		return within(p.Params.Duration("down"), servingTime)
-	case "churn":
-		return poll
-	}
-	return math.MaxInt64
+	return never
 }
 
 // Supports reports whether a fault with these parameters exists in the cluster. It is the filter of

@@ -43,7 +43,8 @@ func (c *cluster) faults() faults.Cluster {
 			}
 		},
 	}
-	if slices.ContainsFunc(c.options.Schedule.Steps, func(s schedule.Step) bool { return s.Fault == "file" }) {
+	changesFiles := func(s schedule.Step) bool { return s.About().Effect.ChangesFiles }
+	if slices.ContainsFunc(c.options.Schedule.Steps, changesFiles) {
 		cluster.Runs = func(node string) bool { return c.host(node).process != nil }
 		cluster.Damage = func(node string, r damage.Request) (damage.Reply, error) { return c.host(node).damage(r) }
 		cluster.WriteSize = c.writeSize()
@@ -59,7 +60,7 @@ func (c *cluster) recordFault(e histories.Event) {
 	fault := e.Fault
 	switch {
 	case len(fault.Proof) > 0:
-	case fault.Phase == histories.TookEffect && fault.Name == "disk":
+	case fault.Phase == histories.TookEffect && schedule.Step{Fault: fault.Name}.About().Effect.DisturbsDisk:
 		for _, node := range fault.Nodes {
 			var affected int64
 			for _, rule := range c.host(node).disk.rules() {

@@ -207,8 +207,8 @@ func newCluster(o Options) *cluster {
 	c.statuses = observer.New(c.history, o.Groups.Main)
 	c.conditions.encodes = o.Seed%4 == 1
 	// Without a session, a proposal that the network duplicates takes effect twice.
-	isPacketFault := func(s schedule.Step) bool { return s.Fault == "packet" }
-	c.conditions.sessionless = o.Seed%5 == 3 && !slices.ContainsFunc(o.Schedule.Steps, isPacketFault)
+	mayDuplicate := func(s schedule.Step) bool { return slices.Contains(s.About().Abilities(), faultspec.PacketDuplicate) }
+	c.conditions.sessionless = o.Seed%5 == 3 && !slices.ContainsFunc(o.Schedule.Steps, mayDuplicate)
 	if o.Seed%2 == 0 && slices.Contains(o.ProbeFaults, faultspec.ProbeLimits) {
 		c.conditions.limits.Sessions = max(fewSessions, sessionsPerClient*o.Clients)
 	}

@@ -119,7 +119,7 @@ func FailedProbe(seconds float64, key string) histories.Event {
 var Effects = histories.FaultEffects{
 	"amnesia":   {Process: histories.ProcessEnded, TakesLeader: true},
 	"custom":    {Spreads: true},
-	"disk":      {SlowsStorage: true},
+	"disk":      {SlowsStorage: true, DisturbsDisk: true},
 	"failpoint": {SlowsStorage: true, SparesData: true},
 	"files":     {LimitsCalls: true, SparesData: true},
 	"memory":    {SlowsStorage: true, SparesData: true},

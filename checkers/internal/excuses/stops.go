@@ -14,22 +14,8 @@ import (
 // This file has the rows of the table of excuses that read the last output of a process.
 
 // failsCalls reports whether a fault with MayEnd makes calls to the disk fail, and damages no data.
-func failsCalls(f *histories.Fault) bool {
-	return f.Name == windows.DiskFault && f.Params["kind"] != "flip"
-}
-
-// releasedEffects has what a run that was built in Go without Faults has always meant by these names.
-var releasedEffects = histories.FaultEffects{
-	"files": {SparesData: true, LimitsCalls: true}, "processes": {SparesData: true, LimitsCalls: true},
-	"memory": {SparesData: true}, "failpoint": {SparesData: true},
-}
-
-// effectOnStops returns the effect of a fault for [allowsStop] and [refutesStop].
-func (x *Excuser) effectOnStops(f *histories.Fault) histories.FaultEffect {
-	if len(x.Run.Faults) == 0 {
-		return releasedEffects.Of(f.Name)
-	}
-	return x.Run.Faults.Of(f.Name)
+func failsCalls(f *histories.Fault, effect histories.FaultEffect) bool {
+	return effect.DisturbsDisk && f.Params["kind"] != "flip"
 }
 
 // allowsStop reports whether a correct process may stop in this way while a fault with MayEnd is active.
@@ -41,7 +27,7 @@ func allowsStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop)
 	cause := s.Cause()
 	damagesData := f.Beyond != "" || !effect.SparesData
 	switch {
-	case failsCalls(f):
+	case failsCalls(f, effect):
 		return cause.Is(crashes.InjectedError, crashes.FailedStorage, crashes.Stall, crashes.NoMessage)
 	case cause.Kind == crashes.FailedAssertion:
 		return damagesData && crashes.NamesDamage(s.Output)
@@ -55,7 +41,7 @@ func allowsStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop)
 
 // refutesStop reports whether the output shows a bug that a fault with MayEnd does not explain.
 func refutesStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop) bool {
-	if failsCalls(f) {
+	if failsCalls(f, effect) {
 		return s.Cause().Is(crashes.OtherCrash, crashes.WrongState, crashes.FailedAssertion, crashes.ProgramError)
 	}
 	return effect.LimitsCalls && s.Cause().Is(crashes.ProgramError)
@@ -76,7 +62,7 @@ func (x *Excuser) stoppingSteps(f *check.Finding) []windows.Step {
 func (x *Excuser) injectedError(f *check.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
 		isWithin := !f.Stop.Untimed && w.MayStop.Overlaps(windows.Of(f))
-		effect := x.effectOnStops(w.Fault)
+		effect := windows.EffectOnStops(x.Run, w.Fault)
 		if isWithin && allowsStop(w.Fault, effect, f.Stop) || f.Stop.Cause().Is(crashes.InjectedError) {
 			return "under " + windows.StepName(w.Fault)
 		}
@@ -88,8 +74,8 @@ func (x *Excuser) injectedError(f *check.Finding) string {
 const shortestStall = 500 * time.Millisecond
 
 // stallsDisk reports whether a fault blocks operations of the disk for long enough to alarm a watchdog.
-func stallsDisk(f *histories.Fault) bool {
-	if f.Name != windows.DiskFault {
+func (x *Excuser) stallsDisk(f *histories.Fault) bool {
+	if !windows.EffectOnStops(x.Run, f).DisturbsDisk {
 		return false
 	}
 	delay, err := time.ParseDuration(f.Params["delay"])
@@ -104,7 +90,7 @@ func stallsDisk(f *histories.Fault) bool {
 func (x *Excuser) watchdog(f *check.Finding) string {
 	for _, w := range x.steps {
 		isWithin := f.IsOn(w.Node) && !f.Stop.Untimed && w.Overlaps(windows.Of(f))
-		if isWithin && stallsDisk(w.Fault) && f.Stop.Cause().Is(crashes.Stall) {
+		if isWithin && x.stallsDisk(w.Fault) && f.Stop.Cause().Is(crashes.Stall) {
 			return "by its watchdog under " + windows.StepName(w.Fault)
 		}
 	}
@@ -129,7 +115,7 @@ func (x *Excuser) unclearStall(f *check.Finding) string {
 // A nil dereference right after the logged error is no such case, because no program stops in that way on purpose.
 func (x *Excuser) unclearStop(f *check.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
-		effect := x.effectOnStops(w.Fault)
+		effect := windows.EffectOnStops(x.Run, w.Fault)
 		switch {
 		case !w.MayStop.Overlaps(windows.Of(f)), refutesStop(w.Fault, effect, f.Stop):
 		case allowsStop(w.Fault, effect, f.Stop): // Healing may have killed the process while it crashed.

@@ -81,7 +81,7 @@ func Steps(run *check.Run, faults []histories.FaultInterval, exits []check.Findi
 			w := Step{Window: active, Node: node, Fault: step.Fault, MayStop: active, MayReport: active.Delayed()}
 			w.GivenUp = WasGivenUp(step)
 			if InjectsErrors(run, step.Fault) {
-				w.endAtRestart(step, exits)
+				w.endAtRestart(run, step, exits)
 			}
 			windows = append(windows, w)
 		}
@@ -94,9 +94,29 @@ func InjectsErrors(run *check.Run, f *histories.Fault) bool {
 	return f.MayEnd && f.Beyond == "" && run.Faults.Of(f.Name).Process != histories.ProcessEnded
 }
 
+// releasedEffects has what these names meant before a description could say it. A run that was built in Go may have no
+// effects, or only the older ones, and must keep its verdict. New faults do not belong here.
+var releasedEffects = histories.FaultEffects{
+	"disk":      {DisturbsDisk: true},
+	"failpoint": {SparesData: true},
+	"files":     {SparesData: true, LimitsCalls: true},
+	"memory":    {SparesData: true},
+	"processes": {SparesData: true, LimitsCalls: true},
+}
+
+// EffectOnStops returns the effect of a fault, for deciding in which ways a process may stop under it.
+func EffectOnStops(run *check.Run, f *histories.Fault) histories.FaultEffect {
+	effect := run.Faults.Of(f.Name)
+	released := releasedEffects[f.Name]
+	effect.DisturbsDisk = effect.DisturbsDisk || released.DisturbsDisk
+	effect.SparesData = effect.SparesData || released.SparesData
+	effect.LimitsCalls = effect.LimitsCalls || released.LimitsCalls
+	return effect
+}
+
 // endAtRestart excludes the process that healing has started. A step counts as healed only when its node serves, so a
 // node that cannot start with a working disk would otherwise prolong its own excuse.
-func (w *Step) endAtRestart(step histories.FaultInterval, exits []check.Finding) {
+func (w *Step) endAtRestart(run *check.Run, step histories.FaultInterval, exits []check.Finding) {
 	stuck := step.First(histories.Stuck)
 	stalled := stuck.Happened() && stuck.Fault.Stalled
 	if stuck.Happened() && !stalled {
@@ -118,7 +138,7 @@ func (w *Step) endAtRestart(step histories.FaultInterval, exits []check.Finding)
 	last := own[len(own)-1]
 	isSecond := len(own) > 1
 	endedHealing := stalled && len(stuck.Fault.Pending) > 0
-	followsDiskError := isSecond && w.Fault.Name == DiskFault
+	followsDiskError := isSecond && EffectOnStops(run, w.Fault).DisturbsDisk
 	if endedHealing || followsDiskError {
 		w.MayStop.To = Moment{last.At, last.Position - 1}
 	}
@@ -225,6 +245,3 @@ func Of(f *check.Finding) Window {
 	}
 	return w
 }
-
-// DiskFault is the name of the fault that makes a disk fail or stall.
-const DiskFault = "disk"

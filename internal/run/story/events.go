@@ -323,7 +323,7 @@ func (c *teller) describeFault(f *timeline.Fault) string {
 		return "A pause stops " + nodes
 	case f.Tears():
 		return "A write of " + nodes + " is torn"
-	case f.Kind == "disk" && !f.BreaksWrites():
+	case f.SlowsDisk():
 		return "The disk of " + nodes + " becomes slow"
 	}
 	if format, has := faultSentences[f.Kind]; has {

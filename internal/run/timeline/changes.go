@@ -58,6 +58,8 @@ var (
 	promoted = deed{"is promoted to a voter", "was promoted"}
 	demoted  = deed{"is demoted to a learner", "was demoted"}
 
+	restartsEmpty = deed{"restarts with an empty disk", "restarted with an empty disk"}
+
 	// The fault churn can end before it has reached each target, and the history does not list the ones that it reached.
 	churnBegins = deed{
 		"becomes a target of churn, which removes and adds its targets in turn", "became a target of churn",
@@ -155,23 +157,23 @@ func (t *Timeline) lastReturn(node string, from, until time.Duration) time.Durat
 	return from
 }
 
+// restartDeeds has the words for the faults whose restart is told in a special way.
+var restartDeeds = map[string]deed{
+	"amnesia":    restartsEmpty,
+	"late-start": {"starts for the first time", "started late"},
+	"upgrade":    {"restarts in another release", "was upgraded"},
+}
+
 func restartAfter(f *Fault) deed {
-	switch {
-	case f.LosesPower:
+	if f.LosesPower {
 		return deed{"restarts after its power failure", "restarted from a power failure"}
-	case f.Kind == "amnesia":
-		return deed{"restarts with an empty disk", "restarted with an empty disk"}
-	case f.Kind == "late-start":
-		return deed{"starts for the first time", "started late"}
-	case f.Kind == "upgrade":
-		return deed{"restarts in another release", "was upgraded"}
 	}
-	return restarts
+	return cmp.Or(restartDeeds[f.Kind], restarts)
 }
 
 func damageBy(f *Fault) (d deed, damages bool) {
 	switch {
-	case f.Kind == "file":
+	case f.about().Effect.ChangesFiles:
 		return deed{"has its files changed", "had its files changed"}, true
 	case !f.BreaksWrites():
 		return deed{}, false
@@ -182,15 +184,20 @@ func damageBy(f *Fault) (d deed, damages bool) {
 }
 
 // BreaksWrites reports whether the fault makes a disk fail, and not only slow.
-func (f *Fault) BreaksWrites() bool {
-	return f.Kind == "disk" && f.Params["kind"] != "slow" && f.Params["kind"] != "stall"
+func (f *Fault) BreaksWrites() bool { return f.about().Effect.DisturbsDisk && !f.SlowsDisk() }
+
+// SlowsDisk reports whether the fault only makes the operations of a disk wait.
+func (f *Fault) SlowsDisk() bool {
+	return f.about().Effect.DisturbsDisk && (f.Params["kind"] == "slow" || f.Params["kind"] == "stall")
 }
 
 // ChangesMembers reports whether the fault is a change of the members.
 func (f *Fault) ChangesMembers() bool { return memberDeeds[f.Kind] != [2]deed{} }
 
 // Tears reports whether the fault lets only a part of a write reach the disk.
-func (f *Fault) Tears() bool { return f.Kind == "disk" && strings.HasPrefix(f.Params["kind"], "torn") }
+func (f *Fault) Tears() bool {
+	return f.about().Effect.DisturbsDisk && strings.HasPrefix(f.Params["kind"], "torn")
+}
 
 // Origin is the last change of a node's state, with what decided the state that it left.
 type Origin struct {

@@ -123,7 +123,7 @@ func (t *Timeline) eventsOfChanges(node string, until time.Duration) (events []E
 			if c.deed != restarts {
 				add(restarts)
 			}
-			if hasSnapshot && c.Fault.Kind != "amnesia" {
+			if hasSnapshot && c.deed != restartsEmpty {
 				add(restartsFromSnapshot)
 			}
 		}
@@ -133,7 +133,7 @@ func (t *Timeline) eventsOfChanges(node string, until time.Duration) (events []E
 
 // BeginningOf returns when a fault took effect. For a transfer or a stop that is its request, because it may never end.
 func BeginningOf(f *Fault) (at time.Duration, hasBegun bool) {
-	if f.Kind == "transfer" || f.Kind == "term" {
+	if f.about().BeginsWithRequest {
 		return f.Inject, f.HasEffect || f.Course.Began()
 	}
 	return f.TookEffect, f.HasEffect

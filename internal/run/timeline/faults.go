@@ -7,6 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	_ "github.com/capsize-raft/capsize/nemesis/builtin" // It registers the faults.
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Fault is the life of one fault.
@@ -82,6 +84,10 @@ func (f *Fault) note(e histories.FaultEvent) {
 	}
 }
 
+// about returns the description of the fault. It comes from the registry, because a caller may build a Fault by itself,
+// or pass no effects to [New].
+func (f *Fault) about() schedule.About { return schedule.Step{Fault: f.Kind}.About() }
+
 // End returns when the fault was healed, or limit.
 func (f *Fault) End(limit time.Duration) time.Duration {
 	if f.HasEnded {
@@ -107,7 +113,10 @@ func (f *Fault) IsActive(at time.Duration) bool {
 func (f *Fault) IsHealing(at time.Duration) bool { return f.activeUntil() <= at }
 
 // Damages reports whether the fault can leave other files behind than a process that is killed.
-func (f *Fault) Damages() bool { return f.LosesPower || f.Kind == "disk" || f.Kind == "file" }
+func (f *Fault) Damages() bool {
+	effect := f.about().Effect
+	return f.LosesPower || effect.DisturbsDisk || effect.ChangesFiles
+}
 
 // ChangesMembers reports whether the members may have changed at any time.
 //

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // startup is how long a process may report its status before it has read its files.
@@ -70,7 +71,7 @@ func (t *Timeline) Crashes(from, to time.Duration) (crashes []Crash) {
 
 // IsPowerFailure reports whether a fault discards what its nodes have not synced.
 func IsPowerFailure(f *histories.Fault) bool {
-	return f.Name == "power-failure" || f.Name == "kill-at" && f.Params["lost"] != "none"
+	return schedule.Planned{Fault: f.Name, Params: f.Params}.LosesUnsynced()
 }
 
 // LossOf returns what a power failure has cost a node, such as "lost 512 bytes in raft.log". It returns ""

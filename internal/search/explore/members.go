@@ -85,14 +85,19 @@ func (f *faults) addJoins(t *Test, seed uint64) {
 
 // sequelOf draws the step that continues a change of the members, without its time, and reports whether there is one.
 func (f *faults) sequelOf(before schedule.Step) (step schedule.Step, follows bool) {
+	offersTarget := before.About().OffersTarget
+	if offersTarget == nil {
+		return step, false
+	}
+	target := offersTarget(before.Params)
 	var choices []schedule.Step
 	switch {
-	case before.Fault == "remove" && f.chance(weights.join):
+	case target == schedule.Removed && f.chance(weights.join):
 		if f.chance(weights.joinAsLearner) {
 			choices = append(choices, schedule.Step{Fault: "add", Params: schedule.Params{"as": "learner"}})
 		}
 		choices = append(choices, schedule.Step{Fault: "add", Params: schedule.Params{"as": "voter"}})
-	case (before.Fault == "demote" || before.Params["as"] == "learner") && f.chance(weights.promotion):
+	case target == schedule.Learner && f.chance(weights.promotion):
 		choices = append(choices, schedule.Step{Fault: "promote", Params: schedule.Params{}})
 	}
 	choices = lists.Filter(choices, f.permits)
@@ -100,10 +105,7 @@ func (f *faults) sequelOf(before schedule.Step) (step schedule.Step, follows boo
 		return step, false
 	}
 	step = choices[0]
-	step.Target = schedule.Learner
-	if step.Fault == "add" {
-		step.Target = schedule.Removed
-	}
+	step.Target = target
 	if slices.Contains(f.nodes, before.Target) {
 		step.Target = before.Target
 	}

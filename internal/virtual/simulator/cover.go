@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
@@ -31,7 +32,7 @@ func Cover(ran, marks []byte, functions string, delayVariable *func(block int)) 
 
 // allowDelays lets the kernel delay the nodes in the ways that the steps need. Other tests do not pay for the calls.
 func allowDelays(steps []schedule.Step) {
-	limitsProcessor := func(step schedule.Step) bool { return step.Fault == "cpu" && !step.DelaysGoroutines() }
+	limitsProcessor := func(step schedule.Step) bool { return step.Needs(faultspec.LimitCPU) }
 	*delay = nil
 	if slices.ContainsFunc(steps, limitsProcessor) {
 		*delay = kernel.Delay

@@ -91,7 +91,7 @@ func (t *test) prepare() error {
 	t.system.Hosts = t.hosts
 	data := ""
 	needsData := func(step schedule.Step) bool {
-		about := schedule.Planned{Fault: step.Fault}.About()
+		about := step.About()
 		mayRejoin := about.Effect.Rejoins || about.ChangesMembers() // a script may add a node in order to promote it
 		return faults.NeedsData(step.Fault, step.Params) || mayRejoin || step.IsEmergency()
 	}

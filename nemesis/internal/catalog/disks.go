@@ -88,7 +88,7 @@ var diskParams = []schedule.Param{
 
 func (FailDisk) About() About {
 	return About{
-		Name: "disk", Group: disks, Effect: histories.FaultEffect{SlowsStorage: true},
+		Name: "disk", Group: disks, Effect: histories.FaultEffect{SlowsStorage: true, DisturbsDisk: true},
 		Meaning: "makes the disk with the data of the process fail, or slow. Healing restarts a process that exits " +
 			"because of it",
 		Params:             diskParams,
@@ -297,7 +297,8 @@ const SwapFiles = faultspec.DamageSwap
 
 func (DamageFiles) About() About {
 	return About{
-		Name: "file", Group: disks, Effect: killed,
+		Name: "file", Group: disks,
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, ChangesFiles: true},
 		Meaning: "kills the process, changes its files, and restarts it: bit rot, or a backup that was restored. " +
 			"A process that refuses to run gets its files back at the end, and is restarted",
 		Params: []schedule.Param{

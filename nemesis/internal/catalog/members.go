@@ -51,7 +51,8 @@ func (removeMember) About() About {
 		Params: []schedule.Param{minVoters, giveUpAfter},
 		Target: schedule.Always(Spare),
 		Needs:  needsRemoval, NeedsInVirtualTime: withData(needsRemoval),
-		Cards: []schedule.StepTemplate{template(Spare, nil, 1, 4), template(Leader, nil, 3, 4)},
+		OffersTarget: schedule.Always(Removed),
+		Cards:        []schedule.StepTemplate{template(Spare, nil, 1, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -101,6 +102,12 @@ func (addMember) About() About {
 		},
 		Target: schedule.Always(Removed),
 		Needs:  needsToAdd, NeedsInVirtualTime: withData(needsToAdd),
+		OffersTarget: func(p Params) string {
+			if p.Is("as", asLearner) {
+				return Learner
+			}
+			return ""
+		},
 	}
 }
 
@@ -128,7 +135,8 @@ func (demoteMember) About() About {
 		Params:  []schedule.Param{minVoters},
 		Target:  schedule.Always(Spare),
 		Needs:   needsDemoted, NeedsInVirtualTime: needsDemoted,
-		Cards: []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
+		OffersTarget: schedule.Always(Learner),
+		Cards:        []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -182,7 +190,7 @@ type transferLeadership struct{}
 
 func (transferLeadership) About() About {
 	return About{
-		Name: "transfer", Group: members, Effect: histories.FaultEffect{TransfersLeadership: true},
+		Name: "transfer", Group: members, Effect: histories.FaultEffect{TransfersLeadership: true}, BeginsWithRequest: true,
 		Meaning:            "transfers leadership to the target, through the system's own interface",
 		NeedsInVirtualTime: needs(schedule.Transfers), NeedsProcess: true,
 		Target: schedule.Always(Follower),

@@ -42,7 +42,7 @@ type Term struct{}
 
 func (Term) About() About {
 	return About{
-		Name: "term", Group: "kill", Effect: staysDown,
+		Name: "term", Group: "kill", Effect: staysDown, BeginsWithRequest: true,
 		Meaning: "asks the process to exit (SIGTERM, unless the system defines another way) and restarts it at the end: " +
 			"an orderly restart, with everything that the system does at shutdown",
 		Params: []schedule.Param{{
@@ -165,21 +165,24 @@ var LimitCPU = ResourceLimit{
 				"again, each time for up to this long",
 		}},
 		NeedsInVirtualTime: needsOfCPU, NeedsProcess: true, Target: schedule.Always(One), Needs: needsOfCPU,
+		DelaysGoroutines: delaysGoroutines,
 		Cards: []schedule.StepTemplate{
 			template(Leader, tightened, 3, 1), template(Minority, tightened, 3, 3),
 			template(All, map[string]string{"cores": "0.3", Tighten: "yes"}, 3, 1),
 		},
 	},
 	detail: func(p Params) string {
-		if p.Duration("delay") > 0 {
+		if delaysGoroutines(p) {
 			return ", one kind of goroutine by up to " + p["delay"]
 		}
 		return " to " + p["cores"] + " cores"
 	},
 }
 
+func delaysGoroutines(p Params) bool { return p.Duration("delay") > 0 }
+
 func needsOfCPU(p Params) []string {
-	if p.Duration("delay") > 0 {
+	if delaysGoroutines(p) {
 		return []string{faultspec.Goroutines}
 	}
 	return []string{faultspec.LimitCPU}
