@@ -6,19 +6,21 @@ import (
 	"time"
 )
 
-// With two keys for each operation of an election time, about half of what a node has got wrong is not overwritten
-// before it leads. But many keys take long to read at the end.
+// A test with absences has keysPerOperation keys for each operation of an election time, so that about half of a node's
+// wrong values are not overwritten before it leads. The number is limited, because the final reads of many keys are
+// slow.
 const keysPerOperation, maxKeysOfAbsences = 2, 64
 
 // drawAbsences gives a test rounds with frequent snapshots, deletes and many keys, so that a node which is absent for a
-// round has much to catch up on. Independent draws seldom have all of that. It reports whether the system can have such
-// a test.
+// round has much to catch up on. Independent draws seldom combine all of these. It returns false if the cluster would
+// be too small to lose a node.
 func (f *faults) drawAbsences(t *Test, fixed Test, seed uint64) bool {
 	sizes := weights.nodesOfAbsences
-	if slices.ContainsFunc(f.templates, func(c template) bool { return c.Least > 3 && c.about.ChangesMembers() }) {
+	needsFourthNode := func(c template) bool { return c.Least > 3 && c.about.ChangesMembers() }
+	if slices.ContainsFunc(f.templates, needsFourthNode) {
 		sizes = weights.nodesOfChanges
 	}
-	nodes := min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes))
+	nodes := f.pickNodes(sizes)
 	fixed.Nodes = cmp.Or(fixed.Nodes, nodes)
 	if fixed.Nodes < 3 {
 		return false
@@ -36,8 +38,8 @@ func (f *faults) drawAbsences(t *Test, fixed Test, seed uint64) bool {
 	t.Keys = cmp.Or(fixed.Keys, min(keysPerOperation*operations, maxKeysOfAbsences))
 	t.KeyDistribution = cmp.Or(fixed.KeyDistribution, "uniform")
 	t.Idle = fixed.Idle
-	wanted := time.Duration(operations) * time.Second / f.election
-	fixed.Rate = cmp.Or(fixed.Rate, min(float64(max(wanted, 1)), t.rate(f.system, 0)))
+	wantedRate := max(time.Duration(operations)*time.Second/f.election, 1)
+	fixed.Rate = cmp.Or(fixed.Rate, min(float64(wantedRate), t.rate(f.system, 0)))
 	f.drawRounds(t, fixed, seed)
 	return true
 }

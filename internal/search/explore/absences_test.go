@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// withAbsences returns a system that asks for tests in which an absent node needs a snapshot.
 func withAbsences() System {
 	system := described
 	system.Settings = []Setting{{Name: "snapshot", Values: []string{"1", "100"}, Low: "1"}}
@@ -24,7 +25,7 @@ func TestAnAbsentNodeMissesDeletesUnderFrequentSnapshots(t *testing.T) {
 			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
 		}
 		if test.Settings[0] != "snapshot=1" || !test.Deletes || test.Nodes < 3 || test.Keys < 32 {
-			t.Fatalf("%+v", test)
+			t.Fatalf("got %+v, want snapshot=1, deletes, at least 3 nodes and at least 32 keys", test)
 		}
 		seen[test.Workload] = true
 		for _, step := range test.Schedule.Steps {
@@ -33,7 +34,7 @@ func TestAnAbsentNodeMissesDeletesUnderFrequentSnapshots(t *testing.T) {
 	}
 	for _, want := range append([]string{"kill", "partition", "remove", "transfer"}, described.Workloads...) {
 		if !seen[want] {
-			t.Errorf("no test has %s", want)
+			t.Errorf("no test has %s, want at least one", want)
 		}
 	}
 }
@@ -45,9 +46,11 @@ func TestAbsencesKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		for _, test := range drawn(system, Test{Nodes: nodes, Rate: 7, Keys: 2, Workload: "set"}) {
 			isOther := func(s schedule.Step) bool { return s.Fault != "pause" || s.Target == schedule.Leader }
-			if test.Nodes != nodes || test.Rate != 7 || test.Keys != 2 || test.Workload != "set" ||
-				slices.ContainsFunc(test.Schedule.Steps, isOther) {
-				t.Fatalf("%+v", test)
+			if test.Nodes != nodes || test.Rate != 7 || test.Keys != 2 || test.Workload != "set" {
+				t.Fatalf("got %+v, want %d nodes, the rate 7, 2 keys and the workload set", test, nodes)
+			}
+			if slices.ContainsFunc(test.Schedule.Steps, isOther) {
+				t.Fatalf("the steps are %+v, want only pauses that do not target the leader", test.Schedule.Steps)
 			}
 		}
 	}

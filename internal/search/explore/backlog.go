@@ -2,7 +2,6 @@ package explore
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -11,21 +10,26 @@ import (
 )
 
 const (
-	// backlogOperations has about 12,000 writes. By default etcd keeps 5,000 entries for a follower, and hashicorp/raft
-	// 10,240, so a node that misses fewer never gets a snapshot.
+	// backlogOperations is the number of operations that the absent node misses, of which half are writes. By default
+	// etcd keeps 5,000 entries for a follower, and hashicorp/raft 10,240, so a node that misses fewer never gets a
+	// snapshot.
 	backlogOperations = 24_000
 	// watchBacklogOperations is higher, because only a quarter of that workload writes.
 	watchBacklogOperations = 36_000
-	backlogClients         = 32
-	maxBacklogTime         = time.Minute
+	// backlogClients is the number of clients that share the high rate of such a test.
+	backlogClients = 32
+	// maxBacklogTime is the longest absence. A system that is too slow for it gets no test with a backlog.
+	maxBacklogTime = time.Minute
 )
 
 // drawBacklog turns some tests into one in which a node misses so many writes that it needs a snapshot, whatever the
 // settings of the system are. It reports whether it has done so.
 func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
-	d := dice{rand.New(rand.NewPCG(seed, 0x6261636b6c6f67))} // other tests do not depend on it
+	d := newDice(seed, backlogStream)
 	nodes := cmp.Or(fixed.Nodes, max(3, f.system.MinNodes))
-	if f.system.BacklogRate == 0 || fixed.Rate != 0 || fixed.TimeLimit != 0 || nodes < 3 || !d.chance(weights.backlog) {
+	hasFixedLoad := fixed.Rate != 0 || fixed.TimeLimit != 0
+	isPossible := f.system.BacklogRate != 0 && !hasFixedLoad && nodes >= 3
+	if !isPossible || !d.chance(weights.backlog) {
 		return false
 	}
 	// A snapshot changes the state below the open watches of a node, which no other workload has.

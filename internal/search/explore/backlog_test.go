@@ -7,9 +7,9 @@ import (
 
 func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
-		rate  float64
-		fixed Test
-		some  bool
+		rate         float64
+		fixed        Test
+		wantsBacklog bool
 	}{
 		"a fast system":      {1000, Test{}, true},
 		"a short search":     {0, Test{}, false},
@@ -26,15 +26,22 @@ func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
 			}
 			found++
 			steps := test.Schedule.Steps
-			if len(steps) != 1 || steps[0].Duration < 24*time.Second || steps[0].At+steps[0].Duration >= test.TimeLimit {
-				t.Errorf("%s, seed %d: %+v", name, seed, test)
+			if len(steps) != 1 {
+				t.Fatalf("%s, seed %d: the steps are %+v, want one", name, seed, steps)
+			}
+			if absence := steps[0]; absence.Duration < 24*time.Second || absence.At+absence.Duration >= test.TimeLimit {
+				t.Errorf("%s, seed %d: the step is %+v, want at least 24 s that end before %s",
+					name, seed, absence, test.TimeLimit)
 			}
 			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
 				t.Errorf("%s, seed %d: %v", name, seed, err)
 			}
 		}
-		if found > 15 || (found > 0) != c.some {
-			t.Errorf("%s: %d of 200 tests have a backlog", name, found)
+		if (found > 0) != c.wantsBacklog {
+			t.Errorf("%s: %d of 200 tests have a backlog, want any: %t", name, found, c.wantsBacklog)
+		}
+		if found > 15 {
+			t.Errorf("%s: %d of 200 tests have a backlog, want at most 15", name, found)
 		}
 	}
 }

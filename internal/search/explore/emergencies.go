@@ -1,7 +1,6 @@
 package explore
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -9,20 +8,24 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// The times that an emergency is expected to take, in elections: until the cluster serves, and for each node that joins
-// it afterwards.
+// An emergency is a restore from a backup, or a rebuild after a lost quorum. It is expected to take emergencyElections
+// election times until the cluster serves, and joinElections for each node that joins it afterwards.
 const (
 	emergencyElections = 5
 	joinElections      = 4
 )
 
-// addEmergency gives some tests a restore or a rebuild, and every test if the user has named one. It comes early, since
-// its bugs appear under the faults that follow. Those are postponed meanwhile, so the test gets more time.
+// addEmergency gives some tests a restore or a rebuild, and every test if the user has named one. The step comes early,
+// because its bugs appear under the faults that follow. The nemesis postpones other faults while it runs, so the test
+// gets more time.
 func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
-	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656d657267656e))} // the rest of the test does not depend on it
+	f.dice = newDice(seed, emergencyStream)
 	templates := lists.Filter(f.emergencies, func(c template) bool { return c.Least <= t.Nodes })
 	isNamed := len(f.named) > 0 && !slices.Contains(f.named, schedule.AllGroups)
-	if len(templates) == 0 || f.corrupts || !isNamed && !f.chance(weights.emergency) {
+	if len(templates) == 0 || f.corrupts {
+		return
+	}
+	if !isNamed && !f.chance(weights.emergency) {
 		return
 	}
 	c := pick(f.dice, templates)
@@ -39,7 +42,8 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 	}
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 	f.addRestart(t, step.At+step.Duration+f.duration(f.election/4, 2*f.election))
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // sorts the steps
+	// Expand sorts the steps.
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
 }
 
 // addRestart restarts the whole cluster in some tests, because only then do the nodes read what an emergency has
@@ -58,7 +62,7 @@ func (f *faults) addRestart(t *Test, at time.Duration) {
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }
 
-// extend makes a test longer. The steps that last until its end still do.
+// extend makes a test longer, together with the steps that last until its end.
 func (t *Test) extend(by time.Duration) {
 	for i := range t.Schedule.Steps {
 		if step := &t.Schedule.Steps[i]; step.At+step.Duration >= t.TimeLimit {

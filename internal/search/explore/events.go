@@ -11,23 +11,26 @@ import (
 // Event is an event at which a fault can begin or end.
 type Event struct {
 	schedule.Trigger
-	Count int // how often it was seen; rare events are preferred
-	// Causes has the names of the faults and the [System.LowSettings] of some tests in which it was seen. A step waits
-	// for it only in a test that has all of one such list. Nil: any test can have the event.
+	// Count says how often the event was seen. Rare events are preferred, because they mark code that seldom runs.
+	Count int
+	// Causes has lists with the faults and the [System.LowSettings] of tests in which the event was seen. A step waits
+	// for the event only in a test that has everything in one of these lists. If Causes is nil, any test can have the
+	// event.
 	Causes [][]string
 }
 
-// LowSettings returns those of some settings, as NAME=VALUE, that make snapshots frequent.
+// LowSettings returns the given settings that make snapshots frequent. Each has the form NAME=VALUE.
 func (s *System) LowSettings(settings []string) []string {
 	return lists.Filter(settings, func(entry string) bool {
 		return slices.ContainsFunc(s.Settings, func(own Setting) bool { return own.Low != "" && entry == own.lowEntry() })
 	})
 }
 
+// lowEntry returns the setting with its low value, in the form NAME=VALUE.
 func (s Setting) lowEntry() string { return s.Name + "=" + s.Low }
 
-// eventsUnder returns the events that some steps can cause. Those that wait themselves may never begin, so they do not
-// count.
+// eventsUnder returns the events that the given steps can cause. A step that itself waits for an event may never begin,
+// so it does not count as a cause.
 func (f *faults) eventsUnder(steps []schedule.Step) []Event {
 	present := lists.Set(f.lowSettings)
 	for _, step := range steps {
@@ -41,7 +44,8 @@ func (f *faults) eventsUnder(steps []schedule.Step) []Event {
 	})
 }
 
-// event returns the trigger of an event. Its probability falls with the square of the number of digits of its count.
+// event draws one of the events, and returns its trigger. To prefer rare events, it accepts a candidate with a
+// probability that falls with the square of the number of binary digits in its count.
 func (f *faults) event(events []Event) *schedule.Trigger {
 	for {
 		event := pick(f.dice, events)

@@ -24,12 +24,13 @@ func TestAStepWaitsOnlyForALineThatItsTestCanCause(t *testing.T) {
 			}
 			waiting++
 			if step.When.Log != "restored" || !kills || test.Settings[0] != "snapshot=1" {
-				t.Fatalf("seed %d with %s waits for %s", test.Schedule.Seed, test.Settings, step.When)
+				t.Fatalf("seed %d with %s waits for %s, want only the line restored, after a kill with snapshot=1",
+					test.Schedule.Seed, test.Settings, step.When)
 			}
 		}
 	}
 	if waiting == 0 {
-		t.Error("no step waits")
+		t.Error("no step waits for an event, want some")
 	}
 }
 
@@ -49,7 +50,10 @@ func TestASearchPrefersTheFaultsThatItHasHadLeast(t *testing.T) {
 		}
 		return tests
 	}
-	if rare, frequent := testsWithPause(0), testsWithPause(1000); rare < frequent+10 {
-		t.Errorf("%d of 200 tests have a rare fault, and %d a frequent one", rare, frequent)
+	ifRare := testsWithPause(0)
+	ifFrequent := testsWithPause(1000)
+	if ifRare < ifFrequent+10 {
+		t.Errorf("%d of 200 tests have a pause if it was rare, want at least 10 more than the %d if it was frequent",
+			ifRare, ifFrequent)
 	}
 }

@@ -4,12 +4,15 @@
 // No single test reveals every bug: frequent snapshots hide bugs in the repair of logs, and frequent elections hide a
 // leader that waits forever. So each test omits most features and takes the others to an extreme (Groce et al., Swarm
 // Testing, ISSTA 2012), and each quantity is drawn from several orders of magnitude.
+//
+// The faults of a test are arranged in lanes or in rounds. A lane is a sequence of steps that follow one another, and
+// several lanes run side by side. A round is a few overlapping steps, and the next round waits until the cluster has
+// recovered. Each step is made from a template, which names a fault with its target and parameters.
 package explore
 
 import (
 	"cmp"
 	"fmt"
-	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -21,32 +24,46 @@ import (
 
 // System is what is known of the system under test. Zero fields have their defaults.
 type System struct {
-	// Election is the time until the system serves again after it has lost its leader; default 1 s. It is the unit of
-	// all other times.
-	Election   time.Duration
-	Latency    time.Duration // of an operation without faults
-	Throughput float64       // operations per second that one test may use; default 200
-	// BacklogRate is the number of operations per second with which a test may fill the logs of the nodes while one of
-	// them is absent; 0: no test does.
+	// Election is the time until the system serves again after it has lost its leader. It is the unit of all other times.
+	// The default is one second.
+	Election time.Duration
+	// Latency is the duration of an operation without faults.
+	Latency time.Duration
+	// Throughput is the number of operations per second that one test may use. The default is 200.
+	Throughput float64
+	// BacklogRate is the number of operations per second with which a test may fill the logs while one node is absent. If
+	// it is 0, no test does that.
 	BacklogRate float64
-	// MinOperations is how many operations the rate of each test allows within its time limit; default 300.
+	// MinOperations is how many operations the rate of each test allows within its time limit. The default is 300.
 	MinOperations int
-	Length        time.Duration // about how long the clients of a test run; default 20 elections
+	// Length is about how long the clients of a test run. The default is 20 election times.
+	Length time.Duration
 
-	MinNodes, MaxNodes int           // default 1 and 7
-	Sizes              []int         // if not empty, the only numbers of nodes, in increasing order
-	Workloads          []string      // default register
-	MaxValueSize       int64         // bytes; 0: the clients write only integers
-	PreloadEntrySize   int64         // the bytes of each key of a preload; 0: no test can have one
-	Deletes            bool          // the clients can delete keys
-	ExtraClients       bool          // tests may have [Test].ExtraClients
-	MaxLinkDelay       time.Duration // 0: the links cannot be delayed
+	// MinNodes and MaxNodes bound the size of the cluster. The defaults are 1 and 7.
+	MinNodes, MaxNodes int
+	// Sizes has the only possible numbers of nodes in increasing order, unless it is empty.
+	Sizes []int
+	// Workloads has the workloads that the system supports. The default is register.
+	Workloads []string
+	// MaxValueSize is the size of the largest value in bytes. If it is 0, the clients write only integers.
+	MaxValueSize int64
+	// PreloadEntrySize is the number of bytes for each key that is written before a test. If it is 0, no test can begin
+	// with such a state.
+	PreloadEntrySize int64
+	// Deletes is true if the clients can delete keys.
+	Deletes bool
+	// ExtraClients is true if tests may have [Test].ExtraClients.
+	ExtraClients bool
+	// MaxLinkDelay is the longest delay of a link. If it is 0, the links cannot be delayed.
+	MaxLinkDelay time.Duration
 
-	// Works reports whether the cluster has a fault, and the system claims to survive it. Nil: all faults work.
-	Works      func(schedule.Fault, schedule.Params) bool
-	Leaderless bool // no step can target the leader or a follower
-	Checksums  bool // the system promises to detect changed bits in its files and messages
-	// Survives is as in a system file; see [System.DrawLifecycle].
+	// Works reports whether the cluster has a fault, and the system claims to survive it. If it is nil, all faults work.
+	Works func(schedule.Fault, schedule.Params) bool
+	// Leaderless is true if no step can target the leader or a follower.
+	Leaderless bool
+	// Checksums is true if the system promises to detect changed bits in its files and messages.
+	Checksums bool
+	// Survives has the promises under the key survives of a system file. See [System.DrawLifecycle].
 	Survives []string
 	// AwaitsRecovery says that the nemesis obeys [schedule.Step].AfterRecovery.
 	AwaitsRecovery bool
@@ -54,22 +71,27 @@ type System struct {
 	HidesRaces bool
 	// Probes says that tests have the time to probe the healed cluster with further faults.
 	Probes bool
-	// ServeWithin is the time in which a connected quorum must serve; 0: that is not judged. With AnyQuorum it must do so
-	// even if other nodes reach a part of it.
+	// ServeWithin is the time in which a connected quorum must serve. If it is 0, that is not judged.
 	ServeWithin time.Duration
-	AnyQuorum   bool
-	Settings    []Setting
-	Habits      []Setting // settings that generated scripts draw too; see [System.DrawHabits]
-	Events      []Event
-
-	// Covered says how often each fault has taken effect in the search, which prefers the rare ones. Nil: it does not.
+	// AnyQuorum is true if a quorum must serve even while other nodes reach a part of it.
+	AnyQuorum bool
+	// Settings has the settings of the system for which each test draws a value.
+	Settings []Setting
+	// Habits has the settings that generated scripts draw too. See [System.DrawHabits].
+	Habits []Setting
+	// Events has the events that earlier tests have seen, and for which a step can wait.
+	Events []Event
+	// Covered says how often each fault has taken effect in the search, so that rare ones are preferred. If it is nil, no
+	// fault is preferred.
 	Covered map[string]int
-	// WantsAbsences asks for a test in which an absent node misses deletes, and needs a snapshot. It needs
+	// WantsAbsences asks for a test in which an absent node misses deletes, and needs a snapshot. Such a test needs
 	// AwaitsRecovery and three nodes.
 	WantsAbsences bool
 
-	MaxGroups int // the largest number of Raft groups that can be asked for; 0: their number is fixed
-	// Groups describes the system when a number of groups is asked for; 0 is its default. Nil: it has one group.
+	// MaxGroups is the largest number of Raft groups that a test can ask for. If it is 0, their number is fixed.
+	MaxGroups int
+	// Groups describes the system with a number of groups, where 0 stands for its default. If it is nil, the system has
+	// one group.
 	Groups func(count int, workload string) Groups
 }
 
@@ -77,8 +99,10 @@ type System struct {
 type Setting struct {
 	Name   string
 	Values []string
-	Pace   []float64 // for each value, the factor by which it changes System.Election; nil: none does
-	Low    string    // the value that makes snapshots frequent; empty: none does
+	// Pace has, for each value, the factor by which it changes System.Election. It is nil if no value changes that.
+	Pace []float64
+	// Low is the value that makes snapshots frequent. It is empty if there is none.
+	Low string
 }
 
 // ByTime repeats the faster values of a setting, so that the tests with each listed value take about the same time.
@@ -101,31 +125,51 @@ func (s Setting) ByTime() Setting {
 
 // Test is one test. Its nodes are n1 to nN.
 type Test struct {
-	Nodes           int
-	Groups          int // of Raft; 0: the system's default
-	Workload        string
-	Clients         int
-	Rate            float64 // operations per second
+	Nodes int
+	// Groups is the number of Raft groups, or 0 for the default of the system.
+	Groups   int
+	Workload string
+	Clients  int
+	// Rate is the number of operations per second.
+	Rate            float64
 	Keys            int
 	KeyDistribution string
-	ValueSize       int64         // of the largest values, in bytes
-	Deletes         bool          // a register workload deletes keys
-	ExtraClients    bool          // a register workload has clients that go on while the others wait
-	Idle            time.Duration // the longest pause of all clients
-	LinkDelay       time.Duration
-	OpTimeout       time.Duration
-	TimeLimit       time.Duration
-	Overtime        time.Duration // for which the last fault may continue after TimeLimit, until a write succeeds
-	ProbeEachNode   bool          // after healing, a write must succeed with each node as the leader, and without it
-	ProbeFaults     []string      // with which the healed cluster is searched for latent damage
-	Nemesis         []string      // the groups, faults and scenarios that the schedule is drawn from; empty: all
-	Settings        []string      // NAME=VALUE, in the order of System.Settings
-	Schedule        schedule.Schedule
+	// ValueSize is the size of the largest values in bytes.
+	ValueSize int64
+	// Deletes is true if a register workload deletes keys.
+	Deletes bool
+	// ExtraClients is true if a register workload has clients that go on while the others wait.
+	ExtraClients bool
+	// Idle is the longest time for which all clients pause.
+	Idle      time.Duration
+	LinkDelay time.Duration
+	OpTimeout time.Duration
+	TimeLimit time.Duration
+	// Overtime is how long the last fault may continue after TimeLimit, while no write succeeds.
+	Overtime time.Duration
+	// ProbeEachNode is true if, after healing, a write must succeed with each node as the leader, and without it.
+	ProbeEachNode bool
+	// ProbeFaults has the faults with which the healed cluster is searched for latent damage.
+	ProbeFaults []string
+	// Nemesis has the groups, faults and scenarios from which the schedule is drawn. If it is empty, all are possible.
+	Nemesis []string
+	// Settings has entries of the form NAME=VALUE, in the order of System.Settings.
+	Settings []string
+	Schedule schedule.Schedule
 }
 
 const (
-	maxNodes          = 7
-	maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
+	// maxNodes is the default of System.MaxNodes.
+	maxNodes = 7
+	// maxBytesPerSecond limits the writes of large values, so that a test does not fill the disk.
+	maxBytesPerSecond = 4 << 20
+	// defaultThroughput and defaultMinOperations replace the fields of a [System] that are zero.
+	defaultThroughput    = 200
+	defaultMinOperations = 300
+	// maxKeys is the most keys that are drawn for the clients of an ordinary test.
+	maxKeys = 32
+	// clientsPerKey gives a test with many clients more keys, because many clients on one key are slow to check.
+	clientsPerKey = 8
 )
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
@@ -134,14 +178,17 @@ func Draw(seed uint64, system System, fixed Test) Test {
 	if len(system.Sizes) == 0 || fixed.Nodes != 0 {
 		return draw(seed, system, fixed)
 	}
-	fixed.Nodes = inTurn(seed/2, system.Sizes) // two seeds each, of which one has rounds
+	// Each size gets two seeds in a row, because only one of the two has rounds.
+	fixed.Nodes = inTurn(seed/2, system.Sizes)
 	if t := draw(seed, system, fixed); len(t.Schedule.Steps) > 0 {
 		return t
 	}
-	fixed.Nodes = slices.Max(system.Sizes) // the faults need more nodes
+	// The faults need more nodes than that size has.
+	fixed.Nodes = slices.Max(system.Sizes)
 	return draw(seed, system, fixed)
 }
 
+// draw is like [Draw], but ignores System.Sizes.
 func draw(seed uint64, system System, fixed Test) Test {
 	d := mainDice(seed)
 	t := fixed
@@ -150,18 +197,18 @@ func draw(seed uint64, system System, fixed Test) Test {
 	length := cmp.Or(system.Length, 20*election)
 	t.TimeLimit = cmp.Or(t.TimeLimit, d.duration(length/2, 3*length/2))
 	t.Workload = cmp.Or(t.Workload, inTurn(seed, system.Workloads), "register")
+	// A delay must stay far below an election, or the system could not keep a leader.
 	longestDelay := min(system.MaxLinkDelay, election/25)
 	if d.chance(weights.linkDelay) && longestDelay >= time.Millisecond {
 		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, longestDelay))
 	}
 	t.drawClients(d, &system, election)
-	forDeletes := dice{rand.New(rand.NewPCG(seed, 0x64656c657465))} // the rest of the test does not depend on it
-	t.Deletes = system.Deletes && forDeletes.chance(weights.deletes)
-	forExtra := dice{rand.New(rand.NewPCG(seed, 0x6578747261))} // likewise
-	t.ExtraClients = system.ExtraClients && forExtra.chance(weights.extraClients)
-	forGroups := dice{rand.New(rand.NewPCG(seed, 0x67726f757073))} // a test with one group does not depend on it
+	t.Deletes = system.Deletes && newDice(seed, deletesStream).chance(weights.deletes)
+	t.ExtraClients = system.ExtraClients && newDice(seed, extraClientsStream).chance(weights.extraClients)
+	forGroups := newDice(seed, groupsStream)
 	groups := t.drawGroups(forGroups, &system)
-	if len(groups.Names) > 1 { // they can only be confused if several of them are busy
+	if len(groups.Names) > 1 {
+		// A system can confuse its groups only if several of them are busy.
 		t.Keys = cmp.Or(fixed.Keys, max(t.Keys, 2))
 	}
 
@@ -191,7 +238,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 	return t
 }
 
-func mainDice(seed uint64) dice { return dice{rand.New(rand.NewPCG(seed, 0x6578706c6f7265))} }
+func mainDice(seed uint64) dice { return newDice(seed, mainStream) }
 
 // ElectionOf returns the time of an election with the settings of a seed's test.
 func (s *System) ElectionOf(seed uint64) time.Duration {
@@ -215,11 +262,12 @@ func (d dice) settings(system *System) (settings []string, election time.Duratio
 // drawLanes gives a test the faults of [faults.schedule]. Some tests also have waiting clients or a lasting fault.
 func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, maxNodes))
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
+	// With fewer clients than nodes, the leader might have none.
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes))
 	f.lowSettings = f.system.LowSettings(t.Settings)
 	t.Schedule = f.schedule(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || f.chance(weights.probeEachNode)
-	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
+	f.dice = newDice(seed, endingStream)
 	switch kind := f.IntN(weights.endings); {
 	case kind < weights.waiting:
 		f.letClientsWait(t, fixed)
@@ -230,7 +278,7 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 
 // drawProbeFaults gives some tests most of the faults that the probes can use, and that the schedule could have had.
 func (f *faults) drawProbeFaults(seed uint64) []string {
-	d := dice{rand.New(rand.NewPCG(seed, 0x6c6174656e74))} // the rest of the test does not depend on it
+	d := newDice(seed, probesStream)
 	if f.corrupts || !d.chance(weights.probeFaults) {
 		return nil
 	}
@@ -241,9 +289,10 @@ func (f *faults) drawProbeFaults(seed uint64) []string {
 	})
 }
 
+// drawClients draws the number of clients, their keys and values, and their pace.
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 	t.Clients = cmp.Or(t.Clients, pick(d, weights.clients))
-	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/8), 32))) // many clients on a key are slow to check
+	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/clientsPerKey), maxKeys)))
 	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
 	if d.chance(weights.largeValues) && system.MaxValueSize > 0 {
 		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, weights.valueHalvings)))
@@ -256,11 +305,15 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, weights.rateHalvings)))
 }
 
-// rate returns the throughput of a system, halved that often, but enough for its least number of operations.
+// rate returns the throughput of a system after a number of halvings, but enough for its least number of operations.
 func (t *Test) rate(system *System, halvings int) float64 {
-	most := int64(cmp.Or(system.Throughput, 200))
-	rate := max(most>>halvings, min(most, int64(time.Duration(cmp.Or(system.MinOperations, 300))*time.Second/t.TimeLimit)))
-	return float64(max(1, min(rate, 2*maxBytesPerSecond/max(1, t.ValueSize)))) // half of them read
+	throughput := int64(cmp.Or(system.Throughput, defaultThroughput))
+	operations := cmp.Or(system.MinOperations, defaultMinOperations)
+	needed := int64(time.Duration(operations) * time.Second / t.TimeLimit)
+	rate := max(throughput>>halvings, min(throughput, needed))
+	// Only half of the operations write.
+	diskLimit := 2 * maxBytesPerSecond / max(1, t.ValueSize)
+	return float64(max(1, min(rate, diskLimit)))
 }
 
 // inTurn returns each choice once for as many consecutive seeds, so that a short search misses none. The order changes
@@ -270,7 +323,8 @@ func inTurn[T any](seed uint64, choices []T) (choice T) {
 	if n == 0 {
 		return choice
 	}
-	return choices[rand.New(rand.NewPCG(seed/n, n)).Perm(len(choices))[seed%n]]
+	order := rand.New(rand.NewPCG(seed/n, n)).Perm(len(choices))
+	return choices[order[seed%n]]
 }
 
 // NodeNames returns n1 to nN.
@@ -280,38 +334,4 @@ func NodeNames(n int) []string {
 		names[i] = fmt.Sprintf("n%d", i+1)
 	}
 	return names
-}
-
-// dice draws without floating-point functions, whose results differ between processors.
-type dice struct{ *rand.Rand }
-
-// chance reports true with these odds.
-func (d dice) chance(o odds) bool { return d.IntN(o.m) < o.n }
-
-// magnitude returns a number from least to most, at least 1. Each doubling has the same probability.
-func (d dice) magnitude(least, most int64) int64 {
-	least = max(least, 1)
-	if most <= least {
-		return least
-	}
-	low := least << d.IntN(bits.Len64(uint64((most-1)/least)))
-	return low + d.Int64N(min(2*low, most)-low+1)
-}
-
-// duration is magnitude in whole milliseconds.
-func (d dice) duration(least, most time.Duration) time.Duration {
-	return time.Duration(d.magnitude(least.Milliseconds(), most.Milliseconds())) * time.Millisecond
-}
-
-func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
-
-// some returns about half of the choices, and at least one.
-func some[T any](d dice, choices []T) (chosen []T) {
-	sure := d.IntN(len(choices))
-	for i, choice := range choices {
-		if d.chance(weights.halfOfAGroup) || i == sure {
-			chosen = append(chosen, choice)
-		}
-	}
-	return chosen
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// described is a system with several workloads, a setting and some events, on which every fault works.
 var described = System{
 	Workloads: []string{"register", "set", "bank"}, MaxValueSize: 4 << 20, MaxLinkDelay: 25 * time.Millisecond,
 	Settings: []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
@@ -20,6 +21,7 @@ var described = System{
 	},
 }
 
+// drawn returns the tests of 200 seeds.
 func drawn(system System, fixed Test) (tests []Test) {
 	for seed := range uint64(200) {
 		tests = append(tests, Draw(seed+1, system, fixed))
@@ -28,13 +30,14 @@ func drawn(system System, fixed Test) (tests []Test) {
 }
 
 func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
-	seen, triggers := make(map[string]bool), make(map[string]int)
+	seen := make(map[string]bool)
+	triggers := make(map[string]int)
 	for _, test := range drawn(described, Test{}) {
 		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
 			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
 		}
 		if len(test.Schedule.Steps) == 0 {
-			t.Errorf("seed %d has no faults", test.Schedule.Seed)
+			t.Errorf("seed %d has no faults, want some", test.Schedule.Seed)
 		}
 		for _, feature := range []string{
 			fmt.Sprint(test.Nodes, " nodes"), test.Workload, test.KeyDistribution, test.Settings[0],
@@ -48,7 +51,8 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 			if about := fault.About(); about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
 				t.Fatalf("seed %d: a correct system may not survive %+v", test.Schedule.Seed, step)
 			}
-			seen[step.Fault], seen[step.Entry] = true, true
+			seen[step.Fault] = true
+			seen[step.Entry] = true
 			seen["short"] = seen["short"] || step.Duration < 10*time.Millisecond
 			seen["long"] = seen["long"] || step.Duration > 8*time.Second
 			if step.When != nil {
@@ -60,17 +64,19 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 		"uniform", "snapshot=1", "snapshot=100", "megabytes true", "megabytes false", "idle true", "idle false",
 		"delay true", "delay false", "clock", "power-failure", "demote", "short", "long") {
 		if !seen[want] {
-			t.Errorf("no test has %s", want)
+			t.Errorf("no test has %s, want at least one", want)
 		}
 	}
 	if triggers["common"] == 0 || triggers["rare"] < 10*triggers["common"] {
-		t.Errorf("steps by their events: %v", triggers)
+		t.Errorf("the steps wait for the events %v, want both, and the rare one at least ten times as often", triggers)
 	}
 }
 
 func TestASeedDeterminesItsTest(t *testing.T) {
-	if a, b := Draw(7, described, Test{}), Draw(7, described, Test{}); !reflect.DeepEqual(a, b) {
-		t.Errorf("%+v\n%+v", a, b)
+	first := Draw(7, described, Test{})
+	second := Draw(7, described, Test{})
+	if !reflect.DeepEqual(first, second) {
+		t.Errorf("the second draw is\n%+v\nwant the same as the first:\n%+v", second, first)
 	}
 }
 
@@ -83,7 +89,8 @@ func TestAnyTimeLimitGivesAValidSchedule(t *testing.T) {
 				t.Errorf("%s, seed %d: %v", limit, seed, err)
 			}
 			if limit == 2*time.Minute && steps[len(steps)-1].At < limit*2/3 {
-				t.Errorf("seed %d: the last fault of %s begins at %s", seed, limit, steps[len(steps)-1].At)
+				t.Errorf("seed %d: the last fault begins at %s, want it in the last third of %s",
+					seed, steps[len(steps)-1].At, limit)
 			}
 		}
 	}
@@ -95,14 +102,14 @@ func TestFixedValuesStay(t *testing.T) {
 	}
 	for _, test := range drawn(described, fixed) {
 		if test.Nodes != 4 || test.Workload != "queue" || test.Rate != 7 || test.TimeLimit != 3*time.Second {
-			t.Fatalf("%+v", test)
+			t.Fatalf("got %+v, want the values of %+v", test, fixed)
 		}
 		if err := test.Schedule.Validate(NodeNames(4), test.TimeLimit); err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range test.Schedule.Steps {
 			if !slices.Contains(schedule.FaultsIn("pause"), step.Fault) && step.Entry != "idle-election" {
-				t.Fatalf("%+v", step)
+				t.Fatalf("got the step %+v, want only the faults %q", step, fixed.Nemesis)
 			}
 		}
 	}
@@ -113,19 +120,24 @@ func TestNoStepNeedsWhatTheSystemLacks(t *testing.T) {
 		return f.About().GroupName() != "kill" && !p.Is("clients", "only")
 	}}
 	for _, test := range drawn(system, Test{}) {
-		if test.Nodes < 3 || test.Nodes > 5 || test.ValueSize > 0 || test.LinkDelay > 0 || test.Schedule.NeedingLeader() > 0 {
-			t.Fatalf("%+v", test)
+		if test.Nodes < 3 || test.Nodes > 5 {
+			t.Fatalf("got %d nodes, want 3 to 5", test.Nodes)
+		}
+		if test.ValueSize > 0 || test.LinkDelay > 0 || test.Schedule.NeedingLeader() > 0 {
+			t.Fatalf("got %+v, want no large values, no link delay and no step that needs a leader", test)
 		}
 		for _, step := range test.Schedule.Steps {
-			if slices.Contains(schedule.FaultsIn("kill"), step.Fault) || step.Params["clients"] == "only" || step.When != nil {
-				t.Fatalf("%+v", step)
+			kills := slices.Contains(schedule.FaultsIn("kill"), step.Fault)
+			if kills || step.Params["clients"] == "only" || step.When != nil {
+				t.Fatalf("got the step %+v, want no kill, no fault of the clients alone and no trigger", step)
 			}
 		}
 	}
 }
 
 func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
-	system, seen := described, make(map[string]int)
+	system := described
+	seen := make(map[string]int)
 	system.Checksums = true
 	for _, test := range drawn(system, Test{}) {
 		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
@@ -140,21 +152,24 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 		}
 	}
 	if seen["flip"] == 0 || seen["garble"] == 0 {
-		t.Errorf("%v", seen)
+		t.Errorf("the steps have the kinds %v, want flip and garble among them", seen)
 	}
 }
 
 func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.T) {
 	for _, anyQuorum := range []bool{false, true} {
-		system, seen := described, make(map[string]bool)
-		system.ServeWithin, system.AnyQuorum = 30*time.Second, anyQuorum
+		system := described
+		system.ServeWithin = 30 * time.Second
+		system.AnyQuorum = anyQuorum
+		seen := make(map[string]bool)
 		for _, test := range drawn(system, Test{}) {
 			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
 				t.Fatal(err)
 			}
 			at := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
 			if (at >= 0) != (test.Overtime > system.ServeWithin) {
-				t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it", test.Schedule.Seed, test.Overtime, at+1)
+				t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it, want both or neither",
+					test.Schedule.Seed, test.Overtime, at+1)
 			}
 			if at < 0 {
 				continue
@@ -164,10 +179,14 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 			if err != nil || !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
 				t.Fatalf("seed %d: %s leaves no quorum: %v", test.Schedule.Seed, planned, err)
 			}
-			seen[planned.Fault], seen[planned.Params["kind"]] = true, true
+			seen[planned.Fault] = true
+			seen[planned.Params["kind"]] = true
 		}
-		if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] || (seen["bridge"] || seen["one-way"]) != anyQuorum {
-			t.Errorf("any quorum: %t: %v", anyQuorum, seen)
+		if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] {
+			t.Errorf("the lasting faults are %v, want kill, pause and isolate-leader among them", seen)
+		}
+		if hasPartial := seen["bridge"] || seen["one-way"]; hasPartial != anyQuorum {
+			t.Errorf("the lasting faults are %v, want a partial partition among them: %t", seen, anyQuorum)
 		}
 	}
 }
@@ -175,6 +194,6 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 func TestInSomeTestsClientsWaitThroughSeveralElections(t *testing.T) {
 	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool { return test.OpTimeout >= 6*time.Second })
 	if len(waiting) < 10 || len(waiting) > 40 {
-		t.Errorf("%d of 200 tests", len(waiting))
+		t.Errorf("the clients wait in %d of 200 tests, want 10 to 40", len(waiting))
 	}
 }

@@ -13,10 +13,14 @@ import (
 )
 
 const (
-	phaseElections = 16 // the least length of a phase
+	// A long test is divided into at most maxPhases phases with different faults. Each lasts at least phaseElections
+	// election times.
+	phaseElections = 16
 	maxPhases      = 16
-	maxTimedLanes  = 3
-	// Bounds of the steps of a lane in a phase. More would only wait for their turn.
+	// maxTimedLanes bounds the lanes of a phase whose steps begin at fixed times. Lanes with higher numbers wait for
+	// events.
+	maxTimedLanes = 3
+	// These bound the steps of one lane in a phase, because further steps would only wait for their turn.
 	maxTimedSteps     = 100
 	maxTriggeredSteps = 24
 )
@@ -24,26 +28,39 @@ const (
 // faults draws the schedule of a test: lanes of independent steps, of which some begin or end at events, and scenarios.
 type faults struct {
 	dice
-	system      *System
-	election    time.Duration
-	timeLimit   time.Duration
-	named       []string // the groups, faults and scenarios that the user has named
-	allowed     []string // the faults that these include
-	entry       string   // of the steps in lanes
-	templates   []template
-	emergencies []template // are not among templates, because their steps run alone
-	corrupts    bool       // the templates are the corruptions
-	groups      []group    // those of the present phase
-	scenarios   []schedule.Scenario
-	nodes       []string
-	lowSettings []string // see [System.LowSettings]
+	system    *System
+	election  time.Duration
+	timeLimit time.Duration
+	// named has the groups, faults and scenarios that the user has named.
+	named []string
+	// allowed has the faults that named includes.
+	allowed []string
+	// entry is the value of Step.Entry for the steps in lanes.
+	entry     string
+	templates []template
+	// emergencies has the restores and rebuilds. They are not among templates, because their steps run alone.
+	emergencies []template
+	// corrupts is true if templates has only corruptions.
+	corrupts bool
+	// groups has the faults of the present phase.
+	groups    []group
+	scenarios []schedule.Scenario
+	nodes     []string
+	// lowSettings has the settings of the test that make snapshots frequent.
+	lowSettings []string
 
-	from, until    time.Duration // of the present phase
-	triggeredLanes int           // so far
+	// from and until are the bounds of the present phase.
+	from, until time.Duration
+	// triggeredLanes counts the lanes so far whose steps wait for events.
+	triggeredLanes int
 }
 
-// group has the templates of a group of faults, by fault.
+// A group has the templates of related faults, such as all faults of a disk. It has one list for each fault, and none
+// of the lists is empty.
 type group [][]template
+
+// about describes the first fault of the group, which stands for all of them.
+func (g group) about() *schedule.About { return g[0][0].about }
 
 // template is a step without its time.
 type template struct {
@@ -52,6 +69,7 @@ type template struct {
 	about *schedule.About
 }
 
+// newFaults collects the templates and the scenarios that a test may use.
 func newFaults(d dice, system *System, election time.Duration, t *Test) *faults {
 	f := &faults{dice: d, system: system, election: election, timeLimit: t.TimeLimit, named: t.Nemesis}
 	var names, entries []string
@@ -99,8 +117,9 @@ var corruptions = map[string][]schedule.StepTemplate{
 func (f *faults) templatesOf(names []string, of func(*schedule.About) []schedule.StepTemplate) (templates []template) {
 	for _, fault := range schedule.Faults() {
 		about := fault.About()
-		for _, c := range of(&about) {
-			if c := (template{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
+		for _, step := range of(&about) {
+			c := template{StepTemplate: step, fault: fault, about: &about}
+			if slices.Contains(names, about.Name) && f.works(c) {
 				templates = append(templates, c)
 			}
 		}
@@ -120,11 +139,14 @@ func (f *faults) works(c template) bool {
 
 // chooseNodes returns the number of nodes, after it has chosen faults that are possible with them.
 func (f *faults) chooseNodes(least, most int) int {
-	if len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named) {
+	namesScenario := len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named)
+	if namesScenario {
 		least = max(least, 3)
 	}
 	nodes := pick(f.dice, weights.nodes)
-	if nodes < 3 && nodes >= least && len(f.named) == 0 && !f.corrupts { // few faults are possible
+	staysSmall := nodes < 3 && nodes >= least && len(f.named) == 0 && !f.corrupts
+	if staysSmall {
+		// Few faults are possible in such a cluster, so almost any choice would enlarge it.
 		most = min(most, nodes)
 	}
 	needed := f.chooseFaults(most)
@@ -132,6 +154,12 @@ func (f *faults) chooseNodes(least, most int) int {
 		nodes = needed + f.IntN(3)
 	}
 	return min(max(nodes, least), most)
+}
+
+// pickNodes draws one of the sizes, and moves it into the range that the system supports.
+func (f *faults) pickNodes(sizes []int) int {
+	nodes := max(pick(f.dice, sizes), f.system.MinNodes)
+	return min(nodes, cmp.Or(f.system.MaxNodes, maxNodes))
 }
 
 // schedule returns the faults of a test. A long test has several phases, each with other faults.
@@ -147,10 +175,12 @@ func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
 		if phase > 0 {
 			f.chooseFaults(len(nodes))
 		}
-		f.from, f.until = begin+phase*length, begin+(phase+1)*length
+		f.from = begin + phase*length
+		f.until = f.from + length
 		s.Steps = append(s.Steps, f.phase(phase == phases-1)...)
 	}
-	return s.Expand(schedule.Circumstances{}) // sorts the steps, and limits their number
+	// Expand sorts the steps, and limits their number.
+	return s.Expand(schedule.Circumstances{})
 }
 
 // phase returns the steps of a phase. It has one scenario or none, besides one that ends the test.
@@ -163,26 +193,34 @@ func (f *faults) phase(last bool) (steps []schedule.Step) {
 		if scenario.Last && !last {
 			continue
 		}
-		if !named && (!f.chance(odds{1, len(f.scenarios) * weights.scenarioRarity}) || len(steps) > 0 && !scenario.Last) {
-			continue
+		if !named {
+			isDrawn := f.chance(odds{1, len(f.scenarios) * weights.scenarioRarity})
+			isSecond := len(steps) > 0 && !scenario.Last
+			if !isDrawn || isSecond {
+				continue
+			}
 		}
 		own := f.scenario(scenario.Name)
 		steps = append(steps, own...)
-		if len(own) > 0 && !scenario.Last && !named { // more faults would disturb it
+		if len(own) > 0 && !scenario.Last && !named {
+			// More faults would disturb the scenario, so it gets a timed lane in only one of three cases.
 			timed = f.IntN(3) / 2
 			triggered = f.IntN(2)
 		}
 	}
-	if f.corrupts { // one step must not restore a file over the damage of another
-		timed, triggered = 1, 0
+	if f.corrupts {
+		// A single lane keeps one step from restoring a file over the damage of another.
+		timed = 1
+		triggered = 0
 	}
 	for i := 0; i < timed+triggered && len(f.groups) > 0; i++ {
 		lane := i + 1
 		events := f.eventsUnder(steps)
-		if i >= timed { // a step that waits for its event must not hold up those of the next phase
+		if i >= timed {
 			if len(events) == 0 {
 				break
 			}
+			// The lane gets a new number, so that a step which waits for its event does not hold up the next phase.
 			f.triggeredLanes++
 			lane = maxTimedLanes + f.triggeredLanes
 		}
@@ -195,10 +233,14 @@ func (f *faults) phase(last bool) (steps []schedule.Step) {
 // groupsFor returns the templates that are possible in a cluster of at most that many nodes.
 func (f *faults) groupsFor(most int) (groups []group) {
 	for _, c := range lists.Filter(f.templates, func(c template) bool { return c.Least <= most }) {
-		g := slices.IndexFunc(groups, func(g group) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
+		g := slices.IndexFunc(groups, func(g group) bool { return g.about().GroupName() == c.about.GroupName() })
 		if g < 0 {
 			groups = append(groups, group{{c}})
-		} else if last := len(groups[g]) - 1; groups[g][last][0].about == c.about {
+			continue
+		}
+		// The templates of one fault are adjacent, so only the last list of the group can be for this fault.
+		last := len(groups[g]) - 1
+		if groups[g][last][0].about == c.about {
 			groups[g][last] = append(groups[g][last], c)
 		} else {
 			groups[g] = append(groups[g], []template{c})
@@ -209,7 +251,7 @@ func (f *faults) groupsFor(most int) (groups []group) {
 
 // isCommon reports whether a group is drawn twice as often as the others.
 func (g group) isCommon() bool {
-	name := g[0][0].about.GroupName()
+	name := g.about().GroupName()
 	return name == "partition" || name == "kill"
 }
 
@@ -234,8 +276,8 @@ func (f *faults) chooseFaults(most int) (least int) {
 	return least
 }
 
-// neglected returns the templates of a fault that the search has had less often than others, for its share. It compares
-// only a few, because otherwise a fault that seldom takes effect would get all tests.
+// neglected returns the templates of a fault that has had less than its share of the search. It compares only a few
+// random faults, because otherwise a fault that seldom takes effect would get all tests.
 func (f *faults) neglected(g group) []template {
 	load := func(templates []template) int {
 		name := templates[0].about.Name
@@ -250,14 +292,16 @@ func (f *faults) neglected(g group) []template {
 	return best
 }
 
-// scenario returns the steps of a scenario; none if the system cannot take all of them.
+// scenario returns the steps of a scenario. It returns none unless the system can take all of them.
 func (f *faults) scenario(name string) []schedule.Step {
 	if len(f.nodes) < 3 {
 		return nil
 	}
-	s := schedule.Schedule{Seed: f.Uint64(), Random: []schedule.RandomSteps{
-		{From: []string{name}, Interval: f.scenarioInterval(), At: f.from, Duration: f.until - f.from},
-	}}.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
+	seed := f.Uint64()
+	interval := f.scenarioInterval()
+	random := schedule.RandomSteps{From: []string{name}, Interval: interval, At: f.from, Duration: f.until - f.from}
+	s := schedule.Schedule{Seed: seed, Random: []schedule.RandomSteps{random}}
+	s = s.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
 	if !f.takes(name, s.Steps) {
 		return nil
 	}
@@ -295,31 +339,34 @@ func (f *faults) lane(number int, main group, events []Event) (steps []schedule.
 		if i > 0 && f.chance(weights.otherGroup) {
 			g = pick(f.dice, f.groups)
 		}
-		of := lists.Filter(pick(f.dice, g), func(c template) bool { return c.Least <= len(f.nodes) })
+		possible := lists.Filter(pick(f.dice, g), func(c template) bool { return c.Least <= len(f.nodes) })
 		for range 1 + f.IntN(2) {
-			templates = append(templates, f.vary(pick(f.dice, of), when))
+			templates = append(templates, f.vary(pick(f.dice, possible), when))
 		}
 	}
 	lasts := f.duration(f.election/4, 4*f.election)
 	gap := f.duration(f.election/16, 2*f.election)
-	about := func(usual time.Duration) time.Duration {
+	near := func(usual time.Duration) time.Duration {
 		if f.chance(weights.unusualTime) {
 			return f.duration(time.Millisecond, min(16*f.election, f.timeLimit/2))
 		}
 		return f.duration(usual/2, 2*usual)
 	}
-	for at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4)); at < f.until && len(steps) < limit; {
+	at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4))
+	for at < f.until && len(steps) < limit {
 		c := pick(f.dice, templates)
 		step := c.step()
 		step.At = at
-		step.Duration = min(f.adapt(c, about(lasts)), f.until-at)
-		step.When, step.Until = when, until
+		step.Duration = min(f.adapt(c, near(lasts)), f.until-at)
+		step.When = when
+		step.Until = until
 		if triggered && f.chance(weights.delayAfterEvent) {
 			step.Delay = f.duration(time.Millisecond, f.election/2)
 		}
-		step.Entry, step.Lane = f.entry, number
+		step.Entry = f.entry
+		step.Lane = number
 		steps = append(steps, step)
-		at += step.Duration + about(gap)
+		at += step.Duration + near(gap)
 	}
 	return steps
 }
@@ -370,8 +417,10 @@ func (f *faults) vary(c template, when *schedule.Trigger) template {
 		try(changed)
 	}
 	changed := c
-	switch single := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}; {
-	case c.about.Effect.Rejoins || f.corrupts: // several nodes that lose their data may have had the only copies
+	single := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}
+	switch {
+	case c.about.Effect.Rejoins || f.corrupts:
+		// The target stays, because several nodes that lose their data may have had the only copies.
 	case when != nil && c.Target != schedule.All && f.chance(weights.atOrigin):
 		changed.Target = schedule.Origin
 	case slices.Contains(single, c.Target) && f.chance(weights.atMinority):

@@ -8,10 +8,15 @@ import (
 
 // Groups describes a system with a certain number of Raft groups, under a certain workload.
 type Groups struct {
-	Names        []string // at which faults can aim; a name that is listed twice is drawn twice as often
-	Refused      bool     // the workload does not work
-	FixedMembers bool     // the members of the cluster cannot be changed, though those of a group may
-	Keyless      []string // hold no keys, and so have no replicas to move
+	// Names has the groups at which faults can aim. A name that is listed twice is drawn twice as often.
+	Names []string
+	// Refused is true if the workload does not work with this number of groups.
+	Refused bool
+	// FixedMembers is true if the members of the cluster cannot be changed. The members of a single group may still
+	// change.
+	FixedMembers bool
+	// Keyless has the groups that hold no keys, and so have no replicas to move.
+	Keyless []string
 }
 
 // drawGroups gives some tests several Raft groups, removes the faults that the system does not have then, and returns
@@ -32,9 +37,11 @@ func (t *Test) drawGroups(d dice, system *System) Groups {
 		conflicts = AsksForNodes
 	}
 	count := min(pick(d, weights.groups), system.MaxGroups)
-	if (d.chance(weights.severalGroups) || slices.ContainsFunc(t.Nemesis, asksForGroups)) && count > 1 {
+	wantsGroups := d.chance(weights.severalGroups) || slices.ContainsFunc(t.Nemesis, asksForGroups)
+	if wantsGroups && count > 1 {
 		g := system.Groups(count, t.Workload)
-		if t.Groups == 0 && !g.Refused && !(g.FixedMembers && slices.ContainsFunc(t.Nemesis, conflicts)) {
+		preventsNamedFault := g.FixedMembers && slices.ContainsFunc(t.Nemesis, conflicts)
+		if t.Groups == 0 && !g.Refused && !preventsNamedFault {
 			t.Groups = count
 		}
 	}
@@ -78,7 +85,8 @@ func asksForMembers(entry string) bool {
 
 // aim lets half of the lanes aim at other groups than the main one, which may be idle.
 func aim(d dice, steps []schedule.Step, groups Groups) {
-	lanes := make(map[int]string) // the steps of scenarios have lane 0, so they aim at the same group
+	// lanes has the group of each lane. The steps of scenarios all have lane 0, so they aim at the same group.
+	lanes := make(map[int]string)
 	for i := range steps {
 		step := &steps[i]
 		if _, drawn := lanes[step.Lane]; !drawn {

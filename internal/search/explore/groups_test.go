@@ -15,20 +15,24 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 	system.Groups = func(count int, workload string) Groups {
 		return Groups{Names: NodeNames(count), Refused: count > 1 && workload == "lock", FixedMembers: count > 1}
 	}
-	counts, aimed, busiest := make(map[int]bool), 0, 0
+	counts := make(map[int]bool)
+	var aimed, busiest int
 	for seed := range uint64(300) {
 		test := Draw(seed, system, Test{})
-		if counts[test.Groups] = true; test.Groups == 0 {
+		counts[test.Groups] = true
+		if test.Groups == 0 {
 			if !reflect.DeepEqual(test, Draw(seed, single, Test{})) {
 				t.Errorf("seed %d has one group, but differs from the test of a system without groups", seed)
 			}
 			continue
 		}
 		if test.Groups > 8 || test.Workload == "lock" || test.Schedule.Needs(schedule.Removal) {
-			t.Errorf("seed %d: the system cannot run %+v", seed, test)
+			t.Errorf("seed %d: got %+v, want at most 8 groups, no locks and no removal", seed, test)
 		}
 		for _, step := range test.Schedule.Steps {
-			aimed += min(len(step.Group), 1)
+			if step.Group != "" {
+				aimed++
+			}
 			if step.Target == schedule.Busiest {
 				busiest++
 			}
@@ -37,8 +41,11 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
-	if len(counts) < 5 || aimed == 0 || busiest == 0 {
-		t.Errorf("numbers of groups %v; %d steps name a group, and %d the busiest node", counts, aimed, busiest)
+	if len(counts) < 5 {
+		t.Errorf("the numbers of groups are %v, want at least 5 different ones", counts)
+	}
+	if aimed == 0 || busiest == 0 {
+		t.Errorf("%d steps name a group, and %d the busiest node, want some of each", aimed, busiest)
 	}
 }
 
@@ -52,7 +59,7 @@ func TestOnlyGroupsWithKeysMoveAndOnlyIfTheSystemCan(t *testing.T) {
 		test := Draw(seed, system, Test{Nemesis: []string{"move-group"}})
 		misses := func(step schedule.Step) bool { return step.Group == "n1" || step.Target == schedule.Busiest }
 		if test.Groups < 2 || !test.Schedule.Uses("move-group") || slices.ContainsFunc(test.Schedule.Steps, misses) {
-			t.Errorf("seed %d: %+v", seed, test)
+			t.Errorf("seed %d: got %+v, want several groups, and moves that aim at a group with keys", seed, test)
 		}
 		if Draw(seed, unable, Test{Groups: 4}).Schedule.Needs(schedule.Membership) {
 			t.Errorf("seed %d changes members that are fixed", seed)

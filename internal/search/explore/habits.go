@@ -1,14 +1,13 @@
 package explore
 
-import "math/rand/v2"
-
-// DrawHabits returns the habits of the test of a seed as NAME=VALUE, without those that have their default. They have
-// random numbers of their own, so that the rest of a test does not depend on them.
+// DrawHabits returns the habits for the test of a seed as NAME=VALUE. A habit is a setting that chooses among several
+// correct ways to implement Raft, such as how reads are confirmed. Habits that have their default, which is their first
+// value, are omitted.
 func (s *System) DrawHabits(seed uint64) (drawn []string) {
-	const stream = 0x686162697473
-	random := rand.New(rand.NewPCG(seed, stream))
+	d := newDice(seed, habitsStream)
 	for _, habit := range s.Habits {
-		if value := habit.Values[random.IntN(len(habit.Values))]; value != habit.Values[0] {
+		value := pick(d, habit.Values)
+		if value != habit.Values[0] {
 			drawn = append(drawn, habit.Name+"="+value)
 		}
 	}

@@ -1,7 +1,6 @@
 package explore
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +16,9 @@ import (
 // election would repair a node that has not joined.
 type lifecycleKind struct {
 	promise string
-	fault   string // that it needs, besides kills and partitions
-	steps   func(lifecycle) []schedule.Step
+	// fault is the fault that the test needs besides kills and partitions.
+	fault string
+	steps func(lifecycle) []schedule.Step
 }
 
 var lifecycleKinds = []lifecycleKind{
@@ -36,16 +36,20 @@ var lifecycleKinds = []lifecycleKind{
 // has a fault of longWait, and the others have any length up to longestWait.
 const longWait, longestWait = 15 * time.Second, 40 * time.Second
 
-// lifecycle draws the steps of such a test.
+// A lifecycle draws the steps of one test for a promise.
 type lifecycle struct {
 	dice
-	round    int // how many tests of the kind there were before
-	nodes    []string
-	node     string // takes turns, and begins with the first one, which often founds the cluster
+	// round counts the earlier tests of the same kind.
+	round int
+	nodes []string
+	// node is the target. The nodes take turns, beginning with the first one, which often founds the cluster.
+	node     string
 	election time.Duration
-	wait     time.Duration
+	// wait is how long the node stays cut off or absent.
+	wait time.Duration
 }
 
+// promisedKinds returns the kinds of test that the system promises to survive, and whose faults the cluster has.
 func (s *System) promisedKinds() []lifecycleKind {
 	return lists.Filter(lifecycleKinds, func(kind lifecycleKind) bool {
 		fault, _ := schedule.Named(kind.fault)
@@ -62,7 +66,9 @@ func (s *System) LifecycleKinds() int { return len(s.promisedKinds()) }
 func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Schedule, timeLimit time.Duration) {
 	kinds := s.promisedKinds()
 	l := lifecycle{
-		dice: dice{rand.New(rand.NewPCG(seed, 0x6c696665))}, round: turn / len(kinds), nodes: NodeNames(nodes),
+		dice:     newDice(seed, lifecycleStream),
+		round:    turn / len(kinds),
+		nodes:    NodeNames(nodes),
 		election: s.ElectionOf(seed).Round(time.Millisecond),
 	}
 	l.node = l.nodes[l.round%nodes]
@@ -81,11 +87,13 @@ func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Sc
 	return faults, timeLimit + max(3*l.election, time.Second)
 }
 
+// duringStart returns a schedule whose only step happens during the first start of the cluster.
 func duringStart(step schedule.Step) []schedule.Step {
 	step.DuringStart = true
 	return []schedule.Step{step}
 }
 
+// isolation returns a step that cuts the node off from all others.
 func (l lifecycle) isolation(at time.Duration) schedule.Step {
 	return schedule.Step{
 		At: at, Duration: l.wait, Fault: "partition", Target: l.node, Params: schedule.Params{"kind": "isolate"},
@@ -109,7 +117,8 @@ func (l lifecycle) earlyPartition() []schedule.Step {
 // lateNodes starts one node long before the others, or long after them.
 func (l lifecycle) lateNodes() []schedule.Step {
 	late := []string{l.node}
-	if l.round%4 == 0 || l.round%4 == 3 {
+	startsFirst := l.round%4 == 0 || l.round%4 == 3
+	if startsFirst {
 		late = schedule.Without(l.nodes, late)
 	}
 	return duringStart(schedule.Step{Duration: l.wait, Fault: faultspec.LateStart, Target: strings.Join(late, ",")})
@@ -117,6 +126,7 @@ func (l lifecycle) lateNodes() []schedule.Step {
 
 // crashAtFirstWrites goes through the writes and fsyncs with which a node creates its files.
 func (l lifecycle) crashAtFirstWrites() []schedule.Step {
+	// points is the number of writes or fsyncs at which the crash is tried.
 	const points = 8
 	number := strconv.Itoa(1 + l.round/2%points)
 	params := schedule.Params{"fsyncs": "0", "writes": number, "lost": "none"}
@@ -126,6 +136,7 @@ func (l lifecycle) crashAtFirstWrites() []schedule.Step {
 	return duringStart(schedule.Step{Duration: l.downtime(), Fault: "kill-at", Target: l.node, Params: params})
 }
 
+// earlyKill kills a node around the time of the first election.
 func (l lifecycle) earlyKill() []schedule.Step {
 	at := l.duration(l.election/32, 2*l.election)
 	return duringStart(schedule.Step{At: at, Duration: l.downtime(), Fault: "kill", Target: l.node})
@@ -133,11 +144,13 @@ func (l lifecycle) earlyKill() []schedule.Step {
 
 func (l lifecycle) downtime() time.Duration { return l.duration(l.election/8, 2*l.election) }
 
+// startWithoutNames lets the names of the peers fail to resolve during the first start.
 func (l lifecycle) startWithoutNames() []schedule.Step {
 	target := pick(l.dice, []string{l.node, schedule.All})
 	return duringStart(schedule.Step{Duration: l.wait, Fault: faultspec.DNS, Target: target})
 }
 
+// restartWithoutNames restarts a node while it cannot resolve the names of its peers.
 func (l lifecycle) restartWithoutNames() []schedule.Step {
 	return []schedule.Step{
 		{At: l.election, Duration: l.election + l.wait, Fault: faultspec.DNS, Target: l.node},
@@ -154,6 +167,7 @@ func (l lifecycle) emptyNode() []schedule.Step {
 	return []schedule.Step{{At: 2 * l.election, Duration: l.election, Fault: "amnesia", Target: target}}
 }
 
+// isolatedEmptyNode lets a node lose its data while it cannot reach the others.
 func (l lifecycle) isolatedEmptyNode() []schedule.Step {
 	isolation := l.isolation(l.election)
 	isolation.Duration += l.election

@@ -27,12 +27,14 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 		if err := test.Schedule.Validate(NodeNames(3), test.TimeLimit+test.Overtime); err != nil {
 			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
 		}
-		if i > 0 && !steps[i].AfterRecovery || i+1 < len(steps) && !steps[i+1].AfterRecovery {
-			t.Errorf("seed %d: step %d does not run alone", test.Schedule.Seed, i+1)
+		overlapsPrevious := i > 0 && !steps[i].AfterRecovery
+		overlapsNext := i+1 < len(steps) && !steps[i+1].AfterRecovery
+		if overlapsPrevious || overlapsNext {
+			t.Errorf("seed %d: step %d overlaps another one, want it to run alone", test.Schedule.Seed, i+1)
 		}
 	}
 	if seen["remove"] < 10 || seen["remove-running"] == 0 || seen["demote"] == 0 {
-		t.Errorf("of 200 tests: %v", seen)
+		t.Errorf("200 tests have the changes %v, want at least 10 of remove, and some of remove-running and demote", seen)
 	}
 	for _, test := range drawn(described, Test{Nodes: 3}) {
 		if slices.ContainsFunc(test.Schedule.Steps, leavesTwoVoters) {
@@ -55,13 +57,14 @@ func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 				needed := map[string]string{"add": "remove", "promote": "add"}[step.Fault]
 				isActive := func(s schedule.Step) bool { return s.Fault == needed && s.At+s.Duration > step.At }
 				if needed != "" && (step.AfterRecovery || !slices.ContainsFunc(steps[:i], isActive)) {
-					t.Fatalf("seed %d: step %d has no %s", test.Schedule.Seed, i+1, needed)
+					t.Fatalf("seed %d: step %d is %s, want it during a step of %s", test.Schedule.Seed, i+1, step.Fault, needed)
 				}
 				seen[step.Fault+step.Params["as"]] = true
 			}
 		}
 		if !seen["addvoter"] || seen["addlearner"] != hasLearners || seen["promote"] != hasLearners {
-			t.Errorf("learners %t: %v", hasLearners, seen)
+			t.Errorf("the tests have %v, want an added voter, and learners that are added and promoted: %t",
+				seen, hasLearners)
 		}
 	}
 	system := described

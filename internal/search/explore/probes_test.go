@@ -29,6 +29,6 @@ func TestSomeTestsProbeWithTheFaultsThatTheyMayHave(t *testing.T) {
 		}
 	}
 	if len(seen) != 5 || seen["kill"] > 0 || seen["pause"] > 20 {
-		t.Errorf("of 60 tests: %v", seen)
+		t.Errorf("60 tests probe with %v, want 5 faults, no kill and at most 20 pauses", seen)
 	}
 }

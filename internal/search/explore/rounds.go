@@ -10,19 +10,22 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// drawRounds gives a test rounds of a few overlapping faults, each of which begins when the cluster has recovered from
-// the one before. Lanes repeat a few faults, and the next election or restart repairs a node that they have left stuck.
-// Rounds try many combinations, and end the faults at the first one from which a node does not recover.
+// drawRounds gives a test rounds of a few overlapping faults. Each round begins when the cluster has recovered from the
+// one before.
+//
+// Lanes only repeat a few faults, and their next election or restart repairs a node that they have left stuck. Rounds
+// try many combinations instead, and the faults end with the first round from which a node does not recover.
 func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	sizes := weights.nodesOfRounds
 	if !slices.ContainsFunc(f.templates, template.endsProcess) {
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
 	}
-	t.Nodes = cmp.Or(fixed.Nodes, min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes)))
+	t.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes))
 	t.ProbeEachNode = true
 	halvings := pick(f.dice, weights.halvingsOfRounds)
-	if t.Nodes == 1 { // a crash loses a write only if one is under way
+	if t.Nodes == 1 {
+		// A single node gets the full rate, because a crash loses a write only if one is under way.
 		halvings = 0
 	}
 	t.Rate = cmp.Or(fixed.Rate, t.rate(f.system, halvings))
@@ -60,10 +63,11 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 		}
 		at = end + f.duration(f.election/8, f.election/2)
 	}
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+	// Expand limits the number of steps.
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
 }
 
-// The lanes of the steps that accompany those of a round.
+// The drawn steps of a round have the lanes 1 to 3. The steps that accompany them have these.
 const (
 	racesLane    = 4
 	crashLane    = 5
@@ -88,11 +92,13 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 	step.At = until - f.duration(min(f.election/8, until-from), (until-from)*2/3)
 	step.Duration = t.Overtime
 	step.Until = &schedule.Trigger{State: schedule.Acknowledged}
-	step.Entry, step.Lane = f.entry, minorityLane
+	step.Entry = f.entry
+	step.Lane = minorityLane
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }
 
-// weighted lists the common groups and the power failures again, so that they are drawn more often.
+// weighted returns the groups with further copies of the common ones and of the power failures, so that these are drawn
+// more often.
 func weighted(groups []group) []group {
 	more := slices.Clone(groups)
 	endProcess := func(templates []template) bool { return templates[0].endsProcess() }
@@ -108,7 +114,7 @@ func weighted(groups []group) []group {
 
 // isRequest reports whether the steps of a group are requests of an operator.
 func (g group) isRequest() bool {
-	about := g[0][0].about
+	about := g.about()
 	return about.ChangesMembers() || about.Upgrades() || slices.Contains(about.Abilities(), schedule.Maintenance)
 }
 
@@ -135,7 +141,10 @@ func (f *faults) round() (steps []schedule.Step) {
 		s := pick(f.dice, f.scenarios)
 		own, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
 		if !s.Last && len(own) > 0 && f.takes(s.Name, own) {
-			return lists.Map(own, func(step schedule.Step) schedule.Step { step.Entry = s.Name; return step })
+			return lists.Map(own, func(step schedule.Step) schedule.Step {
+				step.Entry = s.Name
+				return step
+			})
 		}
 	}
 	node := pick(f.dice, f.nodes)
@@ -143,7 +152,8 @@ func (f *faults) round() (steps []schedule.Step) {
 	var at time.Duration
 	for lane := range pick(f.dice, weights.faultsOfRound) {
 		c := f.vary(f.templateAt(lane), nil)
-		if sameNode && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
+		canAim := c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3
+		if sameNode && canAim {
 			aimed := c
 			aimed.Target = node
 			if f.allows(aimed, nil) {
@@ -153,11 +163,13 @@ func (f *faults) round() (steps []schedule.Step) {
 		step := c.step()
 		step.At = at
 		step.Duration = f.adapt(c, f.duration(f.election/3, 3*f.election))
-		step.Entry, step.Lane = f.entry, lane+1
+		step.Entry = f.entry
+		step.Lane = lane + 1
 		if c.about.Crashes && f.chance(weights.crashAtAcknowledgement) {
 			step.When = &schedule.Trigger{State: schedule.Acknowledged}
 		}
 		steps = append(steps, step)
+		// The next step begins during this one, or at most an eighth of its duration after its end.
 		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond
 	}
 	return steps
@@ -196,7 +208,8 @@ func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 	crash := pick(f.dice, templates).step()
 	crash.At = round[i].At + round[i].Duration - time.Millisecond
 	crash.Duration = f.duration(time.Millisecond, f.election)
-	crash.Entry, crash.Lane = f.entry, crashLane
+	crash.Entry = f.entry
+	crash.Lane = crashLane
 	return append(round, crash)
 }
 

@@ -28,25 +28,30 @@ func withoutChangeOfThree(steps []schedule.Step) []schedule.Step {
 }
 
 func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
-	system, seen := described, make(map[string]bool)
+	system := described
+	seen := make(map[string]bool)
 	system.AwaitsRecovery = true
 	tests := lists.Filter(drawn(system, Test{}), hasRounds)
 	if len(tests) < 80 || len(tests) > 100 {
-		t.Errorf("%d of 200 tests", len(tests))
+		t.Errorf("%d of 200 tests have rounds, want 80 to 100", len(tests))
 	}
 	for _, test := range tests {
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil || !test.ProbeEachNode {
-			t.Fatalf("seed %d: %v; probes: %t", test.Schedule.Seed, err, test.ProbeEachNode)
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
+		}
+		if !test.ProbeEachNode {
+			t.Fatalf("seed %d does not probe each node, want that in every test with rounds", test.Schedule.Seed)
 		}
 		seen[fmt.Sprint(test.Nodes, " nodes")] = true
 		if slices.ContainsFunc(test.Schedule.Steps, schedule.Step.IsEmergency) {
-			continue // the nemesis postpones the rounds for it
+			// The nemesis postpones the rounds for an emergency.
+			continue
 		}
 		steps := withoutChangeOfThree(test.Schedule.Steps)
 		for i, step := range steps[1:] {
 			before := steps[i]
 			if step.AfterRecovery && step.At < before.At+before.Duration {
-				t.Fatalf("seed %d: %+v follows %+v", test.Schedule.Seed, step, before)
+				t.Fatalf("seed %d: a round begins with %+v, want it after the end of %+v", test.Schedule.Seed, step, before)
 			}
 			seen[step.Entry] = true
 			if !step.AfterRecovery && step.Target == before.Target && step.Target != schedule.All {
@@ -58,11 +63,14 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 		"1 nodes", "3 nodes", "5 nodes", "stale-leader", "transfer of a node with a fault", "kill of a node with a fault",
 	} {
 		if !seen[want] {
-			t.Errorf("no test has %s", want)
+			t.Errorf("no test has %s, want at least one", want)
 		}
 	}
-	if slices.ContainsFunc(slices.Concat(drawn(described, Test{}), drawn(system, Test{Nemesis: []string{"kill"}})), hasRounds) {
-		t.Error("a test has rounds although its nemesis cannot wait, or its faults were named")
+	if slices.ContainsFunc(drawn(described, Test{}), hasRounds) {
+		t.Error("a test has rounds, want none if the nemesis cannot wait")
+	}
+	if slices.ContainsFunc(drawn(system, Test{Nemesis: []string{"kill"}}), hasRounds) {
+		t.Error("a test has rounds, want none if the faults were named")
 	}
 }
 
@@ -93,12 +101,13 @@ func featuresOfRounds(t *testing.T, system System) string {
 
 func TestRoundsHaveRacesAndNeedAReturningNodeOnlyInASystemThatAllowsIt(t *testing.T) {
 	const crashes = "power-failure when acknowledged"
-	if got := featuresOfRounds(t, System{}); got != "crash in work, kill when acknowledged, "+crashes {
-		t.Error(got)
+	want := "crash in work, kill when acknowledged, " + crashes
+	if got := featuresOfRounds(t, System{}); got != want {
+		t.Errorf("the rounds of a plain system have %q, want %q", got, want)
 	}
-	want := "crash in work, kill when acknowledged, minority, " + crashes + ", races on all, races on leader"
+	want = "crash in work, kill when acknowledged, minority, " + crashes + ", races on all, races on leader"
 	if got := featuresOfRounds(t, System{HidesRaces: true, ServeWithin: 15 * time.Second}); got != want {
-		t.Error(got)
+		t.Errorf("the rounds have %q, want %q", got, want)
 	}
 }
 
@@ -108,7 +117,7 @@ func TestRoundsKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
 	}}
 	for _, test := range drawn(system, Test{Nodes: 2, Rate: 7}) {
 		if test.Nodes != 2 || test.Rate != 7 || test.Schedule.NeedingLeader() > 0 || test.Schedule.Uses("kill") {
-			t.Fatalf("%+v", test)
+			t.Fatalf("got %+v, want 2 nodes, the rate 7, no kill and no step that needs a leader", test)
 		}
 	}
 }
@@ -120,6 +129,6 @@ func TestEachValueOfASettingGetsTheSameTime(t *testing.T) {
 		times[value] += got.Pace[i]
 	}
 	if len(times) != 3 || times["1s"] != 2 || times["250ms"] != 2 || times["2s"] != 2 {
-		t.Error(times)
+		t.Errorf("the values get the times %v, want 2 for each of the three", times)
 	}
 }

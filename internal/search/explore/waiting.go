@@ -14,10 +14,11 @@ import (
 // letClientsWait lets many clients wait through several elections. A node that has lost its leadership, and perhaps
 // regained it, must not give them the answer to another request, or execute theirs again.
 func (f *faults) letClientsWait(t *Test, fixed Test) {
-	const clients, keys = 16, 3 // at least
-	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, f.duration(6*f.election, 16*f.election)), time.Minute))
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, clients))
-	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, keys))
+	const minClients, minKeys = 16, 3
+	timeout := max(t.OpTimeout, f.duration(6*f.election, 16*f.election))
+	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(timeout, time.Minute))
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, minClients))
+	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, minKeys))
 }
 
 // overtime returns for how long a fault must be able to last, so that it shows whether the remaining quorum is stuck.
@@ -44,10 +45,12 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	step := pick(f.dice, templates).step()
 	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
 	step.Duration = f.timeLimit + overtime - step.At
-	step.Entry, step.Lane = f.entry, maxTimedLanes+f.triggeredLanes+1
+	step.Entry = f.entry
+	step.Lane = maxTimedLanes + f.triggeredLanes + 1
 	t.Overtime = overtime
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // sorts the steps
+	// Expand sorts the steps.
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
 }
 
 // lastingFaults are the faults during which it is certain what the nodes can do.
@@ -58,7 +61,8 @@ func (f *faults) leavesQuorum(c template) bool {
 	if !slices.Contains(lastingFaults, c.about.Name) || c.Least > len(f.nodes) {
 		return false
 	}
-	if c.Params["kind"] == "random-halves" && len(f.nodes)%2 == 0 { // another draw may give two equal sides
+	if c.Params["kind"] == "random-halves" && len(f.nodes)%2 == 0 {
+		// The run may draw two equal sides, of which neither is a quorum.
 		return false
 	}
 	step := c.step()
@@ -71,7 +75,8 @@ func (f *faults) leavesQuorum(c template) bool {
 	}
 	isCut := func(from, to string) bool { return slices.Contains(planned.Pairs, faultspec.Pair{From: from, To: to}) }
 	return !slices.ContainsFunc(planned.Pairs, func(p faultspec.Pair) bool {
-		partial := slices.ContainsFunc(f.nodes, func(via string) bool { return !isCut(p.To, via) && !isCut(via, p.From) })
-		return p.From == clusters.Client || p.To == clusters.Client || partial && !f.system.AnyQuorum
+		cutsClients := p.From == clusters.Client || p.To == clusters.Client
+		isPartial := slices.ContainsFunc(f.nodes, func(via string) bool { return !isCut(p.To, via) && !isCut(via, p.From) })
+		return cutsClients || isPartial && !f.system.AnyQuorum
 	})
 }

@@ -1,6 +1,6 @@
 package explore
 
-// odds are a probability: n in m cases.
+// odds are a probability of n in m cases.
 type odds struct{ n, m int }
 
 // weights has all probabilities of a search. In a list, a value that stands twice is drawn twice as often. Any change
@@ -46,7 +46,7 @@ var weights = struct {
 	coresInRaces, coresOfLeader                        []string
 	delays                                             odds
 }{
-	// The cluster. Small ones are fast and lose their quorum easily, so 3 and 5 nodes are preferred.
+	// Small clusters are fast and lose their quorum easily, so 3 and 5 nodes are preferred.
 	nodes: []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7},
 	// A single node is fast, and no other node hides what it loses in a crash.
 	nodesOfRounds: []int{1, 1, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5},
@@ -56,13 +56,14 @@ var weights = struct {
 	// Without a delay, hardly a message is under way when a fault begins.
 	linkDelay: odds{2, 3},
 
-	// The clients. Many of them reveal races, but their history is slow to check.
+	// Many clients reveal races, but their history is slow to check.
 	clients: []int{2, 4, 6, 6, 8, 10, 12, 16, 24, 32},
-	// How often the throughput is halved. A full load fills queues and logs, and a low one leaves logs almost equal.
+	// These say how often the throughput is halved. A full load fills queues and logs, and a low one leaves the logs
+	// almost equal.
 	rateHalvings: []int{0, 0, 0, 1, 1, 2, 3, 5},
 	// Requests take most of the processor time, which further tests can use for more rounds.
 	halvingsOfRounds: []int{0, 1, 2, 3, 3, 4},
-	// How often the largest size of a value is halved. The limit itself is the likeliest to be mishandled.
+	// These say how often the largest size of a value is halved. The limit itself is the likeliest to be mishandled.
 	valueHalvings: []int{0, 0, 1, 2, 4, 6, 8},
 	// Large values and pauses both lower the number of operations, so most tests have neither.
 	largeValues: odds{1, 3},
@@ -78,19 +79,19 @@ var weights = struct {
 	probeFaults:    odds{1, 5},
 	eachProbeFault: odds{5, 6},
 
-	// The faults of a test. Flipped bits excuse crashes, which would hide what other faults cause.
+	// Few tests flip bits, because that excuses crashes, which would hide what other faults cause.
 	corruptions: odds{1, 8},
 	// Each phase omits most groups of faults, because one fault can hide the effect of another. Partitions and crashes
 	// get a second chance: Raft is made for them, and most of its code runs only after them.
 	group:        odds{1, 3},
 	commonGroup:  odds{1, 2},
 	halfOfAGroup: odds{1, 2},
-	// Each of n scenarios is tried in one of n times this many phases, which leaves most phases to the lanes.
+	// With n scenarios, each is tried in one of n*scenarioRarity phases, which leaves most phases to the lanes.
 	scenarioRarity: 2,
 	// A phase has fewer lanes than this that wait for events. More would disturb each other.
 	triggeredLanes: 4,
 
-	// The steps of a lane. A lane that mixes groups lets one kind of fault follow another at once.
+	// A lane that mixes groups of faults lets one kind of fault follow another at once.
 	otherGroup: odds{1, 2},
 	// Some bugs need a fault that ends at an event, or begins a little after it.
 	endAtEvent:      odds{1, 5},
@@ -110,8 +111,8 @@ var weights = struct {
 	// Rare events mark code that seldom runs.
 	rarestEvent: 4,
 
-	// How a test with lanes ends. Of this many, some have clients that wait through elections, and some have a last fault
-	// that lasts until a write succeeds, which costs time only if the system is stuck.
+	// Of each 8 tests with lanes, one has clients that wait through elections. Four end with a fault that lasts until a
+	// write succeeds, which costs time only if the system is stuck.
 	endings: 8,
 	waiting: 1,
 	lasting: 4,
@@ -128,14 +129,15 @@ var weights = struct {
 
 	// A change of the members takes several elections, during which a test of three nodes has no other fault.
 	changeOfThree: odds{1, 2},
-	// Their writes during an election hide the bugs that need a new leader without requests.
+	// Some tests have no extra clients, because their writes during an election hide the bugs that need an idle new
+	// leader.
 	extraClients: odds{2, 3},
 
 	// A partition during the first start can also interrupt a join or the first election.
 	partitionAfterContact: odds{1, 2},
 
-	// Where the search has not been. A fault has one share unless it is listed, as those with many kinds are, and those
-	// after which most code of Raft runs.
+	// The search prefers the faults that have had less than their share. A fault has one share unless it is listed here,
+	// either because it has many kinds or because most code of Raft runs after it.
 	shares: map[string]int{
 		"partition": 8, "kill": 4, "power-failure": 3, "packet": 3, "disk": 2, "remove": 4, "transfer": 3, "demote": 2,
 	},
@@ -149,7 +151,7 @@ var weights = struct {
 	joinAsLearner: odds{2, 3},
 	promotion:     odds{1, 2},
 
-	// Absences. A change of the members takes a fourth node, and one beside another change a fifth.
+	// In a test with absences, a change of the members needs a fourth node, and two changes at a time need a fifth.
 	nodesOfAbsences: []int{3, 3, 3, 3, 5},
 	nodesOfChanges:  []int{3, 4, 4, 4, 5},
 	// The node must miss enough for a snapshot.
@@ -157,7 +159,7 @@ var weights = struct {
 	// Only registers are deleted. The other workloads show a change that is applied twice.
 	registersInAbsences: odds{1, 2},
 
-	// Rounds. Most bugs need two faults, and many need both on one node.
+	// Most bugs need two faults in a round, and many need both on one node.
 	faultsOfRound:   []int{1, 2, 2, 2, 3},
 	sameNode:        odds{2, 3},
 	scenarioAsRound: odds{1, 5},
