@@ -20,15 +20,17 @@ import (
 
 // Case holds the parameters of a test that can be reduced.
 type Case struct {
-	Steps       []schedule.Step
-	TimeLimit   time.Duration // of the clients
+	Steps []schedule.Step
+	// TimeLimit is how long the clients run.
+	TimeLimit   time.Duration
 	Nodes       int
 	Concurrency int
 	Keys        int
-	Rate        float64 // operations per second
+	// Rate is the number of operations per second, or 0 for no limit.
+	Rate float64
 }
 
-// Bounds of a case. With less time or load than this a run tests nothing.
+// These are the lower bounds of a case. With less time or load a run tests nothing.
 const (
 	minTime = 100 * time.Millisecond
 	minStep = 10 * time.Millisecond
@@ -44,8 +46,9 @@ func Minimize(
 	return reduce(ctx, c, fails, slices.Concat([]pass{shorter, withoutSteps, earlier}, laterPasses))
 }
 
-// WithSuspects is like [Minimize] for a case in which it is known when it has failed. It first tries each set of steps
-// instead of all, until one fails. It takes away time only after steps, because most shorter cases end too early.
+// WithSuspects is like [Minimize] for a case whose time of failure is known. Each element of suspects is a subset of
+// the steps that may suffice. These are tried first, until one fails. Steps are removed before time is, because most
+// shorter cases would end before the failure.
 func WithSuspects(
 	ctx context.Context, c Case, suspects [][]schedule.Step, fails func(ctx context.Context, c Case) (bool, error),
 ) (Case, error) {
@@ -67,11 +70,13 @@ func WithSuspects(
 	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, earlier, shorter}, laterPasses))
 }
 
-// pass returns the smaller cases of one kind.
+// A pass returns the candidates that are smaller than a case in one respect.
 type pass func(Case) []Case
 
+// laterPasses follow the passes that remove steps and time.
 var laterPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
 
+// reduce applies the passes in turn, and repeats them until none of them finds a smaller case that fails.
 func reduce(ctx context.Context, c Case, fails func(context.Context, Case) (bool, error), passes []pass) (Case, error) {
 	for {
 		before := c.size()
@@ -88,7 +93,8 @@ func reduce(ctx context.Context, c Case, fails func(context.Context, Case) (bool
 					return c, err
 				case failed:
 					c = smaller
-					at = min(at, max(0, len(pass(smaller))-1)) // what did not help before does not help now
+					// The earlier candidates of this pass did not fail, so their counterparts are not tried again.
+					at = min(at, max(0, len(pass(smaller))-1))
 				default:
 					at++
 				}
@@ -100,11 +106,13 @@ func reduce(ctx context.Context, c Case, fails func(context.Context, Case) (bool
 	}
 }
 
-// size is what a change must reduce: the sum of everything, in units that a reader of the case would count.
+// size returns the number that each change must reduce. Steps and nodes weigh most, because they cost a reader of the
+// case the most effort.
 func (c Case) size() float64 {
-	size := c.TimeLimit.Seconds() + c.Rate + float64(10*c.Nodes+c.Concurrency+c.Keys)
+	const stepWeight, nodeWeight = 100, 10
+	size := c.TimeLimit.Seconds() + c.Rate + float64(nodeWeight*c.Nodes+c.Concurrency+c.Keys)
 	for _, step := range c.Steps {
-		size += 100 + step.Duration.Seconds()
+		size += stepWeight + step.Duration.Seconds()
 	}
 	return size
 }
@@ -129,14 +137,15 @@ func shorter(c Case) (cases []Case) {
 	return cases
 }
 
-// Until returns the case with an earlier time limit. Steps that would begin later go, and others end earlier.
-// A step that lasts beyond the time limit, into the overtime, moves with the limit.
+// Until returns the case with an earlier time limit. Steps that would begin after it are removed, and the others end by
+// then. A step that outlasted the old limit moves with the limit, and outlasts the new one by as much.
 func Until(c Case, limit time.Duration) Case {
 	smaller := c
 	smaller.TimeLimit = limit
 	smaller.Steps = nil
 	for _, step := range c.Steps {
-		if step.DuringStart { // the time limit does not apply to it
+		if step.DuringStart {
+			// The time limit does not apply to such a step.
 			smaller.Steps = append(smaller.Steps, step)
 			continue
 		}
@@ -146,7 +155,8 @@ func Until(c Case, limit time.Duration) Case {
 			smaller.Steps = append(smaller.Steps, step)
 			continue
 		}
-		kept := min(step.Duration, minStep) // a step that was always shorter stays
+		// A step that was always shorter than minStep stays.
+		kept := min(step.Duration, minStep)
 		step.Duration = min(step.Duration, limit-step.At)
 		if step.Duration >= kept {
 			smaller.Steps = append(smaller.Steps, step)
@@ -238,10 +248,11 @@ func slower(c Case) (cases []Case) {
 }
 
 // fewerNodes returns the case with fewer nodes, the fewest first. Many systems do not start with fewer than three, so
-// only a case with three gets fewer. The steps keep as many of the nodes that they name as there are left, and a step
-// that is no longer possible goes.
+// only a case with at most three gets fewer. The nodes that steps name are renamed to the remaining ones where
+// possible, and a step that becomes impossible is removed.
 func fewerNodes(c Case) (cases []Case) {
-	var named []string // in the order of their first use
+	// named has the nodes of the steps in the order of their first use.
+	var named []string
 	for _, step := range c.Steps {
 		for _, text := range []string{step.Target, step.Params["pairs"], step.Params["chain"]} {
 			for _, node := range nodeName.FindAllString(text, -1) {
@@ -258,12 +269,14 @@ func fewerNodes(c Case) (cases []Case) {
 	for n := least; n < c.Nodes; n++ {
 		nodes := explore.NodeNames(n)
 		// Nodes that remain keep their names, and the others take the names that no step uses.
-		names, unused := make(map[string]string), schedule.Without(nodes, named)
+		names := make(map[string]string)
+		unused := schedule.Without(nodes, named)
 		for _, node := range named {
 			if slices.Contains(nodes, node) {
 				names[node] = node
 			} else if len(unused) > 0 {
-				names[node], unused = unused[0], unused[1:]
+				names[node] = unused[0]
+				unused = unused[1:]
 			}
 		}
 		smaller := c
@@ -279,6 +292,7 @@ func fewerNodes(c Case) (cases []Case) {
 	return cases
 }
 
+// usualNodes is the smallest size with which nearly every system starts.
 const usualNodes = 3
 
 var nodeName = lazy.Compile(`\bn\d+\b`)
@@ -307,14 +321,14 @@ func renamed(step schedule.Step, names map[string]string, nodes []string) (_ sch
 // maxRepetitions bounds how often one case is repeated, however rarely the test fails.
 const maxRepetitions = 20
 
-// Repetitions returns how often a case must pass until it counts as one that does not fail: if it failed as often as
-// the smallest case so far, at least one of these runs would fail with the wanted confidence. That case ran runs times
-// until it failed; 0: none has run.
+// Repetitions returns how often a candidate must pass before it counts as one that does not fail. If it failed as often
+// as the smallest case so far, at least one of these runs would fail with the given confidence. runs is the number of
+// runs that the smallest case needed to fail, or 0 if it has not run.
 func Repetitions(runs int, confidence float64) int {
 	if runs == 0 {
 		return maxRepetitions
 	}
-	// Laplace's estimate, since a case that failed in each of two runs does not always fail.
+	// This is Laplace's estimate, because a case that has failed at once need not always fail.
 	rate := 2 / float64(runs+2)
 	return min(maxRepetitions, int(math.Ceil(math.Log(1-confidence)/math.Log(1-rate))))
 }

@@ -19,17 +19,20 @@ func large() Case {
 	c := Case{TimeLimit: 2 * time.Minute, Nodes: 7, Concurrency: 20, Keys: 5, Rate: 1000}
 	for i := range 40 {
 		fault := []string{"pause", "kill", "partition", "packet"}[i%4]
-		c.Steps = append(c.Steps, schedule.Step{At: time.Duration(i) * 2 * time.Second, Duration: 4 * time.Second, Fault: fault})
+		at := time.Duration(i) * 2 * time.Second
+		c.Steps = append(c.Steps, schedule.Step{At: at, Duration: 4 * time.Second, Fault: fault})
 	}
 	return c
 }
 
-// needs fails where a kill begins while a partition is active, with two clients and a rate of 20.
-func needs(_ context.Context, c Case) (bool, error) {
+// simulatedBug fails if a kill overlaps a partition, with at least two nodes, two clients and a rate of 20.
+func simulatedBug(_ context.Context, c Case) (bool, error) {
+	beginsDuring := func(a, b schedule.Step) bool { return b.At <= a.At && a.At < b.At+b.Duration }
 	for _, cut := range c.Steps {
-		if cut.Fault == "partition" && slices.ContainsFunc(c.Steps, func(s schedule.Step) bool {
-			return s.Fault == "kill" && s.At >= cut.At && s.At < cut.At+cut.Duration || s.Fault == "kill" && cut.At >= s.At && cut.At < s.At+s.Duration
-		}) {
+		isOverlappingKill := func(s schedule.Step) bool {
+			return s.Fault == "kill" && (beginsDuring(s, cut) || beginsDuring(cut, s))
+		}
+		if cut.Fault == "partition" && slices.ContainsFunc(c.Steps, isOverlappingKill) {
 			return c.Nodes >= 2 && c.Concurrency >= 2 && c.Rate >= 20, nil
 		}
 	}
@@ -40,39 +43,44 @@ func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
 	trials := 0
 	got, err := Minimize(t.Context(), large(), func(ctx context.Context, c Case) (bool, error) {
 		trials++
-		return needs(ctx, c)
+		return simulatedBug(ctx, c)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Steps) != 2 || got.Nodes != 2 || got.Concurrency != 2 || got.Keys != 1 || got.Rate >= 40 || got.TimeLimit > 10*time.Second {
-		t.Errorf("%s: %+v", got, got.Steps)
+	if len(got.Steps) != 2 || got.Nodes != 2 || got.Concurrency != 2 || got.Keys != 1 {
+		t.Errorf("got %s, want 2 faults, 2 nodes, 2 clients and 1 key", got)
 	}
-	if fails, _ := needs(t.Context(), got); !fails {
+	if got.Rate >= 40 || got.TimeLimit > 10*time.Second {
+		t.Errorf("got %s, want a rate below 40 and at most 10 s", got)
+	}
+	if fails, _ := simulatedBug(t.Context(), got); !fails {
 		t.Error("the smallest case does not fail")
 	}
 	if trials > 300 {
-		t.Errorf("%d trials", trials)
+		t.Errorf("it took %d trials, want at most 300", trials)
 	}
 }
 
 func TestAnErrorKeepsTheSmallestCase(t *testing.T) {
-	trials, ended := 0, errors.New("no time left")
+	trials := 0
+	ended := errors.New("no time left")
 	got, err := Minimize(t.Context(), large(), func(ctx context.Context, c Case) (bool, error) {
-		if trials++; trials > 10 {
+		trials++
+		if trials > 10 {
 			return false, ended
 		}
-		return needs(ctx, c)
+		return simulatedBug(ctx, c)
 	})
 	if !errors.Is(err, ended) || got.size() >= large().size() {
-		t.Errorf("%s, %v", got, err)
+		t.Errorf("got %s and the error %v, want a smaller case and the error %v", got, err, ended)
 	}
 }
 
 func TestWhatDoesNotHelpChangesNothing(t *testing.T) {
 	got, err := Minimize(t.Context(), large(), func(_ context.Context, c Case) (bool, error) { return false, nil })
 	if err != nil || !cmp.Equal(got, large()) {
-		t.Errorf("%s, %v", got, err)
+		t.Errorf("got %s and the error %v, want the unchanged case", got, err)
 	}
 }
 
@@ -85,10 +93,10 @@ func TestStepsThatNameNodesSurviveFewerNodes(t *testing.T) {
 		return c.Nodes >= 2 && len(c.Steps) == 2 && strings.HasPrefix(c.Steps[1].Params["pairs"], c.Steps[0].Target+">"), nil
 	})
 	if err != nil || got.Nodes != 2 || got.Steps[0].Target != "n2" || got.Steps[1].Params["pairs"] != "n2>n1" {
-		t.Errorf("%s: %+v, %v", got, got.Steps, err)
+		t.Errorf("got %s with %+v and the error %v, want 2 nodes, a kill of n2 and the cut n2>n1", got, got.Steps, err)
 	}
 	if c.Steps[1].Params["pairs"] != "n7>n1,n6>n5" {
-		t.Errorf("the first case was changed: %+v", c.Steps)
+		t.Errorf("the original case has the steps %+v, want them unchanged", c.Steps)
 	}
 }
 
@@ -98,7 +106,7 @@ func TestAStepThatLastsIntoTheOvertimeMovesWithTheTimeLimit(t *testing.T) {
 	}}
 	got := Until(c, 5*time.Second).Steps
 	if len(got) != 2 || got[0].At != 3*time.Second || got[0].Duration != 32*time.Second || got[1].Duration != time.Second {
-		t.Errorf("%+v", got)
+		t.Errorf("the steps are %+v, want one of 32 s at 3 s, and then one of 1 s", got)
 	}
 }
 
@@ -109,7 +117,7 @@ func TestALateStepMovesToTheTimeThatItNeeds(t *testing.T) {
 		return len(c.Steps) == 1 && c.Steps[0].At >= 2*time.Second, nil
 	})
 	if err != nil || len(got.Steps) != 1 || got.Steps[0].At < 2*time.Second || got.TimeLimit > 5*time.Second {
-		t.Errorf("%s: %+v, %v", got, got.Steps, err)
+		t.Errorf("got %s with %+v and the error %v, want one step at 2 s or later, within 5 s", got, got.Steps, err)
 	}
 }
 
@@ -121,13 +129,13 @@ func TestAnEarlierStepDoesNotKeepClientsThatAreNotNeeded(t *testing.T) {
 		return len(c.Steps) == 1 && float64(c.Concurrency)+c.Rate*c.Steps[0].At.Seconds() >= 3, nil
 	})
 	if err != nil || got.Concurrency != 1 {
-		t.Errorf("%s: %+v, %v", got, got.Steps, err)
+		t.Errorf("got %s with %+v and the error %v, want one client", got, got.Steps, err)
 	}
 }
 
 func TestARateIsPrintedWithOneDecimal(t *testing.T) {
 	if got := (Case{Rate: 98.0 / 3}).String(); !strings.Contains(got, "per second: 32.7,") {
-		t.Error(got)
+		t.Errorf("got %q, want the rate 32.7", got)
 	}
 }
 
@@ -135,23 +143,25 @@ func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 	steps := large().Steps
 	for name, c := range map[string]struct {
 		suspects [][]schedule.Step
-		want     int // steps after two trials
+		// want is the number of steps after two trials.
+		want int
 	}{
 		"the second set": {[][]schedule.Step{steps[30:31], steps[29:31]}, 2},
 		"wrong ones":     {[][]schedule.Step{steps[:1], steps[3:5]}, 40},
 	} {
 		trials := 0
 		got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
-			if trials++; trials > 2 {
+			trials++
+			if trials > 2 {
 				return false, context.DeadlineExceeded
 			}
-			return needs(ctx, c)
+			return simulatedBug(ctx, c)
 		})
 		if len(got.Steps) != c.want {
-			t.Errorf("%s: %s after two trials", name, got)
+			t.Errorf("%s: got %s after two trials, want %d faults", name, got, c.want)
 		}
-		if got, err := WithSuspects(t.Context(), large(), c.suspects, needs); err != nil || len(got.Steps) != 2 {
-			t.Errorf("%s: %s, %v", name, got, err)
+		if got, err := WithSuspects(t.Context(), large(), c.suspects, simulatedBug); err != nil || len(got.Steps) != 2 {
+			t.Errorf("%s: got %s and the error %v, want 2 faults in the end", name, got, err)
 		}
 	}
 }
