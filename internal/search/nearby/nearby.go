@@ -23,9 +23,12 @@ type Test struct {
 
 // The bounds of a variant. Times mostly grow, because shrinking has made them as short as possible.
 const (
-	unchangedShare       = 8 // one variant in so many has only other seeds
+	// One variant in unchangedShare differs only in its seeds.
+	unchangedShare = 8
+	// Each time between two steps is multiplied by a factor in this range.
 	minFactor, maxFactor = 0.7, 3.0
-	maxRounds            = 4
+	// maxRounds is how often a variant may play the steps of the test.
+	maxRounds = 4
 	// maxLength limits a variant with several rounds. A longer test already has room for many attempts.
 	maxLength = 30 * time.Second
 	// A script takes its unit of time from a measurement, which had about this error.
@@ -101,6 +104,7 @@ func endOf(step schedule.Step) time.Duration { return step.At + step.Duration }
 // addRound appends the steps of a test. Each time between two of their beginnings and ends gets a factor of its own, so
 // the steps keep their order, and the same ones overlap. The times after the time limit stay as long as they are.
 func (t *Test) addRound(original Test, factor func() float64) {
+	// moved maps each instant of the original to its time in the variant.
 	moved := map[time.Duration]time.Duration{original.TimeLimit: 0}
 	for _, step := range original.Faults.Steps {
 		moved[step.At] = 0
@@ -118,14 +122,16 @@ func (t *Test) addRound(original Test, factor func() float64) {
 		previous = at
 	}
 	for _, step := range original.Faults.Steps {
-		if step.DuringStart { // its times do not count from those of the clients
+		if step.DuringStart {
+			// The times of such a step do not count from the start of the clients, so it does not move.
 			step.Duration = scale(step.Duration, factor())
 			t.Faults.Steps = append(t.Faults.Steps, step)
 			continue
 		}
 		step.Duration = moved[endOf(step)] - moved[step.At]
 		step.At = moved[step.At]
-		if !step.IsRandom() { // the faults of an earlier round may still be healing, and then it is skipped
+		if !step.IsRandom() {
+			// An entry lets the nemesis skip the step if the faults of an earlier round are still healing.
 			step.Entry = step.Fault
 		}
 		t.Faults.Steps = append(t.Faults.Steps, step)
@@ -133,6 +139,7 @@ func (t *Test) addRound(original Test, factor func() float64) {
 	t.TimeLimit = moved[original.TimeLimit]
 }
 
+// addLastMargin lets the clients work after a round, unless a step of the round outlasts them.
 func (t *Test) addLastMargin(original Test, random *rand.Rand) {
 	if !original.hasOvertime() {
 		t.TimeLimit += margin(original, random)

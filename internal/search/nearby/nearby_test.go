@@ -12,10 +12,12 @@ import (
 
 const ms = time.Millisecond
 
+// saved returns a test of two seconds with the given steps.
 func saved(steps ...schedule.Step) Test {
 	return Test{Faults: schedule.Schedule{Seed: 1, Steps: steps}, TimeLimit: 2000 * ms}
 }
 
+// overlapping returns a test with a step during another one, and a step that begins when another one ends.
 func overlapping() Test {
 	return saved(
 		schedule.Step{At: 0, Duration: 600 * ms, Fault: "pause", Target: schedule.Leader},
@@ -46,7 +48,7 @@ func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 		for i := range before {
 			for j := range i {
 				if cmp.Compare(before[i], before[j]) != cmp.Compare(after[i], after[j]) {
-					t.Fatalf("seed %d: %v have become %v", seed, before, after)
+					t.Fatalf("seed %d: the instants are %v, want them in the same order as %v", seed, after, before)
 				}
 			}
 		}
@@ -56,11 +58,14 @@ func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 		lengths[variant.TimeLimit] = true
 		rounds[len(variant.Faults.Steps)/3] = true
 	}
-	if len(lengths) < 100 || len(rounds) != maxRounds || !lengths[original.TimeLimit] {
-		t.Errorf("%d lengths, and the rounds %v", len(lengths), rounds)
+	if len(lengths) < 100 || !lengths[original.TimeLimit] {
+		t.Errorf("the variants have %d lengths, want at least 100, including the original one", len(lengths))
+	}
+	if len(rounds) != maxRounds {
+		t.Errorf("the numbers of rounds are %v, want each from 1 to %d", rounds, maxRounds)
 	}
 	if !reflect.DeepEqual(original, overlapping()) {
-		t.Errorf("the test has become %+v", original)
+		t.Errorf("the original test has become %+v, want it unchanged", original)
 	}
 }
 
@@ -69,7 +74,7 @@ func TestAFaultWithALastingEffectIsNotRepeated(t *testing.T) {
 		original := saved(schedule.Step{At: 100 * ms, Duration: 500 * ms, Fault: fault, Target: "n2"})
 		for seed := range uint64(50) {
 			if steps := original.Variant(seed).Faults.Steps; len(steps) != 1 {
-				t.Fatalf("%s has become %+v", fault, steps)
+				t.Fatalf("%s has become %+v, want a single step", fault, steps)
 			}
 		}
 	}
@@ -80,7 +85,7 @@ func TestAStepThatOutlastsTheTimeLimitStillDoesSoAsLong(t *testing.T) {
 	for seed := range uint64(50) {
 		variant := original.Variant(seed)
 		if steps := variant.Faults.Steps; len(steps) != 1 || endOf(steps[0])-variant.TimeLimit != 30*time.Second {
-			t.Fatalf("%+v", variant)
+			t.Fatalf("got %+v, want one step that ends 30 s after the time limit", variant)
 		}
 	}
 }
@@ -92,12 +97,15 @@ func TestAScriptKeepsItsRuleAndItsTimeLimit(t *testing.T) {
 	for seed := range uint64(20) {
 		variant := original.Variant(seed)
 		if variant.Faults.Script.Rule != original.Faults.Script.Rule || variant.TimeLimit != original.TimeLimit {
-			t.Fatalf("%+v", variant)
+			t.Fatalf("got %+v, want the rule and the time limit of %+v", variant, original)
 		}
 		elections[variant.Faults.Script.Election] = true
 	}
-	if len(elections) < 10 || original.Faults.Script.Election != time.Second {
-		t.Errorf("%s has become %v", original.Faults.Script.Election, elections)
+	if len(elections) < 10 {
+		t.Errorf("the variants have the election times %v, want at least 10 different ones", elections)
+	}
+	if got := original.Faults.Script.Election; got != time.Second {
+		t.Errorf("the election time of the original has become %s, want 1s", got)
 	}
 }
 
@@ -110,11 +118,11 @@ func TestASimilarVariantKeepsTheSeedAndMovesEachStepOnlyALittle(t *testing.T) {
 		faults := original.Similar(seed).Faults
 		at := faults.Steps[0].At
 		if faults.Seed != 7 || len(faults.Steps) != 1 || at < 2*time.Second || at > 4500*time.Millisecond {
-			t.Fatalf("seed %d: %+v", seed, faults)
+			t.Fatalf("seed %d: got %+v, want the seed 7 and one step between 2 s and 4.5 s", seed, faults)
 		}
 		times[at] = true
 	}
 	if len(times) < 50 {
-		t.Errorf("only %d variants differ", len(times))
+		t.Errorf("%d variants differ, want at least 50", len(times))
 	}
 }
