@@ -28,8 +28,10 @@ func RecordOf(events []histories.Event) Record {
 
 // Comparison is the result of repeating a failed test.
 type Comparison struct {
-	Exact bool   // the test has failed again, with the same history
-	Text  string // for people; its further lines are indented
+	// Exact is true if the test has failed again, with the same history.
+	Exact bool
+	// Text describes the result for people. Its further lines are indented.
+	Text string
 }
 
 // Compare compares a failed run with its repetition in a new process.
@@ -54,7 +56,7 @@ func Compare(first, again Record, failedAgain bool) Comparison {
 		"tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, before, after)}
 }
 
-// firstDifference returns -1 for equal records.
+// firstDifference returns the index of the first event in which two records differ, or -1 if they are equal.
 func firstDifference(a, b Record) int {
 	for i := range max(len(a), len(b)) {
 		if a.line(i) != b.line(i) {
@@ -81,8 +83,10 @@ func around(a, b string) (string, string) {
 	for common < min(len(x), len(y)) && x[common] == y[common] {
 		common++
 	}
+	// Two thirds of the shown characters precede the difference.
 	if from := common - maxShown*2/3; from > 0 {
-		a, b = "…"+string(x[from:]), "…"+string(y[from:])
+		a = "…" + string(x[from:])
+		b = "…" + string(y[from:])
 	}
 	return words.Printable(words.Short(a, maxShown)), words.Printable(words.Short(b, maxShown))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
+// recordOn returns the record of a history with one invocation on each of the nodes.
 func recordOn(nodes ...string) Record {
 	var events []histories.Event
 	for _, node := range nodes {
@@ -32,9 +33,12 @@ func TestOnlyTheSameHistoryWithTheSameFailureIsExact(t *testing.T) {
 		"one crash":       {nil, recordOn("n1"), false, false, []string{"did not crash"}},
 	} {
 		got := Compare(c.first, c.again, c.failed)
+		if got.Exact != c.exact {
+			t.Errorf("%s: exact is %t, want %t", name, got.Exact, c.exact)
+		}
 		for _, part := range c.says {
-			if got.Exact != c.exact || !strings.Contains(got.Text, part) {
-				t.Errorf("%s: %+v, want %q", name, got, part)
+			if !strings.Contains(got.Text, part) {
+				t.Errorf("%s: the text is %q, want %q in it", name, got.Text, part)
 			}
 		}
 	}
@@ -43,7 +47,7 @@ func TestOnlyTheSameHistoryWithTheSameFailureIsExact(t *testing.T) {
 func TestOnlyAnotherVersionIsWarnedAbout(t *testing.T) {
 	for written, want := range map[string]string{"v2": "", "v1": "Capsize v1 and not from v2", "": "an earlier version"} {
 		if got := VersionWarning(written, "v2"); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("%q: %q", written, got)
+			t.Errorf("the warning for the version %q is %q, want %q", written, got, want)
 		}
 	}
 }
