@@ -14,19 +14,20 @@ import (
 type Evidence struct {
 	// Repeated counts the tests of the search that were repeated with the release, and Shared those that failed again.
 	Repeated, Shared int
-	// Variants counts those that ran with both programs. InCopy and InRelease count their failures.
+	// Variants counts the variants that ran with both programs. InCopy and InRelease count how many of them failed with
+	// each.
 	Variants, InCopy, InRelease int
 }
 
 const (
 	// farMore is how many times as often the working copy must fail.
 	farMore = 4
-	// A search looks at several entries after each variant, so the level for one look is low. It takes seven failures
-	// in seven variants, or about ten in many.
+	// significance is the highest p-value at which a finding is new. It is low because a search checks several findings
+	// after each variant. It takes seven failures in seven variants, or about ten in many.
 	significance = 0.001
 	// variantsPerFailure is how rare a failure of the working copy may be, and still be worth further variants.
 	variantsPerFailure = 10
-	// minOwnFailures is the number of failures that suffices at the end, if all are those of the working copy.
+	// minOwnFailures is the number of failures that suffices at the end, if the release has had none.
 	minOwnFailures = 5
 )
 
@@ -36,7 +37,9 @@ func (e Evidence) IsNew() bool { return e.InCopy >= farMore*e.InRelease && e.cha
 // IsSuspicious reports whether further variants may soon show that the finding is new.
 func (e Evidence) IsSuspicious() bool {
 	isFarMore := e.InCopy+e.Repeated >= farMore*(e.InRelease+e.Shared)
-	return isFarMore && e.Variants < variantsPerFailure*e.InCopy+min(1+e.Repeated, variantsPerFailure)
+	// Each failure of the working copy earns further variants, beyond the few that every finding gets.
+	allowedVariants := variantsPerFailure*e.InCopy + min(1+e.Repeated, variantsPerFailure)
+	return isFarMore && e.Variants < allowedVariants
 }
 
 // IsOnlyInCopy reports whether the finding is new because the release has never failed. It needs fewer variants than

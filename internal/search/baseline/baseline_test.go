@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// shareOfNew returns how many comparisons call a finding new, if variants fail with two probabilities.
+// shareOfNew returns the share of the comparisons that call a finding new, if a variant fails with the probability
+// inCopy in the working copy, and with inRelease in the release.
 func shareOfNew(inCopy, inRelease float64) float64 {
 	const comparisons, maxVariants = 2000, 100
 	random := rand.New(rand.NewPCG(1, 0))
@@ -31,12 +32,13 @@ func shareOfNew(inCopy, inRelease float64) float64 {
 func TestOnlyAWorkingCopyThatFailsFarMoreOftenIsAccused(t *testing.T) {
 	for _, both := range []float64{0, 0.02, 0.1, 0.3, 0.6, 1} {
 		if share := shareOfNew(both, both); share > 0.005 {
-			t.Errorf("equal programs that fail with the probability %v differ in %v of the comparisons", both, share)
+			t.Errorf("equal programs that fail with the probability %v differ in %v of the comparisons, want at most 0.005",
+				both, share)
 		}
 	}
-	for _, c := range [][2]float64{{1, 0}, {0.3, 0}, {0.8, 0.05}} {
-		if share := shareOfNew(c[0], c[1]); share < 0.9 {
-			t.Errorf("the probabilities %v are told apart in %v of the comparisons", c, share)
+	for _, c := range []struct{ inCopy, inRelease float64 }{{1, 0}, {0.3, 0}, {0.8, 0.05}} {
+		if share := shareOfNew(c.inCopy, c.inRelease); share < 0.9 {
+			t.Errorf("the probabilities %+v are told apart in %v of the comparisons, want at least 0.9", c, share)
 		}
 	}
 }
@@ -47,8 +49,8 @@ func TestAFewFailuresSufficeAtTheEndOnlyIfTheReleaseNeverFailed(t *testing.T) {
 		{Repeated: 1, Variants: 5, InCopy: 1}:               false,
 		{Repeated: 1, Variants: 5, InCopy: 5, InRelease: 1}: false,
 	} {
-		if e.IsOnlyInCopy() != want {
-			t.Errorf("%+v is new: %t", e, !want)
+		if got := e.IsOnlyInCopy(); got != want {
+			t.Errorf("%+v is new: %t, want %t", e, got, want)
 		}
 	}
 }
