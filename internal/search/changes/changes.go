@@ -1,7 +1,8 @@
 // Package changes finds the changed lines of a Go program that no test has run. [Read] compares the source from which
 // the program was built with a commit, and [Set.Report] looks up the marks of those lines after the tests.
 //
-// A line counts as run only if the marks of all its code are set. A line without marks is listed as not measured.
+// A mark is a flag that the instrumented program sets when a piece of its code runs. A line counts as run only if the
+// marks of all its code are set. A line without marks is listed as not measured.
 package changes
 
 import (
@@ -143,7 +144,8 @@ func (s *Set) addCheckout(ctx context.Context, checkout, base string) (start wor
 // open returns a file as it was compiled, or else as it is now. It returns nil for a file that nobody expects to run,
 // such as a test or a file of another module.
 func (s *Set) open(path string) *file {
-	name, _ := filepath.Rel(s.root, path) // Both are absolute.
+	// Rel cannot fail, because both paths are absolute.
+	name, _ := filepath.Rel(s.root, path)
 	f := &file{name: filepath.ToSlash(name)}
 	f.Source, f.isCompiled = s.compiled[path]
 	if f.isCompiled {
@@ -162,12 +164,15 @@ func (s *Set) open(path string) *file {
 	if !s.modules[module] || !info.Mode().IsRegular() {
 		return nil
 	}
-	text, _ := os.ReadFile(path) // The program does not depend on the file.
+	// An unreadable file counts as empty, because the program does not depend on it.
+	text, _ := os.ReadFile(path)
 	f.Text = string(text)
 	return f
 }
 
+// isIgnoredByBuild reports whether the go command leaves a file or a directory out of a program.
 func isIgnoredByBuild(name string) bool {
-	return name == "testdata" || name == "vendor" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") ||
-		strings.HasSuffix(name, "_test.go")
+	isHidden := strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
+	isForTests := name == "testdata" || strings.HasSuffix(name, "_test.go")
+	return isHidden || isForTests || name == "vendor"
 }

@@ -45,11 +45,19 @@ func changesAfter(t *testing.T, script, base string, marks []byte) string {
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	paths, _ := filepath.Glob(filepath.Join(shell.Dir, "repo/m/*.go"))
-	set, err := Read(t.Context(), lists.Map(paths, func(path string) statements.Source {
-		text, _ := os.ReadFile(path)
-		return statements.Source{Path: path, Text: string(text)}
-	}), base)
+	paths, err := filepath.Glob(filepath.Join(shell.Dir, "repo/m/*.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sources []statements.Source
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sources = append(sources, statements.Source{Path: path, Text: string(text)})
+	}
+	set, err := Read(t.Context(), sources, base)
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -102,8 +110,8 @@ func TestTheChangedLinesAreThoseOfTheBranchAndTheWorkingTree(t *testing.T) {
 
 func TestMarksClearALineButNotRemovedCode(t *testing.T) {
 	got := changesAfter(t, "edit first; sed -i /third/d a.go", "", bytes.Repeat([]byte{1}, 9))
-	if got != "m/a.go:8 removed" {
-		t.Errorf("got %q", got)
+	if want := "m/a.go:8 removed"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -120,8 +128,9 @@ func TestAMissingHistoryIsNamedAndOnlyAWrongBaseIsAnError(t *testing.T) {
 		{script: "rm a.go", base: "main", want: "a release has no changed lines"},
 	} {
 		got := changesAfter(t, c.script, c.base, nil)
-		if !strings.Contains(got, c.want) || strings.HasPrefix(got, "error") != (c.base != "") {
-			t.Errorf("%+v: got %q", c, got)
+		wantsError := c.base != ""
+		if !strings.Contains(got, c.want) || strings.HasPrefix(got, "error") != wantsError {
+			t.Errorf("after %q: got %q, want %q, as an error: %t", c.script, got, c.want, wantsError)
 		}
 	}
 }
@@ -134,7 +143,7 @@ func FuzzNoLineOfAFileOutsideTheProgramHasRun(f *testing.F) {
 		var result reports.ChangedCode
 		changed.addTo(&result, bytes.Repeat([]byte{1}, len(text)))
 		if result.Ran > 0 {
-			t.Errorf("%d lines have run", result.Ran)
+			t.Errorf("%d lines have run, want none", result.Ran)
 		}
 	})
 }

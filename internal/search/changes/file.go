@@ -20,7 +20,7 @@ type file struct {
 	statements.Source
 	name       string
 	isCompiled bool
-	// hunks count the lines that [codeLines] returns.
+	// hunks has the changes. Their positions are indexes into the result of [codeLines].
 	hunks []workcopy.Hunk
 }
 
@@ -43,8 +43,12 @@ func (f *file) addTo(result *reports.ChangedCode, marks []byte) {
 	// Only a file that was not compiled can have errors, and the parser returns a tree for it too.
 	syntax, _ := parser.ParseFile(token.NewFileSet(), "", f.Text, parser.ParseComments|parser.SkipObjectResolution)
 	m := measuredFile{
-		file: f, syntax: syntax, layout: new(statements.Layout), marks: marks, lines: codeLines(f.Text),
-		texts: strings.Split(f.Text, "\n"),
+		file:   f,
+		syntax: syntax,
+		layout: new(statements.Layout),
+		marks:  marks,
+		lines:  codeLines(f.Text),
+		texts:  strings.Split(f.Text, "\n"),
 	}
 	if f.isCompiled {
 		m.layout = statements.LayoutOf(syntax)
@@ -113,6 +117,7 @@ func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	return ""
 }
 
+// whyUnmarked returns the reason why a line of the file has no marks.
 func (m *measuredFile) whyUnmarked() reports.LineState {
 	switch {
 	case !m.isCompiled:

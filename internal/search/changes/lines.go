@@ -43,7 +43,9 @@ func codeLines(text string) (lines []codeLine) {
 		case kind == token.RBRACE:
 			depth = max(0, depth-1)
 		}
-		if number := file.PositionFor(at, false).Line; len(lines) == 0 || lines[len(lines)-1].number != number {
+		number := file.PositionFor(at, false).Line
+		beginsLine := len(lines) == 0 || lines[len(lines)-1].number != number
+		if beginsLine {
 			lines = append(lines, codeLine{number: number})
 			spelled.Reset()
 			// Git uses the indentation to choose among diffs of the same size.
