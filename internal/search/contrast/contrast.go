@@ -22,41 +22,56 @@ type Event struct {
 	Line string
 }
 
-// What an event needs to be shown.
+// These thresholds decide whether an event is shown.
 const (
-	minFailed, minPassed = 4, 8 // tests
-	minFailedShare       = 0.8  // a poll or a log can miss an event
-	minWeightedShare     = 0.7
-	maxPassedShare       = 0.6
-	maxChance            = 0.01 // that the counts are so uneven by accident
-	maxExcess            = 0.3  // by which its share of the passed tests exceeds that of the best event
-	maxShown             = 3
+	// A comparison needs at least minFailed failed tests and minPassed passed ones.
+	minFailed, minPassed = 4, 8
+	// minFailedShare is the share of the failed tests that must have the event. It is below 1, because a poll or a log
+	// can miss an event.
+	minFailedShare = 0.8
+	// minWeightedShare is the same bound for [Tests.weightedShare].
+	minWeightedShare = 0.7
+	// maxPassedShare is the share of the passed tests that may have the event too.
+	maxPassedShare = 0.6
+	// maxChance is the highest probability that the counts are so uneven by accident.
+	maxChance = 0.01
+	// maxExcess is how far an event's share of the passed tests may exceed the share of the best event.
+	maxExcess = 0.3
+	// maxShown is the number of events that are shown.
+	maxShown = 3
 	// An event that only a part of the failed tests has must be minRatio times as frequent in them as in the others.
 	minPartialShare, minRatio = 0.5, 5
-	// Two events are one if they are this close in the failed run, and if this share of the tests with either has both.
-	together   = 250 * time.Millisecond
-	minOverlap = 0.8
+	// Two events count as one if they are within maxDistance in the failed run, and if minOverlap of the tests with
+	// either have both.
+	maxDistance = 250 * time.Millisecond
+	minOverlap  = 0.8
 )
 
 // candidate is an event of the failed run, with the counts of its kind.
 type candidate struct {
 	Event
 	failed, passed evidence.Share
-	weighted       float64 // see [Tests.weightedShare]
-	ofFamilies     float64 // the same with equal weights
-	isOnAffected   bool    // the counts are those of one node in each test
+	// weighted is the share of the failed tests, in which each family weighs as much as the root of its size.
+	weighted float64
+	// ofFamilies is that share if all families weigh the same.
+	ofFamilies float64
+	// isOnAffected is true if the counts include only the events of one node in each test.
+	isOnAffected bool
 }
 
-// candidatesOf returns the ways to count an event. Some node restarts in most tests, but it tells much if that was
-// always the affected one. A test that has passed has no such node, so there the one with the same name takes its
-// place.
+// candidatesOf returns the ways to count an event: on any node, and on the affected one. For example, some node
+// restarts in most tests, but it matters if that was always the affected node. A passed test has no affected node, so
+// the node with the same name stands in for it.
 func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
 	equally := func(float64) float64 { return 1 }
 	count := func(inFailed, inPassed string) candidate {
 		f := feature{e.Kind, inFailed}
 		return candidate{
-			Event: e, failed: failed.share(f), passed: passed.share(feature{e.Kind, inPassed}),
-			weighted: failed.weightedShare(f, math.Sqrt), ofFamilies: failed.weightedShare(f, equally),
+			Event:        e,
+			failed:       failed.share(f),
+			passed:       passed.share(feature{e.Kind, inPassed}),
+			weighted:     failed.weightedShare(f, math.Sqrt),
+			ofFamilies:   failed.weightedShare(f, equally),
 			isOnAffected: inFailed == affectedNode,
 		}
 	}
@@ -67,6 +82,7 @@ func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
 	return candidates
 }
 
+// separates reports whether nearly all failed tests have the event, and significantly fewer of the passed ones.
 func (c candidate) separates() bool {
 	isInFailed := c.failed.Fraction() >= minFailedShare && c.weighted >= minWeightedShare
 	return isInFailed && c.passed.Fraction() <= maxPassedShare && c.chance() <= maxChance
@@ -144,19 +160,21 @@ func Fisher(first, second evidence.Share) (p float64) {
 func logChoose(n, k int) float64 { return logFactorial(n) - logFactorial(k) - logFactorial(n-k) }
 
 func logFactorial(n int) float64 {
-	value, _ := math.Lgamma(float64(n + 1)) // the sign is positive
+	// The sign is ignored, because a factorial is positive.
+	value, _ := math.Lgamma(float64(n + 1))
 	return value
 }
 
 // isSameAs reports whether two candidates tell of the same thing, as the lines of one procedure do.
 func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
 	if c.Line == "" && other.Line == "" && c.Node == other.Node && c.At == other.At {
-		return true // a general and a special kind
+		// These are a general and a special kind of the same event.
+		return true
 	}
 	count := func(a, b string) int { return failed.withBoth(a, b) + passed.withBoth(a, b) }
 	both := count(c.Kind, other.Kind)
 	either := count(c.Kind, c.Kind) + count(other.Kind, other.Kind) - both
-	return (c.At-other.At).Abs() <= together && float64(both) >= minOverlap*float64(either)
+	return (c.At-other.At).Abs() <= maxDistance && float64(both) >= minOverlap*float64(either)
 }
 
 // merge returns the best event of the timeline among some candidates, with the best line. Either may be missing.

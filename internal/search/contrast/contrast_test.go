@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
-// tests returns a number of tests, of which the first ones have each kind.
+// tests returns count tests. For each kind of event, with says how many of the first ones have it.
 func tests(count int, with map[string]int) *Tests {
 	t := new(Tests)
 	for i := range count {
@@ -48,9 +48,10 @@ func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
 		"most others have it too":        {42, 42, 80, 106, false},
 		"chance explains the counts":     {4, 4, 4, 10, false},
 	} {
-		failed, passed := tests(c.failed, map[string]int{"x": c.failedWith}), tests(c.passed, map[string]int{"x": c.passedWith})
+		failed := tests(c.failed, map[string]int{"x": c.failedWith})
+		passed := tests(c.passed, map[string]int{"x": c.passedWith})
 		if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want the event shown: %t", name, got, c.isShown)
 		}
 	}
 }
@@ -63,9 +64,13 @@ func TestTheLinesOfOneEventAreShownWithItAndOnTheNodeThatWentWrong(t *testing.T)
 	failed := tests(42, map[string]int{"a transfer began": 42, "transferring": 42, "timeout now": 40, "compacted": 42})
 	passed := tests(106, map[string]int{"a transfer began": 6, "transferring": 6, "timeout now": 5, "compacted": 30})
 	got := Shared(Test{Events: events, Affected: "n2"}, failed, passed)
-	want := `[a transfer began: 42 of 42 failed tests, 6 of 106 others a line like "compacted": 42 of 42 failed tests, 30 of 106 others]`
-	if fmt.Sprint(got) != want || got[0].Node != "n2" || got[0].Line != "transferring" || got[0].LoggedBy != "n1" {
-		t.Errorf("%#v", got)
+	want := `[a transfer began: 42 of 42 failed tests, 6 of 106 others ` +
+		`a line like "compacted": 42 of 42 failed tests, 30 of 106 others]`
+	if fmt.Sprint(got) != want {
+		t.Fatalf("got %v, want %s", got, want)
+	}
+	if first := got[0]; first.Node != "n2" || first.Line != "transferring" || first.LoggedBy != "n1" {
+		t.Errorf("the first event is %#v, want it on n2, with the line transferring of n1", first)
 	}
 }
 
@@ -73,9 +78,10 @@ func TestAtMostThreeEventsAreShownAndOneIsOfTheTimeline(t *testing.T) {
 	events := []Event{line("a", "n1", 1), line("b", "n1", 2), line("c", "n1", 3), line("d", "n1", 4), event("e", "n1", 5)}
 	failed := tests(20, map[string]int{"a": 20, "b": 20, "c": 20, "d": 20, "e": 20})
 	passed := tests(100, map[string]int{"a": 2, "b": 1, "c": 3, "d": 4, "e": 20})
-	got := lists.Join(Shared(Test{Events: events}, failed, passed), "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
-	if got != "bae" {
-		t.Errorf("the events are %q", got)
+	shared := Shared(Test{Events: events}, failed, passed)
+	got := lists.Join(shared, "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
+	if want := "bae"; got != want {
+		t.Errorf("the events are %q, want %q", got, want)
 	}
 }
 
@@ -109,7 +115,7 @@ func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T
 		}
 		got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, tests(50, nil))
 		if (len(got) > 0) != isShown {
-			t.Errorf("with the families %q: %v", families, got)
+			t.Errorf("with the families %q: got %v, want the event shown: %t", families, got, isShown)
 		}
 	}
 }
@@ -125,8 +131,9 @@ func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) 
 		{5, 50}: {1, true}, {5, 6}: {2, true}, {30, 50}: {2, true}, {35, 40}: {2, false},
 	} {
 		shared := Shared(test, failed, tests(100, map[string]int{"a": passed[0], "b": passed[1]}))
-		if _, isDecisive := evidence.DecisiveEvent(shared); (result{len(shared), isDecisive}) != want {
-			t.Errorf("%v: decisive is %t for %v", passed, isDecisive, shared)
+		_, isDecisive := evidence.DecisiveEvent(shared)
+		if got := (result{len(shared), isDecisive}); got != want {
+			t.Errorf("if %v passed tests have the events: got %+v, want %+v", passed, got, want)
 		}
 	}
 }

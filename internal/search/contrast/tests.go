@@ -11,7 +11,7 @@ import (
 
 // Test is what a comparison needs of one test.
 type Test struct {
-	// Events of a failed test have preceded its violation, and are in their order.
+	// Events has what happened in the test. For a failed test these are the events before its violation, in their order.
 	Events []Event
 	// Affected is the node at which the violation was seen, if that is a single one. It need not have the bug.
 	Affected string
@@ -21,15 +21,17 @@ type Test struct {
 
 // Tests are tests with the same result. The zero value has none. It is not safe for concurrent use.
 type Tests struct {
-	count    int
-	with     map[feature]*big.Int // a bit for each test
-	families map[string]*big.Int  // likewise
+	count int
+	// with has the set of tests for each feature, with one bit for each test.
+	with map[feature]*big.Int
+	// families has the set of tests for each family, in the same form.
+	families map[string]*big.Int
 }
 
 // feature is a kind of event on a node.
 type feature struct{ kind, node string }
 
-// These stand for a node in a feature.
+// anyNode and affectedNode replace the name in a feature that is not about one particular node.
 const anyNode, affectedNode = "(any)", "(affected)"
 
 // These bound the memory of a long search. A test that would exceed them is left out.
@@ -58,6 +60,7 @@ func (t *Tests) Add(test Test) {
 	t.count++
 }
 
+// include adds a test, by its number, to the set of a key.
 func include[K comparable](sets map[K]*big.Int, key K, test int) {
 	if sets[key] == nil {
 		sets[key] = new(big.Int)
@@ -83,11 +86,12 @@ func (t *Tests) withBoth(a, b string) int {
 	return inBoth(t.with[feature{a, anyNode}], t.with[feature{b, anyNode}])
 }
 
-// weightedShare returns the share of the tests with a feature. weigh returns the weight of a family from its size. With
-// the root of that size, a few independent failures can contradict many variants of one.
+// weightedShare returns the share of the tests with a feature, where weigh gives each family a weight from its size.
+// With the square root, a few independent failures can contradict many variants of a single one.
 func (t *Tests) weightedShare(f feature, weigh func(size float64) float64) float64 {
 	var with, all float64
-	for _, name := range slices.Sorted(maps.Keys(t.families)) { // so that equal shares are rounded equally
+	// The fixed order makes equal shares have equal rounding errors.
+	for _, name := range slices.Sorted(maps.Keys(t.families)) {
 		family := t.families[name]
 		size := float64(inBoth(family, family))
 		weight := weigh(size)
