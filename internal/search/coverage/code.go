@@ -40,8 +40,9 @@ func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage
 
 func byPath(a, b reports.PackageCoverage) int { return strings.Compare(a.Path, b.Path) }
 
-// mergeCode returns the coverage of one program in two parts of a search. A function has never run if it has not in
-// either, and a package has the statements of the part that ran more of them.
+// mergeCode combines the coverage of one program from two parts of a search. A function counts as unused only if
+// neither part has run it. The parts may have run the same statements, so each package gets the higher of the two
+// counts.
 func mergeCode(a, b []reports.PackageCoverage) []reports.PackageCoverage {
 	merged := slices.Clone(a)
 	for _, other := range b {

@@ -16,7 +16,8 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 	}
 	searched := func(tests ...[]byte) reports.Coverage {
 		c := New()
-		c.Add(Test{}, 0) // its simulator has crashed
+		// A test whose simulator has crashed has no profile.
+		c.Add(Test{}, 0)
 		for _, ran := range tests {
 			c.Add(Test{Code: statements.Profile{Functions: functions, Ran: ran}}, 0)
 		}
@@ -38,13 +39,17 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := strings.Join(strings.Fields(text.String()), " "); !strings.Contains(got, c.want) {
-			t.Errorf("%s, want %s", got, c.want)
+			t.Errorf("the report is %q, want %q in it", got, c.want)
 		}
 	}
 	var page strings.Builder
-	err := (&reports.Exploration{Coverage: one}).WriteHTML(&page)
-	if err != nil || !strings.Contains(page.String(), "node.go:7") || !strings.Contains(page.String(), "&lt;usage&gt;") {
-		t.Errorf("the page lacks the functions: %v", err)
+	if err := (&reports.Exploration{Coverage: one}).WriteHTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"node.go:7", "&lt;usage&gt;"} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("the page lacks %q, want each unused function in it", want)
+		}
 	}
 }
 
@@ -56,10 +61,10 @@ func TestCodeForTestsIsLeftOutUnlessItsFileIsUsed(t *testing.T) {
 	}
 	unused := packagesOf(&statements.Profile{Functions: functions, Ran: []byte{1, 0, 0}})
 	if len(unused) != 1 || unused[0].Percent() != 100 {
-		t.Errorf("with an unused mock: %+v", unused)
+		t.Errorf("with an unused mock: got %+v, want one package that is fully covered", unused)
 	}
 	used := mergeCode(unused, packagesOf(&statements.Profile{Functions: functions, Ran: []byte{1, 1, 0}}))
 	if len(used) != 2 || len(used[1].NeverRan) != 1 {
-		t.Errorf("with a mock that the program uses: %+v", used)
+		t.Errorf("with a mock that the program uses: got %+v, want a second package with one unused function", used)
 	}
 }

@@ -14,19 +14,24 @@ import (
 )
 
 const (
-	maxStates = 1_000_000 // further states are not counted
-	// resolution bounds the curve of states: every second point is at least this part of its time after the one before.
+	// maxStates bounds the memory of a long search. Further states are not counted.
+	maxStates = 1_000_000
+	// resolution bounds the points in the curve of states. A point replaces the previous one if the last two intervals
+	// together are shorter than the elapsed time divided by resolution.
 	resolution = 500
-	// maxListed is how many tests are listed. As many again are listed if they are not valid.
+	// maxListed is the length of the list of tests from which only tests that are not valid are added, up to twice that
+	// length.
 	maxListed = 500
 )
 
 // Counter adds up tests. Its zero value is not usable, and it is not safe for concurrent use.
 type Counter struct {
 	reports.Coverage
-	states  map[string]bool
-	checked map[string]bool          // the checkers that had their input in some test
-	skipped map[string]checkers.Need // what the checkers lacked in some test
+	states map[string]bool
+	// checked has the checkers that had their input in some test.
+	checked map[string]bool
+	// skipped has the input that each checker has lacked in some test.
+	skipped map[string]checkers.Need
 	code    statements.Profile
 }
 
@@ -44,10 +49,13 @@ func New() *Counter {
 type Test struct {
 	// ListedTest has no workload if the clients never began. Its faults and operations are taken from the results.
 	reports.ListedTest
-	Results   []checkers.Result
-	States    map[string]bool    // see [States]
-	Elections int                // that are known without the results, which may show more
-	Code      statements.Profile // of a Go program in virtual time
+	Results []checkers.Result
+	// States has the result of [States] for the history of the test.
+	States map[string]bool
+	// Elections counts the elections that the caller knows of. The results may show more.
+	Elections int
+	// Code has the statements that ran. It is known only for a Go program in virtual time.
+	Code statements.Profile
 }
 
 // Add counts a test that ended at a time of the search.
@@ -91,6 +99,7 @@ func withListed(listed []reports.ListedTest, t reports.ListedTest) []reports.Lis
 	return append(listed, t)
 }
 
+// addStates adds the states of a test, and extends the curve if any of them is new.
 func (c *Counter) addStates(states map[string]bool, at time.Duration) {
 	if len(c.states) < maxStates {
 		maps.Copy(c.states, states)
@@ -106,7 +115,7 @@ func (c *Counter) addStates(states map[string]bool, at time.Duration) {
 }
 
 // Merge returns the coverage of several parts of one search. The parts may have seen the same states and log lines, so
-// of these it takes the most that one part has reached.
+// for these it takes the highest count of one part instead of the sum.
 func Merge(parts []reports.Coverage) reports.Coverage {
 	sum := New().Coverage
 	for i, part := range parts {
@@ -114,7 +123,8 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 		addCounts(sum.Workloads, part.Workloads)
 		addCounts(sum.Faults, part.Faults)
 		for _, t := range part.Listed {
-			t.Report = "" // its run is on another machine
+			// The report is on another machine.
+			t.Report = ""
 			sum.Listed = withListed(sum.Listed, t)
 		}
 		sum.Operations += part.Operations

@@ -16,15 +16,23 @@ import (
 func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
 	state := func(leader, follower string, term, behind uint64, paused string) string {
 		return cluster{
-			nodes: []string{"n1", "n2"}, faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{paused}}},
+			nodes:  []string{"n1", "n2"},
+			faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{paused}}},
 			status: map[string]histories.Status{
-				leader: {Up: true, Role: "leader", Term: term}, follower: {Up: true, Role: "follower", Term: term - behind},
+				leader:   {Up: true, Role: "leader", Term: term},
+				follower: {Up: true, Role: "follower", Term: term - behind},
 			},
 		}.abstract()
 	}
 	first := state("n1", "n2", 5, 0, "n1")
-	if first != state("n2", "n1", 9, 0, "n2") || first == state("n1", "n2", 5, 1, "n1") || first == state("n1", "n2", 5, 0, "n2") {
-		t.Error(first)
+	if got := state("n2", "n1", 9, 0, "n2"); got != first {
+		t.Errorf("with other names and terms the state is %q, want %q", got, first)
+	}
+	if got := state("n1", "n2", 5, 1, "n1"); got == first {
+		t.Errorf("with a follower that is a term behind the state is still %q, want another one", got)
+	}
+	if got := state("n1", "n2", 5, 0, "n2"); got == first {
+		t.Errorf("with a paused follower the state is still %q, want another one", got)
 	}
 }
 
@@ -72,11 +80,11 @@ func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
 	sum := Merge([]reports.Coverage{covered("register", "kill", "traces"), covered("set", "pause", "states")})
 	for _, name := range []string{"register", "set", "kill", "pause", "traces", "states"} {
 		if why := whyUntested(sum, name); why != "" {
-			t.Errorf("%s: %s", name, why)
+			t.Errorf("%s is untested because %q, want it tested", name, why)
 		}
 	}
 	if whyUntested(sum, "bank") == "" || whyUntested(sum, "clock") == "" || sum.FaultCount() != 4 {
-		t.Errorf("%+v", sum)
+		t.Errorf("got %+v, want 4 faults, with bank and clock untested", sum)
 	}
 }
 
@@ -86,9 +94,14 @@ func TestTheCurveOfALongSearchHasFewPoints(t *testing.T) {
 	for i := 1; i <= tests; i++ {
 		c.Add(Test{States: map[string]bool{strconv.Itoa(i): true}}, time.Duration(i)*time.Second)
 	}
-	half := c.StatesBy(tests / 2 * time.Second)
-	if len(c.Growth) > tests/10 || c.StatesBy(tests*time.Second) != tests || half > tests/2 || half < tests/2*99/100 {
-		t.Errorf("%d points, %d states after half of the time", len(c.Growth), half)
+	if len(c.Growth) > tests/10 {
+		t.Errorf("the curve has %d points, want at most %d", len(c.Growth), tests/10)
+	}
+	if got := c.StatesBy(tests * time.Second); got != tests {
+		t.Errorf("the curve ends with %d states, want %d", got, tests)
+	}
+	if half := c.StatesBy(tests / 2 * time.Second); half > tests/2 || half < tests/2*99/100 {
+		t.Errorf("the curve has %d states after half of the time, want %d or up to 1 %% fewer", half, tests/2)
 	}
 }
 
@@ -99,7 +112,11 @@ func TestTheListOfTestsIsBoundedButKeepsRoomForFailures(t *testing.T) {
 	}
 	c.Add(Test{ListedTest: reports.ListedTest{Verdict: "invalid", Report: "in/a/pod"}}, time.Second)
 	merged := Merge([]reports.Coverage{c.Coverage, c.Coverage}).Listed
-	if len(c.Listed) != maxListed+1 || len(merged) != maxListed+2 || merged[maxListed].Report != "" {
-		t.Errorf("%d tests are listed, and %d of two workers", len(c.Listed), len(merged))
+	if len(c.Listed) != maxListed+1 || len(merged) != maxListed+2 {
+		t.Fatalf("%d tests are listed, and %d of two workers, want %d and %d",
+			len(c.Listed), len(merged), maxListed+1, maxListed+2)
+	}
+	if report := merged[maxListed].Report; report != "" {
+		t.Errorf("the test of a worker has the report %q, want none", report)
 	}
 }

@@ -23,7 +23,8 @@ func States(nodes []string, history []histories.Event) map[string]bool {
 		default:
 			delete(state.faults, e.Fault.ID)
 		}
-		if len(state.status) == 0 || len(state.status) == len(state.nodes) { // not while the first answers arrive
+		// While the first statuses arrive, the state would only show in which order the nodes were polled.
+		if len(state.status) == 0 || len(state.status) == len(state.nodes) {
 			states[state.abstract()] = true
 		}
 	}
@@ -44,11 +45,12 @@ func AimedAt(history []histories.Event) []histories.Event {
 type cluster struct {
 	nodes  []string
 	status map[string]histories.Status
-	faults map[int]*histories.Fault // active, by step
+	// faults has the active faults by the numbers of their steps.
+	faults map[int]*histories.Fault
 }
 
-// abstract returns the state without names and absolute numbers: for each node its role, whether it is none, one or
-// more terms behind, whether it knows a leader, and the faults on it.
+// abstract returns the state without names and absolute numbers. For each node it has the active faults, the role,
+// whether the node is zero, one or more terms behind, and whether it knows a leader.
 func (c cluster) abstract() string {
 	var newest uint64
 	for _, status := range c.status {

@@ -13,11 +13,16 @@ import (
 
 // Scope is what the tests of a search could have tested.
 type Scope struct {
-	Workloads []string // that the system supports
-	Workload  string   // that the user has chosen for all tests; empty: they draw it
-	Nemesis   []string // the faults, groups and scenarios that the user has chosen; empty: all
-	Scheduled bool     // a schedule of the user has the faults of all tests
-	Survives  []string // as in a system file
+	// Workloads has the workloads that the system supports.
+	Workloads []string
+	// Workload is the workload that the user has chosen for all tests. It is empty if each test draws its own.
+	Workload string
+	// Nemesis has the faults, groups and scenarios that the user has chosen. If it is empty, all are allowed.
+	Nemesis []string
+	// Scheduled is true if all tests take their faults from a schedule of the user.
+	Scheduled bool
+	// Survives has the promises under the key survives of the system file.
+	Survives []string
 	// Obstacle returns why no test can have a fault with these parameters, or "" if one can.
 	Obstacle func(schedule.Fault, schedule.Params) string
 }
@@ -68,6 +73,8 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return s.Obstacle(fault, about.WithDefaults(c.Params)) == ""
 	})
 	promised := promiseOf[about.Name]
+	// The changes of the members that have no template, such as add and promote, are drawn after other steps.
+	isNeverDrawn := len(about.Cards) == 0 && promised == "" && !about.ChangesMembers()
 	switch {
 	case s.Scheduled:
 		return "all tests have the faults of your schedule"
@@ -77,7 +84,7 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return obstacle
 	case promised != "" && !slices.Contains(s.Survives, promised):
 		return "drawn only with `survives: [" + promised + "]` in a system file"
-	case len(about.Cards) == 0 && promised == "" && !about.ChangesMembers(): // add and promote follow other steps
+	case isNeverDrawn:
 		return "never drawn at random, so it needs a schedule"
 	case about.Upgrades():
 		return "needs --upgrade-to, and a test that draws it"
