@@ -15,7 +15,8 @@ import (
 // Test is what a judged run means for its search. It is plain data, so that another process can send it.
 type Test struct {
 	Outcome Outcome
-	// Obstacle says why the search cannot be valid, however many other tests pass. Otherwise its status is valid.
+	// Obstacle says why the search cannot be valid, however many other tests pass. Its status is valid if there is no
+	// such reason.
 	Obstacle Verdict
 	// Caveats say how the test was weaker than it seems.
 	Caveats []string
@@ -23,15 +24,20 @@ type Test struct {
 	SetAside []string
 	// Warnings say what was alarming in it.
 	Warnings []rundir.Warning
-	// Features are judged for the whole search.
+	// Features says which parts of the system file have worked, and which are in doubt. They are judged for the whole
+	// search.
 	Features rundir.Features
 }
 
-// Classify is how every search classifies a test. waived names the needs of a valid run that the search does not have
-// for each test, because it checks them for all tests together.
+// Classify returns what a judged run means for its search. A single run is valid only if it meets some needs, such as a
+// fault that took effect. waived names the needs that the search checks for all its tests together instead.
 func Classify(j *rundir.Judgement, waived ...string) Test {
 	test := Test{
-		Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, SetAside: j.SetAside, Warnings: j.Warnings,
+		Outcome:  Passed,
+		Obstacle: obstacleOf(j),
+		Caveats:  j.Caveats,
+		SetAside: j.SetAside,
+		Warnings: j.Warnings,
 		Features: j.Features,
 	}
 	switch {
@@ -69,6 +75,7 @@ func firstUndecided(j *rundir.Judgement, waived ...string) *checkers.Result {
 	return nil
 }
 
+// obstacleOf returns why a run keeps its whole search from being valid. It returns the zero verdict if it does not.
 func obstacleOf(j *rundir.Judgement) Verdict {
 	for _, problem := range j.Failures {
 		if problem.Kind == rundir.CheckerBug {
@@ -90,8 +97,8 @@ func obstacleOf(j *rundir.Judgement) Verdict {
 	return Verdict{}
 }
 
-// doubtOf returns why no other test makes up for a result: it may be a violation, or it shows that the tests which pass
-// mean less than they should. It returns "" for other results.
+// doubtOf returns why other tests cannot make up for a result. Either it may be a violation, or it shows that the
+// passed tests mean less than they should. It returns "" for any other result.
 func doubtOf(result checkers.Result) string {
 	faults := checkers.MeasurementsOf(result).Faults
 	switch {
@@ -111,14 +118,16 @@ func doubtOf(result checkers.Result) string {
 	return ""
 }
 
-// routineExcuses are those that a search of a correct system meets by design: it overloads its machine, tries clusters
-// that cannot start or heal in time, goes past known findings, and flips bits that checksums must reject.
+// routineExcuses are the excuses that a search of a correct system meets by design, so they cast no doubt on it.
 var routineExcuses = []string{
-	checkers.RuleOverload, "not-ready", "wrong-setup", "unhealed-fault", checkers.RuleKnownOutage, "stopped-node",
-	"detected-damage",
-	"lost-host",                     // a failure of the harness, which counts by itself
-	doubts.DisturbedWitness,         // likewise, because the exit is a finding of its own
-	"keyless-group", "unasked-node", // The harness could not make the demand in full, so it has seen no violation.
+	// A search overloads its machine, and tries clusters that cannot start or heal in time.
+	checkers.RuleOverload, "not-ready", "wrong-setup", "unhealed-fault",
+	// It continues after known findings, and flips bits that checksums must reject.
+	checkers.RuleKnownOutage, "stopped-node", "detected-damage",
+	// A lost host and the exit of a witness are counted by themselves.
+	"lost-host", doubts.DisturbedWitness,
+	// The harness could not make the demand in full, so it has seen no violation.
+	"keyless-group", "unasked-node",
 }
 
 // describeUnproven quotes a finding if its excuse tells the user how to decide it.
@@ -173,7 +182,8 @@ func (t *Tally) HasWarning(kind string) bool {
 	return slices.ContainsFunc(t.warnings, func(w rundir.Warning) bool { return w.Kind == kind })
 }
 
-// hasNewField is false if earlier warnings have named all fields of a warning, so that it is only a further example.
+// hasNewField reports whether a warning names a field that no earlier warning has named, or names none. Otherwise it is
+// only a further example.
 func hasNewField(w rundir.Warning, earlier []rundir.Warning) bool {
 	named := strings.Split(lists.Join(earlier, "\n", func(other rundir.Warning) string { return other.Fields }), "\n")
 	isNew := func(field string) bool { return !slices.Contains(named, field) }
@@ -185,5 +195,5 @@ func (t *Tally) Warnings() []string {
 	return lists.Map(t.warnings, func(w rundir.Warning) string { return w.Text })
 }
 
-// Caveats returns those of all tests, each once.
+// Caveats returns the caveats of all tests, without duplicates.
 func (t *Tally) Caveats() []string { return t.caveats }

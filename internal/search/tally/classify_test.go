@@ -26,19 +26,24 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 	outage.Missing = []string{rundir.NeedAfterFault}
 	mistaken := unknown(rundir.NeedSystemFile, nil)
 	mistaken.Mistake = "a template fails"
+	violation := with(checkers.Result{Verdict: checkers.Invalid})
+	beyondModel := with(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"})
+	missedStep := unknown(rundir.NeedFaults, new(checkers.FaultsEvidence))
+	escapedNode := unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1})
 	for name, c := range map[string]struct {
 		rundir.Judgement
 		outcome Outcome
-		search  rundir.Status
+		// search is the status of a search that has this test and 100 passed ones.
+		search rundir.Status
 	}{
-		"a violation":                {with(checkers.Result{Verdict: checkers.Invalid}), Violation, rundir.StatusInvalid},
-		"an excused violation":       {with(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"}), Undecided, rundir.StatusUnknown},
+		"a violation":                {violation, Violation, rundir.StatusInvalid},
+		"an excused violation":       {beyondModel, Undecided, rundir.StatusUnknown},
 		"an unclear crash":           {excused("unclear-stop"), Undecided, rundir.StatusUnknown},
 		"a timeout under load":       {excused(checkers.RuleOverload), Undecided, rundir.StatusValid},
 		"a group without a key":      {excused("keyless-group"), Undecided, rundir.StatusValid},
 		"a node that was not asked":  {excused("unasked-node"), Undecided, rundir.StatusValid},
-		"a step that did not begin":  {unknown(rundir.NeedFaults, new(checkers.FaultsEvidence)), Passed, rundir.StatusValid},
-		"a killed node that answers": {unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1}), Undecided, rundir.StatusUnknown},
+		"a step that did not begin":  {missedStep, Passed, rundir.StatusValid},
+		"a killed node that answers": {escapedNode, Undecided, rundir.StatusUnknown},
 		"a wrong setup":              {mistaken, Undecided, rundir.StatusUnknown},
 		"a test that was too short":  {outage, Calm, rundir.StatusValid},
 		"a checker that gave up":     {unknown("linearizability", nil), Undecided, rundir.StatusValid},
@@ -50,8 +55,11 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		test := Classify(&c.Judgement, rundir.NeedFaults)
 		all.Heed(test)
 		all.Add(test.Outcome, 1)
-		if got := all.Verdict(); test.Outcome != c.outcome || got.Status != c.search {
-			t.Errorf("%s: %+v, and the search is %+v", name, test, got)
+		if test.Outcome != c.outcome {
+			t.Errorf("%s: the outcome is %d, want %d", name, test.Outcome, c.outcome)
+		}
+		if got := all.Verdict(); got.Status != c.search {
+			t.Errorf("%s: the search is %+v, want %s", name, got, c.search)
 		}
 	}
 }
@@ -62,8 +70,8 @@ func TestASearchShowsEachCaveatOfItsTestsOnce(t *testing.T) {
 	all.Heed(Classify(&rundir.Judgement{Caveats: []string{"b", "a"}}))
 	var e reports.Exploration
 	all.Conclude(&e)
-	if !slices.Equal(e.Notes, []string{"a", "b"}) {
-		t.Errorf("%q", e.Notes)
+	if want := []string{"a", "b"}; !slices.Equal(e.Notes, want) {
+		t.Errorf("the notes are %q, want %q", e.Notes, want)
 	}
 }
 
@@ -89,10 +97,13 @@ func TestADoubtAboutTheSystemFileIsJudgedOnTheWholeSearch(t *testing.T) {
 			doubting.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Doubted: 1, Doubt: "why"}}}))
 			doubting.Add(Undecided, 1)
 		}
-		all := throughJSON(t, doubting) // as from a worker that has seen nothing else
+		// The doubts come from a worker that has seen nothing else.
+		all := throughJSON(t, doubting)
 		all.Merge(throughJSON(t, working))
-		if got := all.Verdict(); got.Status != c.want || strings.HasSuffix(got.Reason, "why") == (c.want == rundir.StatusValid) {
-			t.Errorf("%+v: %+v", c, got)
+		got := all.Verdict()
+		namesDoubt := strings.HasSuffix(got.Reason, "why")
+		if got.Status != c.want || namesDoubt != (c.want != rundir.StatusValid) {
+			t.Errorf("%+v: got %+v, want %s, with the doubt named unless it is valid", c, got, c.want)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 // This file groups the tests that are not valid. Real searches, simulations and the results of workers all use it, so
 // that the same tests give the same groups.
 
-// ViolationOf returns a violation that one of these checkers found, or any. It prefers one that does not depend on
-// time, and returns nil if there is none.
+// ViolationOf returns a violation that one of the checkers in by has found, or nil. If by is empty, all checkers count.
+// It prefers a violation that does not depend on time.
 func ViolationOf(j *rundir.Judgement, by []string) (found *checkers.Result) {
 	for i, result := range j.Results {
 		counts := len(by) == 0 || slices.Contains(by, result.Checker)
@@ -61,7 +61,8 @@ func groupByReason(j *rundir.Judgement, waived []string) reports.Undecided {
 // none, it adds the failure and returns its entry, which the caller completes before it collects another.
 func CollectFailure(e *reports.Exploration, f reports.Failure) *reports.Failure {
 	i := slices.IndexFunc(e.Failures, func(other reports.Failure) bool {
-		sharesRun := !e.OnlyRules || other.Rule == f.Rule // each line of a checklist has a report
+		// In a search of rules each rule needs a report of its own, so only the failures of one rule are merged.
+		sharesRun := !e.OnlyRules || other.Rule == f.Rule
 		return sharesRun && other.Kind == f.Kind && other.Cause == f.Cause
 	})
 	if i >= 0 {

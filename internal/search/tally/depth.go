@@ -31,7 +31,8 @@ func depthOf(e *reports.Exploration) string {
 	switch {
 	case float64(untried) > maxUntriedShare*float64(applicable):
 		return fmt.Sprintf("%s; --budget %.0fm should try them all", clause, math.Ceil(budgetFor(e, untried).Minutes()))
-	case 2*held < applicable: // Their scripts have run, so more time would not help.
+	case 2*held < applicable:
+		// The scripts have run, so more time would not help.
 		return clause + "; checker rules says why"
 	}
 	return ""

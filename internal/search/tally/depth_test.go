@@ -26,7 +26,8 @@ func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {
 		counted.Add(Passed, 10)
 		counted.Conclude(&e)
 		if e.Status != 0 || e.Headline != "No violation in 10 tests with 0 faults"+want {
-			t.Errorf("%+v: status %d, %s", c, e.Status, e.Headline)
+			t.Errorf("%+v: got the status %d and %q, want a valid search whose headline ends with %q",
+				c, e.Status, e.Headline, want)
 		}
 	}
 }
@@ -41,7 +42,10 @@ func TestEachKindOfWarningReachesTheSummaryOfAllWorkers(t *testing.T) {
 	all := reports.Exploration{Notes: part.Notes}
 	sum := Of(&part)
 	sum.Conclude(&all)
-	if len(all.FirstWarnings) != 2 || all.FirstWarnings[1].Text != "c" || len(all.Caveats) != 1 || len(all.Notes) != 1 {
-		t.Errorf("%v, %q, %q", all.FirstWarnings, all.Caveats, all.Notes)
+	if len(all.FirstWarnings) != 2 || all.FirstWarnings[1].Text != "c" {
+		t.Errorf("the first warnings are %v, want a and c", all.FirstWarnings)
+	}
+	if len(all.Caveats) != 1 || len(all.Notes) != 1 {
+		t.Errorf("the caveats are %q and the notes %q, want the caveat once in each", all.Caveats, all.Notes)
 	}
 }

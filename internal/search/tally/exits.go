@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// ExitCause returns the words with which the first unexpected exit of a node gives its reason, so that two different
-// crashes are two failures. It returns "" if there is none.
+// ExitCause returns the reason that a node has printed at its first unexpected exit, without numbers. It lets two
+// different crashes count as two failures. It returns "" if no node has exited unexpectedly.
 func ExitCause(results []checkers.Result) string {
 	for _, f := range checkers.Reported(nil, results...) {
 		if end := f.Exit; end != nil && end.Exit != nil {

@@ -12,8 +12,10 @@ import (
 
 // Conclude writes the numbers and the verdict to an exploration, which has its failures and its coverage already.
 func (t *Tally) Conclude(e *reports.Exploration) {
-	e.Tests, e.Decided = t.Tests(), t.decided()
-	e.Calm, e.Failed = t.counts[Calm], t.counts[Failed]
+	e.Tests = t.Tests()
+	e.Decided = t.decided()
+	e.Calm = t.counts[Calm]
+	e.Failed = t.counts[Failed]
 	e.Obstacle = reports.Obstacle{Status: int(t.obstacle.Status), Reason: reports.Lines(t.obstacle.Reason)}
 	e.LeftOut = t.leftOut
 	e.Named = t.named
@@ -25,7 +27,8 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.SetAside = lists.Map(t.setAside, reports.Lines)
 	isNew := func(caveat string) bool { return !slices.Contains(e.Notes, caveat) }
 	e.Notes = append(e.Notes, lists.Filter(e.Caveats, isNew)...)
-	if len(e.SetAside) > 1 { // The verdict names only the first.
+	if len(e.SetAside) > 1 {
+		// The verdict names only the first observation, so the notes must list them all.
 		notes := lists.Map(e.SetAside, func(summary string) string { return aside.Prefix + summary })
 		e.Notes = append(e.Notes, lists.Filter(notes, isNew)...)
 	}
@@ -43,7 +46,8 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	case rundir.StatusValid:
 		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
 	}
-	e.Status, e.Verdict = int(verdict.Status), verdict.Status.String()
+	e.Status = int(verdict.Status)
+	e.Verdict = verdict.Status.String()
 	e.Headline = reports.Lines(t.qualified(verdict).Reason)
 }
 

@@ -7,11 +7,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// testsPerStray is the number of tests whose answers all matched a rule that outweigh one with unmatched results. A
-// majority is not enough here, because a missing rule, such as that for "not found", may matter in only a few tests.
-const testsPerStray = 100
+// matchedPerUnmatched says how many tests whose answers all matched a rule of the system file outweigh one test with an
+// unmatched answer. A majority is not enough, because a missing rule, such as the one for "not found", may matter in
+// only a few tests.
+const matchedPerUnmatched = 100
 
-// addFeatures counts what tests have shown of the system file.
+// addFeatures adds up how often each part of the system file has worked, and how often it was in doubt.
 func (t *Tally) addFeatures(more rundir.Features) {
 	if t.features == nil && len(more) > 0 {
 		t.features = make(rundir.Features)
@@ -20,19 +21,20 @@ func (t *Tally) addFeatures(more rundir.Features) {
 		sum := t.features[name]
 		sum.Worked += added.Worked
 		sum.Doubted += added.Doubted
-		sum.Doubt = max(sum.Doubt, added.Doubt) // the same for any order of the tests
+		// Taking the maximum gives the same text for any order of the tests.
+		sum.Doubt = max(sum.Doubt, added.Doubt)
 		t.features[name] = sum
 	}
 }
 
-// doubt returns a doubt about the system file that the other tests do not outweigh; "" if there is none. The faults of
-// one test can starve an operation that works in thousands of others.
+// doubt returns a doubt about the system file that the other tests do not outweigh, or "" if there is none. One test is
+// not enough, because its faults can starve an operation that works in thousands of others.
 func (t *Tally) doubt() string {
 	for _, name := range slices.Sorted(maps.Keys(t.features)) {
 		f := t.features[name]
 		weight := 1
 		if name == rundir.NeedAnswerRules {
-			weight = testsPerStray
+			weight = matchedPerUnmatched
 		}
 		if f.Doubted > 0 && f.Worked <= weight*f.Doubted {
 			return f.Doubt

@@ -6,10 +6,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
-// AddKnown records the known findings of one test, with the entries that it has not met. It reports whether the test is
-// the first one of an entry, so that its report must be kept.
+// AddKnown records the known findings of one test. counts also has the entries that the test has not met, with a count
+// of 0. AddKnown reports whether the test is the first to meet some entry, in which case its report must be kept.
 func (t *Tally) AddKnown(counts []known.Count, report string) (isFirst bool) {
 	before := len(known.Occurred(t.known))
+	// A tally counts tests, however often each of them has met an entry.
 	tests := slices.Clone(counts)
 	for i := range tests {
 		if tests[i].Count > 0 {
@@ -24,10 +25,11 @@ func (t *Tally) AddKnown(counts []known.Count, report string) (isFirst bool) {
 	return len(known.Occurred(t.known)) > before
 }
 
-// addKnown adds the numbers of tests with any known finding, and with those of each entry.
+// addKnown adds the number of tests with any known finding, and the number of tests for each entry.
 func (t *Tally) addKnown(tests int, byEntry []known.Count) {
 	t.knownTests += tests
-	t.known = slices.Clone(t.known) // copies of a tally share it
+	// Copies of a tally share the slice, so it must not be changed in place.
+	t.known = slices.Clone(t.known)
 	for _, c := range byEntry {
 		at := slices.IndexFunc(t.known, func(other known.Count) bool { return other.Entry == c.Entry })
 		if at < 0 {

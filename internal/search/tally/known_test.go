@@ -26,15 +26,19 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 	var all reports.Exploration
 	sum.Conclude(&all)
 	const want = "No new violation in 3 tests with 0 faults; known findings in 2 tests"
-	if all.Status != int(rundir.StatusValid) || all.Headline != want || !slices.Equal(all.Known, counts(2)) {
-		t.Errorf("%s: %s; %v", all.Verdict, all.Headline, all.Known)
+	if all.Status != int(rundir.StatusValid) || all.Headline != want {
+		t.Errorf("got %s (%s), want valid (%s)", all.Verdict, all.Headline, want)
+	}
+	if !slices.Equal(all.Known, counts(2)) {
+		t.Errorf("the known findings are %v, want %v", all.Known, counts(2))
 	}
 }
 
 func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 	for _, c := range []struct {
-		kind  string
-		tests int // of ten
+		kind string
+		// tests says how many of the ten tests have the finding.
+		tests int
 		want  rundir.Status
 	}{
 		{known.Outage, 5, rundir.StatusValid},
@@ -47,14 +51,17 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 		for i := range c.tests {
 			isKept := worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
 			if isKept != (i == 0) {
-				t.Errorf("test %d is kept: %t", i, isKept)
+				t.Errorf("test %d is kept: %t, want only the first one kept", i, isKept)
 			}
 		}
 		var part reports.Exploration
 		worker.Conclude(&part)
 		sum.Merge(Of(&part))
-		if got := sum.Verdict(); got.Status != c.want || part.Known[0].Report != "0" {
-			t.Errorf("%+v: %+v, %+v", c, got, part.Known)
+		if got := sum.Verdict(); got.Status != c.want {
+			t.Errorf("%+v: the verdict is %+v, want %s", c, got, c.want)
+		}
+		if got := part.Known[0].Report; got != "0" {
+			t.Errorf("%+v: the finding has the report of test %s, want test 0", c, got)
 		}
 	}
 }

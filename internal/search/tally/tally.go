@@ -22,13 +22,19 @@ import (
 // Outcome is what a test means for its search.
 type Outcome int
 
-// The outcomes of a test. The first three are decided.
+// These are the outcomes of a test. The first three count as decided.
 const (
-	Passed    Outcome = iota
-	Calm              // it passed, but shows nothing about faults: it had none, or too little succeeded after them
-	Violation         // a checker has found one
-	Undecided         // too little was tested, or a checker gave up
-	Failed            // the harness failed or lost a node, which may have hidden a violation
+	// Passed means that the test has had faults, and no violation.
+	Passed Outcome = iota
+	// Calm means that the test has passed, but shows nothing about faults. It had none, or too little succeeded after
+	// them.
+	Calm
+	// Violation means that a checker has found a violation.
+	Violation
+	// Undecided means that too little was tested, or that a checker gave up.
+	Undecided
+	// Failed means that the harness failed or lost a node, which may have hidden a violation.
+	Failed
 	outcomes
 )
 
@@ -53,18 +59,24 @@ type Verdict struct {
 
 // Tally is what the verdict of a search depends on. The zero value has no tests. It is not safe for concurrent use.
 type Tally struct {
-	counts   [outcomes]int
-	obstacle Verdict  // the first one with the worst status; valid if there is none
-	leftOut  []string // sorted
+	counts [outcomes]int
+	// obstacle is the first one with the worst status. Its status is valid if there is none.
+	obstacle Verdict
+	// leftOut, caveats and setAside are sorted, and have no duplicates.
+	leftOut  []string
+	caveats  []string
+	setAside []string
 	warnings []rundir.Warning
-	caveats  []string        // sorted
-	setAside []string        // sorted
-	named    map[string]bool // for each fault or group that the user has named: whether it took effect
+	// named says for each fault or group that the user has named whether it has taken effect.
+	named    map[string]bool
 	features rundir.Features
 
-	known       []known.Count // the tests of each known finding
-	knownTests  int           // that have met any of them
-	cutOffTests int           // that one of them has ended, or has left without service
+	// known counts the tests for each known finding.
+	known []known.Count
+	// knownTests counts the tests that have met any known finding.
+	knownTests int
+	// cutOffTests counts the tests that a known finding has ended, or has left without service.
+	cutOffTests int
 }
 
 // Add counts tests with an outcome.
@@ -77,7 +89,7 @@ func (t *Tally) Obstruct(status rundir.Status, reason string) {
 	}
 }
 
-// Obstacle returns why the search cannot be valid, however many tests pass; "" if it can.
+// Obstacle returns why the search cannot be valid, however many tests pass. It returns "" if it can.
 func (t *Tally) Obstacle() string { return t.obstacle.Reason }
 
 // Interrupt records that the search was stopped before its end.
@@ -126,6 +138,7 @@ func (t *Tally) decided() int { return t.counts[Passed] + t.counts[Calm] + t.cou
 // Verdict decides the search.
 func (t *Tally) Verdict() Verdict { return t.qualified(t.decide()) }
 
+// decide returns the verdict without its qualifications. The cases are ordered from the worst status to the best.
 func (t *Tally) decide() Verdict {
 	tests := reports.Plural(t.Tests(), "test")
 	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })

@@ -46,12 +46,12 @@ func TestTheVerdictNamesWhatWasLeftOutOnce(t *testing.T) {
 	var tally Tally
 	tally.Add(Passed, 3)
 	if got := tally.Verdict().Reason; got != "No violation in 3 tests" {
-		t.Error(got)
+		t.Errorf("the reason is %q, want only that there is no violation in 3 tests", got)
 	}
 	tally.LeaveOut("large values", "1 node")
 	tally.LeaveOut("1 node")
 	if got := tally.Verdict(); got.Status != rundir.StatusValid || !strings.HasSuffix(got.Reason, ": 1 node; large values") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want valid, with 1 node and large values named once each", got)
 	}
 }
 
@@ -60,12 +60,12 @@ func TestANamedFaultMustTakeEffectInSomeTest(t *testing.T) {
 	tally.Add(Passed, 3)
 	tally.AddNamed("kill", false)
 	if got := tally.Verdict(); got.Status != rundir.StatusUnknown || !strings.Contains(got.Reason, "kill") {
-		t.Errorf("%+v", got)
+		t.Errorf("before the kill has taken effect: got %+v, want unknown with the fault named", got)
 	}
 	tally.AddNamed("kill", true)
 	tally.AddNamed("kill", false)
 	if got := tally.Verdict(); got.Status != rundir.StatusValid {
-		t.Errorf("%+v", got)
+		t.Errorf("after the kill has taken effect once: got %+v, want valid", got)
 	}
 }
 
@@ -94,6 +94,7 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		var whole, merged Tally
 		parts := make([]Tally, 1+random.IntN(4))
 		for range random.IntN(8) {
+			// An event is the outcome of a test, or one of the five other cases below.
 			event := random.IntN(int(outcomes) + 5)
 			for _, tally := range []*Tally{&whole, &parts[random.IntN(len(parts))]} {
 				switch event - int(outcomes) {
@@ -119,6 +120,6 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		seen[whole.Verdict().Status] = true
 	}
 	if len(seen) != 4 {
-		t.Errorf("only the statuses %v", seen)
+		t.Errorf("the seeds have given the statuses %v, want all four", seen)
 	}
 }
