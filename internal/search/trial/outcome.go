@@ -37,6 +37,7 @@ type Outcome struct {
 	By []string
 	// Ignored is true if the caller of the search has rejected the violation of the test.
 	Ignored bool
+	// Culprit is the value that explains why the cluster did not start, if one was found.
 	Culprit Culprit
 }
 
@@ -103,22 +104,29 @@ func (o *Outcome) NodeDidNotStart() bool {
 	return !o.Began() && o.has(rundir.NodeFailed) && !o.HarnessFailed()
 }
 
-// StartChecker names the check of a start test. A run has none, because it cannot know that the system works otherwise.
+// StartChecker is the name under which a failed start test is reported. A single run has no such checker, because it
+// cannot know that the system starts with other values.
 const StartChecker = "start"
 
-// AccuseOfNoStart makes a violation of a cluster that did not start.
+// AccuseOfNoStart turns the failed start of a cluster into a violation.
 func (o *Outcome) AccuseOfNoStart() {
 	j := o.Judgement
 	j.Kind = "no-start"
 	j.Title = "The system does not start with " + ValuesOf(&o.Plan)
 	j.Headline = j.Title + ", which it claims to support: " + j.Failures[0].Text
 	j.Results = append(j.Results, checkers.Result{
-		Checker: StartChecker, Verdict: checkers.Invalid, Summary: j.Headline, Timed: true,
+		Checker: StartChecker,
+		Verdict: checkers.Invalid,
+		Summary: j.Headline,
+		Timed:   true,
 	})
 }
 
 // Began reports whether the cluster started and the clients ran.
-func (o *Outcome) Began() bool { return o.Operations().OK+o.Operations().Fail+o.Operations().Info > 0 }
+func (o *Outcome) Began() bool {
+	operations := o.Operations()
+	return operations.OK+operations.Fail+operations.Info > 0
+}
 
 // Operations counts the operations of all clients.
 func (o *Outcome) Operations() checkers.Counts {
@@ -135,8 +143,8 @@ func (o *Outcome) HadEffectOf(entry string) bool {
 	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return o.EffectiveFaults()[fault] > 0 })
 }
 
-// Waived returns the needs of a valid run that the test does not have. A search counts the faults that took effect,
-// and many of its steps wait for events that may not happen.
+// Waived returns the needs of a valid run that do not apply to this test. Its faults need not all take effect, because
+// many steps wait for events that may not happen, and the search counts the faults of all tests together.
 func (o *Outcome) Waived() []string {
 	if o.MissesData() {
 		return nil

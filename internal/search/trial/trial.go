@@ -42,8 +42,8 @@ const (
 	Control
 )
 
-// RunOptions apply to every test. Describe has run the install command, which concurrent runs must not repeat, and the
-// search draws the reports of the runs that it keeps.
+// RunOptions apply to every test. The install command has already run when the system was described, and concurrent
+// runs must not repeat it. Reports are omitted, because the search writes them only for the runs that it keeps.
 var RunOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
 // Options returns the options with which the test runs.
