@@ -106,12 +106,15 @@ func (s *Subject) claims(about *schedule.About, params schedule.Params) bool {
 	return s.Described.Durable || !ends || asked
 }
 
-// Survivable returns the entries of --nemesis without those that have a random step of which the system makes no claim,
-// and without those that the cluster lacks, because a run demands each entry that it gets.
+// Survivable returns the entries of --nemesis that a run can be given, because a run demands that each entry takes
+// effect. It omits the entries that the cluster lacks, and the ones with a fault that the system does not claim to
+// survive.
 func (s *Subject) Survivable(entries []string) []string {
 	if slices.Contains(entries, schedule.AllGroups) {
-		entries = slices.Concat(schedule.Without(entries, []string{schedule.AllGroups}),
-			schedule.Without(schedule.Groups(), slices.Concat(entries, []string{schedule.AllGroups})))
+		// Replace "all" by the groups that are not listed anyway.
+		named := schedule.Without(entries, []string{schedule.AllGroups})
+		others := schedule.Without(schedule.Groups(), entries)
+		entries = slices.Concat(named, others)
 	}
 	unclaimed := func(name string) bool {
 		fault, _ := schedule.Named(name)
@@ -122,7 +125,8 @@ func (s *Subject) Survivable(entries []string) []string {
 	}
 	return lists.Filter(entries, func(entry string) bool {
 		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
-		lacking := alone.CheckNamed(schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.Described.Works})
+		circumstances := schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.Described.Works}
+		lacking := alone.CheckNamed(circumstances)
 		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
 		return lacking == nil && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
 	})

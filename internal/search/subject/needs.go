@@ -12,7 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// SupportOfRule returns whether the script of a rule can run, or else who lacks what for it.
+// SupportOfRule says whether the script of a rule can run. If it cannot, the result says what is missing, and whether
+// the system, the cluster or the machine lacks it.
 func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 	if support := s.supportOfSize(rule, s.sizeFor(rule)); !support.Works {
 		return support
@@ -47,6 +48,7 @@ func (s *Subject) sizeFor(rule rules.Rule) int {
 	return sizes[max(possible, 0)]
 }
 
+// supportOfSize says whether the search can start a cluster of a size for the script of a rule.
 func (s *Subject) supportOfSize(rule rules.Rule, size int) schedule.Support {
 	needs := "it needs " + rule.SizesText() + " nodes"
 	switch {

@@ -11,13 +11,14 @@ import (
 
 const (
 	// CalibrationNodes is the size of the smallest cluster that can lose a node.
-	CalibrationNodes   = 3
+	CalibrationNodes = 3
+	// calibrationClients gives each of these nodes three clients.
 	calibrationClients = 9
 	// MinQuietRate is the lowest rate of a test in real time that leaves the processors to the faults of other tests.
 	MinQuietRate = 40
 )
 
-// BasicEvery is the number of drawn tests for each basic one, which comes first.
+// BasicEvery says that one in this many drawn tests is a basic one, beginning with the first. See [Subject.Basic].
 const BasicEvery = 8
 
 // CalibrationPlan returns a short run without faults, as fast as the system can unless the user has set a rate.
@@ -52,8 +53,9 @@ func (s *Subject) CalibrationPlan() harness.Plan {
 	return plan
 }
 
-// Basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
-// a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.
+// Basic returns the test that checker run performs without flags, at the pace of the system. Most bugs need no more
+// than that, and a short search has too few tests to leave it to chance whether one of them isolates a leader that has
+// clients.
 func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	election := s.System.ElectionOf(seed).Round(time.Millisecond)
 	plan := s.Plan
@@ -80,8 +82,8 @@ func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harnes
 	return plan.Draw(seed, s.System, fixed.HasNamed)
 }
 
-// LowerSnapshots sets that flag for a user's program on a library with hooks. The built-in nodes have their own
-// settings.
+// LowerSnapshots sets --library-snapshots for a user's program whose Raft library has hooks for it. The built-in nodes
+// have settings of their own instead.
 func (s *Subject) LowerSnapshots(plan *harness.Plan, entries int) {
 	if s.HasMachines.Load() && s.Plan.SystemFile != "" && !s.Set[plankey.LibrarySnapshots] {
 		plan.LibrarySnapshots = entries

@@ -184,6 +184,7 @@ func LowThreshold(values []string) (best string) {
 		number, _ := strconv.ParseInt(value, 10, 64)
 		duration, _ := time.ParseDuration(value)
 		size := cmp.Or(number, int64(duration))
+		// A value below MinThreshold counts as twice as far away, because it hides the log.
 		distance := max(size-MinThreshold, 2*(MinThreshold-size))
 		if size > 0 && (best == "" || distance < least) {
 			best = value

@@ -16,7 +16,10 @@ func TestAScriptGetsTheSettingsThatSuitIt(t *testing.T) {
 		{Name: "batch", Values: []string{"64", "1"}},
 	}}
 	settings, election := scriptSettings(rules.Rule{Snapshots: true}, system)
-	if !slices.Equal(settings, []string{"election-timeout=300ms", "snapshot-every=10"}) || election != 300*time.Millisecond {
-		t.Errorf("got %q with elections of %s, want election-timeout=300ms and snapshot-every=10", settings, election)
+	if want := []string{"election-timeout=300ms", "snapshot-every=10"}; !slices.Equal(settings, want) {
+		t.Errorf("the settings are %q, want %q", settings, want)
+	}
+	if want := 300 * time.Millisecond; election != want {
+		t.Errorf("an election takes %s, want %s", election, want)
 	}
 }

@@ -61,9 +61,11 @@ type Subject struct {
 // number of concurrent tests. The limits are generous, because they only cost time when a system fails.
 func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
 	s.Calibration = &measured
-	election := max(cmp.Or(measured.Election, max(assumedElection, measured.Start)), minElection).Round(time.Millisecond)
+	election := cmp.Or(measured.Election, max(assumedElection, measured.Start))
+	election = max(election, minElection).Round(time.Millisecond)
 	s.System.Election = election
 	s.System.Latency = measured.Latency
+	// All concurrent tests together get half of the measured throughput.
 	share := measured.Throughput / float64(2*parallel)
 	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
 	limit := max(MinLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
@@ -117,7 +119,8 @@ func (s *Subject) DescribeSystem() {
 // random number so that searches with similar seeds share no tests.
 func (s *Subject) NextSeed() uint64 {
 	s.DrawnTests++
-	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
+	first := rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1 << 31)
+	return first + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
 }
 
 // UseDeclaredSizes rejects a declared size that cannot be run. A number of nodes that the user has set, or for which

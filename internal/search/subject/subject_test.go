@@ -52,7 +52,7 @@ func TestARuleSaysWhoLacksWhatForIt(t *testing.T) {
 		rule, _ := rules.Named(c.rule)
 		got := s.SupportOfRule(rule)
 		if got.Lack != c.lack || !strings.Contains(got.Why, c.says) || got.Works != (c.lack == "") {
-			t.Errorf("%s, which should say %q: %+v", c.rule, c.says, got)
+			t.Errorf("%s: got %+v, want the lack %q and a reason with %q", c.rule, got, c.lack, c.says)
 		}
 	}
 }
@@ -75,12 +75,14 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 	s := subjecttest.Calibrated(harness.DefaultPlan(), false)
 	s.System.Sizes = []int{3, 5}
 	for name, want := range map[string]string{
-		"log-is-repaired": "", "log-survives-restart": "`data`", "half-commits-nothing": "4 or 6 nodes",
-		"follower-read": "linearizable reads",
+		"log-is-repaired":      "",
+		"log-survives-restart": "`data`",
+		"half-commits-nothing": "4 or 6 nodes",
+		"follower-read":        "linearizable reads",
 	} {
 		rule, _ := rules.Named(name)
 		if _, lack := s.ScriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
-			t.Errorf("%s: %+v, want %q", name, lack, want)
+			t.Errorf("%s: got %+v, want the reason %q", name, lack, want)
 		}
 	}
 }
@@ -101,7 +103,11 @@ func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T
 	for _, c := range []struct {
 		isDurable      bool
 		survives, want string
-	}{{false, "", ""}, {true, "", "idle-restart"}, {true, "empty-node", "idle-restart idle-wipe"}} {
+	}{
+		{isDurable: false},
+		{isDurable: true, want: "idle-restart"},
+		{isDurable: true, survives: "empty-node", want: "idle-restart idle-wipe"},
+	} {
 		s := subjecttest.Calibrated(harness.DefaultPlan(), c.isDurable)
 		s.System.Survives = strings.Fields(c.survives)
 		scripted, support := s.ScriptTest(rule, 1)

@@ -27,9 +27,14 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 	// With a random seed, a few dozen tests sometimes lack a fault.
 	plan.Seed = cmp.Or(plan.Seed, 1)
 	s := &subject.Subject{
-		Plan: plan, Set: set, Timing: subject.TimingOf(plan.Cluster),
+		Plan:      plan,
+		Set:       set,
+		Timing:    subject.TimingOf(plan.Cluster),
 		Described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: isDurable},
-		Budget:    time.Hour, Started: time.Now(), Shard: 1, Shards: 1,
+		Budget:    time.Hour,
+		Started:   time.Now(),
+		Shard:     1,
+		Shards:    1,
 	}
 	s.System.Works = s.Works
 	measured := reports.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000}
@@ -37,17 +42,22 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 	return s
 }
 
-// Ran returns a test with a directory, in which a kill took effect and some checkers had a finding.
+// Ran returns the outcome of a test in which a kill took effect and 100 operations succeeded. Its judgement has the
+// given kind and findings, and its run has a temporary directory.
 func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome {
 	t.Helper()
+	faults := checkers.Result{
+		Checker:  "faults",
+		Verdict:  checkers.Unknown,
+		Evidence: &checkers.FaultsEvidence{ByName: map[string]int{"kill": 1}},
+	}
+	statistics := checkers.Result{
+		Verdict:  checkers.Valid,
+		Evidence: &checkers.Statistics{Operations: map[string]checkers.Counts{"": {OK: 100}}},
+	}
 	return &trial.Outcome{
-		Test: trial.Test{Plan: harness.DefaultPlan()}, Run: &reports.Run{Dir: t.TempDir()},
-		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings,
-			checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: &checkers.FaultsEvidence{
-				ByName: map[string]int{"kill": 1},
-			}},
-			checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.Statistics{
-				Operations: map[string]checkers.Counts{"": {OK: 100}},
-			}})},
+		Test:      trial.Test{Plan: harness.DefaultPlan()},
+		Run:       &reports.Run{Dir: t.TempDir()},
+		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings, faults, statistics)},
 	}
 }
