@@ -48,8 +48,8 @@ func CountIfTested(o *trial.Outcome) Use {
 	return Discard
 }
 
-// InterruptionOf counts the test of a script for its table. One that did not come to its end counts only if it has a
-// finding, because the table shows what is missing.
+// InterruptionOf returns what the test of a script adds to its line in the table of stages. A test that was interrupted
+// counts only if it has a finding, because the table must show what is still untested.
 func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
 	failed := o.HasFailed()
 	reach := script.ReachIn(o.Run.History)

@@ -1,5 +1,6 @@
 // Package cells is the source of the tests that interrupt a procedure of Raft at one of its stages. A cell is one entry
-// in the table of stages and interruptions. The cells in which public bugs were found come first, and get more tests.
+// in the table of stages and interruptions. A cell is called likely if public bugs were found in it. Likely cells come
+// first, and get more tests.
 package cells
 
 import (
@@ -64,7 +65,7 @@ func (s *Source) Next() (*trial.Test, error) {
 		return nil, nil
 	}
 	c.begun++
-	// The public bugs of a likely cell need nothing more.
+	// The first test of a likely cell is plain, because its public bugs need nothing more.
 	isVaried := c.begun > 1 || !c.Cell.IsLikely
 	t := s.cellTest(c.Rule, s.subject.NextScriptSeed(), isVaried)
 	return &t, nil
@@ -99,9 +100,9 @@ type cell struct {
 	begun int
 }
 
-// nextCell returns the cell that has had the fewest tests for its weight, or nil. Among equal ones it takes the cell
-// whose procedure has had the fewest for each of its likely cells, then the longest script, and then the cell whose
-// interruption has had the fewest in its procedure.
+// nextCell returns the cell that has had the fewest tests for its weight, or nil if there is none. Ties are broken in
+// this order: the procedure with the fewest tests for each of its likely cells, the longest script, and the
+// interruption with the fewest tests in its procedure.
 func (s *Source) nextCell() *cell {
 	if len(s.cells) == 0 {
 		return nil
@@ -132,8 +133,12 @@ func (s *Source) nextCell() *cell {
 		return float64(begun[c.Cell.Procedure]) / float64(max(likely[c.Cell.Procedure], 1))
 	}
 	return slices.MinFunc(s.cells, func(a, b *cell) int {
-		return cmp.Or(cmp.Compare(cost(a), cost(b)), cmp.Compare(share(a), share(b)),
-			b.Repeats-a.Repeats, begun[columnOf(a)]-begun[columnOf(b)])
+		return cmp.Or(
+			cmp.Compare(cost(a), cost(b)),
+			cmp.Compare(share(a), share(b)),
+			b.Repeats-a.Repeats,
+			begun[columnOf(a)]-begun[columnOf(b)],
+		)
 	})
 }
 

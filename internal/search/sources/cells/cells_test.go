@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+// withCells returns the source of a calibrated search with the default plan.
 func withCells(isDurable bool) *Source {
 	return New(subjecttest.Calibrated(harness.DefaultPlan(), isDurable))
 }
@@ -51,9 +52,12 @@ func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
 	for _, c := range playCells(withCells(true), 8) {
 		procedures[c.Cell.Procedure] = c.Cell.IsLikely
 	}
+	if len(procedures) != 8 {
+		t.Errorf("the first cells have the procedures %v, want 8 different ones", procedures)
+	}
 	for procedure, isLikely := range procedures {
-		if len(procedures) != 8 || !isLikely {
-			t.Errorf("got %s among %v, want a likely cell for each of 8 procedures", procedure, procedures)
+		if !isLikely {
+			t.Errorf("%s begins with an unlikely cell, want a likely one", procedure)
 		}
 	}
 }
@@ -63,7 +67,11 @@ func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
 	likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
 	playCells(s, len(rules.Cells())+likely)
 	for _, c := range s.cells {
-		if want := map[bool]int{true: 2, false: 1}[c.Cell.IsLikely]; c.begun != want {
+		want := 1
+		if c.Cell.IsLikely {
+			want = 2
+		}
+		if c.begun != want {
 			t.Errorf("%s had %d tests, want %d", c.Name, c.begun, want)
 		}
 	}
@@ -76,7 +84,8 @@ func TestAStageThatNoTestObservesGetsFewerTests(t *testing.T) {
 		s.cells[i].line.Add(reports.Interruption{Tests: unobservedTests, Reached: reached})
 		likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
 		if slices.Contains(playCells(s, likely-1+reached), s.cells[i]) != wantsFirst {
-			t.Errorf("after %d tests that reached it, it had %d, want an early one: %t", reached, s.cells[i].begun, wantsFirst)
+			t.Errorf("after %d tests that reached it, it had %d, want an early one: %t",
+				reached, s.cells[i].begun, wantsFirst)
 		}
 	}
 }
@@ -116,7 +125,8 @@ func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 	}
 	i := slices.IndexFunc(s.table, func(c reports.Interruption) bool { return c.By == "node-restart" })
 	if len(s.cells) == 0 || !strings.Contains(s.table[i].Why, "data") {
-		t.Errorf("%d cells remain, and a restart is left out because %q, want some cells and `data`", len(s.cells), s.table[i].Why)
+		t.Errorf("%d cells remain, and a restart is left out because %q, want some cells and `data`",
+			len(s.cells), s.table[i].Why)
 	}
 }
 
@@ -146,7 +156,8 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 
 func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 	s := withCells(true)
-	s.hadLargeEntries = true // the first cell has them in any case
+	// The first cell would have large entries in any case.
+	s.hadLargeEntries = true
 	s.subject.System.MaxValueSize = 1 << 20
 	s.subject.System.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
 	rule, _ := rules.Named("transfer.elected.new-leader")
@@ -176,7 +187,8 @@ func TestTheEntriesOfTheFirstShortCellExceedTheLimitOfAMessage(t *testing.T) {
 		s.hadLargeEntries = false
 		plan := s.cellTest(rule, seed, false).Plan
 		if !slices.Contains(plan.Settings, "message-bytes=256") || plan.ValueSize == 0 {
-			t.Errorf("the seed %d has values of %s with %q, want large values with message-bytes=256", seed, plan.ValueSize, plan.Settings)
+			t.Errorf("the seed %d has values of %s with %q, want large values with message-bytes=256",
+				seed, plan.ValueSize, plan.Settings)
 		}
 	}
 }
@@ -199,7 +211,8 @@ func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 		varied := s.cellTest(rule, seed, true)
 		overlaps := lists.Filter(varied.Faults.Script.May, isOverlap)
 		if len(overlaps) > 1 || len(overlaps) == 1 && varied.Plan.Nodes < 4 {
-			t.Errorf("the seed %d has %q on %d nodes, want at most one second procedure, on at least 4 nodes", seed, overlaps, varied.Plan.Nodes)
+			t.Errorf("the seed %d has %q on %d nodes, want at most one second procedure, on at least 4 nodes",
+				seed, overlaps, varied.Plan.Nodes)
 		}
 		drawn = lists.Union(drawn, varied.Faults.Script.May)
 	}
@@ -234,7 +247,8 @@ func TestACellGetsItsHabitAndComesEarlyOnlyIfTheSystemHasThat(t *testing.T) {
 		for seed := range uint64(10) {
 			habits := s.habitsOf(c.Cell, seed, true)
 			if c.Cell.IsLikely != hasHabit || slices.Equal(habits, []string{"joint=lasting"}) != hasHabit {
-				t.Errorf("with the habit %t, it is likely: %t, and has %q, want both only with the habit", hasHabit, c.Cell.IsLikely, habits)
+				t.Errorf("with the habit %t, it is likely: %t, and has %q, want both only with the habit",
+					hasHabit, c.Cell.IsLikely, habits)
 			}
 		}
 	}

@@ -57,7 +57,8 @@ func (s *Source) habitsOf(c *stages.Cell, seed uint64, isVaried bool) []string {
 	return append(others, c.Habit)
 }
 
-// cellTest draws the test of a cell that can be tested.
+// cellTest draws the test of a cell. A varied test may also have a second procedure that overlaps the first, and some
+// of [stages.Hardships].
 func (s *Source) cellTest(rule rules.Rule, seed uint64, isVaried bool) trial.Test {
 	plain := rule
 	random := rand.New(rand.NewPCG(seed, subject.FirstScriptSeed))
@@ -102,7 +103,8 @@ func (s *Source) cellTest(rule rules.Rule, seed uint64, isVaried bool) trial.Tes
 	if len(repeating) > 0 && oneIn(repetitionChance) && !isLarge {
 		t.Plan.Workload = repeating[random.IntN(len(repeating))]
 	} else {
-		s.varyRegisters(&t.Plan, isLarge || (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance))
+		wantsLarge := isLarge || (rule.Cell.Snapshots || rule.Batches) && oneIn(largeValuesChance)
+		s.varyRegisters(&t.Plan, wantsLarge)
 	}
 	if t.Options().Validate(t.Plan) != nil {
 		// The system or the user rules out one of these choices.
@@ -150,7 +152,8 @@ func (s *Source) varyThresholds(plan *harness.Plan, rule rules.Rule, random *ran
 	for _, setting := range s.subject.System.Settings {
 		if values := thresholdsFor(rule, setting); len(values) > 0 {
 			isOwn := func(entry string) bool { return strings.HasPrefix(entry, setting.Name+"=") }
-			plan.Settings = append(slices.DeleteFunc(plan.Settings, isOwn), setting.Name+"="+values[random.IntN(len(values))])
+			value := values[random.IntN(len(values))]
+			plan.Settings = append(slices.DeleteFunc(plan.Settings, isOwn), setting.Name+"="+value)
 		}
 	}
 }

@@ -1,5 +1,8 @@
 // Package diskerrors is the source of the tests in which a single operation of a disk fails. It lets the operations of
 // each procedure of Raft fail one after the other, because each of them has its own code for the error.
+//
+// A series is the tests for one procedure and one kind of operation, such as the first, second and third fsync of a
+// vote. A pass goes through a series once.
 package diskerrors
 
 import (
@@ -25,7 +28,7 @@ type Source struct {
 }
 
 const (
-	// A pass ends after maxSeriesMisses, because the system may not have the procedure.
+	// A pass ends after maxSeriesMisses tests in a row that miss the procedure, because the system may not have it.
 	maxSeriesMisses = 2
 	// A series of fsyncs gets fsyncWeight tests for each test of another one, because each step of a procedure ends with
 	// an fsync, while its writes mostly share their error handling.
@@ -121,6 +124,7 @@ type diskSeries struct {
 	isRunning bool
 }
 
+// cost says how far the series has come in its pass. The series with the lowest cost gets the next test.
 func (d *diskSeries) cost() int {
 	if d.Operation == faultspec.OnFsync {
 		return d.next + 1

@@ -25,7 +25,8 @@ const (
 	maxRejected = 100
 )
 
-// drawSeed returns the test of a seed. overhead is how long it takes to start, stop and judge a test.
+// drawSeed returns the test of a seed. Its position in the sequence decides which kind of test it is. overhead is how
+// long it takes to start, stop and judge a test.
 func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 	system := s.subject.System
 	preload := s.nextPreload()
@@ -47,7 +48,8 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 		system.Throughput = min(system.Throughput, quietRate)
 	}
 	groupsHadTheirShare := s.withManyGroups > time.Since(s.subject.Started)/manyGroupsShare
-	if !s.subject.Timing.WallClock && (s.subject.DrawnTests <= 2*subject.BasicEvery || groupsHadTheirShare) {
+	isEarly := s.subject.DrawnTests <= 2*subject.BasicEvery
+	if !s.subject.Timing.WallClock && (isEarly || groupsHadTheirShare) {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
 	system.Workloads = withMoreWatches(system.Workloads)
@@ -170,8 +172,8 @@ func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, sch
 	return plan, faults
 }
 
-// basicWithGroups is like [Subject.Basic], but has several Raft groups that often take snapshots. The scripts have one
-// group, so without this test a short search would seldom see the groups share their files and connections.
+// basicWithGroups is like [subject.Subject.Basic], but has several Raft groups that often take snapshots. The scripts
+// have one group, so without this test a short search would seldom see the groups share their files and connections.
 func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	groups := min(s.subject.System.MaxGroups, fewGroups)
 	plan, faults := s.subject.Basic(seed, min(rate*float64(groups), s.subject.System.Throughput), length)

@@ -71,8 +71,9 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 // HasPreloaded reports whether a test has begun with a large state.
 func (s *Source) HasPreloaded() bool { return s.preloads.drawn > 0 }
 
-// In real time the requests of a test take processor time from the faults of others. So most tests have only a number
-// of operations for each election, and the one at busyAt among each [subject.BasicEvery] has the full rate.
+// In real time the requests of one test take processor time from the other tests. Most tests therefore have only
+// quietOperations per election time. Among each [subject.BasicEvery] tests, only the one at the position busyAt has the
+// full rate.
 const (
 	quietOperations = 20
 	busyAt          = 7

@@ -89,11 +89,12 @@ func drawnFaults(t *testing.T, s *Source) map[string]bool {
 	drawn := make(map[string]bool)
 	for range 30 {
 		next, err := s.Next()
-		plan, faults := next.Plan, next.Faults
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(faults.Steps) == 0 { // the run draws them
+		plan, faults := next.Plan, next.Faults
+		if len(faults.Steps) == 0 {
+			// The run draws the faults itself.
 			maps.Copy(drawn, lists.Set(plan.Nemesis))
 		}
 		for _, step := range faults.Steps {
@@ -118,25 +119,30 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 	}
 	for _, entries := range [][]string{plan.Nemesis, {"all"}} {
 		swarm := plan
-		swarm.Swarm, swarm.Nemesis = true, entries
+		swarm.Swarm = true
+		swarm.Nemesis = entries
 		drawn := drawnFaults(t, newSource(swarm, false))
 		if drawn["kill"] || drawn["disk"] || drawn["all"] || !drawn["partition"] || !drawn["pause"] {
 			t.Errorf("--swarm with %v has %v, want partition and pause, but nothing that ends a process", entries, drawn)
 		}
 	}
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
-		if plan.Nemesis = []string{entry}; drawnFaults(t, newSource(plan, false))["kill"] != want {
-			t.Errorf("--nemesis %s: want kills: %t, got the opposite", entry, want)
+		plan.Nemesis = []string{entry}
+		if got := drawnFaults(t, newSource(plan, false))["kill"]; got != want {
+			t.Errorf("--nemesis %s has kills: %t, want %t", entry, got, want)
 		}
 	}
 }
 
 func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
 	first, err := newSource(harness.DefaultPlan(), true).Next()
-	plan, faults := first.Plan, first.Faults
-	if err != nil || len(faults.Steps) > 0 || plan.NemesisInterval != 900*time.Millisecond || plan.Nodes != 3 ||
-		!slices.Equal(plan.Nemesis, harness.DefaultPlan().Nemesis) {
-		t.Errorf("got %+v and the error %v, want the default faults on 3 nodes, every 900 ms", plan, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := first.Plan
+	hasDefaultFaults := len(first.Faults.Steps) == 0 && slices.Equal(plan.Nemesis, harness.DefaultPlan().Nemesis)
+	if !hasDefaultFaults || plan.NemesisInterval != 900*time.Millisecond || plan.Nodes != 3 {
+		t.Errorf("got %+v, want the default faults on 3 nodes, every 900 ms", plan)
 	}
 	chosen := harness.DefaultPlan()
 	chosen.Nemesis = []string{"clock"}
@@ -155,7 +161,8 @@ func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *tes
 		}
 		for _, step := range third.Faults.Steps {
 			if (step.Fault == "term") != isDurable {
-				t.Errorf("with durable data %t, it has the fault %s, want term only and always with data", isDurable, step.Fault)
+				t.Errorf("with durable data %t, it has the fault %s, want term only and always with data",
+					isDurable, step.Fault)
 			}
 		}
 	}
@@ -174,14 +181,15 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 			t.Fatalf("got %+v and the error %v, want a test with faults", second, err)
 		}
 		steps := second.Faults.Steps
-		if len(steps) == 0 { // it has a script
+		if len(steps) == 0 {
+			// The test has a script.
 			return false
 		}
 		hasOthers := slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
 		return !hasOthers && steps[0].Target == schedule.All && steps[0].Params["lost"] == faultspec.PowerPages
 	}
 	if !onlyPowerFailures(subject.TimingOf("virtual"), true) {
-		t.Error("it has other faults, or does not begin with lost pages on all nodes")
+		t.Error("the second test in virtual time differs, want only power failures, beginning with lost pages on all nodes")
 	}
 	if onlyPowerFailures(subject.TimingOf("virtual"), false) || onlyPowerFailures(subject.TimingOf("local"), true) {
 		t.Error("the second test has only power failures, want that neither without data nor in real time")
@@ -203,7 +211,8 @@ func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 		return most
 	}
 	if early, late := mostGroups(time.Minute), mostGroups(3*time.Minute); early <= fewGroups || late != fewGroups {
-		t.Errorf("at most %d groups after a tenth of the time, and %d after a third, want more than %d only at first", early, late, fewGroups)
+		t.Errorf("at most %d groups after a tenth of the time, and %d after a third, want more than %d only at first",
+			early, late, fewGroups)
 	}
 }
 
@@ -235,10 +244,16 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 		low     string
 		members bool
 		want    int
-	}{{"", false, 0}, {"5", false, 2}, {"", true, 2}} {
+	}{
+		{want: 0},
+		{low: "5", want: 2},
+		{members: true, want: 2},
+	} {
 		s := newSource(harness.DefaultPlan(), true)
 		s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
-		s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool { return c.members || !f.About().ChangesMembers() }
+		s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool {
+			return c.members || !f.About().ChangesMembers()
+		}
 		tests := 0
 		for s.subject.DrawnTests = range uint64(subject.BasicEvery) {
 			if s.hasAbsences() {
@@ -254,12 +269,15 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
 		plan := harness.DefaultPlan()
-		plan.ReadyLimit = time.Second // set by the user
+		// A limit that the user has set must stay.
+		plan.ReadyLimit = time.Second
 		s := newSource(plan, true)
 		s.subject.System.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
 		plan.RecoveryLimit = time.Minute
-		if s.scaleLimits(&plan, 1); plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
-			t.Errorf("at a pace of %g the limits are %s and %s, want %s and 1s", pace, plan.RecoveryLimit, plan.ReadyLimit, want)
+		s.scaleLimits(&plan, 1)
+		if plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
+			t.Errorf("at a pace of %g the limits are %s and %s, want %s and 1s",
+				pace, plan.RecoveryLimit, plan.ReadyLimit, want)
 		}
 	}
 }

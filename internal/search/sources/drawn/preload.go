@@ -14,9 +14,11 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// preloads tracks the tests that begin with a large state. A search cannot know which amount a system takes, so it
-// begins with a moderate one, and doubles that while such tests pass quickly.
+// preloads tracks the tests with a preload, which is a large state that is written before the faults begin. A search
+// cannot know how much a system accepts, so it begins with a moderate amount, and doubles it while such tests pass
+// quickly.
 type preloads struct {
+	// drawn counts these tests.
 	drawn int
 	// amount is the preload of the next test. It is 0 before the first one.
 	amount harness.Bytes
@@ -32,13 +34,15 @@ const (
 	// These tests get at most one part in preloadShare of the time.
 	preloadShare = 4
 
+	// firstPreload is the most bytes of the first preload.
 	firstPreload = 64 << 20
 	// Several clusters must fit into the memory of the machine.
 	largestPreload = 256 << 20
 	// The first preload has as many keys as a test can write in this many seconds.
 	firstPreloadSeconds = 5
-	fewestPreloadKeys   = 256
-	mostPreloadKeys     = 1 << 20
+	// fewestPreloadKeys and mostPreloadKeys bound the number of keys in a preload.
+	fewestPreloadKeys = 256
+	mostPreloadKeys   = 1 << 20
 
 	// Most systems compact nothing before about 10,000 entries, so a preload may take longer to reach that number.
 	compactionKeys    = 12_000

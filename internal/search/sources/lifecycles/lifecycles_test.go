@@ -12,8 +12,11 @@ import (
 
 func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 	for promise, want := range map[string]string{
-		"": "", traits.LateNode: "late-start", traits.EarlyPartition: "partition", traits.EarlyCrash: "kill kill-at",
-		traits.EmptyNode: "amnesia partition",
+		"":                    "",
+		traits.LateNode:       "late-start",
+		traits.EarlyPartition: "partition",
+		traits.EarlyCrash:     "kill kill-at",
+		traits.EmptyNode:      "amnesia partition",
 	} {
 		of := subjecttest.Calibrated(harness.DefaultPlan(), true)
 		of.System.Survives = strings.Fields(promise)

@@ -1,5 +1,6 @@
-// Package repetitions is the source that plays the rules of Raft again. The checklist plays each rule once, without
-// habits and mostly with the default settings. Some bugs need other ones, such as another way to confirm reads.
+// Package repetitions is the source that plays the rules of Raft again. The checklist plays each rule once, mostly with
+// the default settings. Some bugs need other settings, or other habits, which are the settings that choose among
+// correct implementations, such as the way to confirm reads.
 package repetitions
 
 import (

@@ -15,7 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// withUnjudgedPairs corrects the line of a rule that has held only because its run has set something aside.
+// withUnjudgedPairs makes a rule not applicable if it has held only because its run has set an observation aside
+// instead of judging it.
 func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
 	if line.Result != checklist.Held {
 		return line
@@ -26,6 +27,7 @@ func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
 		case seen.Question == aside.SameRun:
 			// No rule depends on a field of the state machines that no read shows.
 		case seen.Excuse == pairs.StaleRead.Name() && !rule.Reads:
+			// A stale read matters only to the rules about reads.
 		case seen.Excuse == pairs.StaleRead.Name(), seen.QualifiesVerdict():
 			return checklist.Line{Result: checklist.NotApplicable, Why: aside.Prefix + seen.String()}
 		}
@@ -86,7 +88,7 @@ func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.R
 		return reports.RuleNotReached, "the search ended first"
 	case o.NodeDidNotStart() && o.Plan.Nodes != subject.CalibrationNodes:
 		return reports.RuleNotReached, trial.ClustersOf(o.Plan.Nodes) + " do not start" +
-			s.ofFile("; `cluster-sizes` lists those that do")
+			s.ifSystemFile("; `cluster-sizes` lists those that do")
 	case len(o.Judgement.Failures) > 0:
 		return reports.RuleNotReached, o.Title()
 	}
@@ -97,16 +99,17 @@ func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.R
 	line := withUnjudgedPairs(checklist.LineOf(reach, undecided, o.LowersSnapshots()), o)
 	switch {
 	case reach.NoSnapshot && o.LowersSnapshots():
-		line.Why += ", although the test had " + lists.And(lists.Filter(o.Plan.Settings, trial.SnapshotSetting.MatchString)) +
-			s.ofFile(`; log a line such as "installed a snapshot" when a node gets one`)
+		thresholds := lists.Filter(o.Plan.Settings, trial.SnapshotSetting.MatchString)
+		line.Why += ", although the test had " + lists.And(thresholds) +
+			s.ifSystemFile(`; log a line such as "installed a snapshot" when a node gets one`)
 	case reach.NoSnapshot:
-		line.Why += s.ofFile("; `vary` has no threshold for snapshots")
+		line.Why += s.ifSystemFile("; `vary` has no threshold for snapshots")
 	}
 	return reports.RuleResult(line.Result), reports.Lines(line.Why)
 }
 
-// ofFile returns advice about a key of the system file, or "" if the user has no such file.
-func (s *Source) ofFile(advice string) string {
+// ifSystemFile returns advice about a key of the system file, or "" if the user has no such file.
+func (s *Source) ifSystemFile(advice string) string {
 	if s.subject.Plan.SystemFile == "" {
 		return ""
 	}

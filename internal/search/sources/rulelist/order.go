@@ -26,8 +26,9 @@ type item struct {
 	line *reports.Rule
 }
 
-// isUrgent reports whether a rule begins directly after the calibration at the latest. A rule with further rounds does,
-// because it takes long, and no drawn test reaches those rounds. So does the only rule with an orderly stop.
+// isUrgent reports whether a rule must begin right after the calibration at the latest. Besides firstRules, these are
+// the rules with further rounds, which take long and which no drawn test reaches, and the only rule with an orderly
+// stop.
 func (it item) isUrgent() bool {
 	return slices.Contains(firstRules, it.Name) || len(it.Sequels) > 0 || it.Name == "open-request-not-denied"
 }
@@ -36,9 +37,14 @@ func (it item) isUrgent() bool {
 func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
 	lines := lists.Map(own, func(rule rules.Rule) reports.Rule {
 		return reports.Rule{
-			Name: rule.Name, Topic: rule.Topic, Section: rule.Section, Statement: rule.Statement,
+			Name:      rule.Name,
+			Topic:     rule.Topic,
+			Section:   rule.Section,
+			Statement: rule.Statement,
 			Situation: rule.Situation,
-			Result:    reports.RuleNotReached, Why: "the search ended first", NotTried: true,
+			Result:    reports.RuleNotReached,
+			Why:       "the search ended first",
+			NotTried:  true,
 		}
 	})
 	return lines, lists.Map(runningOrder(own, runsAll), func(i int) item { return item{own[i], &lines[i]} })
@@ -58,7 +64,9 @@ var firstLateRules = []string{
 // search has some of each. If all rules run in any case, the longest of the scripts that need the calibration come
 // first, so that no processor is idle while the last ones end.
 func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
+	// The rules are sorted by group, then by their rounds with the longest first, and then by the turn of their topic.
 	type priority struct{ group, rounds, turn int }
+	const firstGroup, earlyGroup, lateGroup = 0, 1, 2
 	var priorities []priority
 	seen := make(map[string]int)
 	// Each of these rules costs its topic a turn.
@@ -67,19 +75,19 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 		seen[rule.Topic]++
 	}
 	for i, rule := range all {
-		p := priority{turn: seen[rule.Topic]}
+		p := priority{group: firstGroup, turn: seen[rule.Topic]}
 		switch {
 		case slices.Contains(firstRules, rule.Name):
 			p.turn = slices.Index(firstRules, rule.Name)
 		case rule.Early:
-			p.group = 1
+			p.group = earlyGroup
 		case runsAll:
-			p.group = 2
+			p.group = lateGroup
 			p.rounds = max(rule.Rounds, 1) * max(rule.Repeats, 1)
 		case slices.Contains(firstLateRules, rule.Name):
-			p = priority{group: 2}
+			p = priority{group: lateGroup}
 		default:
-			p.group = 2
+			p.group = lateGroup
 		}
 		order = append(order, i)
 		priorities = append(priorities, p)

@@ -98,7 +98,8 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 	for setting, want := range map[string]string{
 		"compact-after=8": "although the test had compact-after=8; log a line", "tick=1ms": "`vary` has no threshold",
 	} {
-		o := &trial.Outcome{Test: trial.Test{Plan: harness.Plan{Settings: []string{setting}}}, Judgement: new(harness.Judgement), Run: new(reports.Run)}
+		o := &trial.Outcome{Judgement: new(harness.Judgement), Run: new(reports.Run)}
+		o.Plan.Settings = []string{setting}
 		if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
 			t.Errorf("with %s the reason is %q, want %q", setting, why, want)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// SimilarShare is the number of variants for each one that keeps the seed of the plan.
+// SimilarShare says that one in this many variants keeps the seed of the plan.
 const SimilarShare = 3
 
 // Source varies the plan of a search.
@@ -45,7 +45,8 @@ func (s *Source) Next() (*trial.Test, error) {
 // Observe counts every test, because each variant is made from the original.
 func (s *Source) Observe(*trial.Outcome) sources.Use { return sources.Count }
 
-// Of returns the next variant of a test. If the plan does not allow that one, it has only other seeds.
+// Of returns the next variant of a test. With keepsSeed, the variant has the seed of the original, and only slightly
+// different times. If the variant would be an invalid plan, Of returns the original with new seeds.
 func Of(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Test {
 	reseeded := trial.Test{Plan: original.Plan, Faults: original.Faults, Role: trial.Drawn}
 	reseeded.Plan.Seed = s.NextSeed()
