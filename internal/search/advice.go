@@ -26,39 +26,41 @@ func (c *conclusion) advice() (advice []string) {
 		}
 	}
 	result := &c.ledger.result
-	described := c.subject.Plan.SystemFile != ""
+	hasSystemFile := c.subject.Plan.SystemFile != ""
 	system := &c.subject.System
 	isDurable := c.subject.Described.Durable
 	lacksNamedFault := slices.Contains(slices.Collect(maps.Values(result.Named)), false)
 	add(c.ledger.tally.Count(tally.Passed) == 0 || lacksNamedFault || result.StillGrows(),
 		"a longer --budget, because the last tests still reached new states")
 	judgesIndexes := !c.ignoresIndexes && !c.subject.Plan.IgnoreIndexes
-	lacksIndexes := judgesIndexes && 2*c.ledger.coverage.needs[checkers.NeedIndexes] > result.Tests
-	add(described && lacksIndexes, "`last` and `commit` in `status`, which reveal "+
+	isMostlyWithoutIndexes := 2*c.ledger.coverage.needs[checkers.NeedIndexes] > result.Tests
+	lacksIndexes := judgesIndexes && isMostlyWithoutIndexes
+	add(hasSystemFile && lacksIndexes, "`last` and `commit` in `status`, which reveal "+
 		"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
 	missing := missingAbility(c.subject.Described.Works, c.performs)
-	add(described && missing != "", missing)
+	add(hasSystemFile && missing != "", missing)
 	for _, text := range c.lifecycleAdvice() {
-		add(described, text)
+		add(hasSystemFile, text)
 	}
 	unpromised := c.missingPromises()
-	add(described && unpromised != "", unpromised)
-	add(described && len(system.Sizes) == 0 && system.MinNodes+system.MaxNodes > 0 && c.subject.Plan.Cluster != "ssh",
+	add(hasSystemFile && unpromised != "", unpromised)
+	hasLeftOutSizes := system.MinNodes+system.MaxNodes > 0 && c.subject.Plan.Cluster != "ssh"
+	add(hasSystemFile && len(system.Sizes) == 0 && hasLeftOutSizes,
 		"`cluster-sizes` in the system file, so that the search fails if one of these sizes does not start")
-	add(!isDurable && described, "`data` in the system file, if the nodes keep their data: without it no "+
+	add(!isDurable && hasSystemFile, "`data` in the system file, if the nodes keep their data: without it no "+
 		"process is killed and no disk fails")
-	add(!isDurable && !described, "--nemesis with kill, if the nodes keep their data: no process was killed")
-	add(len(system.Settings) == 0 && described,
+	add(!isDurable && !hasSystemFile, "--nemesis with kill, if the nodes keep their data: no process was killed")
+	add(len(system.Settings) == 0 && hasSystemFile,
 		"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
-	add(len(system.Settings) > 0 && result.Coverage.Snapshots == 0 && described,
+	add(len(system.Settings) > 0 && result.Coverage.Snapshots == 0 && hasSystemFile,
 		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
-	add(described && !c.subject.Set[plankey.Workload] && !slices.ContainsFunc(system.Workloads, needsOperations),
+	add(hasSystemFile && !c.subject.Set[plankey.Workload] && !slices.ContainsFunc(system.Workloads, needsOperations),
 		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
 	for _, need := range slices.Sorted(maps.Keys(c.ledger.coverage.needs)) {
 		// A search itself lets a fault last for as long as the system does not serve.
 		useful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults &&
 			need != checkers.NeedIndexes
-		add(described && useful && c.ledger.coverage.needs[need] == result.Tests, "for further checks, "+need.Advice())
+		add(hasSystemFile && useful && c.ledger.coverage.needs[need] == result.Tests, "for further checks, "+need.Advice())
 	}
 	// The other faults work on every cluster, or depend on the system.
 	for _, group := range []string{"clock", "disk"} {

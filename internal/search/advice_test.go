@@ -21,7 +21,7 @@ func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
 }
 
 func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
-	for has, want := range map[string]string{
+	for parts, want := range map[string]string{
 		"":                                       "`members`",
 		"transfer maintain watch":                "`members`",
 		"replace":                                "`client.watch`",
@@ -30,19 +30,25 @@ func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 		"remove watch restore maintain":          "`transfer`",
 		"remove watch restore maintain transfer": "",
 	} {
-		performs := func(name string) bool { return slices.Contains(strings.Fields(has), name) }
+		has := strings.Fields(parts)
+		performs := func(name string) bool { return slices.Contains(has, name) }
 		works := func(fault schedule.Fault, _ schedule.Params) bool { return performs(fault.About().Name) }
 		if got, _, _ := strings.Cut(missingAbility(works, performs), " "); got != want {
-			t.Errorf("with %q: %q, want %q", has, got, want)
+			t.Errorf("with %q the advice begins with %q, want %q", has, got, want)
 		}
 	}
 }
 
 func TestTheChangesOfGroupsAreAdvisedOnlyToASystemThatHasGroups(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
-	s.subject.System, _ = s.subject.Plan.Space() // the default plan is valid
+	system, err := s.subject.Plan.Space()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.subject.System = system
 	s.subject.Described.Survey = schedule.Survey{"n1": nil}
-	if advice := strings.Join(s.conclusion().lifecycleAdvice(), " "); !strings.Contains(advice, "`.Group`") || !strings.Contains(advice, "`recreate`") {
+	advice := strings.Join(s.conclusion().lifecycleAdvice(), " ")
+	if !strings.Contains(advice, "`.Group`") || !strings.Contains(advice, "`recreate`") {
 		t.Errorf("with groups the advice is %q, want `.Group` and `recreate`", advice)
 	}
 	s.subject.System.MaxGroups = 0

@@ -25,7 +25,10 @@ type scriptFailure struct {
 // inspectFailure returns what the run of a failure says about the rules.
 func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 	f := scriptFailure{Failure: rules.Failure{
-		Rule: failure.Rule, Symptom: failure.Kind, Exit: failure.Cause, Mechanism: o.Run.Cause().Mechanism,
+		Rule:      failure.Rule,
+		Symptom:   failure.Kind,
+		Exit:      failure.Cause,
+		Mechanism: o.Run.Cause().Mechanism,
 	}}
 	at := trial.ViolationTime(o)
 	history := o.Run.History
@@ -46,8 +49,8 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 	return f
 }
 
-// blameRules leaves one failure for each bug, in the order in which to read them, and enters them in the checklist. A
-// search with drawn tests has only one failure of each kind anyway.
+// blameRules keeps one failure for each bug, in the order in which a person should read them, and enters them in the
+// checklist. Only a search of rules needs to merge failures, because any other one has one failure of each kind.
 func (c *conclusion) blameRules() {
 	found := c.ledger.result.Failures
 	bugs := make([]rules.Bug, len(found))
@@ -94,7 +97,7 @@ func (c *conclusion) blame(f reports.Failure, script scriptFailure) *reports.Rul
 	return line
 }
 
-// block says in the line of a rule that its run has failed because of a bug that another failure shows.
+// block notes in the line of a rule that its run has failed because of a bug which the failure shown already reports.
 func (c *conclusion) block(f reports.Failure, script scriptFailure, shown reports.Failure) {
 	if f.Rule == shown.Rule {
 		return

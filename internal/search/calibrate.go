@@ -46,8 +46,9 @@ func (c *calibrator) apply(measured reports.Calibration) {
 // The calibration waits between minPause and maxPause for an election.
 const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 
-// calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
-// fails already, it stops the search. Otherwise it calls serves after its first test, with the time of that start.
+// calibrate measures the system, and derives the timeouts of the tests from the measurements. It stops the search if
+// the system cannot be tested, or already fails. Otherwise it calls serves after its first test, with the time that the
+// cluster took to start.
 func (c *calibrator) calibrate(ctx context.Context, serves func(start time.Duration)) error {
 	calm, err := c.runCalm(ctx)
 	if err != nil {
@@ -70,8 +71,10 @@ func (c *calibrator) calibrate(ctx context.Context, serves func(start time.Durat
 	count(c.ledger.reach.sizes, plan.Nodes, true)
 	operations := calm.Operations()
 	measured := reports.Calibration{
-		Latency: operations.P50, LatencyP99: operations.P99,
-		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(), Durable: c.subject.Described.Durable,
+		Latency:    operations.P50,
+		LatencyP99: operations.P99,
+		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(),
+		Durable:    c.subject.Described.Durable,
 	}
 	if c.subject.Timing.WallClock {
 		// The real time of a simulation says nothing about its timers.
@@ -81,11 +84,13 @@ func (c *calibrator) calibrate(ctx context.Context, serves func(start time.Durat
 		return err
 	}
 	serves(measured.Start)
+	// With a short timeout, the clients soon turn from a paused node to the others.
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
 	if !c.subject.Set[plankey.Rate] {
 		plan.Rate = max(1, min(measured.Throughput/2, subject.ModestRate))
 	}
-	if measured.Election, err = c.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
+	measured.Election, err = c.measureElection(ctx, plan, measured.Start)
+	if err != nil || ctx.Err() != nil {
 		return err
 	}
 	if text := slowElection(measured, c.subject.System.Settings); text != "" {
@@ -95,8 +100,8 @@ func (c *calibrator) calibrate(ctx context.Context, serves func(start time.Durat
 	return nil
 }
 
-// runCalm runs the plan of the calibration, and a longer one if too few operations have succeeded. Client programs can
-// take most of the time to start.
+// runCalm runs the test without faults. If too few operations have succeeded, it runs a longer one, because client
+// programs can spend most of a short test on their own start.
 func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 	t := trial.Test{Plan: c.subject.CalibrationPlan(), Role: trial.Calibration}
 	calm, err := c.runner.runWithRetry(ctx, t)
@@ -113,8 +118,9 @@ func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 }
 
 // measureElection pauses the leader, or each node in turn if the leader is not known, and returns the longest time
-// until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node. The first
-// pause follows from the time of a start, which includes an election, and each further one is three times as long.
+// until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node. The
+// length of the first pause is derived from start, which includes an election, and each further pause is three times as
+// long.
 func (c *calibrator) measureElection(
 	ctx context.Context, plan harness.Plan, start time.Duration,
 ) (time.Duration, error) {
@@ -158,20 +164,23 @@ func (c *calibrator) measureElection(
 // slowElection says why a measured election is suspicious. It returns "" if it is not. The timeouts of a system are
 // known from its settings, or else from its start, which includes an election and is measured only in real time.
 func slowElection(measured reports.Calibration, settings []explore.Setting) string {
+	// An election is slow if it takes factor times as long as usual, and is not shorter than least.
 	const factor, least = 5, 3 * time.Second
-	usual, what := measured.Start, "a whole start of the cluster, with its election, took"
+	usual := measured.Start
+	source := "a whole start of the cluster, with its election, took"
 	for _, setting := range settings {
 		timeout, err := time.ParseDuration(setting.Values[0])
 		if err == nil && timeout > 0 && strings.HasPrefix(setting.Name, "election-timeout") {
-			usual, what = 2*timeout, "twice its "+setting.Name+" is"
+			usual = 2 * timeout
+			source = "twice its " + setting.Name + " is"
 		}
 	}
 	if usual == 0 || measured.Election < max(factor*usual, least) {
 		return ""
 	}
 	return fmt.Sprintf("the system took %s to replace a paused leader, although %s %s. A candidate may wait for the "+
-		"answer of the paused node. The times of all tests follow from this one", words.Duration(measured.Election), what,
-		words.Duration(usual))
+		"answer of the paused node. The times of all tests follow from this one",
+		words.Duration(measured.Election), source, words.Duration(usual))
 }
 
 // longestOutage returns the longest time from the beginning of a fault until another node led or a later write
@@ -204,8 +213,9 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 	return longest, fault == nil
 }
 
-// findPairs runs a short test without faults, which shows whether an application has a change and a read that form a
-// pair. If it has none, the search leaves out that workload and the scripts that need it.
+// findPairs runs a short test without faults, which shows whether an application has a pair: a request that changes
+// something, and a read that shows the change. If it has none, the search leaves out the workload and the scripts that
+// need one.
 func (c *calibrator) findPairs(ctx context.Context) error {
 	if !slices.Contains(c.subject.System.Workloads, requests.Pairs) || c.subject.Set[plankey.Workload] {
 		return nil
@@ -213,9 +223,12 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 	plan := c.subject.CalibrationPlan()
 	plan.Workload = requests.Pairs
 	plan.TimeLimit /= 5
-	// The failover finds an answer before the commit at once. A checklist leaves that to the rule that forbids it.
 	t := trial.Test{
-		Plan: plan, Role: trial.Calibration, Number: plan.Seed + subject.FirstRuleSeed - 1,
+		Plan:   plan,
+		Role:   trial.Calibration,
+		Number: plan.Seed + subject.FirstRuleSeed - 1,
+		// A failover quickly reveals a system that answers before it commits. A search of rules leaves that to the rule
+		// which forbids it.
 		HasFailovers: c.subject.OnlyRules == nil,
 	}
 	o, err := c.runner.runWithRetry(ctx, t)

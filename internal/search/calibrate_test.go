@@ -14,16 +14,17 @@ func TestAnElectionIsSlowOnlyIfItFarExceedsTheTimeoutsOfItsSystem(t *testing.T) 
 		timeout         string
 		isSlow          bool
 	}{
-		{20 * time.Second, time.Second, "", true},
-		{20 * time.Second, 10 * time.Second, "", false},
-		{20 * time.Second, 10 * time.Second, "300ms", true},
-		{20 * time.Second, time.Second, "10s", false},
-		{20 * time.Second, 0, "", false},
-		{20 * time.Second, 0, "300ms", true},
-		{2 * time.Second, 100 * time.Millisecond, "", false},
+		{election: 20 * time.Second, start: time.Second, isSlow: true},
+		{election: 20 * time.Second, start: 10 * time.Second},
+		{election: 20 * time.Second, start: 10 * time.Second, timeout: "300ms", isSlow: true},
+		{election: 20 * time.Second, start: time.Second, timeout: "10s"},
+		{election: 20 * time.Second},
+		{election: 20 * time.Second, timeout: "300ms", isSlow: true},
+		{election: 2 * time.Second, start: 100 * time.Millisecond},
 	} {
 		settings := []explore.Setting{{Name: "election-timeout", Values: []string{c.timeout}}}
-		if got := slowElection(reports.Calibration{Election: c.election, Start: c.start}, settings); (got != "") != c.isSlow {
+		got := slowElection(reports.Calibration{Election: c.election, Start: c.start}, settings)
+		if (got != "") != c.isSlow {
 			t.Errorf("%+v: the warning is %q, want one: %t", c, got, c.isSlow)
 		}
 	}

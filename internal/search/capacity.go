@@ -17,8 +17,8 @@ import (
 // memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
 const memoryPerTest = 1 << 30
 
-// checkMemory returns the limit for the checkers of some concurrent tests. It is the usual one or more, unless the
-// container has less: then half of its memory remains for the nodes.
+// checkMemory returns the memory limit for the checkers of a number of concurrent tests. It is at least the usual
+// limit, unless the container has little memory. In that case half of the free memory is left to the nodes.
 func checkMemory(usual harness.Bytes, tests int) harness.Bytes {
 	const least = 256 << 20
 	limit := max(usual, harness.Bytes(tests)*memoryPerTest/2)
@@ -50,8 +50,8 @@ func busyTime() (time.Duration, error) {
 	return busy, nil
 }
 
-// cgroupBusy reads the usage of the highest cgroup that is visible, in version 2 or 1. In a container that is the
-// container's own, and elsewhere it has all processes.
+// cgroupBusy reads the processor time of the topmost visible cgroup, in version 2 or 1. In a container that is the
+// container's own cgroup, and elsewhere it includes all processes.
 func cgroupBusy(root fs.FS) (time.Duration, error) {
 	// A missing file has no field, which is handled below.
 	stat, _ := fs.ReadFile(root, "cpu.stat")
@@ -65,9 +65,10 @@ func cgroupBusy(root fs.FS) (time.Duration, error) {
 	return time.ParseDuration(strings.TrimSpace(string(usage)) + "ns")
 }
 
-// machineBusy counts all time in which a processor was not idle, so also the work of other programs, and the time that
-// a hypervisor has taken away. The kernel's own counts of work are too low on a virtual machine that is overloaded,
-// because it then misses ticks of its timer. Only the difference of two results has a meaning.
+// machineBusy returns all time in which a processor was not idle. That includes the work of other programs, and the
+// time that a hypervisor has taken away. It does not use the kernel's own counts of work, which are too low on an
+// overloaded virtual machine because the kernel misses timer ticks. Only the difference between two results is
+// meaningful.
 func machineBusy() (time.Duration, error) {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {

@@ -9,11 +9,18 @@ import (
 func TestTheLoadOfAPodIsTheUsageOfItsCgroup(t *testing.T) {
 	for name, c := range map[string]struct {
 		root fstest.MapFS
-		want time.Duration // 0 for an error
+		// want is 0 if an error is expected.
+		want time.Duration
 	}{
-		"version 2": {fstest.MapFS{"cpu.stat": {Data: []byte("usage_usec 2500000\nuser_usec 7\n")}}, 2500 * time.Millisecond},
-		"version 1": {fstest.MapFS{"cpuacct/cpuacct.usage": {Data: []byte("3000000000\n")}}, 3 * time.Second},
-		"none":      {fstest.MapFS{}, 0},
+		"version 2": {
+			root: fstest.MapFS{"cpu.stat": {Data: []byte("usage_usec 2500000\nuser_usec 7\n")}},
+			want: 2500 * time.Millisecond,
+		},
+		"version 1": {
+			root: fstest.MapFS{"cpuacct/cpuacct.usage": {Data: []byte("3000000000\n")}},
+			want: 3 * time.Second,
+		},
+		"none": {root: fstest.MapFS{}},
 	} {
 		got, err := cgroupBusy(c.root)
 		if got != c.want || (err != nil) != (c.want == 0) {

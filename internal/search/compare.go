@@ -21,8 +21,11 @@ import (
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
-// compared has the tests of a search for [contrast.Shared]. It is safe for concurrent use.
-type compared struct {
+// This file explains a failure by what its tests have in common, and the passed tests lack. A variant is a test that
+// was made to resemble a failed one. A family is a failed test with its variants, or all tests of one script.
+
+// comparedTests has the tests of a search for [contrast.Shared]. It is safe for concurrent use.
+type comparedTests struct {
 	mu     sync.Mutex
 	passed contrast.Tests
 	// similar counts the passed tests that were made to resemble a failed one.
@@ -31,10 +34,10 @@ type compared struct {
 	failed map[string]*contrast.Tests
 }
 
-// like returns the tests with a failure. The caller holds c.mu.
+// failedLike returns the tests that have failed in the same way as f. The caller holds c.mu.
 //
-// Tests with several Raft groups are kept apart, because their timelines know no leaders.
-func (c *compared) like(f *reports.Failure) *contrast.Tests {
+// Tests with several Raft groups are kept apart, because their timelines show no leaders.
+func (c *comparedTests) failedLike(f *reports.Failure) *contrast.Tests {
 	key := f.Kind + " " + f.Cause
 	if hasGroups(f.Run) {
 		key += " with groups"
@@ -46,10 +49,10 @@ func (c *compared) like(f *reports.Failure) *contrast.Tests {
 }
 
 // counts returns the numbers of tests with a failure, of their families, and of the tests that have passed.
-func (c *compared) counts(f *reports.Failure) (failed, families, passed int) {
+func (c *comparedTests) counts(f *reports.Failure) (failed, families, passed int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.like(f).Len(), c.like(f).Families(), c.passed.Len()
+	return c.failedLike(f).Len(), c.failedLike(f).Families(), c.passed.Len()
 }
 
 // addToComparison adds a test that has failed, or that has passed to its end and without a known finding. original is
@@ -74,11 +77,12 @@ func (l *ledger) addToComparison(o *trial.Outcome, seen observation, original *r
 		test := failedTest(o.Run, cmp.Or(o.Rule(), family))
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.like(&failure).Add(test)
+		c.failedLike(&failure).Add(test)
 	case o.Decided() && !o.Facts.Interrupted && !o.HasKnown():
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.passed.IsFull() || isSimilar && c.similar >= max(minSimilar, c.passed.Len()/similarPart) {
+		hasEnoughSimilar := c.similar >= max(minSimilar, c.passed.Len()/similarPart)
+		if c.passed.IsFull() || isSimilar && hasEnoughSimilar {
 			return
 		}
 		if isSimilar {
@@ -88,8 +92,8 @@ func (l *ledger) addToComparison(o *trial.Outcome, seen observation, original *r
 	}
 }
 
-// The variants of a rare failure have its situation, and mostly pass. So that they do not make that situation look
-// ordinary, they are at most one in similarPart of the passed tests, or minSimilar.
+// The variants of a rare failure share its situation, but mostly pass. Too many of them would make that situation look
+// ordinary, so they are limited to one in similarPart of the passed tests. The first minSimilar are always added.
 const similarPart, minSimilar = 4, 3
 
 // maxShrunkRuns bounds the runs of shrinking that are compared. They resemble each other, so more would outweigh the
@@ -109,8 +113,8 @@ func (s *shrinker) compareShrunk(f *reports.Failure, dirs []string) {
 	}
 }
 
-// compareVariants runs tests for the comparison with a failure, until it has enough or ctx ends. They are not part of
-// the result, and an error only ends them.
+// compareVariants runs further tests to compare a failure with, until it has enough or ctx ends. These tests are not
+// part of the result, so an error ends them without being reported.
 func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
 	original, err := trial.LoadTest(harness.Directory(f.Run.Dir))
 	// The failures so far do not count, because the runs of shrinking may all have one seed.
@@ -138,7 +142,8 @@ func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
 		if !lacksOthers || s.ledger.result.Calibration == nil {
 			turn = variantTurn
 		}
-		next, resembled, err := s.nextToCompare(f, original, turn, n/turns%variants.SimilarShare == 1)
+		keepsSeed := n/turns%variants.SimilarShare == 1
+		next, resembled, err := s.nextToCompare(f, original, turn, keepsSeed)
 		if err != nil {
 			break
 		}
@@ -157,7 +162,8 @@ func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
 	_ = s.runner.testers.group.Wait()
 }
 
-// For each failed test that a comparison wants, it wants passedPerFailure others, and runs at most variantsPerFailure.
+// For each failed test that a comparison needs, it needs passedPerFailure passed tests. It runs at most
+// variantsPerFailure tests to get them.
 const (
 	passedPerFailure   = 2
 	variantsPerFailure = 6
@@ -167,7 +173,12 @@ const (
 const wantedFamilies = 4
 
 // The kinds of tests for a comparison take turns.
-const variantTurn, neighbourTurn, drawnTurn, turns = 0, 1, 2, 3
+const (
+	variantTurn = iota
+	neighbourTurn
+	drawnTurn
+	turns
+)
 
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
 // variants of a script have all its moves in common, so its neighbours in the table of cells are tried too.
@@ -196,7 +207,7 @@ func (s *shrinker) explainAll() {
 		if f.Checker == trial.StartChecker {
 			continue
 		}
-		shared := contrast.Shared(failedTest(f.Run, ""), s.ledger.compared.like(f), &s.ledger.compared.passed)
+		shared := contrast.Shared(failedTest(f.Run, ""), s.ledger.compared.failedLike(f), &s.ledger.compared.passed)
 		if len(shared) == 0 {
 			continue
 		}

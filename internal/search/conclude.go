@@ -30,8 +30,9 @@ type conclusion struct {
 // confirmations is how often a violation on an overloaded machine is repeated.
 const confirmations = 2
 
-// confirm repeats each suspect while no other test runs. It becomes a failure if it happens on a machine that is not
-// overloaded. Otherwise its test is undecided, and so is the search unless a repetition has passed.
+// confirm repeats each suspect while no other test runs. A suspect is a test whose violation the load of the machine
+// may explain. It becomes a failure if the violation happens again without overload. Otherwise the test is undecided,
+// and so is the search unless a repetition has passed.
 func (r *runner) confirm(ctx context.Context) error {
 	for _, suspect := range r.ledger.suspects {
 		again, err := r.repeatAlone(ctx, suspect)
@@ -44,7 +45,10 @@ func (r *runner) confirm(ctx context.Context) error {
 		}
 		r.ledger.tally.Add(tally.Undecided, 1)
 		tally.CollectUndecided(&r.ledger.result, reports.Undecided{
-			Reason: "overloaded machine", Tests: 1, Example: suspect.Title(), Report: suspect.Report(),
+			Reason:  "overloaded machine",
+			Tests:   1,
+			Example: suspect.Title(),
+			Report:  suspect.Report(),
 		})
 		if again != tally.Passed {
 			r.ledger.tally.Obstruct(harness.StatusUnknown,

@@ -17,11 +17,12 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// maxTemplates bounds the kinds of log lines that a search remembers. Further ones are not counted.
+// maxTemplates bounds the templates that a search remembers. A template is a pattern for the log lines that differ only
+// in their numbers. Further templates are not counted.
 const maxTemplates = 2000
 
-// reached counts the states and events of all tests, so that later tests can aim their faults at the rare ones.
-type reached struct {
+// eventCounter counts the states and events of all tests, so that later tests can aim their faults at the rare ones.
+type eventCounter struct {
 	*coverage.Counter
 	triggers map[schedule.Trigger]*frequency
 	// needs counts, for each input, the tests in which a check has lacked it.
@@ -46,8 +47,8 @@ const (
 	maxStartLines = 3
 )
 
-// addCause records the faults and settings of a test in which a line was logged a number of times. The start of the
-// cluster is over before any step waits, so a line counts only if it was logged more often than that explains.
+// addCause records the faults and settings of a test in which a line was logged count times. Steps wait for lines only
+// after the cluster has started, so the line is ignored unless it was logged more often than a start explains.
 func (f *frequency) addCause(cause []string, count, nodes int) {
 	perNode := (f.calm + subject.CalibrationNodes - 1) / subject.CalibrationNodes
 	atStart := min(perNode, maxStartLines) * max(nodes, subject.CalibrationNodes)
@@ -60,9 +61,11 @@ func (f *frequency) addCause(cause []string, count, nodes int) {
 	f.causes = causes[:min(len(causes), maxCauses)]
 }
 
-func newReached() *reached {
-	return &reached{
-		Counter: coverage.New(), triggers: make(map[schedule.Trigger]*frequency), needs: make(map[checkers.Need]int),
+func newEventCounter() *eventCounter {
+	return &eventCounter{
+		Counter:  coverage.New(),
+		triggers: make(map[schedule.Trigger]*frequency),
+		needs:    make(map[checkers.Need]int),
 	}
 }
 
@@ -97,8 +100,10 @@ func (l *ledger) lowSettingsOf(o *trial.Outcome) []string {
 func observe(o *trial.Outcome, lowSettings []string) observation {
 	history := coverage.AimedAt(o.Run.History)
 	seen := observation{
-		length: lengthOf(o.Run.History), states: coverage.States(o.Run.Nodes, history),
-		events: make(map[schedule.Trigger]int), began: make(map[int]bool),
+		length: lengthOf(o.Run.History),
+		states: coverage.States(o.Run.Nodes, history),
+		events: make(map[schedule.Trigger]int),
+		began:  make(map[int]bool),
 		causes: append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
 	}
 	leaders := make(schedule.Leaders)
@@ -124,13 +129,21 @@ func observe(o *trial.Outcome, lowSettings []string) observation {
 }
 
 // add adds a test that ended at a time of the search.
-func (c *reached) add(o *trial.Outcome, seen observation, at time.Duration) {
+func (c *eventCounter) add(o *trial.Outcome, seen observation, at time.Duration) {
 	elected := schedule.Trigger{State: schedule.Elected}
 	t := coverage.Test{
-		Results: o.Judgement.Results, States: seen.states, Elections: seen.events[elected], Code: o.Code,
+		Results:   o.Judgement.Results,
+		States:    seen.states,
+		Elections: seen.events[elected],
+		Code:      o.Code,
 		ListedTest: reports.ListedTest{
-			Seed: o.Plan.Seed, Verdict: o.Judgement.Verdict, Title: o.Title(), Rule: o.Rule(),
-			Calibrates: o.Role != trial.Drawn, Nodes: o.Plan.Nodes, Report: o.Report(),
+			Seed:       o.Plan.Seed,
+			Verdict:    o.Judgement.Verdict,
+			Title:      o.Title(),
+			Rule:       o.Rule(),
+			Calibrates: o.Role != trial.Drawn,
+			Nodes:      o.Plan.Nodes,
+			Report:     o.Report(),
 		},
 	}
 	if o.Decided() {
@@ -159,7 +172,9 @@ func (c *reached) add(o *trial.Outcome, seen observation, at time.Duration) {
 	c.addEvents(o, seen, o.Role != trial.Drawn && len(o.Faults.Steps) == 0)
 }
 
-func (c *reached) addEvents(o *trial.Outcome, seen observation, routine bool) {
+// addEvents counts the events of a test, and whether its steps have waited for them with success. routine is true for a
+// test without faults.
+func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, routine bool) {
 	for trigger, count := range seen.events {
 		if c.triggers[trigger] == nil && (trigger.Log == "" || c.Templates < maxTemplates) {
 			c.triggers[trigger] = new(frequency)
@@ -198,17 +213,21 @@ const routineWeight = 10
 
 // events returns the triggers with their frequencies, in a fixed order. An event for which steps have waited in vain
 // counts as more frequent each time, so that it is chosen less often.
-func (c *reached) events() []explore.Event {
+func (c *eventCounter) events() []explore.Event {
 	var events []explore.Event
 	for trigger, f := range c.triggers {
-		count := f.count << min(2*max(0, f.missed-f.fired), 10)
+		// Each step that has waited in vain quadruples the count, up to a limit.
+		const maxDoublings = 10
+		count := f.count << min(2*max(0, f.missed-f.fired), maxDoublings)
 		if f.calm > 0 && trigger.Log != "" {
 			count *= routineWeight
 		}
 		switch {
 		case trigger.State != "":
 			// The few changes of roles must not be lost among hundreds of templates.
-			events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, 1+c.Templates/8)...)
+			const templatesPerCopy = 8
+			copies := 1 + c.Templates/templatesPerCopy
+			events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, copies)...)
 		case len(f.causes) > 0:
 			events = append(events, explore.Event{Trigger: trigger, Count: count, Causes: f.causes})
 		}

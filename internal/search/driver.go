@@ -45,7 +45,8 @@ func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
 	reported := make(map[sources.Source]bool)
 	for _, p := range phases {
 		for _, t := range slices.Concat(p.leaders, p.followers) {
-			if reporter, reports := t.source.(sources.Reporter); reports && !reported[t.source] {
+			reporter, isReporter := t.source.(sources.Reporter)
+			if isReporter && !reported[t.source] {
 				reporter.Report(&d.ledger.result)
 				reported[t.source] = true
 			}

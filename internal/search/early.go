@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// calibrateBesideRules calibrates, and starts the scripts that need no measured time as soon as the system has served.
-// A search has no further rules if the system does not replace its leader.
+// calibrateBesideRules calibrates the search. As soon as the system has served, it also starts the scripts that need no
+// measured time. If the system turns out not to replace its leader, it cancels them, and no further rule runs.
 func (s *search) calibrateBesideRules(ctx context.Context) error {
 	list := s.driver.rules
 	scripts, cancelScripts := context.WithCancel(ctx)
@@ -20,7 +20,10 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	var starting sync.WaitGroup
 	startEarlyRules := func() {
 		most := int(s.subject.Budget / budgetPerEarlyRule)
-		for begun := 0; begun < most && list.HasEarly() && s.runner.testers.awaitRoom(calibrating); begun++ {
+		for range most {
+			if !list.HasEarly() || !s.runner.testers.awaitRoom(calibrating) {
+				return
+			}
 			name := list.Take()
 			s.driver.start(func() error { return s.testRuleEarly(scripts, name, calibrated) })
 		}

@@ -30,8 +30,8 @@ func hasGroups(run *reports.Run) bool {
 	return run != nil && slices.ContainsFunc(run.History, listsGroups)
 }
 
-// passedTest returns a test with all its events. They include the lines of the first start, so those that a node logs
-// at every start separate no tests.
+// passedTest returns a passed test with all its events. They include the lines of the first start, so that a line which
+// a node logs at every start cannot seem to explain a failure.
 func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	t := timelineOf(run)
 	for _, e := range timeline.EventsOf(t, t.End()) {
@@ -54,8 +54,8 @@ func failedTest(run *reports.Run, family string) contrast.Test {
 	return contrast.Test{Events: eventsBefore(run, cause.Began), Affected: cause.Affected, Family: family}
 }
 
-// firstForbiddenLine returns the earliest line until a time that is a violation itself, such as a panic of a node which
-// was asked to stop. Its checker does not know the time.
+// firstForbiddenLine returns the earliest log line that is a violation itself, such as a panic of a node which was
+// asked to stop. It searches the logs up to the time until, because the checker of the logs does not record times.
 func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.Event, found bool) {
 	for _, node := range run.Nodes {
 		lines := timedLines(run, node, until)
@@ -99,7 +99,8 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 	seen := map[string]bool{"": true}
 	for _, e := range slices.Backward(lines) {
 		e.Kind = templateOf(e.Line)
-		if !seen[e.Kind] && !isOfFault(e.Line) && templateOf(mask.Text(e.Line)) == e.Kind {
+		hasSecret := func() bool { return templateOf(mask.Text(e.Line)) != e.Kind }
+		if !seen[e.Kind] && !isCausedByFault(e.Line) && !hasSecret() {
 			events = append(events, e)
 		}
 		seen[e.Kind] = true
@@ -140,12 +141,12 @@ func withoutCrash(lines []contrast.Event, results []checkers.Result, node string
 	return lines
 }
 
-// ofConnection matches what a node logs because a fault has cut, ended or restored a connection, and Capsize's marks.
-var ofConnection = lazy.Compile(`(?i)connect|\bdial|\bEOF\b|broken pipe|i/o timeout|deadline exceeded|no route|` +
+// connectionLine matches what a node logs because a fault has cut, ended or restored a connection, and Capsize's marks.
+var connectionLine = lazy.Compile(`(?i)connect|\bdial|\bEOF\b|broken pipe|i/o timeout|deadline exceeded|no route|` +
 	`context cancell?ed|unreachable|be reached|to (contact|heartbeat)|transport (is )?(shut|clos)|\bsocket\b|` +
 	`peer became (in)?active|\bcapsize:`)
 
-// isOfFault reports whether a fault causes a line by itself, so that it says nothing about the system.
-func isOfFault(line string) bool {
-	return ofConnection.MatchString(line) || faultspec.NamesInjectedError(line)
+// isCausedByFault reports whether a fault causes a line by itself, so that it says nothing about the system.
+func isCausedByFault(line string) bool {
+	return connectionLine.MatchString(line) || faultspec.NamesInjectedError(line)
 }

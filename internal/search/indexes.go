@@ -6,13 +6,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// learnIndexes notes what a test has found against the indexes in the statuses. Once they are refuted, the plans of all
-// later tests ignore them, because such a test could accept them by chance. A bug or an overloaded machine can also
-// delay the indexes, and so refutes nothing.
+// learnIndexes checks whether a test has shown that the log indexes in the statuses of the nodes are unreliable. If so,
+// all later tests ignore the indexes, because one of them could trust them by chance. A bug or an overloaded machine
+// can delay the indexes too, so a test with either one proves nothing.
 func (r *runner) learnIndexes(o *trial.Outcome) {
 	why, isRefuted := statuses.Misread(o.Run.History)
 	switch {
 	case why == "" || o.Violation(nil) != nil:
+		// The indexes were fine, or the violation explains them.
 	case !isRefuted || o.WasOverloaded || r.subject.Set[plankey.IgnoreIndexes]:
 		r.indexWarning.Do(func() {
 			r.ledger.warn("indexes", "`last` and `commit` in `status` count only in the tests that show what they "+

@@ -35,14 +35,14 @@ type ledger struct {
 	progress func(tests, failures int)
 	// stop ends the tests, including those that outlast the budget.
 	stop     context.CancelFunc
-	compared compared
+	compared comparedTests
 
 	// mu guards the fields below. While tests run, it also guards the subject and the sources, because an outcome
 	// changes them together with the result.
 	mu       sync.Mutex
 	result   reports.Exploration
 	tally    tally.Tally
-	coverage *reached
+	coverage *eventCounter
 	reach    reach
 	storage  storage
 	// suspects has one violation of each kind that the load of the machine may explain.
@@ -51,7 +51,8 @@ type ledger struct {
 	scriptFailures []scriptFailure
 	// timedCheckers says for each checker with a failure whether that failure depends on time.
 	timedCheckers map[string]bool
-	// comparisons has an element for each shipped entry that has excused a test of a working copy.
+	// comparisons has an element for each known finding that is shipped with Capsize, and has excused a test of a working
+	// copy.
 	comparisons []*comparison
 	// testingTime adds up the time from the first operation to the last final read of each test.
 	testingTime time.Duration
@@ -67,10 +68,16 @@ type ledger struct {
 
 func newLedger(s *subject.Subject, o Options) *ledger {
 	return &ledger{
-		subject: s, collects: o.Collect, hasCalibration: !o.Near, progress: o.Progress,
-		line:     &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
-		compared: compared{failed: make(map[string]*contrast.Tests)},
-		coverage: newReached(), reach: newReach(), storage: make(storage), timedCheckers: make(map[string]bool),
+		subject:        s,
+		collects:       o.Collect,
+		hasCalibration: !o.Near,
+		progress:       o.Progress,
+		line:           &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
+		compared:       comparedTests{failed: make(map[string]*contrast.Tests)},
+		coverage:       newEventCounter(),
+		reach:          newReach(),
+		storage:        make(storage),
+		timedCheckers:  make(map[string]bool),
 	}
 }
 
@@ -96,6 +103,7 @@ func (l *ledger) observe(source sources.Source, o *trial.Outcome) {
 	l.use(o, use)
 }
 
+// use counts, keeps or removes the run of a test.
 func (l *ledger) use(o *trial.Outcome, use sources.Use) {
 	switch use {
 	case sources.Count:
@@ -140,7 +148,8 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 		return
 	}
 	details := lists.Map(o.Judgement.Failures, func(p rundir.Problem) string { return p.Text })
-	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), 300)))
+	const maxDetails = 300
+	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
 }
 
 // hasFoundEnough reports whether the search has a failure, and was not asked to collect more.

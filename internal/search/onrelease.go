@@ -49,6 +49,8 @@ func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string
 	return answer
 }
 
+// repeatOnRelease runs a failed test with the release, and then its variants, until one fails in the same way or the
+// time is up.
 func (r *releaseComparison) repeatOnRelease(
 	ctx context.Context, failed trial.Test, original *harness.Judgement,
 ) (string, error) {
@@ -62,7 +64,8 @@ func (r *releaseComparison) repeatOnRelease(
 	defer cancel()
 	began := time.Now()
 	var outcomes []*trial.Outcome
-	for next := failed; ; next = variants.Of(r.subject, failed, len(outcomes)%2 == 1) {
+	next := failed
+	for {
 		result, err := next.Options().Run(ctx, next.Plan)
 		if err != nil {
 			return "", err
@@ -73,6 +76,8 @@ func (r *releaseComparison) repeatOnRelease(
 		if o.FailsLike(original) || len(outcomes) > maxReleaseVariants || time.Since(began) > releaseVariantTime {
 			return "the release " + release + " " + describeRepetitions(outcomes, original), nil
 		}
+		keepsSeed := len(outcomes)%2 == 1
+		next = variants.Of(r.subject, failed, keepsSeed)
 	}
 }
 

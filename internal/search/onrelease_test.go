@@ -15,7 +15,9 @@ func TestABugIsCalledOldOnlyIfTheReleaseFailsInTheSameWay(t *testing.T) {
 		results := []checkers.Result{{Checker: "linearizable", Verdict: verdict}}
 		return &trial.Outcome{Judgement: &harness.Judgement{Kind: kind, Results: results}, Run: new(reports.Run)}
 	}
-	lost, stale, passed := judged(checkers.Invalid, "lost-write"), judged(checkers.Invalid, "stale-read"), judged(checkers.Valid, "")
+	lost := judged(checkers.Invalid, "lost-write")
+	stale := judged(checkers.Invalid, "stale-read")
+	passed := judged(checkers.Valid, "")
 	for want, outcomes := range map[string][]*trial.Outcome{
 		"fails the same test in the same way":      {lost},
 		"only in a variant":                        {passed, lost},
@@ -24,7 +26,7 @@ func TestABugIsCalledOldOnlyIfTheReleaseFailsInTheSameWay(t *testing.T) {
 		"passes the same test and 1 of 2 variants": {passed, passed, stale},
 	} {
 		if got := describeRepetitions(outcomes, lost.Judgement); !strings.Contains(got, want) {
-			t.Errorf("%q, want %q", got, want)
+			t.Errorf("the description is %q, want %q in it", got, want)
 		}
 	}
 }

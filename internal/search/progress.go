@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// In a log, the lines with the state of a search become rarer, so that they leave room on the screen for its result.
-// They never stop, because some CI systems end a job that is silent for ten minutes.
+// When the output is a log, the interval between two lines of progress grows, so that they do not push the result off
+// the screen. The lines never stop, because some CI systems end a job that is silent for ten minutes.
 const minLogInterval, maxLogInterval = 10 * time.Second, 9 * time.Minute
 
 // showProgress prints the state until stop is called.
@@ -63,9 +63,13 @@ func (l *ledger) state() string {
 	if r.Calibration == nil && l.hasCalibration {
 		return line + "calibrating"
 	}
-	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(l.tally.Tests(), "test"),
-		reports.Plural(c.FaultCount(), "fault"), reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
-		reports.Plural(len(r.Failures), "failure"))
+	return line + strings.Join([]string{
+		reports.Plural(l.tally.Tests(), "test"),
+		reports.Plural(c.FaultCount(), "fault"),
+		reports.Plural(c.Elections, "election"),
+		reports.Plural(c.States, "state"),
+		reports.Plural(len(r.Failures), "failure"),
+	}, ", ")
 }
 
 // inSeconds is [reports.Duration] without the parts of a second.

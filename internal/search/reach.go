@@ -14,8 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// This file keeps a search from walking around a bug. What a system promises, its cluster sizes and the values of its
-// settings, must work. Anything else that does not work is left out of later tests, and the verdict names it.
+// This file keeps a search from hiding a bug by avoiding it. The cluster sizes and the settings that a system promises
+// must work. Any other value that does not work is left out of later tests, and the verdict names it.
 
 // reach says with which values the system has worked.
 type reach struct {
@@ -34,10 +34,13 @@ type attempts struct{ tests, decided int }
 
 func newReach() reach {
 	return reach{
-		sizes: make(map[int]*attempts), settings: make(map[string]*attempts), starts: make(map[startValues]bool),
+		sizes:    make(map[int]*attempts),
+		settings: make(map[string]*attempts),
+		starts:   make(map[startValues]bool),
 	}
 }
 
+// count adds a test to the attempts with a value.
 func count[K comparable](all map[K]*attempts, value K, decided bool) {
 	if all[value] == nil {
 		all[value] = new(attempts)
@@ -80,7 +83,8 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 		return false
 	}
 	plan := &o.Plan
-	open := !l.subject.Set[plankey.Nodes] && len(l.subject.System.Sizes) == 0 && !l.reach.worksWith(plan.Nodes)
+	// A size may be left out only if nobody has asked for it, and no test has worked with it.
+	mayAvoidSize := !l.subject.Set[plankey.Nodes] && len(l.subject.System.Sizes) == 0 && !l.reach.worksWith(plan.Nodes)
 	switch {
 	case o.Began():
 		return !o.MissesData() && l.narrowValueSize(plan.ValueSize)
@@ -89,16 +93,16 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 		l.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))
 	case o.Culprit != trial.SizeCulprit:
 		return false
-	case open && plan.Nodes < subject.CalibrationNodes:
+	case mayAvoidSize && plan.Nodes < subject.CalibrationNodes:
 		l.subject.System.MinNodes = max(l.subject.System.MinNodes, plan.Nodes+1)
 		l.tally.LeaveOut(trial.ClustersOf(plan.Nodes) + strings.Repeat(" or fewer", plan.Nodes-1) + ", which did not start")
-	case open && !slices.ContainsFunc(l.sizesAbove(plan.Nodes), l.reach.worksWith):
+	case mayAvoidSize && !slices.ContainsFunc(l.sizesAbove(plan.Nodes), l.reach.worksWith):
 		l.subject.System.MaxNodes = min(cmp.Or(l.subject.System.MaxNodes, plan.Nodes), plan.Nodes-1)
 		l.tally.LeaveOut(trial.ClustersOf(plan.Nodes) + " or more, which did not start")
 	default:
 		return false
 	}
-	if open {
+	if mayAvoidSize {
 		// The verdict names the cause already.
 		l.reach.sizes[plan.Nodes] = new(attempts)
 	}
@@ -120,7 +124,7 @@ func (l *ledger) narrowValueSize(size harness.Bytes) bool {
 	return true
 }
 
-// maxUndecided is the number of tests with a promised value of which one must be decided.
+// maxUndecided is the number of tests with a promised value after which the search is unknown if none was decided.
 const maxUndecided = 3
 
 // nameUndecidedValues adds the sizes and settings to the tally with which tests ran, but none was decided.

@@ -20,7 +20,7 @@ func unstarted(t *testing.T, nodes int) *trial.Outcome {
 	return o
 }
 
-// concluded records some tests and as many valid ones, and one more.
+// concluded records the tests among a majority of valid ones, and returns the status and the headline of the search.
 func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status, string) {
 	s.ledger.record(subjecttest.Ran(t, ""))
 	for _, o := range tests {
@@ -32,12 +32,17 @@ func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status
 }
 
 func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.T) {
-	for _, stalled := range []bool{false, true} {
-		s, o := calibrated(t, harness.DefaultPlan()), unstarted(t, 1)
-		o.WasOverloaded = stalled
+	for _, wasOverloaded := range []bool{false, true} {
+		s := calibrated(t, harness.DefaultPlan())
+		o := unstarted(t, 1)
+		o.WasOverloaded = wasOverloaded
 		status, headline := concluded(t, s, o)
-		if (s.subject.System.MinNodes == 2) == stalled || status != harness.StatusValid || strings.Count(headline, "of 1 node,") != 1 {
-			t.Errorf("overloaded %t: at least %d nodes and %q, want a valid search that names the size, and avoids it unless overloaded", stalled, s.subject.System.MinNodes, headline)
+		if isAvoided := s.subject.System.MinNodes == 2; isAvoided == wasOverloaded {
+			t.Errorf("overloaded %t: the size is avoided: %t, want %t", wasOverloaded, isAvoided, !wasOverloaded)
+		}
+		if status != harness.StatusValid || strings.Count(headline, "of 1 node,") != 1 {
+			t.Errorf("overloaded %t: got %s and %q, want a valid search that names the size once",
+				wasOverloaded, status, headline)
 		}
 	}
 	if _, headline := concluded(t, calibrated(t, harness.DefaultPlan())); strings.Contains(headline, "left out") {
@@ -46,17 +51,20 @@ func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.
 }
 
 func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
+	usual := startValues{sizeAndSettings: "3 nodes"}
+	large := startValues{sizeAndSettings: "7 nodes"}
+	withGroups := startValues{sizeAndSettings: "7 nodes", groups: 4}
 	for _, c := range []struct {
 		starts []startValues
 		want   string
 	}{
-		{[]startValues{{"7 nodes", 4}, {"7 nodes", 0}, {"3 nodes", 0}}, "clusters of 7 nodes, with which no test was decided"},
-		{[]startValues{{"7 nodes", 0}, {"3 nodes", 0}}, "4 or more Raft groups, which did not start"},
-		{[]startValues{{"3 nodes", 0}}, "clusters of 7 nodes or more, which did not start"},
+		{[]startValues{withGroups, large, usual}, "clusters of 7 nodes, with which no test was decided"},
+		{[]startValues{large, usual}, "4 or more Raft groups, which did not start"},
+		{[]startValues{usual}, "clusters of 7 nodes or more, which did not start"},
 		{nil, "clusters of 7 nodes, with which no test was decided"},
 	} {
 		s := calibrated(t, harness.DefaultPlan())
-		s.ledger.reach.starts = map[startValues]bool{{"7 nodes", 4}: false, {"7 nodes", 0}: false, {"3 nodes", 0}: false}
+		s.ledger.reach.starts = map[startValues]bool{withGroups: false, large: false, usual: false}
 		for _, values := range c.starts {
 			s.ledger.reach.starts[values] = true
 		}
@@ -100,7 +108,8 @@ func TestAFailedStartTestIsAFailure(t *testing.T) {
 	o.Role = trial.StartTest
 	o.AccuseOfNoStart()
 	s := calibrated(t, harness.DefaultPlan())
-	if status, _ := concluded(t, s, o); status != harness.StatusInvalid || !strings.HasSuffix(s.ledger.result.Failures[0].Title, "1 node") {
+	status, _ := concluded(t, s, o)
+	if status != harness.StatusInvalid || !strings.HasSuffix(s.ledger.result.Failures[0].Title, "1 node") {
 		t.Errorf("the result is %+v, want a failure that names 1 node", s.ledger.result)
 	}
 }
@@ -116,7 +125,8 @@ func TestValuesAreMadeSmallerOnlyIfTheHarnessWorked(t *testing.T) {
 		want := problems == nil
 		isLowered := s.subject.System.MaxValueSize < 1<<20
 		if isLowered != want || strings.Contains(headline, "values above") != want {
-			t.Errorf("after %v, values have up to %d bytes and the headline is %q, want smaller values: %t", problems, s.subject.System.MaxValueSize, headline, want)
+			t.Errorf("after %v, values have up to %d bytes and the headline is %q, want smaller values: %t",
+				problems, s.subject.System.MaxValueSize, headline, want)
 		}
 	}
 }

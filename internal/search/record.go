@@ -142,8 +142,8 @@ func discard(dir string) {
 // maxKept bounds the failures, and the undecided tests, whose runs are kept.
 const maxKept = 20
 
-// addPassed counts a valid test, and reports whether it is kept as an example. Those are the first run, and the first
-// one with faults after the calibration and the rules.
+// addPassed counts a valid test, and reports whether its run is kept as an example. The examples are the very first
+// run, and the first drawn test in which a fault took effect.
 func (l *ledger) addPassed(o *trial.Outcome) bool {
 	counts := o.Role == trial.Drawn && o.Classify().Outcome == tally.Passed
 	if counts && (len(o.EffectiveFaults()) > 0 || l.subject.Plan.Faultless()) {
@@ -190,7 +190,7 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 	return true
 }
 
-// describe makes a run the one that shows a failure.
+// describe fills in a failure from the run that shows it.
 func describe(f *reports.Failure, o *trial.Outcome) {
 	f.Title = o.Title()
 	f.Headline = reports.Lines(o.Judgement.Headline)

@@ -20,13 +20,18 @@ func TestASearchKeepsAndNamesTheFirstRunOfEachKindOfWarning(t *testing.T) {
 	for _, c := range []struct {
 		kind   string
 		isKept bool
-	}{{"members", true}, {"members", false}, {"stall", true}} {
+	}{
+		{kind: "members", isKept: true},
+		{kind: "members", isKept: false},
+		{kind: "stall", isKept: true},
+	} {
 		o := subjecttest.Ran(t, "")
 		o.Judgement.Warnings = []rundir.Warning{{Kind: c.kind, Text: "something is alarming"}}
 		s.ledger.record(o)
 		isNamed := strings.Contains(strings.Join(s.ledger.result.Notes, "\n"), o.Report())
 		if files.Exists(o.Run.Dir) != c.isKept || isNamed != c.isKept {
-			t.Errorf("%+v: the run exists: %t, and the notes are %q, want it kept and named: %t", c, files.Exists(o.Run.Dir), s.ledger.result.Notes, c.isKept)
+			t.Errorf("%+v: the run exists: %t, and the notes are %q, want it kept and named: %t",
+				c, files.Exists(o.Run.Dir), s.ledger.result.Notes, c.isKept)
 		}
 	}
 }

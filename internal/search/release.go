@@ -22,8 +22,9 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// This file compares a working copy with its release, because a new bug can lead to the cause of an open one. That
-// happens after the search, which therefore loses no tests to it.
+// This file compares a working copy with its release. Capsize ships entries that excuse the known bugs of a release,
+// but a new bug can have the same symptom as one of them. The comparison runs after the search, so that it takes no
+// time from the tests.
 
 // A releaseComparison is the step that repeats the excused tests of a working copy with its release.
 type releaseComparison struct {
@@ -36,9 +37,9 @@ type releaseComparison struct {
 }
 
 const (
-	// All comparisons together take one part in so many of the search's time.
+	// All comparisons together may take the time of the search divided by comparisonShare.
 	comparisonShare = 10
-	// A suspicious comparison may take as long as the search, or minSuspiciousTime.
+	// A comparison that is likely to show a new bug may take as long as the search, and at least minSuspiciousTime.
 	minSuspiciousTime = time.Minute
 	// maxCompared bounds the tests that are remembered for one entry.
 	maxCompared = 50
@@ -76,7 +77,7 @@ func (l *ledger) rememberExcused(o *trial.Outcome) {
 	}
 }
 
-// compareWithRelease turns the known findings into failures that the release has far more rarely.
+// compareWithRelease reports a known finding as a failure if the working copy has it far more often than the release.
 func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 	mayContinue := func() bool { return ctx.Err() == nil && !r.ledger.hasFoundEnough() }
 	if len(r.ledger.comparisons) == 0 || !mayContinue() {
@@ -97,7 +98,9 @@ func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 		if c.IsSuspicious() {
 			limit = max(r.ledger.result.Spent, minSuspiciousTime)
 		}
-		return len(c.untried)+len(c.passedByRelease) > 0 && !c.IsNew() && (c.Repeated == 0 || time.Since(began) < limit)
+		hasTests := len(c.untried)+len(c.passedByRelease) > 0
+		hasTime := c.Repeated == 0 || time.Since(began) < limit
+		return hasTests && hasTime && !c.IsNew()
 	}
 	for turn := 0; mayContinue() && slices.ContainsFunc(r.ledger.comparisons, needsMore); turn++ {
 		c := r.ledger.comparisons[turn%len(r.ledger.comparisons)]

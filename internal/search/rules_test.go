@@ -33,11 +33,13 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 		{Failure: rules.Failure{Rule: "simple", InSituation: true, Symptom: "lost"}},
 	} {
 		s.ledger.scriptFailures = append(s.ledger.scriptFailures, f)
-		s.ledger.result.Failures = append(s.ledger.result.Failures, reports.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"})
+		failure := reports.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"}
+		s.ledger.result.Failures = append(s.ledger.result.Failures, failure)
 		s.ledger.result.Rules = append(s.ledger.result.Rules, reports.Rule{Name: f.Rule})
 	}
 	s.conclusion().concludeRules()
-	if f := s.ledger.result.Failures; len(f) != 2 || f[0].Rule != "simple" || f[0].Tests != 2 || f[1].Rule != "outside" {
+	f := s.ledger.result.Failures
+	if len(f) != 2 || f[0].Rule != "simple" || f[0].Tests != 2 || f[1].Rule != "outside" {
 		t.Errorf("the failures are %+v, want simple with 2 tests, and then outside", f)
 	}
 	blocked, outside, simple := s.ledger.result.Rules[0], s.ledger.result.Rules[1], s.ledger.result.Rules[2]
@@ -101,7 +103,8 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 		s.conclusion().summarizeRules()
 		isNamed := strings.Contains(s.ledger.result.Headline, habit)
 		if s.ledger.result.Status != int(want) || isNamed != (want == harness.StatusValid) {
-			t.Errorf("%s: got the status %d and %q, want %s, and the habit named only if valid", why, s.ledger.result.Status, s.ledger.result.Headline, want)
+			t.Errorf("%s: got the status %d and %q, want %s, and the habit named only if valid",
+				why, s.ledger.result.Status, s.ledger.result.Headline, want)
 		}
 	}
 }

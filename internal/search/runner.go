@@ -60,7 +60,8 @@ func (r *runner) test(ctx, budget context.Context, source sources.Source, t tria
 
 // run runs a test. A violation counts even if its verdict could not be saved, which a note of [ledger.keep] then says.
 func (r *runner) run(ctx context.Context, t trial.Test) (o *trial.Outcome, err error) {
-	// With a name of its own, a report does not take other tests for earlier runs of the same one.
+	// The name has at most 80 characters of the search's name. It differs for each test, so that a report does not take
+	// other tests for earlier runs of the same one.
 	t.Plan.Name = fmt.Sprintf("%.80s-%d", r.subject.Plan.Name, cmp.Or(t.Number, t.Plan.Seed))
 	t.Plan.IgnoreIndexes = t.Plan.IgnoreIndexes || r.ignoresIndexes.Load()
 	o = &trial.Outcome{Test: t, By: r.by}

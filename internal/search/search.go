@@ -5,6 +5,11 @@
 // with a system that does not start as its file promises. Package tally has the rule for the other verdicts. Only runs
 // that a person may want to read are kept.
 //
+// A test is one run of a cluster. A drawn test gets its clients and faults from a seed. A script is a fixed sequence of
+// moves that tests one rule of Raft, and the checklist has a line for each rule. A cell is a script that interrupts a
+// procedure, such as sending a snapshot, at one of its stages. The calibration is the first tests, which measure the
+// system.
+//
 // The table in turns.go gives the sources their shares. Packages trial, subject and sources describe real runs. The
 // other subpackages do not import harness, so [harness.Sweep], which simulates reference nodes in memory, and package
 // simulation, which runs inside go test, can use them too.
@@ -41,8 +46,8 @@ import (
 type Options struct {
 	// Plan names the system and the cluster. The seeds of all tests follow from its seed.
 	Plan harness.Plan
-	// IsSet reports whether a key of the plan has the same value in every test. If it is nil, each key that differs from
-	// its default has.
+	// IsSet reports whether the user has fixed a key of the plan for all tests. If it is nil, the keys that differ from
+	// their defaults count as fixed.
 	IsSet func(key string) bool
 
 	// Budget is the time for the calibration and the tests. Building the system does not count.
@@ -58,8 +63,8 @@ type Options struct {
 	Collect bool
 	// By names the checkers whose violations count. If it is empty, all do.
 	By []string
-	// Counts reports whether the violation of the run in a directory counts. If it is nil, each one does. Concurrent tests
-	// call it at the same time.
+	// Counts reports whether the violation of the run in a directory counts. If it is nil, each one does. Concurrent
+	// tests call it at the same time.
 	Counts func(dir string) bool
 
 	// Base names the commit since which the lines of a Go program in virtual time count as changed. If it is empty, that
@@ -74,8 +79,8 @@ type Options struct {
 	// and in the times of their faults.
 	Near bool
 
-	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero means that the search is not
-	// divided.
+	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero means that the search is
+	// not divided.
 	Shard, Shards int
 
 	// Out receives the progress. It may be nil.
@@ -122,13 +127,15 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 // without a violation then begins again with its whole budget, and the description of the system gives the reason.
 var errOutdated = errors.New("the nodes do not start with everything for which the tests were drawn")
 
+// runOnce runs a search from its beginning to its saved result.
 func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	s, err := open(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	// Many short tests allocate much and keep little.
-	before := debug.SetGCPercent(400)
+	// Many short tests allocate much and keep little, so the garbage collector can run less often.
+	const gcPercent = 400
+	before := debug.SetGCPercent(gcPercent)
 	defer debug.SetGCPercent(before)
 	stopMeasuring := s.runner.stalls.Start()
 	defer stopMeasuring()
@@ -191,7 +198,7 @@ func (s *search) search(ctx context.Context) error {
 	return cmp.Or(err, testErr)
 }
 
-// finish concludes and saves a search, whose tests have ended with an error or with nil.
+// finish concludes and saves a search. ended is the error that has ended its tests, or nil.
 func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration, error) {
 	if err := s.ledger.tally.Absorb(&s.ledger.result, ended); err != nil {
 		// The directory has no result.
@@ -219,7 +226,7 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	return &s.ledger.result, s.ledger.tally.Absorb(&s.ledger.result, c.save())
 }
 
-// judgedPerProcessor is how many tests may be judged at the same time, as far as the limit of their memory goes.
+// judgedPerProcessor is the number of tests per processor for which the checkers' memory limit must suffice.
 const judgedPerProcessor = 4
 
 // newSearch returns a search whose options have their defaults.
@@ -231,8 +238,14 @@ func newSearch(o Options) *search {
 	}
 	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
 	return newSearchOf(o, &subject.Subject{
-		Plan: o.Plan, Set: set, Timing: subject.TimingOf(o.Plan.Cluster), Budget: o.Budget, Tests: o.Tests,
-		Shard: max(1, o.Shard), Shards: max(1, o.Shards), OnlyRules: o.onlyRules,
+		Plan:      o.Plan,
+		Set:       set,
+		Timing:    subject.TimingOf(o.Plan.Cluster),
+		Budget:    o.Budget,
+		Tests:     o.Tests,
+		Shard:     max(1, o.Shard),
+		Shards:    max(1, o.Shards),
+		OnlyRules: o.onlyRules,
 	})
 }
 
@@ -249,13 +262,22 @@ func newSearchOf(o Options, of *subject.Subject) *search {
 		of.Plan.CheckMemory = checkMemory(of.Plan.CheckMemory, judged)
 	}
 	s.runner = &runner{
-		subject: of, ledger: s.ledger, testers: newTesters(s.options.Parallel), by: o.By, counts: o.Counts,
-		stalls: &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
+		subject: of,
+		ledger:  s.ledger,
+		testers: newTesters(s.options.Parallel),
+		by:      o.By,
+		counts:  o.Counts,
+		stalls:  &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
 	}
 	repeated := repetitions.New(of)
 	s.driver = &driver{
-		subject: of, ledger: s.ledger, testers: s.runner.testers, test: s.runner.test,
-		rules: rulelist.New(of, s.ledger.note, repeated.AddIfHeld), repetitions: repeated, drawn: drawn.New(of, s.ledger),
+		subject:     of,
+		ledger:      s.ledger,
+		testers:     s.runner.testers,
+		test:        s.runner.test,
+		rules:       rulelist.New(of, s.ledger.note, repeated.AddIfHeld),
+		repetitions: repeated,
+		drawn:       drawn.New(of, s.ledger),
 	}
 	return s
 }
@@ -281,7 +303,8 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.subject.System, err = s.subject.Plan.Space(); err != nil {
+	s.subject.System, err = s.subject.Plan.Space()
+	if err != nil {
 		return nil, err
 	}
 	if err := s.subject.UseDeclaredSizes(); err != nil {
@@ -290,7 +313,8 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if err := s.subject.CheckFaults(); err != nil {
 		return nil, err
 	}
-	if s.changed, err = ReadChanges(ctx, s.options); err != nil {
+	s.changed, err = ReadChanges(ctx, s.options)
+	if err != nil {
 		return nil, err
 	}
 	s.subject.DescribeSystem()
@@ -298,9 +322,14 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	s.subject.Plan.Name = cmp.Or(s.subject.Plan.Name, "explore-"+s.subject.Described.Name)
 	s.subject.Started = time.Now()
 	s.ledger.result = reports.Exploration{
-		Name: s.subject.Plan.Name, System: s.subject.Described.Name, Started: s.subject.Started,
-		Seed: s.subject.Plan.Seed, Budget: s.subject.Budget, Parallel: s.options.Parallel,
-		OnlyRules: s.subject.OnlyRules != nil, WorkingCopy: s.subject.Described.WorkingCopy,
+		Name:        s.subject.Plan.Name,
+		System:      s.subject.Described.Name,
+		Started:     s.subject.Started,
+		Seed:        s.subject.Plan.Seed,
+		Budget:      s.subject.Budget,
+		Parallel:    s.options.Parallel,
+		OnlyRules:   s.subject.OnlyRules != nil,
+		WorkingCopy: s.subject.Described.WorkingCopy,
 	}
 	if source := s.subject.Described.WorkingCopy; source != nil {
 		s.ledger.result.Notes = []string{"the system was built from " + source.String()}
@@ -342,20 +371,32 @@ func (s *search) limit() string {
 
 func (s *search) releaseComparison() *releaseComparison {
 	return &releaseComparison{
-		subject: s.subject, ledger: s.ledger, runner: s.runner, out: s.options.Out, parallel: s.options.Parallel,
+		subject:  s.subject,
+		ledger:   s.ledger,
+		runner:   s.runner,
+		out:      s.options.Out,
+		parallel: s.options.Parallel,
 	}
 }
 
 func (s *search) conclusion() *conclusion {
 	return &conclusion{
-		subject: s.subject, ledger: s.ledger, changed: s.changed, ignoresIndexes: s.runner.ignoresIndexes.Load(),
-		hasPreloaded: s.driver.drawn.HasPreloaded(),
+		subject:        s.subject,
+		ledger:         s.ledger,
+		changed:        s.changed,
+		ignoresIndexes: s.runner.ignoresIndexes.Load(),
+		hasPreloaded:   s.driver.drawn.HasPreloaded(),
 	}
 }
 
 func (s *search) shrinker() *shrinker {
 	return &shrinker{
-		subject: s.subject, ledger: s.ledger, runner: s.runner, drawn: s.driver.drawn, cells: s.driver.cells,
-		budget: s.options.Shrink, parallel: s.options.Parallel,
+		subject:  s.subject,
+		ledger:   s.ledger,
+		runner:   s.runner,
+		drawn:    s.driver.drawn,
+		cells:    s.driver.cells,
+		budget:   s.options.Shrink,
+		parallel: s.options.Parallel,
 	}
 }

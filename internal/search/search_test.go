@@ -24,19 +24,23 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// invalid returns a violation that a checker has found. Only a violation of liveness depends on time.
 func invalid(checker string) checkers.Result {
 	return checkers.Result{Checker: checker, Verdict: checkers.Invalid, Timed: checker == "liveness"}
 }
 
 func TestTheVerdictOfASearch(t *testing.T) {
-	stalled := func(o *trial.Outcome) *trial.Outcome { o.WasOverloaded = true; return o }
+	passed := func() *trial.Outcome { return subjecttest.Ran(t, "") }
+	overloaded := func(kind string, findings ...checkers.Result) *trial.Outcome {
+		o := subjecttest.Ran(t, kind, findings...)
+		o.WasOverloaded = true
+		return o
+	}
 	faultless := subjecttest.Ran(t, "")
 	faultless.Judgement.Results = faultless.Judgement.Results[1:]
 	undecided := func() *trial.Outcome {
 		return subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
 	}
-	defective := subjecttest.Ran(t, "")
-	defective.Judgement.Failures = []rundir.Problem{{Kind: rundir.CheckerBug}}
 	missed := func(faults checkers.FaultsEvidence) *trial.Outcome {
 		return subjecttest.Ran(t, "", checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: &faults})
 	}
@@ -50,60 +54,81 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		o.Run.History = []histories.Event{{Fault: &histories.Fault{Storage: []histories.Storage{storage}}}}
 		return o
 	}
-	inData, nowhere := histories.Storage{Node: "n1", Used: true}, histories.Storage{Node: "n2"}
+	inData := histories.Storage{Node: "n1", Used: true}
+	nowhere := histories.Storage{Node: "n2"}
 	outside := histories.Storage{Node: "n1", Used: true, ReadBack: []string{"/wal"}}
 	weakened := subjecttest.Ran(t, "", checkers.Result{Checker: "system-file", Verdict: checkers.Unknown})
 	weakened.Judgement.Mistake = "a template fails"
 	excused := invalid("linearizability")
 	excused.Beyond = "amnesia"
+	crash := subjecttest.Ran(t, "crash", invalid("exits"))
+	const valid, unknown, broken = harness.StatusValid, harness.StatusUnknown, harness.StatusFailed
+	type tests = []*trial.Outcome
 	for name, c := range map[string]struct {
-		tests       []*trial.Outcome
-		interrupted bool
-		want        harness.Status
+		tests tests
+		want  harness.Status
 	}{
-		"a decided test with a fault":   {tests: []*trial.Outcome{subjecttest.Ran(t, "")}, want: harness.StatusValid},
-		"no test":                       {want: harness.StatusUnknown},
-		"no fault took effect":          {tests: []*trial.Outcome{faultless}, want: harness.StatusUnknown},
-		"few undecided tests":           {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), undecided()}, want: harness.StatusValid},
-		"mostly undecided tests":        {tests: []*trial.Outcome{subjecttest.Ran(t, ""), undecided(), undecided()}, want: harness.StatusUnknown},
-		"an interruption":               {tests: []*trial.Outcome{subjecttest.Ran(t, "")}, interrupted: true, want: harness.StatusUnknown},
-		"a bug of a checker":            {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), defective}, want: harness.StatusFailed},
-		"a lost host":                   {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), failed(rundir.HostLost)}, want: harness.StatusFailed},
-		"a failure of the harness":      {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), failed(rundir.HarnessFailed)}, want: harness.StatusFailed},
-		"a node that failed":            {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), failed(rundir.NodeFailed)}, want: harness.StatusValid},
-		"a violation and a lost host":   {tests: []*trial.Outcome{failed(rundir.HostLost), subjecttest.Ran(t, "crash", invalid("exits"))}, want: harness.StatusInvalid},
-		"an excused violation":          {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), subjecttest.Ran(t, "stale-read", excused)}, want: harness.StatusUnknown},
-		"no recovery":                   {tests: []*trial.Outcome{subjecttest.Ran(t, "no-recovery", invalid("liveness"))}, want: harness.StatusInvalid},
-		"no recovery under overload":    {tests: []*trial.Outcome{stalled(subjecttest.Ran(t, "no-recovery", invalid("liveness")))}, want: harness.StatusUnknown},
-		"a partition of unused links":   {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), missed(checkers.FaultsEvidence{Bypassed: 1})}, want: harness.StatusUnknown},
-		"state outside of the data":     {tests: []*trial.Outcome{stored(outside), stored(inData), subjecttest.Ran(t, "")}, want: harness.StatusUnknown},
-		"no node with data":             {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), stored(nowhere)}, want: harness.StatusUnknown},
-		"a proxy without data":          {tests: []*trial.Outcome{subjecttest.Ran(t, ""), stored(inData), stored(nowhere)}, want: harness.StatusValid},
-		"a mistake in the system file":  {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), weakened}, want: harness.StatusUnknown},
-		"a killed node that answers":    {tests: []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), missed(checkers.FaultsEvidence{Escaped: 1})}, want: harness.StatusUnknown},
-		"a crash beside it, overloaded": {tests: []*trial.Outcome{stalled(subjecttest.Ran(t, "crash", invalid("liveness"), invalid("exits")))}, want: harness.StatusInvalid},
+		"a decided test with a fault":  {tests{passed()}, valid},
+		"no test":                      {nil, unknown},
+		"no fault took effect":         {tests{faultless}, unknown},
+		"few undecided tests":          {tests{passed(), passed(), undecided()}, valid},
+		"mostly undecided tests":       {tests{passed(), undecided(), undecided()}, unknown},
+		"a bug of a checker":           {tests{passed(), passed(), failed(rundir.CheckerBug)}, broken},
+		"a lost host":                  {tests{passed(), passed(), failed(rundir.HostLost)}, broken},
+		"a failure of the harness":     {tests{passed(), passed(), failed(rundir.HarnessFailed)}, broken},
+		"a node that failed":           {tests{passed(), passed(), failed(rundir.NodeFailed)}, valid},
+		"a violation and a lost host":  {tests{failed(rundir.HostLost), crash}, harness.StatusInvalid},
+		"an excused violation":         {tests{passed(), passed(), subjecttest.Ran(t, "stale-read", excused)}, unknown},
+		"no recovery under overload":   {tests{overloaded("no-recovery", invalid("liveness"))}, unknown},
+		"a partition of unused links":  {tests{passed(), passed(), missed(checkers.FaultsEvidence{Bypassed: 1})}, unknown},
+		"state outside of the data":    {tests{stored(outside), stored(inData), passed()}, unknown},
+		"no node with data":            {tests{passed(), passed(), stored(nowhere)}, unknown},
+		"a proxy without data":         {tests{passed(), stored(inData), stored(nowhere)}, valid},
+		"a mistake in the system file": {tests{passed(), passed(), weakened}, unknown},
+		"a killed node that answers":   {tests{passed(), passed(), missed(checkers.FaultsEvidence{Escaped: 1})}, unknown},
+		"no recovery": {
+			tests{subjecttest.Ran(t, "no-recovery", invalid("liveness"))}, harness.StatusInvalid,
+		},
+		"no recovery and a crash under overload": {
+			tests{overloaded("crash", invalid("liveness"), invalid("exits"))}, harness.StatusInvalid,
+		},
 	} {
 		s := calibrated(t, harness.DefaultPlan())
 		for _, o := range c.tests {
 			s.ledger.record(o)
 		}
-		if s.conclusion().conclude(c.interrupted); s.ledger.result.Status != int(c.want) {
-			t.Errorf("%s: %s (%s), want %s", name, s.ledger.result.Verdict, s.ledger.result.Headline, c.want)
+		s.conclusion().conclude(false)
+		if s.ledger.result.Status != int(c.want) {
+			t.Errorf("%s: got %s (%s), want %s", name, s.ledger.result.Verdict, s.ledger.result.Headline, c.want)
 		}
 	}
 }
 
+func TestAnInterruptedSearchIsUnknown(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	s.ledger.record(subjecttest.Ran(t, ""))
+	s.conclusion().conclude(true)
+	if s.ledger.result.Status != int(harness.StatusUnknown) {
+		t.Errorf("got %s (%s), want unknown", s.ledger.result.Verdict, s.ledger.result.Headline)
+	}
+}
+
 func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
-	s, suspect := calibrated(t, harness.DefaultPlan()), subjecttest.Ran(t, "no-recovery", invalid("liveness"))
+	s := calibrated(t, harness.DefaultPlan())
+	suspect := subjecttest.Ran(t, "no-recovery", invalid("liveness"))
 	suspect.WasOverloaded = true
 	for _, o := range []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), suspect} {
 		s.ledger.record(o)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // so that it is not repeated
-	err := s.runner.confirm(ctx)
-	if s.conclusion().conclude(false); err != nil || s.ledger.result.Status != int(harness.StatusUnknown) || !files.Exists(suspect.Run.Dir) {
-		t.Errorf("got %+v and the error %v, want unknown, with the run kept", s.ledger.result, err)
+	// With a cancelled context the suspect is not repeated.
+	cancel()
+	if err := s.runner.confirm(ctx); err != nil {
+		t.Fatal(err)
+	}
+	s.conclusion().conclude(false)
+	if s.ledger.result.Status != int(harness.StatusUnknown) || !files.Exists(suspect.Run.Dir) {
+		t.Errorf("got %+v, want unknown, with the run kept", s.ledger.result)
 	}
 }
 
@@ -111,7 +136,8 @@ func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 	for _, ended := range []error{nil, errors.New("the disk is full")} {
 		s := calibrated(t, harness.DefaultPlan())
 		s.subject.Plan.Runs = t.TempDir()
-		s.ledger.result.Dir = filepath.Join(s.subject.Plan.Runs, "gone", "away") // so that the result cannot be saved either
+		// The directory does not exist, so the result cannot be saved either.
+		s.ledger.result.Dir = filepath.Join(s.subject.Plan.Runs, "gone", "away")
 		s.ledger.record(subjecttest.Ran(t, ""))
 		if result, err := s.finish(t.Context(), ended); err == nil {
 			t.Errorf("without a violation the result is %+v, want an error", result)
@@ -128,7 +154,8 @@ func TestANodeThatASimulationHasLostCountsInAnInterruptedTest(t *testing.T) {
 	for cluster, want := range map[string]harness.Status{"local": harness.StatusValid, "virtual": harness.StatusFailed} {
 		plan := harness.DefaultPlan()
 		plan.Cluster = cluster
-		s, last := calibrated(t, plan), subjecttest.Ran(t, "")
+		s := calibrated(t, plan)
+		last := subjecttest.Ran(t, "")
 		last.Interrupted = true
 		last.Judgement.Failures = []rundir.Problem{{Kind: rundir.HostLost}}
 		if status, headline := concluded(t, s, last); status != want {
@@ -143,29 +170,42 @@ func TestANamedFaultMustTakeEffect(t *testing.T) {
 		plan.Nemesis = strings.Split(named, ",")
 		s := calibrated(t, plan)
 		s.ledger.record(subjecttest.Ran(t, ""))
-		if s.conclusion().conclude(false); s.ledger.result.Status != int(want) {
+		s.conclusion().conclude(false)
+		if s.ledger.result.Status != int(want) {
 			t.Errorf("%s: got %q, want %s", named, s.ledger.result.Headline, want)
 		}
 	}
 }
 
 func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
-	s, stops := calibrated(t, harness.DefaultPlan()), 0
-	s.ledger.collects, s.ledger.stop = true, func() { stops++ }
+	s := calibrated(t, harness.DefaultPlan())
+	stops := 0
+	s.ledger.collects = true
+	s.ledger.stop = func() { stops++ }
 	var kept []bool
 	for _, o := range []*trial.Outcome{
-		subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), subjecttest.Ran(t, "stale-read", invalid("linearizability")), subjecttest.Ran(t, "crash", invalid("exits")),
+		subjecttest.Ran(t, ""),
+		subjecttest.Ran(t, ""),
+		subjecttest.Ran(t, "stale-read", invalid("linearizability")),
+		subjecttest.Ran(t, "crash", invalid("exits")),
 		subjecttest.Ran(t, "stale-read", invalid("sessions")),
 	} {
 		s.ledger.record(o)
 		kept = append(kept, files.Exists(o.Run.Dir))
 	}
-	if f := s.ledger.result.Failures; !slices.Equal(kept, []bool{true, false, true, true, false}) || len(f) != 2 || f[0].Tests != 2 || stops > 0 {
-		t.Errorf("kept %v, with %d stops and the failures %+v, want the first run of each of two kinds, and no stop", kept, stops, f)
+	if want := []bool{true, false, true, true, false}; !slices.Equal(kept, want) {
+		t.Errorf("the runs are kept: %v, want %v", kept, want)
+	}
+	if f := s.ledger.result.Failures; len(f) != 2 || f[0].Tests != 2 {
+		t.Errorf("the failures are %+v, want two, the first with 2 tests", f)
+	}
+	if stops > 0 {
+		t.Errorf("a search that collects failures was stopped %d times, want never", stops)
 	}
 	s.ledger.collects = false
-	if s.ledger.record(subjecttest.Ran(t, "lost-write", invalid("linearizability"))); stops != 1 {
-		t.Error("the search continues after a violation")
+	s.ledger.record(subjecttest.Ran(t, "lost-write", invalid("linearizability")))
+	if stops != 1 {
+		t.Errorf("the search was stopped %d times after a violation, want once", stops)
 	}
 }
 
@@ -202,7 +242,8 @@ func TestAnIgnoredViolationIsUndecidedAndNarrowsNothing(t *testing.T) {
 	other.Plan.ValueSize = 1 << 20
 	s.ledger.record(other)
 	if len(s.ledger.result.Failures) > 0 || len(s.ledger.result.Undecided) != 1 || s.subject.System.MaxValueSize != 1<<20 {
-		t.Errorf("got %+v and values of %d bytes, want one undecided test and unchanged values", s.ledger.result, s.subject.System.MaxValueSize)
+		t.Errorf("got %+v and values of %d bytes, want one undecided test and unchanged values",
+			s.ledger.result, s.subject.System.MaxValueSize)
 	}
 }
 
@@ -215,15 +256,18 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 		return []histories.Event{{Time: from, F: f}, {Time: to, F: f, Type: histories.OK}}
 	}
 	leads := func(node string) []histories.Event {
-		return []histories.Event{{Time: 400 * ms, Process: histories.Observer, Node: node, Status: &histories.Status{Role: "leader"}}}
+		status := &histories.Status{Role: "leader"}
+		return []histories.Event{{Time: 400 * ms, Process: histories.Observer, Node: node, Status: status}}
 	}
 	for name, c := range map[string]struct {
 		during []histories.Event
 		want   time.Duration
 	}{
-		"a write": {op("write", 200*ms, 600*ms), 500 * ms}, "a new leader": {leads("n2"), 300 * ms},
-		"a read": {op("read", 200*ms, 600*ms), 0}, "an earlier write": {op("write", 50*ms, 110*ms), 0},
-		"the old leader": {leads("n1"), 0},
+		"a write":          {op("write", 200*ms, 600*ms), 500 * ms},
+		"a new leader":     {leads("n2"), 300 * ms},
+		"a read":           {op("read", 200*ms, 600*ms), 0},
+		"an earlier write": {op("write", 50*ms, 110*ms), 0},
+		"the old leader":   {leads("n1"), 0},
 	} {
 		got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.TookEffect)}, c.during,
 			[]histories.Event{fault(time.Second, histories.Heal)}))
@@ -234,7 +278,8 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 }
 
 func TestLinesThatDifferInNumbersHaveOneTemplate(t *testing.T) {
-	for _, lines := range [][3]string{ // two of a kind, and another
+	// Each case has two lines of one kind, and then a line of another kind.
+	for _, lines := range [][3]string{
 		{
 			"2026-01-02 10:00:00.1 I | raft: 8e9e05c5 became leader at term 2",
 			"2026-01-03 11:30:00.7 I | raft: 91bc3c39 became leader at term 17",
@@ -266,7 +311,8 @@ func FuzzATemplateMatchesItsLine(f *testing.F) {
 }
 
 func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
-	o, c := subjecttest.Ran(t, ""), newReached()
+	o := subjecttest.Ran(t, "")
+	c := newEventCounter()
 	log := filepath.Join(o.Run.Dir, "db.log")
 	text := strings.Repeat("sent heartbeat 1\n", 50) + "installing snapshot 7\nlogin with password=correcthorse\n"
 	if err := os.WriteFile(log, []byte(text), 0o644); err != nil {
@@ -284,15 +330,18 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 		t.Errorf("got %+v and %d snapshots, want %+v and 1", got, c.Snapshots, want)
 	}
 
-	o.Run.Logs, o.Faults.Steps = nil, []schedule.Step{{When: &rare}}
+	o.Run.Logs = nil
+	o.Faults.Steps = []schedule.Step{{When: &rare}}
 	o.Run.History = []histories.Event{{Fault: &histories.Fault{ID: 1, Phase: histories.Missed}}}
-	if c.add(o, observe(o, nil), time.Second); c.events()[0].Count <= 1 {
-		t.Error("an event that did not happen is still as attractive")
+	c.add(o, observe(o, nil), time.Second)
+	if got := c.events()[0].Count; got <= 1 {
+		t.Errorf("after a step has waited in vain, the event has the count %d, want more than 1", got)
 	}
 }
 
 func TestALineHasTheFewestCausesThatWereSeenAndAStartIsNone(t *testing.T) {
-	f := frequency{calm: subject.CalibrationNodes} // each node logs it when it starts
+	// Each node logs the line once when it starts.
+	f := frequency{calm: subject.CalibrationNodes}
 	f.addCause([]string{"pause"}, 5, 5)
 	f.addCause([]string{"clock", "kill"}, 6, 5)
 	f.addCause([]string{"kill"}, 4, 3)

@@ -54,8 +54,12 @@ func (s *shrinker) shrinkAll(ctx context.Context) {
 		}
 		s.ledger.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
 		options := shrink.Options{
-			Confidence: shrinkConfidence, Budget: budget - budget/variantsShare, Runs: s.subject.Plan.Runs, Checker: f.Checker,
-			Parallel: s.parallel, Each: trial.RunOptions,
+			Confidence: shrinkConfidence,
+			Budget:     budget - budget/variantsShare,
+			Runs:       s.subject.Plan.Runs,
+			Checker:    f.Checker,
+			Parallel:   s.parallel,
+			Each:       trial.RunOptions,
 		}
 		if s.ledger.timedCheckers[f.Checker] && s.subject.Timing.WallClock {
 			// The load of other runs could make a smaller test fail.
@@ -85,7 +89,9 @@ func (s *shrinker) runsBeside(first string) (dirs []string) {
 		dir := filepath.Join(filepath.Dir(first), other.Name())
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
 		isKept := dir == first || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
-		if made, _ := harness.DirectoryTime(other.Name()); !isKept && !made.Before(s.subject.Started.Truncate(time.Second)) {
+		made, _ := harness.DirectoryTime(other.Name())
+		isFromThisSearch := !made.Before(s.subject.Started.Truncate(time.Second))
+		if isFromThisSearch && !isKept {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -113,7 +119,8 @@ func (s *shrinker) shrink(ctx context.Context, f *reports.Failure, options shrin
 	if err := redescribe(f, harness.Directory(filepath.Dir(smallest.Report))); err != nil {
 		return reports.Lines(err.Error())
 	}
-	f.Before, f.Shrunk = smallest.Before.String(), smallest.After.String()
+	f.Before = smallest.Before.String()
+	f.Shrunk = smallest.After.String()
 	how := "it failed again at once"
 	if smallest.Runs > 1 {
 		how = fmt.Sprintf("it failed again after %d attempts", smallest.Runs)
@@ -125,14 +132,15 @@ func (s *shrinker) shrink(ctx context.Context, f *reports.Failure, options shrin
 }
 
 // redescribe writes the reports of a run again, and makes it the one that shows a failure.
-func redescribe(f *reports.Failure, dir harness.Directory) (err error) {
-	var o trial.Outcome
-	if o.Judgement, o.Run, err = harness.Redraw(dir); err != nil {
+func redescribe(f *reports.Failure, dir harness.Directory) error {
+	judgement, run, err := harness.Redraw(dir)
+	if err != nil {
 		return err
 	}
-	if o.Facts, err = harness.LoadFacts(dir); err != nil {
+	facts, err := harness.LoadFacts(dir)
+	if err != nil {
 		return err
 	}
-	describe(f, &o)
+	describe(f, &trial.Outcome{Judgement: judgement, Run: run, Facts: facts})
 	return nil
 }

@@ -20,7 +20,8 @@ const (
 	// correct system from serving that long.
 	stallElections = 8
 	minStall       = 3 * time.Second
-	stallPoll      = 250 * time.Millisecond
+	// stallPoll is how often a test is checked for a stall.
+	stallPoll = 250 * time.Millisecond
 	// A test in virtual time has stalled if it has taken twice as long as any other, and minVirtualStall at least. Its
 	// time hardly advances while the nodes exchange messages in an endless loop.
 	minVirtualStall = 10 * time.Second
@@ -33,8 +34,8 @@ const (
 )
 
 // watchStall returns the context for a test, and a function to call after the test. It takes half a minute to prove
-// that a cluster is stuck. So a test that has stalled does not end with the budget, which would discard every such bug
-// of the last half minute. In real time it only waits, and leaves its place to another one.
+// that a cluster is stuck. A test that has stalled therefore does not end with the budget, because that would discard
+// every such bug of the last half minute. In real time a stalled test is idle, so another test may start in its place.
 func (r *runner) watchStall(ctx context.Context) (running context.Context, done func()) {
 	if ctx.Err() != nil {
 		return ctx, func() {}
@@ -45,14 +46,14 @@ func (r *runner) watchStall(ctx context.Context) (running context.Context, done 
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer cancel(nil)
-		waits := false
-		defer func() { r.testers.noteStall(waits, false) }()
+		wasStalled := false
+		defer func() { r.testers.noteStall(wasStalled, false) }()
 		for running.Err() == nil {
 			ended := ctx.Done()
 			stalled := hasStalled()
 			if r.subject.Timing.WallClock {
-				r.testers.noteStall(waits, stalled)
-				waits = stalled
+				r.testers.noteStall(wasStalled, stalled)
+				wasStalled = stalled
 			} else if stalled && time.Since(began) > maxVirtualStall {
 				cancel(trial.ErrStuck)
 			}

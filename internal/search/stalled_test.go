@@ -23,6 +23,7 @@ func startedSearch(cluster string, budget time.Duration) *search {
 
 func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 	const budget, never = time.Minute, time.Hour
+	// The cases give the times at which the cluster stalls and recovers, the search stops, and the test must end.
 	for name, c := range map[string]struct{ stalls, recovers, stopped, want time.Duration }{
 		"it serves":           {never, never, never, budget},
 		"it has just paused":  {budget - time.Second, never, never, budget},
@@ -53,8 +54,11 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 			if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
 				t.Errorf("%s: the test ended after %s, want %s", name, took, c.want)
 			}
-			if (counted == 1) != (c.stalls == budget/2) || s.runner.testers.stalled.Load() != 0 {
-				t.Errorf("%s: %d had stalled, and %d remain, want one only during a stall", name, counted, s.runner.testers.stalled.Load())
+			if wantsStall := c.stalls == budget/2; (counted == 1) != wantsStall {
+				t.Errorf("%s: %d tests were counted as stalled, want one: %t", name, counted, wantsStall)
+			}
+			if remaining := s.runner.testers.stalled.Load(); remaining != 0 {
+				t.Errorf("%s: %d tests count as stalled after the end, want 0", name, remaining)
 			}
 		})
 	}
@@ -85,8 +89,10 @@ func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 			running, done := s.runner.watchStall(t.Context())
 			<-running.Done()
 			done()
-			if took := time.Since(s.subject.Started); !errors.Is(context.Cause(running), trial.ErrStuck) || took.Round(time.Second) != want {
-				t.Errorf("after tests of up to %s: got %v after %s, want it stuck after %s", longest, context.Cause(running), took, want)
+			took := time.Since(s.subject.Started)
+			if !errors.Is(context.Cause(running), trial.ErrStuck) || took.Round(time.Second) != want {
+				t.Errorf("after tests of up to %s: got %v after %s, want it stuck after %s",
+					longest, context.Cause(running), took, want)
 			}
 		})
 	}
@@ -106,7 +112,8 @@ func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 		s.ledger.record(last)
 		isNamed := strings.Contains(strings.Join(s.ledger.tally.Warnings(), ""), command)
 		if got := s.ledger.tally.Verdict(); got.Status != want || isNamed != stuck {
-			t.Errorf("stuck is %t: got %v and the warnings %q, want %s, and the command only if stuck", stuck, got, s.ledger.tally.Warnings(), want)
+			t.Errorf("stuck is %t: got %v and the warnings %q, want %s, and the command only if stuck",
+				stuck, got, s.ledger.tally.Warnings(), want)
 		}
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
+// This file finds the value with which the cluster of a test did not start. A value is blamed only if the cluster fails
+// with it again, without any fault, and starts without it. The run itself has already examined what its faults need.
+
 // testSizes starts a cluster of each declared size, so that even a short search misses none.
 func (r *runner) testSizes(ctx context.Context) error {
 	for _, size := range r.subject.System.Sizes {
@@ -25,16 +28,13 @@ func (r *runner) testSizes(ctx context.Context) error {
 	return nil
 }
 
-// This file finds the value with which the cluster of a test did not start. A value is blamed only if the cluster fails
-// with it again, without any fault, and starts without it. The run itself has already examined what its faults need.
-
-// findCulprit takes back one value of a test after the other, until its cluster starts. It records a failure if the
-// system has promised that value.
+// findCulprit resets the groups, the size and the settings of a test to the usual ones, in that order, until its
+// cluster starts. It records a failure if the system has promised the value that is to blame.
 func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	r.ledger.mu.Lock()
 	usual := r.subject.CalibrationPlan()
-	isSizePromised := slices.Contains(r.subject.System.Sizes, o.Plan.Nodes) ||
-		r.ledger.reach.worksWith(o.Plan.Nodes) && len(r.subject.System.Settings) > 0
+	hasWorkedWithSettings := r.ledger.reach.worksWith(o.Plan.Nodes) && len(r.subject.System.Settings) > 0
+	isSizePromised := slices.Contains(r.subject.System.Sizes, o.Plan.Nodes) || hasWorkedWithSettings
 	r.ledger.mu.Unlock()
 	usual.Seed = o.Plan.Seed
 	usual.ReadyLimit = o.Plan.ReadyLimit
@@ -65,7 +65,8 @@ type startValues struct {
 	groups          int
 }
 
-// firstThatStarts returns nil if none starts, or if ctx has ended. The same values are tried only once.
+// firstThatStarts returns the first of the plans whose cluster starts. It returns nil if none does, or if ctx has
+// ended. The result for the same values is remembered, so they are tried only once.
 func (r *runner) firstThatStarts(ctx context.Context, plans ...*harness.Plan) (*harness.Plan, error) {
 	for _, plan := range plans {
 		values := startValues{trial.ValuesOf(plan), plan.Groups}

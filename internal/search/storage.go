@@ -9,14 +9,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// storage has where each node has written in the tests so far. One test may have hit only a node without state, or hit
-// it before its first write, so all tests together decide whether disk faults reach the data.
+// storage records where each node has written in the tests so far. A single test may have hit a node without state, or
+// hit it before its first write, so only all tests together show whether disk faults reach the data.
 type storage map[string]histories.Storage
 
+// add keeps the most telling record for each node. Data that was read back from elsewhere tells most, and a used data
+// directory tells more than an unused one.
 func (s storage) add(o *trial.Outcome) {
 	for _, next := range histories.StorageIn(o.Run.History) {
 		known := s[next.Node]
-		if len(next.ReadBack) > 0 || len(known.ReadBack) == 0 && !known.Used {
+		isUnknown := len(known.ReadBack) == 0 && !known.Used
+		if len(next.ReadBack) > 0 || isUnknown {
 			s[next.Node] = next
 		}
 	}

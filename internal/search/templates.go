@@ -30,8 +30,13 @@ func countTemplates(path string) map[string]int {
 	counts := make(map[string]int)
 	eachLine(path, func(line string, _ int64) {
 		template := templateOf(line)
-		if counts[template] > 0 || template != "" && len(counts) < maxTemplates && templateOf(mask.Text(line)) == template {
+		if counts[template] > 0 {
 			counts[template]++
+			return
+		}
+		// Masking is slow, so it is done only for a new template.
+		if template != "" && len(counts) < maxTemplates && templateOf(mask.Text(line)) == template {
+			counts[template] = 1
 		}
 	})
 	return counts

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// Each measurement of the load admits at most one further test, so that its start shows in the next ones. They
-	// follow each other after a part of the time that a cluster takes to start, and after minLoadInterval at least.
+	// Each measurement of the load admits at most one further test, so that the next measurements show its effect. The
+	// interval between them is the start time of a cluster divided by intervalsPerStart, and at least minLoadInterval.
 	minLoadInterval   = 125 * time.Millisecond
 	intervalsPerStart = 16
 	// averagedIntervals is about how far back the average load looks. Tests wait for elections without using a processor.
@@ -69,8 +69,8 @@ func (t *testers) await(ctx context.Context) bool {
 	return false
 }
 
-// replacements returns how many further tests run in any case, in place of those that have stalled. A fixed number of
-// tests stays as it is.
+// replacements returns how many further tests may run in place of the stalled ones. It returns 0 if the number of tests
+// is fixed, or if memory is short.
 func (t *testers) replacements() int64 {
 	stalled := t.stalled.Load()
 	if stalled == 0 || t.load == nil || t.load.available() < memoryPerTest {
@@ -140,8 +140,14 @@ func newLoad(
 	// [load.hasRoom] gets the same error, and handles it.
 	worked, _ := busy()
 	return &load{
-		busy: busy, late: late, available: available, reserve: max(memoryPerTest, 2*available()/3),
-		interval: max(minLoadInterval, start/intervalsPerStart), measured: time.Now(), worked: worked, lateBefore: late(),
+		busy:       busy,
+		late:       late,
+		available:  available,
+		reserve:    max(memoryPerTest, 2*available()/3),
+		interval:   max(minLoadInterval, start/intervalsPerStart),
+		measured:   time.Now(),
+		worked:     worked,
+		lateBefore: late(),
 	}
 }
 

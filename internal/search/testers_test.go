@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// machine is one on which each running test uses a share of all processors, and some memory.
+// A machine simulates a host on which each running test uses a share of all processors, and some memory.
 type machine struct {
 	testers *testers
 	share   float64
@@ -94,7 +94,12 @@ func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
 	for _, c := range []struct {
 		stalled, want int64
 		isFixed       bool
-	}{{0, 2, false}, {1, 3, false}, {5, 4, false}, {1, 2, true}} {
+	}{
+		{stalled: 0, want: 2},
+		{stalled: 1, want: 3},
+		{stalled: 5, want: 4},
+		{stalled: 1, want: 2, isFixed: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := machine{share: 0.9, testers: newTesters(2)}
 			if !c.isFixed {

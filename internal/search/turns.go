@@ -16,8 +16,9 @@ import (
 type phase struct {
 	// continues reports whether a round, from 0, may begin.
 	continues func(round int) bool
-	// Only the first of leaders that has a test starts it.
-	leaders   []turn
+	// leaders are asked in their order, and only the first one that has a test starts it.
+	leaders []turn
+	// followers may each start a test after that.
 	followers []turn
 }
 
@@ -26,9 +27,11 @@ type turn struct {
 	source sources.Source
 	// isDue is asked at most once in each round, with the number of tests that this turn has started so far.
 	isDue func(round, begun int) bool
-	// elections is how long a test lasts. In real time none begins that the budget would end before that.
+	// elections is the duration of a test in election times. In real time a test does not begin if the budget would end
+	// first.
 	elections time.Duration
 
+	// begun counts the tests that this turn has started.
 	begun int
 }
 
@@ -111,11 +114,12 @@ func (d *driver) isDrawnTestDue(round, begun int) bool {
 	return round >= dueIn
 }
 
-// A test for a promise of the key survives follows at most this many others.
+// testsPerLifecycle is the most rounds between two tests of the promises under the key survives of a system file.
 const testsPerLifecycle = 24
 
-// lifecycleDistance returns the rounds between the tests of promises in a pass. The author of a system file has asked
-// for them, so there the distance begins with one test, and grows with each pass.
+// lifecycleDistance returns the number of rounds between two tests of promises. A pass is one test of each kind. The
+// author of a system file has asked for these tests, so there the distance begins at one round, and grows with each
+// pass.
 func (d *driver) lifecycleDistance(pass int) int {
 	if pass > 0 && d.subject.Plan.SystemFile == "" {
 		return testsPerLifecycle

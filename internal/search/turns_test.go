@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// A fakeSource proposes a number of tests, and adds its letter to a list for each.
+// A fakeSource proposes a limited number of tests. For each one it appends its letter to order.
 type fakeSource struct {
 	letter string
 	left   int
@@ -71,7 +71,8 @@ func TestAFollowerGetsItsShareAndALeaderTakesOverFromAnEmptyOne(t *testing.T) {
 		t.Errorf("the sources had the turns %s, want %s", got, want)
 	}
 	if follower.observed != 2 || follower.reported != 1 {
-		t.Errorf("the follower has observed %d tests and reported %d times, want 2 and 1", follower.observed, follower.reported)
+		t.Errorf("the follower has observed %d tests and reported %d times, want 2 and 1",
+			follower.observed, follower.reported)
 	}
 }
 
