@@ -1,5 +1,6 @@
 // Package checklist decides how the script of a rule is played, what its run says about the rule, and when a checklist
-// passes. checker rules, the sweeps of reference nodes and go test only differ in how they start a run.
+// passes. The command checker rules, the sweeps of reference nodes and go test all use it, so they differ only in how
+// they start a run.
 package checklist
 
 import (
@@ -12,7 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Script returns the script of a rule for a schedule, and the time limit of its run. Most end after a tenth of that.
+// Script returns the script of a rule for a schedule, and the time limit of its run. The limit is generous, because
+// most scripts end by themselves after a tenth of it.
 func Script(rule rules.Rule, election time.Duration, resets bool) (script *schedule.Script, limit time.Duration) {
 	const elections = 120
 	script = &schedule.Script{Rule: rule.Name, Election: election, Resets: resets}
@@ -22,11 +24,15 @@ func Script(rule rules.Rule, election time.Duration, resets bool) (script *sched
 // Result is what the test of a rule has shown. Saved searches have these values.
 type Result string
 
-// The results of a rule.
+// These are the possible results of a rule.
 const (
-	Held          Result = "held"
-	Violated      Result = "violated"
-	NotReached    Result = "not-reached"
+	// Held means that the script has reached its situation in a valid run.
+	Held Result = "held"
+	// Violated means that the run has failed in a way that the rule forbids.
+	Violated Result = "violated"
+	// NotReached means that the run has shown nothing about the rule.
+	NotReached Result = "not-reached"
+	// NotApplicable means that the system or the cluster lacks something that the script needs.
 	NotApplicable Result = "not-applicable"
 )
 

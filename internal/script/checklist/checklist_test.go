@@ -20,17 +20,20 @@ func TestARuleHoldsOnlyInAValidRunThatReachedItsSituation(t *testing.T) {
 		{rules.Reach{Why: "no snapshot", NoSnapshot: true}, "", NotApplicable},
 	} {
 		if got := LineOf(c.reach, c.undecided, false); got.Result != c.want {
-			t.Errorf("%+v: %+v", c, got)
+			t.Errorf("%+v: got %+v, want %s", c, got, c.want)
 		}
 	}
 }
 
 func TestAChecklistPassesOnlyIfEnoughRulesHeld(t *testing.T) {
 	for count, want := range map[Count]bool{
-		{NotApplicable: 51}: false, {Held: 1}: true, {Held: 3, NotReached: 1}: true, {Held: 2, NotReached: 1}: false,
+		{NotApplicable: 51}:      false,
+		{Held: 1}:                true,
+		{Held: 3, NotReached: 1}: true,
+		{Held: 2, NotReached: 1}: false,
 	} {
-		if count.IsEnough() != want {
-			t.Errorf("%s: want %t", count, want)
+		if got := count.IsEnough(); got != want {
+			t.Errorf("%s: passes is %t, want %t", count, got, want)
 		}
 	}
 }
@@ -40,7 +43,8 @@ func TestUnconfirmedRulesAreCounted(t *testing.T) {
 	for _, line := range []Line{{Held, ""}, {Held, "no status"}, {NotApplicable, "no members"}} {
 		count.Add(line)
 	}
-	if got, want := count.String(), "3 rules: 2 held (1 unconfirmed), 0 violated, 0 not reached, 1 not applicable"; got != want {
-		t.Errorf("%q, want %q", got, want)
+	const want = "3 rules: 2 held (1 unconfirmed), 0 violated, 0 not reached, 1 not applicable"
+	if got := count.String(); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
