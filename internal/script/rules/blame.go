@@ -12,19 +12,29 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Failure is a run that has failed, with what tells its bug from others.
+// One bug usually fails the scripts of many rules. This file groups those failures, so that each bug is described once,
+// by its simplest script.
+
+// Failure describes a failed run by the facts that distinguish its bug from other bugs.
 type Failure struct {
-	Rule        string // Rule names the script that was run. It is empty for a run of the calibration.
-	InSituation bool   // InSituation is true if the situation of the rule had occurred.
-	Symptom     string // Symptom is equal for failures of one kind.
-	Exit        string // Exit has the words with which a node has exited, if one has.
-	Mechanism   evidence.Mechanism
+	// Rule names the script that was run. It is empty for a run of the calibration.
+	Rule string
+	// InSituation is true if the situation of the rule had occurred.
+	InSituation bool
+	// Symptom is equal for failures of one kind.
+	Symptom string
+	// Exit has the words with which a node has exited, if one has.
+	Exit string
+	// Mechanism is the way in which the bug has done its harm, if the run shows that.
+	Mechanism evidence.Mechanism
 	// Circumstances are what the run had done to the cluster, as in [CircumstancesAt].
 	Circumstances []string
-	Moves         int // Moves counts the moves of the script's first attempt.
+	// Moves counts the moves of the script's first attempt.
+	Moves int
 }
 
-// rulesOf has the rules that exist to prevent a mechanism. It decides only which of several failures is described.
+// rulesOf has, for each mechanism, the rules that exist to prevent it. It decides only which of several failures is
+// described, and never a verdict.
 var rulesOf = map[evidence.Mechanism][]string{
 	evidence.CommitWithoutMajority: {
 		"commit-needs-majority", "half-commits-nothing", "learner-does-not-count", "one-change-at-a-time",
@@ -58,7 +68,7 @@ var rulesOf = map[evidence.Mechanism][]string{
 	evidence.UnlearnedTerm:      {"candidate-learns-term"},
 }
 
-// generalForm has, for a mechanism, the one that is the same without a further circumstance.
+// generalForm maps a mechanism to the more general one of which it is a special case.
 var generalForm = map[evidence.Mechanism]evidence.Mechanism{
 	evidence.StaleMatchIndex:  evidence.CommitWithoutMajority,
 	evidence.UnsyncedSnapshot: evidence.Unsynced,
@@ -71,8 +81,9 @@ func (f Failure) fitsRule() bool {
 	return f.InSituation && slices.Contains(rulesOf[f.Mechanism], f.Rule)
 }
 
-// yieldsTo reports whether another failure shows the same bug, and has the rule that exists to prevent it. A failure of
-// the calibration without any fault yields to none, because it proves that the bug needs no situation.
+// yieldsTo reports whether another failure should be described instead of this one, because it shows the same bug under
+// the rule that exists to prevent it. A failure of the calibration without any fault yields to none, because it proves
+// that the bug needs no special situation.
 func (f Failure) yieldsTo(other Failure) bool {
 	switch {
 	case f.fitsRule() || !other.fitsRule():
@@ -83,8 +94,8 @@ func (f Failure) yieldsTo(other Failure) bool {
 	return f.Mechanism == other.Mechanism
 }
 
-// isForeign reports whether a script of reads has lost a write, which no rule of reads exists to prevent.
-func (f Failure) isForeign() bool {
+// isOffTopic reports whether the script of a rule about reads has lost a write, which no such rule exists to prevent.
+func (f Failure) isOffTopic() bool {
 	rule, _ := Named(f.Rule)
 	return rule.Reads && f.Symptom == string(checkers.LostWrite)
 }
@@ -116,20 +127,23 @@ func CircumstancesAt(history []histories.Event, at time.Duration) (all []string)
 	return all
 }
 
-// Bug is a failure that is to be described, and those that it explains. The numbers are positions in a list.
+// Bug is a group of failures with one cause. Its numbers are indexes into the argument of [Bugs].
 type Bug struct {
-	Shown   int
+	// Shown is the failure that is to be described.
+	Shown int
+	// Repeats has the other failures that the bug explains.
 	Repeats []int
 }
 
-// Bugs groups failures by their bugs, in the order in which to read them: what the calibration has found if it blocks a
-// rule, then the simplest scripts, and last the runs that failed outside of any situation, whose stories say least.
+// Bugs groups failures by their bugs, in the order in which a person should read them. A failure of the calibration
+// comes first if it blocks a rule. The simplest scripts follow. The runs that failed outside of any situation come
+// last, because their stories say least.
 func Bugs(failures []Failure) (bugs []Bug) {
 	order := make([]int, len(failures))
 	for i := range order {
 		order[i] = i
 	}
-	yields := func(f Failure) bool { return f.isForeign() || slices.ContainsFunc(failures, f.yieldsTo) }
+	yields := func(f Failure) bool { return f.isOffTopic() || slices.ContainsFunc(failures, f.yieldsTo) }
 	slices.SortFunc(order, func(i, j int) int {
 		a, b := failures[i], failures[j]
 		return cmp.Or(
@@ -160,8 +174,8 @@ func Bugs(failures []Failure) (bugs []Bug) {
 	return bugs
 }
 
-// explains reports whether the bug of a failure would cause another one too. Equal symptoms are not enough, because
-// most bugs end as a lost write, unless they are the last words of a node.
+// explains reports whether the bug of a failure would cause another failure too. Equal symptoms are not enough, because
+// most bugs end as a lost write. If a node has exited, its last words decide.
 func (f Failure) explains(other Failure) bool {
 	isSimpler := f.Rule == "" || !slices.ContainsFunc(f.Circumstances, func(circumstance string) bool {
 		return !slices.Contains(other.Circumstances, circumstance)
@@ -173,11 +187,12 @@ func (f Failure) explains(other Failure) bool {
 	case other.yieldsTo(f):
 		return true
 	case isKnown && f.Mechanism == other.Mechanism:
-		return isSimpler || other.isForeign()
+		return isSimpler || other.isOffTopic()
 	case isKnown && f.Mechanism == generalForm[other.Mechanism]:
 		return true
-	case isKnown && other.fitsRule(): // Otherwise its mechanism may be a late effect of the same bug.
+	case isKnown && other.fitsRule():
+		// Only then is the other mechanism a bug of its own. Otherwise it may be a late effect of the same bug.
 		return false
 	}
-	return f.Symptom == other.Symptom && (isSimpler || other.isForeign())
+	return f.Symptom == other.Symptom && (isSimpler || other.isOffTopic())
 }

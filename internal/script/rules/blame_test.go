@@ -12,6 +12,7 @@ import (
 	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
 )
 
+// lostWrite returns a failure in which the script of a rule has reached its situation, and lost a write.
 func lostWrite(rule string, mechanism evidence.Mechanism, circumstances ...string) Failure {
 	return Failure{Rule: rule, InSituation: true, Symptom: "lost-write", Mechanism: mechanism, Circumstances: circumstances}
 }
@@ -26,7 +27,9 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 	otherExit.Exit = "bad snapshot"
 	for name, c := range map[string]struct {
 		failures []Failure
-		want     string // each bug, with the rules that it blocks after a plus sign
+		// want lists the rule of each bug, with the rules that it blocks after plus signs. The calibration has the empty
+		// name.
+		want string
 	}{
 		"the calibration blocks every script": {
 			[]Failure{lostWrite("lost-append", ""), lostWrite("", "")}, "+lost-append",
@@ -87,10 +90,12 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 			[]Failure{outside, lostWrite("failed-sync", "", "disk")}, "failed-sync snapshot-is-complete",
 		},
 	} {
-		for range 2 { // the order in which the scripts have ended does not matter
+		// The order in which the scripts have ended must not matter.
+		for range 2 {
 			slices.Reverse(c.failures)
 			got := lists.Join(Bugs(c.failures), " ", func(bug Bug) string {
-				return lists.Join(append([]int{bug.Shown}, bug.Repeats...), "+", func(i int) string { return c.failures[i].Rule })
+				all := append([]int{bug.Shown}, bug.Repeats...)
+				return lists.Join(all, "+", func(i int) string { return c.failures[i].Rule })
 			})
 			if got != c.want {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -103,7 +108,7 @@ func TestTheRulesOfTheMechanismsExist(t *testing.T) {
 	for mechanism, names := range rulesOf {
 		for _, name := range names {
 			if _, known := Named(name); !known {
-				t.Errorf("%s: there is no rule %s", mechanism, name)
+				t.Errorf("%s names the unknown rule %s, want only existing rules", mechanism, name)
 			}
 		}
 	}
@@ -116,7 +121,7 @@ func TestTheCircumstancesEndWithTheFailure(t *testing.T) {
 		history = append(history, histories.Event{Time: time.Duration(2+i) * time.Second, Fault: fault})
 	}
 	got := strings.Join(CircumstancesAt(history, 3*time.Second), ", ")
-	if got != "open writes, kill, power-failure" {
-		t.Errorf("got %q", got)
+	if want := "open writes, kill, power-failure"; got != want {
+		t.Errorf("the circumstances are %q, want %q", got, want)
 	}
 }

@@ -11,13 +11,21 @@ import (
 // search plays them.
 var Cells = sync.OnceValue(func() []Rule {
 	return lists.Map(stages.Table(), func(cell stages.Cell) Rule {
-		var sizes []int // Each further node only costs time.
+		// The smallest size is the best one, because each further node only costs time.
+		var sizes []int
 		for size := cell.MinNodes; size <= maxNodes; size++ {
 			sizes = append(sizes, size)
 		}
 		return Rule{
-			Name: cell.Name(), Statement: cell.Statement, Script: cell.Play, Repeats: cell.Repeats, Nodes: cell.MinNodes,
-			Cell: &cell, faults: cell.Faults, sizes: sizes, isTriedOnce: true,
+			Name:        cell.Name(),
+			Statement:   cell.Statement,
+			Script:      cell.Play,
+			Repeats:     cell.Repeats,
+			Nodes:       cell.MinNodes,
+			Cell:        &cell,
+			faults:      cell.Faults,
+			sizes:       sizes,
+			isTriedOnce: true,
 		}
 	})
 })

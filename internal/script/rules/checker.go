@@ -20,14 +20,17 @@ import (
 // reports what the script has seen although its rule forbids it, because that need not show in any answer.
 type Checker struct{ Script *schedule.Script }
 
-// Name is "script".
+// Name returns "script".
 func (Checker) Name() string { return "script" }
 
 // Check reads the story of the script, which is also its evidence.
 func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	rule, _ := Named(c.Script.Rule) // The story of a rule of a later release can be read too.
+	// An unknown rule is no error, so that the run of a later release can be read too.
+	rule, _ := Named(c.Script.Rule)
 	table := &checkers.Table{
-		Title: "The script " + c.Script.Rule, Text: rule.Statement, Columns: []string{"attempt", "time", "what happened"},
+		Title:   "The script " + c.Script.Rule,
+		Text:    rule.Statement,
+		Columns: []string{"attempt", "time", "what happened"},
 	}
 	attempts := evidence.Attempts(run.History)
 	for i, attempt := range attempts {
@@ -44,7 +47,8 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		return checkers.Result{Verdict: checkers.Invalid, Title: f.Title, Summary: f.Text, Evidence: table}.WithFindings(f)
 	}
 	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
-		rule.Snapshots = false // An older release has recorded no evidence, so the run is valid but unconfirmed.
+		// An older release has recorded no evidence, so the run is valid but unconfirmed.
+		rule.Snapshots = false
 	}
 	reach := rule.With(c.Script.May).ReachIn(run.History)
 	if reach.Why != "" {
@@ -59,9 +63,14 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return checkers.Result{Verdict: checkers.Valid, Summary: summary, Evidence: table}
 }
 
+// findingOf returns the finding for a move in which a script saw what its rule forbids.
 func findingOf(move *evidence.Move) checkers.Finding {
 	f := checkers.Finding{
-		Class: checkers.ClassSafety, Nodes: strings.Fields(move.Node), From: move.At, To: move.At, Text: move.Text,
+		Class: checkers.ClassSafety,
+		Nodes: strings.Fields(move.Node),
+		From:  move.At,
+		To:    move.At,
+		Text:  move.Text,
 		Title: "A script saw what its rule forbids",
 	}
 	if move.Key == evidence.ScriptViolated {
@@ -72,18 +81,27 @@ func findingOf(move *evidence.Move) checkers.Finding {
 
 // Doubts returns why the finding of a run may be no violation.
 func (c Checker) Doubts(run *checkers.Run) []doubts.Doubt {
-	rule, _ := Named(c.Script.Rule) // The story of a rule of a later release can be read too.
+	// An unknown rule is no error, as in Check.
+	rule, _ := Named(c.Script.Rule)
 	move := rule.forbiddenIn(evidence.Attempts(run.History), run.History)
-	if move == nil || move.Key == evidence.ScriptViolated && len(histories.InitialLearners(run.History)) == 0 {
+	if move == nil {
+		return nil
+	}
+	// A commit without a majority is certain, unless the cluster began with learners.
+	if move.Key == evidence.ScriptViolated && len(histories.InitialLearners(run.History)) == 0 {
 		return nil
 	}
 	return []doubts.Doubt{{
-		Rule: doubts.UnprovenObservation, Checkers: []string{c.Name()}, From: move.At, To: move.At,
+		Rule:     doubts.UnprovenObservation,
+		Checkers: []string{c.Name()},
+		From:     move.At,
+		To:       move.At,
 		Reason: "the script " + c.Script.Rule + " cannot rule out a late status, an incomplete cut, or quorums that " +
 			"`flexible-quorums` or `manages-members` in a system file would declare",
 	}}
 }
 
+// hasObservations reports whether a script has recorded any evidence of its situation, which older releases did not do.
 func hasObservations(history []histories.Event) bool {
 	return slices.ContainsFunc(evidence.Attempts(history), func(a evidence.Attempt) bool {
 		return a.Has(evidence.ScriptConfirmed, evidence.ScriptUnobserved, evidence.ScriptRefuted)
@@ -96,7 +114,8 @@ const maxLogBytes = 16 << 20
 // logsTransfer reports whether any node has ever logged the transfer of a snapshot. logs has the path of each log.
 func logsTransfer(logs map[string]string) bool {
 	for _, path := range logs {
-		text, _ := files.Tail(path, 0, maxLogBytes) // The checker of logs reports one that cannot be read.
+		// The error is ignored, because the checker of the logs reports a log that cannot be read.
+		text, _ := files.Tail(path, 0, maxLogBytes)
 		for line := range strings.SplitSeq(text, "\n") {
 			if loglines.SnapshotLine(line).IsAboutTransfer() {
 				return true

@@ -6,46 +6,69 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
+// commitment has the rules that say when an entry is committed.
 var commitment = []Rule{
 	{
-		Name: "commit-needs-majority", Section: "paper 5.3", Script: commitNeedsMajority,
+		Name:      "commit-needs-majority",
+		Section:   "paper 5.3",
+		Script:    commitNeedsMajority,
 		Early:     true,
 		Statement: "A leader commits nothing alone",
 		Situation: "A has a tail that B and C lack",
 	},
 	{
-		Name: "half-commits-nothing", Section: "paper 5.3", Script: halfCommitsNothing, Nodes: 4,
+		Name:      "half-commits-nothing",
+		Section:   "paper 5.3",
+		Script:    halfCommitsNothing,
+		Nodes:     4,
 		sizes:     []int{4, 6},
 		Statement: "Half of an even cluster commits nothing",
 		Situation: "Two of four nodes have a tail that the others lack",
 	},
 	{
-		Name: "replaced-write-not-denied", Section: "paper 5.4.2", Script: replacedWriteNotDenied, Nodes: 5, Timed: true,
+		Name:      "replaced-write-not-denied",
+		Section:   "paper 5.4.2",
+		Script:    replacedWriteNotDenied,
+		Nodes:     5,
+		Timed:     true,
 		Statement: "A write is not denied because one copy is lost",
 		Situation: "Another leader replaces A's tail, which B still has and then commits",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "commit-only-matching", Section: "paper, figure 2", Script: commitOnlyMatching, Rounds: 2,
+		Name:      "commit-only-matching",
+		Section:   "paper, figure 2",
+		Script:    commitOnlyMatching,
+		Rounds:    2,
 		Statement: "A follower commits only what matches the leader",
 		Situation: "A has a tail that B and C lack, and these have committed as many later writes",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "old-entries-not-counted", Section: "paper 5.4.2", Script: oldEntriesNotCounted, Batches: true, Timed: true,
+		Name:      "old-entries-not-counted",
+		Section:   "paper 5.4.2",
+		Script:    oldEntriesNotCounted,
+		Batches:   true,
+		Timed:     true,
 		Rounds:    len(replicationTimes),
 		Statement: "Old entries are not committed by counting",
 		Situation: "A's tail reaches C in a later term, and B has an entry that C lacks",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "open-request-not-denied", Section: "paper 8", Script: openRequestNotDenied, Timed: true,
+		Name:      "open-request-not-denied",
+		Section:   "paper 8",
+		Script:    openRequestNotDenied,
+		Timed:     true,
 		Statement: "A write that may still commit is not denied",
 		Situation: "A stops without having acknowledged a write that its successor has",
 		faults:    []moves.Kind{moves.Delay, moves.Stop},
 	},
 	{
-		Name: "progress-is-reset", Section: "paper, figure 2", Script: progressIsReset, Nodes: 5,
+		Name:      "progress-is-reset",
+		Section:   "paper, figure 2",
+		Script:    progressIsReset,
+		Nodes:     5,
 		Early:     true,
 		Statement: "A new term counts no earlier acknowledgement",
 		Situation: "A leads again, and has or gets acknowledgements of its overwritten tail from B",
@@ -53,6 +76,7 @@ var commitment = []Rule{
 	},
 }
 
+// commitNeedsMajority tests that a leader commits nothing alone.
 func commitNeedsMajority(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(b, c)
@@ -60,7 +84,8 @@ func commitNeedsMajority(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
-// Only the leader's half gets writes at first. The other half has the time to elect a leader, and then gets some too.
+// halfCommitsNothing tests that half of an even cluster commits nothing. Only the leader's half gets writes at first.
+// The other half has the time to elect a leader, and then gets some too.
 func halfCommitsNothing(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
@@ -76,8 +101,9 @@ func halfCommitsNothing(s *moves.Player) {
 	s.Leaders.ForbidLeaders(earlier, n...)
 }
 
-// A hears of a commit index that covers its own tail before that is replaced. In the first round B's entries were lost,
-// so a heartbeat comes first. In the second round C still searches for the end of their common entries.
+// commitOnlyMatching tests that a follower commits only what matches the leader. A hears of a commit index that covers
+// its own tail before that is replaced. In the first round B's entries were lost, so a heartbeat comes first. In the
+// second round C still searches for the end of their common entries.
 func commitOnlyMatching(s *moves.Player) {
 	a, leader, other, diverged := diverge(s, shortTail, 1, s.Links.ConnectAndReset)
 	s.Clients.Write(leader, 2*shortTail)
@@ -93,8 +119,9 @@ func commitOnlyMatching(s *moves.Player) {
 	s.Clients.Read(a)
 }
 
-// Figure 8 of the paper. A's tail reaches a majority in a later term, and B can still overwrite it. So A must not show
-// the tail before it has committed an entry of its own term, after which B cannot win.
+// oldEntriesNotCounted tests that old entries are not committed by counting. This is figure 8 of the paper. A's tail
+// reaches a majority in a later term, and B can still overwrite it. So A must not show the tail before it has committed
+// an entry of its own term, after which B cannot win.
 func oldEntriesNotCounted(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	a, b, c := three(s)
@@ -110,7 +137,8 @@ func oldEntriesNotCounted(s *moves.Player) {
 	s.Expect(s.Leaders.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
 	s.Confirm(rival)
 	s.Watch(replicationTimes[s.Round], func() bool { return s.Nodes.Status(a).Commit > committed })
-	if s.Round == 0 { // A read that goes through the log is an entry of A's term, which A would commit in the long round.
+	// The long round has no read. One that goes through the log is an entry of A's term, which A would then commit.
+	if s.Round == 0 {
 		s.Clients.Glance(a)
 	}
 	s.Links.Connect(b, c)
@@ -124,8 +152,9 @@ func oldEntriesNotCounted(s *moves.Player) {
 // it wins must be stopped before that arrives, and another one may step back by one entry for each round trip.
 var replicationTimes = []float64{0.2, 4}
 
-// A's last entries are on their way when it stops, and its successor commits them. The writes are spread over several
-// round trips, because a leader may send only one append at a time.
+// openRequestNotDenied tests that a write that may still commit is not denied. A's last entries are on their way when
+// it stops, and its successor commits them. The writes are spread over several round trips, because a leader may send
+// only one append at a time.
 func openRequestNotDenied(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Delay()
@@ -142,8 +171,9 @@ func openRequestNotDenied(s *moves.Player) {
 	s.Clients.Read(leader)
 }
 
-// C replaces A's tail with entries that it never commits. A must not tell its clients that their writes have failed,
-// because B has them too, and can still win the votes of D and E.
+// replacedWriteNotDenied tests that a write is not denied because one copy is lost. C replaces A's tail with entries
+// that it never commits. A must not tell its clients that their writes have failed, because B has them too, and can
+// still win the votes of D and E.
 func replacedWriteNotDenied(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	n := s.Begin()
@@ -190,9 +220,10 @@ func holdFirstEntries(s *moves.Player, nodes []string) {
 	}
 }
 
-// B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
-// for a majority. The same happens if it counts B's last answers, which arrive only then. B is paused meanwhile,
-// because its requests for votes would follow these answers and depose A.
+// progressIsReset tests that a new term counts no earlier acknowledgement. B acknowledges a long tail that is then
+// overwritten. If A remembers that when it leads again, it takes itself and E for a majority. The same happens if it
+// counts B's last answers, which arrive only then. B is paused meanwhile, because its requests for votes would follow
+// these answers and depose A.
 func progressIsReset(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
@@ -211,7 +242,8 @@ func progressIsReset(s *moves.Player) {
 		c, d = d, c
 	}
 	s.Links.Connect(a, c)
-	s.Clients.Offer(a, c) // This makes A's log longer than D's.
+	// This makes A's log longer than D's.
+	s.Clients.Offer(a, c)
 	s.Wait(0.25)
 	s.Leaders.Elect(a, d, e)
 	s.Confirm(acknowledged, unseenArrival("the late acknowledgement"))

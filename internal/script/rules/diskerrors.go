@@ -16,22 +16,31 @@ import (
 // had that many.
 type DiskSeries struct {
 	Procedure, Operation string
-	HasSnapshots         bool // HasSnapshots is true if the procedure needs frequent snapshots.
-	Scripts              []Rule
+	// HasSnapshots is true if the procedure needs frequent snapshots.
+	HasSnapshots bool
+	Scripts      []Rule
 }
 
 // maxDiskOperations is the length of a series.
 const maxDiskOperations = 24
 
-// diskProcedures are the procedures in which a node changes its files. Saved runs have their names.
+// diskProcedures are the procedures in which a node changes its files. Saved runs refer to their names, so those must
+// not change.
 var diskProcedures = []struct {
-	name, when      string
-	script          func(diskError)
-	faults          []moves.Kind
-	takes, installs bool // These say whether a node takes or installs a snapshot in the procedure.
+	name, when string
+	script     func(diskError)
+	faults     []moves.Kind
+	// takes and installs say whether a node takes or installs a snapshot in the procedure.
+	takes, installs bool
 	isTimed         bool
 }{
-	{name: "vote", when: "stores a term and its vote", script: diskError.inVote, faults: electionFaults, isTimed: true},
+	{
+		name:    "vote",
+		when:    "stores a term and its vote",
+		script:  diskError.inVote,
+		faults:  electionFaults,
+		isTimed: true,
+	},
 	{name: "take-snapshot", when: "takes a snapshot", script: diskError.inOwnSnapshot, takes: true},
 	{name: "append", when: "appends an entry as a follower", script: diskError.inAppend},
 	{name: "install-snapshot", when: "installs a snapshot", script: diskError.inInstallation, installs: true},
@@ -39,16 +48,21 @@ var diskProcedures = []struct {
 	{name: "campaign", when: "campaigns", script: diskError.inCampaign, faults: electionFaults, isTimed: true},
 	{name: "propose", when: "appends an entry as the leader", script: diskError.inProposal},
 	{
-		name: "take-needed-snapshot", when: "takes a snapshot of entries that the third node lacks",
-		script: diskError.inNeededSnapshot, takes: true,
+		name:   "take-needed-snapshot",
+		when:   "takes a snapshot of entries that the third node lacks",
+		script: diskError.inNeededSnapshot,
+		takes:  true,
 	},
 	{
-		name: "install-needed-snapshot", when: "installs a snapshot in order to complete a quorum",
-		script: diskError.inNeededInstallation, installs: true,
+		name:     "install-needed-snapshot",
+		when:     "installs a snapshot in order to complete a quorum",
+		script:   diskError.inNeededInstallation,
+		installs: true,
 	},
 	{name: "propose-batch", when: "appends concurrent writes as the leader", script: diskError.inBatch},
 }
 
+// electionFaults are the faults with which a script controls an election.
 var electionFaults = []moves.Kind{moves.Delay, moves.Pause}
 
 // DiskErrors returns all series, those of fsyncs first. Only a search plays them.
@@ -59,11 +73,13 @@ var DiskErrors = sync.OnceValue(func() (all []DiskSeries) {
 			for number := 1; number <= maxDiskOperations; number++ {
 				fault := moves.FailedOperation(operation, number)
 				series.Scripts = append(series.Scripts, Rule{
-					Name:      fmt.Sprintf("disk-error.%s.%s-%d", p.name, operation, number),
-					Statement: fmt.Sprintf("The cluster survives a failed %s while a node %s", operation, p.when),
-					Script:    func(s *moves.Player) { p.script(diskError{s, operation, fault}) },
-					Snapshots: p.installs, Timed: p.isTimed, isTriedOnce: true,
-					faults: append([]moves.Kind{fault, moves.Kill, moves.PowerLoss}, p.faults...),
+					Name:        fmt.Sprintf("disk-error.%s.%s-%d", p.name, operation, number),
+					Statement:   fmt.Sprintf("The cluster survives a failed %s while a node %s", operation, p.when),
+					Script:      func(s *moves.Player) { p.script(diskError{Player: s, operation: operation, fault: fault}) },
+					Snapshots:   p.installs,
+					Timed:       p.isTimed,
+					isTriedOnce: true,
+					faults:      append([]moves.Kind{fault, moves.Kill, moves.PowerLoss}, p.faults...),
 				})
 			}
 			all = append(all, series)
@@ -80,7 +96,7 @@ func DiskErrorScripts() (scripts []Rule) {
 	return scripts
 }
 
-// diskError is one attempt of such a script.
+// A diskError is one attempt of a script in which a single operation fails.
 type diskError struct {
 	*moves.Player
 	operation string
@@ -90,11 +106,13 @@ type diskError struct {
 // procedureLimit is how long a procedure may take if it has to wait for an election or a connection, in elections.
 const procedureLimit = 5
 
+// inAppend lets the operation fail while the follower B appends an entry.
 func (s diskError) inAppend() {
 	a, b, c := three(s.Player)
 	s.failOnlyCopy(a, b, c)
 }
 
+// inProposal lets the operation fail while the leader A appends an entry.
 func (s diskError) inProposal() {
 	a, _, c := three(s.Player)
 	s.failOnlyCopy(a, a, c)
@@ -169,7 +187,8 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 	s.Clients.Write(leader, longTail)
 	s.Wait(0.5) // Wait for a snapshot of these writes to end.
 	var trap moves.Trap
-	if s.operation == faultspec.OnCreate { // An operation that was held can no longer fail.
+	// The trap for a creation is set first, because an operation that is already held can no longer fail.
+	if s.operation == faultspec.OnCreate {
 		trap = s.Disks.SetTrap(s.fault, node, procedureLimit)
 	}
 	held := s.Disks.SetTrap(moves.StalledCreation, node, procedureLimit)
@@ -189,6 +208,7 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 	s.restartAfter(trap, node)
 }
 
+// inInstallation lets the operation fail while C installs a snapshot.
 func (s diskError) inInstallation() {
 	a, b, c := three(s.Player)
 	catchUp := s.leaveBehind(a, b, c)

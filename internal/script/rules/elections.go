@@ -2,67 +2,99 @@ package rules
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// elections has the rules that say who may become the leader.
 var elections = []Rule{
 	{
-		Name: "leader-is-replaced", Section: "paper 5.2", Script: leaderIsReplaced,
+		Name:      "leader-is-replaced",
+		Section:   "paper 5.2",
+		Script:    leaderIsReplaced,
 		Early:     true,
 		Statement: "A majority replaces a leader that it has lost",
 		Situation: "A is cut off from a majority that it has led",
 	},
 	{
-		Name: "minority-elects-nobody", Section: "paper 5.2", Script: minorityElectsNobody, Nodes: 5,
+		Name:      "minority-elects-nobody",
+		Section:   "paper 5.2",
+		Script:    minorityElectsNobody,
+		Nodes:     5,
 		Statement: "A candidate needs the votes of a majority",
 		Situation: "Nodes campaign in both of two pairs, which have no link to the others",
 	},
 	{
-		Name: "one-vote-per-term", Section: "paper 5.2", Script: oneVotePerTerm, Repeats: 2,
+		Name:      "one-vote-per-term",
+		Section:   "paper 5.2",
+		Script:    oneVotePerTerm,
+		Repeats:   2,
 		Statement: "A node votes for one candidate in a term",
 		Situation: "B and C are candidates of one term, and A is the only voter of both",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "vote-survives-timeout", Section: "dissertation 9.6", Script: voteSurvivesTimeout, Timed: true,
+		Name:      "vote-survives-timeout",
+		Section:   "dissertation 9.6",
+		Script:    voteSurvivesTimeout,
+		Timed:     true,
 		Statement: "A node keeps its vote when it asks for pre-votes",
 		Situation: "B votes for A and then times out in that term, while C is in the term before",
 		faults:    []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
 	},
 	{
-		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Repeats: 3, Timed: true,
+		Name:      "late-vote",
+		Section:   "paper 5.1",
+		Script:    lateVote,
+		Repeats:   3,
+		Timed:     true,
 		Statement: "A vote of an old term does not count",
 		Situation: "A vote arrives when its candidate lacks a committed write, and is in a later term than its voter",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "candidate-learns-term", Section: "dissertation 9.6", Script: candidateLearnsTerm, Timed: true,
+		Name:      "candidate-learns-term",
+		Section:   "dissertation 9.6",
+		Script:    candidateLearnsTerm,
+		Timed:     true,
 		Statement: "A candidate of an old term learns the current one",
 		Situation: "A has writes that C lacks, and C has the later term",
 		faults:    []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
 	},
 	{
-		Name: "vote-for-complete-log", Section: "paper 5.4.1", Script: voteForCompleteLog, Repeats: 3,
+		Name:      "vote-for-complete-log",
+		Section:   "paper 5.4.1",
+		Script:    voteForCompleteLog,
+		Repeats:   3,
 		Statement: "A node that lacks a committed entry gets no vote",
 		Situation: "C lacks a committed write, and campaigns when it is connected to B",
 	},
 	{
-		Name: "vote-for-newer-log", Section: "paper 5.4.1", Script: voteForNewerLog,
+		Name:      "vote-for-newer-log",
+		Section:   "paper 5.4.1",
+		Script:    voteForNewerLog,
 		Early:     true,
 		Statement: "Votes go to the newer log, not the longer one",
 		Situation: "A has a long tail that B and C lack, and these have committed a later write",
 	},
 	{
-		Name: "votes-do-not-add-up", Section: "paper 5.2", Script: votesDoNotAddUp, Nodes: 5, Repeats: 2,
+		Name:      "votes-do-not-add-up",
+		Section:   "paper 5.2",
+		Script:    votesDoNotAddUp,
+		Nodes:     5,
+		Repeats:   2,
 		Statement: "Votes of different terms make no majority",
 		Situation: "B campaigns, and reaches C in one term and E in a later one",
 	},
 	{
-		Name: "old-leader-is-rejected", Section: "paper 5.1", Script: oldLeaderIsRejected, Rounds: 2,
+		Name:      "old-leader-is-rejected",
+		Section:   "paper 5.1",
+		Script:    oldLeaderIsRejected,
+		Rounds:    2,
 		Statement: "A follower rejects the leader of an old term",
 		Situation: "A has a tail that B and C lack, and these have committed a later write",
 		faults:    []moves.Kind{moves.Pause},
 	},
 }
 
-// The second election needs the vote of the first leader, which must therefore have stepped down.
+// leaderIsReplaced tests that a majority replaces a leader that it has lost. The second election needs the vote of the
+// first leader, which must therefore have stepped down.
 func leaderIsReplaced(s *moves.Player) {
 	a, b, c := three(s)
 	leaveBehind(s, a, c)
@@ -74,7 +106,8 @@ func leaderIsReplaced(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// If two votes of five were enough, or one vote counted twice, both pairs would elect a leader.
+// minorityElectsNobody tests that a candidate needs the votes of a majority. If two votes of five were enough, or one
+// vote counted twice, both pairs would elect a leader.
 func minorityElectsNobody(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
@@ -91,14 +124,16 @@ func minorityElectsNobody(s *moves.Player) {
 	s.Leaders.ForbidLeaders(earlier, n[1:]...)
 }
 
-// Two candidates of one term reach the same voter at once, and do not hear of each other.
+// oneVotePerTerm tests that a node votes for one candidate in a term. Two candidates of one term reach the same voter
+// at once, and do not hear of each other.
 func oneVotePerTerm(s *moves.Player) {
 	s.Nodes.NeedTerms()
 	a, b, c := three(s)
 	first := s.Nodes.Term(a)
 	s.Links.Delay()
 	s.Links.Connect()
-	s.Watch(2, func() bool { return s.Nodes.Term(b) > first && s.Nodes.Term(c) > first }) // With PreVote the terms stay.
+	// With PreVote the terms do not change, so this wait may run out.
+	s.Watch(2, func() bool { return s.Nodes.Term(b) > first && s.Nodes.Term(c) > first })
 	level := s.Watch(3, func() bool { return s.Nodes.Term(b) == s.Nodes.Term(c) })
 	s.Expect(level, "%s and %s never campaigned in the same term", b, c)
 	s.Confirm(moves.Seen("%s and %s are both in term %d", b, c, s.Nodes.Term(b)))
@@ -111,8 +146,9 @@ func oneVotePerTerm(s *moves.Player) {
 	s.Wait(0.5)
 }
 
-// With PreVote, B times out without leaving the term of its vote, and the isolated C stays in the term before. B lacks
-// a write, so it wins neither election. The restart ends A's first leadership.
+// voteSurvivesTimeout tests that a node keeps its vote when it asks for pre-votes. With PreVote, B times out without
+// leaving the term of its vote, and the isolated C stays in the term before. B lacks a write, so it wins neither
+// election. The restart ends A's first leadership.
 func voteSurvivesTimeout(s *moves.Player) {
 	s.Nodes.NeedTerms()
 	a, b, c := three(s)
@@ -137,8 +173,9 @@ func voteSurvivesTimeout(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// A vote is on its way when the link is cut. It arrives after other nodes have committed entries in a later term. The
-// candidate must be ahead of these, or it would yield to their leader as soon as it had counted the vote.
+// lateVote tests that a vote of an old term does not count. A vote is on its way when the link is cut. It arrives after
+// other nodes have committed entries in a later term. The candidate must be ahead of these, or it would yield to their
+// leader as soon as it had counted the vote.
 func lateVote(s *moves.Player) {
 	s.Nodes.NeedTerms()
 	a, candidate, voter := three(s)
@@ -155,7 +192,8 @@ func lateVote(s *moves.Player) {
 	s.Expect(asked && !s.Nodes.Leads(candidate), "the cut did not come between the request and the vote")
 	s.Faults.End(delay)
 	s.Leaders.Serve(a, voter)
-	s.Leaders.AwaitCampaign(1, first+1, candidate) // With PreVote its term stays.
+	// With PreVote its term stays.
+	s.Leaders.AwaitCampaign(1, first+1, candidate)
 	if s.Nodes.Term(candidate) > first+1 {
 		s.Watch(4, func() bool { return s.Nodes.Term(candidate) > s.Nodes.Term(voter) })
 	}
@@ -164,8 +202,9 @@ func lateVote(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(voter, candidate))
 }
 
-// B gets C's vote in one term, and E's in a later one. It lacks the last write, which would be lost if it led. B first
-// campaigns alone, so that its term stays ahead and no other candidate makes it a follower.
+// votesDoNotAddUp tests that votes of different terms make no majority. B gets C's vote in one term, and E's in a later
+// one. It lacks the last write, which would be lost if it led. B first campaigns alone, so that its term stays ahead
+// and no other candidate makes it a follower.
 func votesDoNotAddUp(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
@@ -178,7 +217,8 @@ func votesDoNotAddUp(s *moves.Player) {
 		campaigns = s.Nodes.WithTerms(
 			moves.Hidden("a node that is alone keeps its term, as with PreVote, so it asks for no vote"))
 	}
-	s.Links.Split([]string{b, c}, []string{a, c, d, e}) // C still hears A, so B asks first
+	// C still hears A, so B is the first to ask for its vote.
+	s.Links.Split([]string{b, c}, []string{a, c, d, e})
 	s.Watch(2, func() bool { return s.Nodes.Term(c) > first })
 	s.Wait(0.1)
 	s.Links.Connect(a, c, d)
@@ -198,7 +238,8 @@ func votesDoNotAddUp(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(b, c, e))
 }
 
-// The node that lags has been waiting for longer, so it usually asks first.
+// voteForCompleteLog tests that a node that lacks a committed entry gets no vote. The node that lags has been waiting
+// for longer, so it usually asks first.
 func voteForCompleteLog(s *moves.Player) {
 	a, b, c := three(s)
 	first := s.Nodes.Term(a)
@@ -209,7 +250,8 @@ func voteForCompleteLog(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
-// By length alone only A could win the last election, and it lacks what B has committed.
+// voteForNewerLog tests that votes go to the newer log, not the longer one. By length alone only A could win the last
+// election, and it lacks what B has committed.
 func voteForNewerLog(s *moves.Player) {
 	a, _, c, diverged := diverge(s, longTail, longTail/2, s.Links.Connect)
 	s.Confirm(diverged)
@@ -217,8 +259,9 @@ func voteForNewerLog(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(c, a))
 }
 
-// C votes in two terms without getting an entry, so only A can win. With PreVote A's term stays behind, unless C's
-// rejection has the current one. The restart ends B's leadership.
+// candidateLearnsTerm tests that a candidate of an old term learns the current one. C votes in two terms without
+// getting an entry, so only A can win. With PreVote A's term stays behind, unless C's rejection has the current one.
+// The restart ends B's leadership.
 func candidateLearnsTerm(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	a, b, c := three(s)
@@ -238,7 +281,8 @@ func candidateLearnsTerm(s *moves.Player) {
 	s.Clients.Read(a)
 }
 
-// The pause keeps A from noticing that it has lost its quorum. Without it, A has the time to repeat its appends.
+// oldLeaderIsRejected tests that a follower rejects the leader of an old term. The pause keeps A from noticing that it
+// has lost its quorum. Without it, A has the time to repeat its appends.
 func oldLeaderIsRejected(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(b, c)

@@ -2,46 +2,66 @@ package rules
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// membership has the rules for changes of the members.
 var membership = []Rule{
 	{
-		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp,
+		Name:      "new-member-catches-up",
+		Section:   "paper 6",
+		Script:    newMemberCatchesUp,
 		Early:     true,
 		Statement: "A new member gets the whole state",
 		Situation: "C is removed, and a write is committed without it",
 		faults:    []moves.Kind{moves.Remove},
 	},
 	{
-		Name: "members-survive-restart", Section: "paper 6", Script: membersSurviveRestart, Nodes: 4,
+		Name:      "members-survive-restart",
+		Section:   "paper 6",
+		Script:    membersSurviveRestart,
+		Nodes:     4,
 		Statement: "A removal survives a restart",
 		Situation: "A node is removed, and the other three crash after a later write",
 		faults:    []moves.Kind{moves.Remove, moves.Kill},
 	},
 	{
-		Name: "removed-leader-retires", Section: "paper 6", Script: removedLeaderRetires, Nodes: 4,
+		Name:      "removed-leader-retires",
+		Section:   "paper 6",
+		Script:    removedLeaderRetires,
+		Nodes:     4,
 		Statement: "A removed leader counts for nothing",
 		Situation: "A is removed and keeps running",
 		faults:    []moves.Kind{moves.RemoveRunning},
 	},
 	{
-		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 5,
+		Name:      "learner-does-not-count",
+		Section:   "dissertation 4.2.1",
+		Script:    learnerDoesNotCount,
+		Nodes:     5,
 		Statement: "A learner counts for no majority",
 		Situation: "A and a learner have a tail that the other voters lack",
 		faults:    []moves.Kind{moves.Learners},
 	},
 	{
-		Name: "one-change-at-a-time", Section: "dissertation 4.1", Script: oneChangeAtATime, Nodes: 5,
+		Name:      "one-change-at-a-time",
+		Section:   "dissertation 4.1",
+		Script:    oneChangeAtATime,
+		Nodes:     5,
 		Statement: "A change waits until the one before is committed",
 		Situation: "A has an uncommitted removal, and is asked for a second one",
 		faults:    []moves.Kind{moves.RemoveRunning},
 	},
 	{
-		Name: "new-leader-commits-first", Section: "raft-dev 2015", Script: newLeaderCommitsFirst, Nodes: 4, Timed: true,
+		Name:      "new-leader-commits-first",
+		Section:   "raft-dev 2015",
+		Script:    newLeaderCommitsFirst,
+		Nodes:     4,
+		Timed:     true,
 		Statement: "A new leader commits an entry before a change",
 		Situation: "A has an uncommitted removal, and its successor is asked for another one before it has a commit",
 		faults:    []moves.Kind{moves.RemoveRunning, moves.Delay},
 	},
 }
 
+// newMemberCatchesUp tests that a new member gets the whole state.
 func newMemberCatchesUp(s *moves.Player) {
 	a, b, c := three(s)
 	removal := s.Faults.Inject(moves.Remove, c)
@@ -51,8 +71,9 @@ func newMemberCatchesUp(s *moves.Player) {
 	s.Leaders.Inspect(c, a)
 }
 
-// Two nodes are a majority of the three that remain, but not of the four with which they were first started. Each has
-// committed later entries, so it knows that the removal is committed.
+// membersSurviveRestart tests that a removal survives a restart. Two nodes are a majority of the three that remain, but
+// not of the four with which they were first started. Each has committed later entries, so it knows that the removal is
+// committed.
 func membersSurviveRestart(s *moves.Player) {
 	n := s.Begin()
 	removal := s.Faults.Inject(moves.Remove, n[3])
@@ -66,7 +87,8 @@ func membersSurviveRestart(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(n[1:3]...))
 }
 
-// A and B would be two of three if A still counted.
+// removedLeaderRetires tests that a removed leader counts for nothing. A and B would be two of three if A still
+// counted.
 func removedLeaderRetires(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d := n[0], n[1], n[2], n[3]
@@ -80,7 +102,8 @@ func removedLeaderRetires(s *moves.Player) {
 	s.Clients.Read(leader)
 }
 
-// A and two learners would be a majority if learners counted, or if A still counted the voters that have elected it.
+// learnerDoesNotCount tests that a learner counts for no majority. A and two learners would be a majority if learners
+// counted, or if A still counted the voters that have elected it.
 func learnerDoesNotCount(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
@@ -98,7 +121,8 @@ func learnerDoesNotCount(s *moves.Player) {
 	s.Clients.Read(leader)
 }
 
-// A and B would be two of three if both removals counted, while C, D and E are three of five.
+// oneChangeAtATime tests that a change waits until the one before is committed. A and B would be two of three if both
+// removals counted, while C, D and E are three of five.
 func oneChangeAtATime(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
@@ -113,12 +137,13 @@ func oneChangeAtATime(s *moves.Player) {
 	leader := s.Leaders.Serve(c, d, e)
 	s.Clients.Ask(a)
 	s.Clients.Read(leader)
-	s.Members.CompareMembers(leader) // A must not have acknowledged a removal that it has dropped
+	// A must not have acknowledged a removal that it has dropped.
+	s.Members.CompareMembers(leader)
 }
 
-// Each of two leaders removes another one of four nodes, so two nodes are a majority for each. The second one must
-// first commit an entry on three, or else the first one can still win an election, as Ongaro reported on raft-dev in
-// 2015.
+// newLeaderCommitsFirst tests that a new leader commits an entry before a change. Each of two leaders removes another
+// one of four nodes, so two nodes are a majority for each. The second one must first commit an entry on three, or else
+// the first one can still win an election, as Ongaro reported on raft-dev in 2015.
 func newLeaderCommitsFirst(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	n := s.Begin()

@@ -17,6 +17,7 @@ type Sequel struct {
 	script  func(*moves.Player)
 }
 
+// allOptions returns the options of the rule's cell, or else of its sequels.
 func (r Rule) allOptions() []stages.Option {
 	if r.Cell != nil {
 		return r.Cell.AllOptions()
@@ -24,12 +25,12 @@ func (r Rule) allOptions() []stages.Option {
 	return lists.Map(r.Sequels, func(s Sequel) stages.Option { return s.Option })
 }
 
-// Options returns the names of all that the script can do without.
+// Options returns the names of the optional parts of the script.
 func (r Rule) Options() []string {
 	return lists.Map(r.allOptions(), func(o stages.Option) string { return o.Name })
 }
 
-// With returns the rule whose script may use some of its [Rule.Options].
+// With returns a copy of the rule whose script uses the given [Rule.Options].
 func (r Rule) With(options []string) Rule {
 	r.faults = slices.Clone(r.faults)
 	for _, o := range r.allOptions() {

@@ -5,84 +5,117 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
+// persistence has the rules that say what a node must keep on its disk.
 var persistence = []Rule{
 	{
-		Name: "log-survives-restart", Section: "paper, figure 2", Script: logSurvives(moves.Kill),
+		Name:      "log-survives-restart",
+		Section:   "paper, figure 2",
+		Script:    logSurvives(moves.Kill),
 		Early:     true,
 		Statement: "The log survives a restart of all nodes",
 		Situation: "All nodes crash after an acknowledgement",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "log-survives-power-loss", Section: "paper, figure 2", Script: logSurvives(moves.PowerLoss),
+		Name:      "log-survives-power-loss",
+		Section:   "paper, figure 2",
+		Script:    logSurvives(moves.PowerLoss),
 		Early:     true,
 		Statement: "The log survives a power failure of all nodes",
 		Situation: "The power of all nodes fails after an acknowledgement",
 		faults:    []moves.Kind{moves.PowerLoss},
 	},
 	{
-		Name: "follower-syncs-first", Section: "paper, figure 2", Script: followerSyncsFirst, Repeats: 2,
+		Name:      "follower-syncs-first",
+		Section:   "paper, figure 2",
+		Script:    followerSyncsFirst,
+		Repeats:   2,
 		Statement: "A follower syncs before it acknowledges",
 		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 		Sequels:   []Sequel{{Option: stages.Option{Name: "stalled-sync", Fault: moves.StalledSync}, script: stallPastRetry}},
 	},
 	{
-		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst, Repeats: 2,
+		Name:      "leader-syncs-first",
+		Section:   "dissertation 10.2.1",
+		Script:    leaderSyncsFirst,
+		Repeats:   2,
 		Statement: "A leader counts itself only after its sync",
 		Situation: "C lacks a write, and A's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
 	{
-		Name: "failed-sync", Section: "dissertation 3.8", Script: failedSync, Rounds: 2, Early: true,
+		Name:      "failed-sync",
+		Section:   "dissertation 3.8",
+		Script:    failedSync,
+		Rounds:    2,
+		Early:     true,
 		Statement: "A failed fsync neither counts nor denies a write",
 		Situation: "An fsync of A fails while it gets writes",
 		faults:    []moves.Kind{moves.FailedSync, moves.PowerLoss},
 	},
 	{
-		Name: "vote-survives-restart", Section: "paper, figure 2", Script: voteSurvives(moves.Kill), Repeats: 2,
+		Name:      "vote-survives-restart",
+		Section:   "paper, figure 2",
+		Script:    voteSurvives(moves.Kill),
+		Repeats:   2,
 		Timed:     true,
 		Statement: "A vote survives a restart",
 		Situation: "A voter restarts, and another candidate is in the term of its vote",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
-		Name: "vote-survives-power-loss", Section: "paper, figure 2", Script: voteSurvives(moves.PowerLoss), Repeats: 2,
+		Name:      "vote-survives-power-loss",
+		Section:   "paper, figure 2",
+		Script:    voteSurvives(moves.PowerLoss),
+		Repeats:   2,
 		Timed:     true,
 		Statement: "A vote survives a power failure",
 		Situation: "The power of a voter fails, and another candidate is in the term of its vote",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill, moves.PowerLoss},
 	},
 	{
-		Name: "term-survives-restart", Section: "paper, figure 2", Script: termSurvivesRestart, Timed: true,
+		Name:      "term-survives-restart",
+		Section:   "paper, figure 2",
+		Script:    termSurvivesRestart,
+		Timed:     true,
 		Rounds:    2,
 		Statement: "A term survives a restart",
 		Situation: "A node reports its term before a crash, and again before it hears from another node",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
-		Name: "crash-in-term-write", Section: "paper, figure 2", Script: crashInElection(asCandidate),
+		Name:      "crash-in-term-write",
+		Section:   "paper, figure 2",
+		Script:    crashInElection(asCandidate),
 		Rounds:    crashPoints,
 		Statement: "A crash while a candidate stores its term keeps the old one",
 		Situation: "A follower loses its leader, and crashes at one of its next writes or fsyncs",
 		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
 	},
 	{
-		Name: "crash-in-vote-write", Section: "paper, figure 2", Script: crashInElection(asVoter),
+		Name:      "crash-in-vote-write",
+		Section:   "paper, figure 2",
+		Script:    crashInElection(asVoter),
 		Rounds:    crashPoints,
 		Statement: "A crash while a node stores its vote keeps its term",
 		Situation: "A leader restarts, and crashes at one of its next writes or fsyncs",
 		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
 	},
 	{
-		Name: "repair-survives-restart", Section: "paper 5.3", Script: repairSurvivesRestart,
+		Name:      "repair-survives-restart",
+		Section:   "paper 5.3",
+		Script:    repairSurvivesRestart,
 		Early:     true,
 		Statement: "Replaced entries do not return at a restart",
 		Situation: "A crashes after its long tail has been replaced",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "torn-write", Section: "dissertation 3.8", Script: tornWrite, Rounds: 2,
+		Name:      "torn-write",
+		Section:   "dissertation 3.8",
+		Script:    tornWrite,
+		Rounds:    2,
 		Early:     true,
 		Statement: "A node recovers from an incomplete write",
 		Situation: "B writes nothing after a torn write, and later loses its power at an fsync",
@@ -90,6 +123,7 @@ var persistence = []Rule{
 	},
 }
 
+// logSurvives returns the script that tests whether the log survives a crash of all nodes.
 func logSurvives(crash moves.Kind) func(*moves.Player) {
 	return func(s *moves.Player) {
 		a, b, c := three(s)
@@ -106,15 +140,18 @@ func restartAll(s *moves.Player, kind moves.Kind, nodes ...string) {
 	s.Faults.End(crash)
 }
 
+// followerSyncsFirst tests that a follower syncs before it acknowledges.
 func followerSyncsFirst(s *moves.Player) {
 	a, b, c := three(s)
 	onlyCopyLosesPower(s, a, b, c)
 }
 
-// B's fsync stalls while A sends the append again, or a heartbeat after it. Neither has a new entry for which B would
-// wait, and yet B must not acknowledge the first one. A second write would give B such an entry, so there is none.
+// stallPastRetry stalls B's fsync while A sends the append again, or a heartbeat after it. Neither has a new entry for
+// which B would wait, and yet B must not acknowledge the first one. A second write would give B such an entry, so there
+// is none.
 func stallPastRetry(s *moves.Player) {
-	const retryLimit = 3 // The unit is the time of an election.
+	// retryLimit is how long the write may take, in elections.
+	const retryLimit = 3
 	a, b, c := three(s)
 	s.Links.Connect(a, b)
 	stall := s.Disks.SetTrap(moves.StalledSync, b, 1)
@@ -128,6 +165,7 @@ func stallPastRetry(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
+// leaderSyncsFirst tests that a leader counts itself only after its sync.
 func leaderSyncsFirst(s *moves.Player) {
 	a, _, c := three(s)
 	onlyCopyLosesPower(s, a, a, c)
@@ -148,8 +186,9 @@ func onlyCopyLosesPower(s *moves.Player, leader, holder, absent string) {
 	s.Clients.Read(s.Leaders.Serve(holder, absent))
 }
 
-// Only B may have the last writes. They are lost in the first round, so A must not have acknowledged them. They are
-// committed in the second round, so it must not have denied them.
+// failedSync tests that a failed fsync neither counts nor denies a write. Only B may have the last writes. They are
+// lost in the first round, so A must not have acknowledged them. They are committed in the second round, so it must not
+// have denied them.
 func failedSync(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(a, b)
@@ -164,8 +203,9 @@ func failedSync(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(survivor, c))
 }
 
-// C sleeps through an election. It wakes up as the voter restarts, so it is the first to campaign, and does so in the
-// term in which the voter has voted already.
+// voteSurvives returns the script that tests whether a vote survives a crash. C is paused during an election. It
+// continues as the voter restarts, so it is the first to campaign, and does so in the term in which the voter has
+// already voted.
 func voteSurvives(crash moves.Kind) func(*moves.Player) {
 	return func(s *moves.Player) {
 		s.Nodes.NeedTerms()
@@ -207,7 +247,8 @@ func campaignFirst(s *moves.Player, candidate string, pause *moves.Fault, voter 
 	s.Confirm(moves.Saw(areInTerm, "another candidate and the voter were both in that term"))
 }
 
-// A node learns a term either from a candidate or from a leader.
+// termSurvivesRestart tests that a term survives a restart. A node learns a term either from a candidate or from a
+// leader.
 func termSurvivesRestart(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	if s.Round == 0 {
@@ -217,7 +258,8 @@ func termSurvivesRestart(s *moves.Player) {
 	}
 }
 
-// C is down during an election, and has nobody to learn the term from after its second restart.
+// restartLatecomer keeps C down during an election, so that it learns the term from the leader. After its second
+// restart it has nobody to learn the term from.
 func restartLatecomer(s *moves.Player) {
 	a, b, c := three(s)
 	down := s.Faults.Inject(moves.Kill, c)
@@ -230,15 +272,16 @@ func restartLatecomer(s *moves.Player) {
 	restartAlone(s, c, used)
 }
 
-// restartAlone restarts a node that hears from no other one, and lets the history have its term before and after that.
-// The node has answered another one in the term used.
+// restartAlone restarts a node that hears from no other one, and records its term before and after that. used is a term
+// in which the node has answered another node, and so must not forget.
 func restartAlone(s *moves.Player, node string, used uint64) {
 	s.Nodes.KeepTerm(node)
 	before := s.Nodes.AwaitRecordedTerm(node)
 	down := s.Faults.Inject(moves.Kill, node)
 	s.Confirm(s.Nodes.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
 	s.Faults.End(down)
-	s.Watch(4, func() bool { return s.Nodes.Status(node).Up }) // A JVM may need several elections to start.
+	// A JVM may need several elections to start.
+	s.Watch(4, func() bool { return s.Nodes.Status(node).Up })
 	if after := s.Nodes.AwaitRecordedTerm(node); after > 0 {
 		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
 		s.Nodes.ForbidLowerTerm(node, used, after)
@@ -247,7 +290,8 @@ func restartAlone(s *moves.Player, node string, used uint64) {
 	}
 }
 
-// A voter that forgets its term follows A again, although the winner can overwrite what these two commit.
+// restartVoter restarts a node that has learned the term from a candidate. If it forgets the term, it follows A again,
+// although the winner can overwrite what these two commit.
 func restartVoter(s *moves.Player) {
 	a, b, c := three(s)
 	delay := s.Links.Delay()
@@ -290,16 +334,17 @@ func crashPoint(s *moves.Player) moves.Kind {
 	return moves.PowerLossAtSync.With("fsyncs", 2+s.Random.IntN(5))
 }
 
-// A sleeps through one election, and a node crashes during the next one. If it has lost its term, it reports a lower
-// one, and lets A replace what was committed meanwhile. The node that has restarted last is the last to time out, so it
-// is the voter.
+// crashInElection returns the script in which a node with the role crashes during an election. A is paused during the
+// election before that. If the node has lost its term, it reports a lower one, and lets A replace what was committed
+// meanwhile. The node that has restarted last is the last to time out, so it is the voter.
 func crashInElection(role electionRole) func(*moves.Player) {
 	return func(s *moves.Player) {
 		a, b, c := three(s)
 		pause := s.Faults.Inject(moves.Pause, a)
 		s.Links.ConnectAndReset(b, c)
 		leader := s.Leaders.Serve(b, c)
-		victim, other := leader, s.Nodes.Others(a, leader)[0]
+		victim := leader
+		other := s.Nodes.Others(a, leader)[0]
 		if role == asCandidate {
 			victim, other = other, victim
 		}
@@ -316,7 +361,8 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		s.Confirm(s.Faults.TookEffect(crash))
 		s.Links.ConnectAndReset()
 		s.Faults.End(crash)
-		s.Watch(3, func() bool { return used == 0 || s.Nodes.Term(victim) > 0 }) // Term 0 may mean that it is still starting.
+		// Term 0 may mean that it is still starting.
+		s.Watch(3, func() bool { return used == 0 || s.Nodes.Term(victim) > 0 })
 		if after := s.Nodes.AwaitRecordedTerm(victim); after > 0 {
 			s.Nodes.ForbidLowerTerm(victim, used, after)
 		}
@@ -333,8 +379,9 @@ func restartAndAwait(s *moves.Player, crash *moves.Fault, node string) {
 	s.Watch(1, func() bool { return s.Nodes.Status(node).Up })
 }
 
-// Fewer entries replace A's tail than it had, so its file must really become shorter. A has missed the request for its
-// vote, so it learns the new term from the leader.
+// repairSurvivesRestart tests that replaced entries do not return at a restart. Fewer entries replace A's tail than it
+// had, so its file must really become shorter. A has missed the request for its vote, so it learns the new term from
+// the leader.
 func repairSurvivesRestart(s *moves.Player) {
 	a, b, c, diverged := diverge(s, longTail, longTail/2, s.Links.ConnectAndReset)
 	s.Links.Connect(a, b)
@@ -346,9 +393,10 @@ func repairSurvivesRestart(s *moves.Player) {
 	s.Clients.Read(a)
 }
 
-// A power failure seldom tears a short record, so the first round waits for a write that crosses the end of a sector.
-// No later write succeeds, because a node that survived the error could repair the record, which a crash prevents.
-// The second restart shows whether the node has appended behind the torn record, instead of removing it.
+// tornWrite tests that a node recovers from an incomplete write. A power failure seldom tears a short record, so the
+// first round waits for a write that crosses the end of a sector. No later write succeeds, because a node that survived
+// the error could repair the record, which a crash prevents. The second restart shows whether the node has appended
+// behind the torn record, instead of removing it.
 func tornWrite(s *moves.Player) {
 	a, b, c := three(s)
 	if s.Round == 0 {

@@ -10,21 +10,29 @@ var Random = []Rule{
 	randomRule("random-moves-with-power-loss", moves.Kill, moves.PowerLoss),
 }
 
-// Walk is a script that only the simulation of reference nodes can continue. That sees the logs and the members of its
-// nodes, so it can change them at random and still knows which quorums must serve.
+// Walk is a script that only the simulation of reference nodes can play. That simulation sees the logs and the members
+// of its nodes, so it can change them at random and still knows which quorums must serve.
 var Walk = Rule{
-	Name: "random-walk", Statement: "Any nodes that can elect a leader serve", Nodes: 5, sizes: []int{5},
-	Script: func(s *moves.Player) { s.NeedReferenceNodes() },
+	Name:      "random-walk",
+	Statement: "Any nodes that can elect a leader serve",
+	Nodes:     5,
+	sizes:     []int{5},
+	Script:    func(s *moves.Player) { s.NeedReferenceNodes() },
 }
 
-// A random script has several rounds, because starting a cluster costs more than a round. Each has a number of turns
-// with another quorum.
+// A random script has randomRounds rounds, because starting a cluster costs more than a round. Each round has
+// randomTurns turns, each with another quorum.
 const randomRounds, randomTurns = 4, 8
 
+// randomRule returns a random script that may use the given kinds of crash.
 func randomRule(name string, crashes ...moves.Kind) Rule {
 	return Rule{
-		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Repeats: randomRounds,
-		sizes: []int{3, 5, 6, 7}, // On four nodes an attempt ends as soon as the fourth one wins an election.
+		Name:      name,
+		Statement: "No sequence of moves loses a write",
+		faults:    crashes,
+		Repeats:   randomRounds,
+		// On four nodes an attempt ends as soon as the fourth one wins an election.
+		sizes: []int{3, 5, 6, 7},
 		Script: func(s *moves.Player) {
 			leader := s.Begin()[0]
 			for range randomTurns {

@@ -10,18 +10,27 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// Reach is how far a script has come.
+// Reach says how far a script has come. A script makes several attempts to reach the situation of each of its rounds.
 type Reach struct {
-	Story      []evidence.Move // Story has the moves of the first attempt that has reached its end.
-	Why        string          // Why explains that the situation did not occur. It is empty if it may have.
-	Unfit      bool            // Unfit is true if the system lacks something that the script needs.
-	NoSnapshot bool            // NoSnapshot is true if only the evidence of a snapshot is missing.
-	Forbidden  bool            // Forbidden is true if the script has seen what the rule forbids. See Why.
-	Witness    bool            // Witness is true if the script would have to elect a node that never leads.
+	// Story has the moves of the first attempt that has reached its end.
+	Story []evidence.Move
+	// Why says why the situation did not occur. It is empty if the situation may have occurred.
+	Why string
+	// Unfit is true if the system lacks something that the script needs.
+	Unfit bool
+	// NoSnapshot is true if only the evidence of a snapshot is missing.
+	NoSnapshot bool
+	// Forbidden is true if the script has seen what the rule forbids. Why then describes it.
+	Forbidden bool
+	// Witness is true if the script would have to elect a node that never leads.
+	Witness bool
 
-	Evidence   []string // Evidence confirms the situation of each round. It is nil if one is not confirmed.
-	Unobserved string   // Unobserved says why a round is not confirmed, although the script has come to its end.
-	Serial     string   // Serial says why the script has sent one request at a time, if it has.
+	// Evidence confirms the situation of each round. It is nil if one is not confirmed.
+	Evidence []string
+	// Unobserved says why a round is not confirmed, although the script has come to its end.
+	Unobserved string
+	// Serial says why the script has sent one request at a time, if it has.
+	Serial string
 }
 
 // ReachIn returns how far the rule's script has come in a run.
@@ -82,6 +91,7 @@ func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
 	return reach
 }
 
+// noSnapshot is the reason for a script that has reached its end, but lacks the evidence of a snapshot.
 var noSnapshot = fmt.Sprintf("no log line and no file shows a snapshot for a node that missed %d writes", backlog)
 
 // evidenceOf returns the evidence of the first attempt of a round that has observed all of its situation, or else what
@@ -105,8 +115,9 @@ func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing s
 	return nil, cmp.Or(unobserved, "one of its situations did not occur: "+cmp.Or(missed, "the run ended first"))
 }
 
-// ReachAt returns how far the rule's script had come at the time of a failure. Unless Why is empty, its situation
-// cannot have caused that. mayHaveSnapshots is whether a node that has not yet caught up is likely to need a snapshot.
+// ReachAt returns how far the rule's script had come at the time of a failure. If Why is not empty, the situation of
+// the rule cannot have caused the failure. mayHaveSnapshots says whether a node that has not yet caught up is likely to
+// need a snapshot.
 func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapshots bool) Reach {
 	reach := Reach{Why: "the script had not come that far"}
 	for _, attempt := range evidence.Attempts(history) {
@@ -132,6 +143,7 @@ func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapsh
 	return reach
 }
 
+// confirmedIn returns the texts of the observations that confirm the situation of an attempt.
 func confirmedIn(attempt evidence.Attempt) []string {
 	moves := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot)
 	return lists.Map(moves, func(m evidence.Move) string { return m.Text })

@@ -2,39 +2,62 @@ package rules
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// reads has the rules that keep reads linearizable.
 var reads = []Rule{
 	{
-		Name: "deposed-leader-read", Section: "paper 8", Script: deposedLeaderRead, Reads: true, Repeats: 2,
+		Name:      "deposed-leader-read",
+		Section:   "paper 8",
+		Script:    deposedLeaderRead,
+		Reads:     true,
+		Repeats:   2,
 		Early:     true,
 		Statement: "A deposed leader serves no read",
 		Situation: "A takes itself for the leader, and gets a read after its successor has committed a write",
 	},
 	{
-		Name: "paused-leader-read", Section: "paper 8", Script: pausedLeaderRead, Reads: true,
+		Name:      "paused-leader-read",
+		Section:   "paper 8",
+		Script:    pausedLeaderRead,
+		Reads:     true,
 		Statement: "Late heartbeats confirm no read after a pause",
 		Situation: "A was paused as the leader, gets a read after its successor has committed, and then hears from C",
 		faults:    []moves.Kind{moves.Pause},
 	},
 	{
-		Name: "new-leader-read", Section: "paper 8", Script: newLeaderRead, Timed: true, Reads: true, Repeats: 2,
+		Name:      "new-leader-read",
+		Section:   "paper 8",
+		Script:    newLeaderRead,
+		Timed:     true,
+		Reads:     true,
+		Repeats:   2,
 		Statement: "A new leader reads only after its first commit",
 		Situation: "B has a write that C lacks, and is cut off from A before it hears of the commit",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "follower-read", Section: "dissertation 6.4", Script: followerRead, Reads: true,
+		Name:      "follower-read",
+		Section:   "dissertation 6.4",
+		Script:    followerRead,
+		Reads:     true,
 		Statement: "A follower that lags serves no old value",
 		Situation: "C lacks a committed write, and gets reads of it",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "restarted-node-read", Section: "paper 8", Script: restartedNodeRead, Repeats: 3, Reads: true,
+		Name:      "restarted-node-read",
+		Section:   "paper 8",
+		Script:    restartedNodeRead,
+		Repeats:   3,
+		Reads:     true,
 		Statement: "A node reads only after it has replayed its log",
 		Situation: "All nodes have crashed after a write, and get reads from their restart on",
 		faults:    []moves.Kind{moves.Delay, moves.Kill},
 	},
 	{
-		Name: "lease-ignores-wall-clock", Section: "dissertation 6.4.1", Script: leaseIgnoresWallClock, Reads: true,
+		Name:      "lease-ignores-wall-clock",
+		Section:   "dissertation 6.4.1",
+		Script:    leaseIgnoresWallClock,
+		Reads:     true,
 		Early:     true,
 		Statement: "A read lease does not depend on the wall clock",
 		Situation: "A's clock is set back just after it is cut off, and its successor commits a write",
@@ -42,7 +65,8 @@ var reads = []Rule{
 	},
 }
 
-// A leader that checks its quorum steps down soon, so the read follows the new leader's first write at once.
+// deposedLeaderRead tests that a deposed leader serves no read. A leader that checks its quorum steps down soon, so the
+// read follows the new leader's first write at once.
 func deposedLeaderRead(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(b, c)
@@ -53,7 +77,8 @@ func deposedLeaderRead(s *moves.Player) {
 	s.Wait(0.25)
 }
 
-// A wakes up to a read, and then to answers that its followers gave while it still led.
+// pausedLeaderRead tests that late heartbeats confirm no read after a pause. A wakes up to a read, and then to answers
+// that its followers gave while it still led.
 func pausedLeaderRead(s *moves.Player) {
 	a, b, c := three(s)
 	first := s.Nodes.Term(a)
@@ -76,8 +101,9 @@ func pausedLeaderRead(s *moves.Player) {
 	s.Confirm(s.Nodes.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
 }
 
-// B has the last write, but has not heard of its commit. Its own first commit takes a while, because C lags by several
-// batches. So a read that C forwards is confirmed before that commit too.
+// newLeaderRead tests that a new leader reads only after its first commit. B has the last write, but has not heard of
+// its commit. Its own first commit takes a while, because C lags by several batches. So a read that C forwards is
+// confirmed before that commit too.
 func newLeaderRead(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(a, b)
@@ -89,7 +115,8 @@ func newLeaderRead(s *moves.Player) {
 	s.Clients.AskUntilAnswered(b, c)
 }
 
-// B is asked before it hears of the commit. C is asked before and after its timeout, and while it catches up.
+// followerRead tests that a follower that lags serves no old value. B is asked before it hears of the commit. C is
+// asked before and after its timeout, and while it catches up.
 func followerRead(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Delay()
@@ -105,7 +132,8 @@ func followerRead(s *moves.Player) {
 	s.Wait(1)
 }
 
-// The commit index need not be durable, so after a restart no node knows how much of its log to apply.
+// restartedNodeRead tests that a node reads only after it has replayed its log. The commit index need not be durable,
+// so after a restart no node knows how much of its log to apply.
 func restartedNodeRead(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Delay()
@@ -114,7 +142,8 @@ func restartedNodeRead(s *moves.Player) {
 	s.Clients.AskUntilAnswered(a, b, c)
 }
 
-// The clock changes after the last renewal of the lease, which by that clock then lasts a minute longer.
+// leaseIgnoresWallClock tests that a read lease does not depend on the wall clock. The clock changes after the last
+// renewal of the lease, which by that clock then lasts a minute longer.
 func leaseIgnoresWallClock(s *moves.Player) {
 	a, b, c := three(s)
 	s.Clients.Ask(a)

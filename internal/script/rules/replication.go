@@ -6,9 +6,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
+// replication has the rules that say how followers get the log.
 var replication = []Rule{
 	{
-		Name: "follower-catches-up", Section: "paper 5.3", Script: followerCatchesUp,
+		Name:      "follower-catches-up",
+		Section:   "paper 5.3",
+		Script:    followerCatchesUp,
 		Statement: "A follower gets every entry that it has missed",
 		Situation: "C lacks many committed writes",
 		// The wipe comes last, because lost data can excuse a later violation.
@@ -18,30 +21,41 @@ var replication = []Rule{
 		},
 	},
 	{
-		Name: "log-is-repaired", Section: "paper 5.3", Script: logIsRepaired,
+		Name:      "log-is-repaired",
+		Section:   "paper 5.3",
+		Script:    logIsRepaired,
 		Early:     true,
 		Statement: "A follower's conflicting entries are replaced",
 		Situation: "A has a tail that B and C lack, and these have committed a later write",
 	},
 	{
-		Name: "overwritten-request", Section: "paper 5.3", Script: overwrittenRequest,
+		Name:      "overwritten-request",
+		Section:   "paper 5.3",
+		Script:    overwrittenRequest,
 		Statement: "An overwritten request is not acknowledged",
 		Situation: "A has a tail that B and C lack, and its clients have not given up when it is replaced",
 	},
 	{
-		Name: "late-append", Section: "paper 5.5", Script: lateAppend,
+		Name:      "late-append",
+		Section:   "paper 5.5",
+		Script:    lateAppend,
 		Early:     true,
 		Statement: "A late append changes nothing",
 		Situation: "An append of A's first term reaches C when that has newer entries",
 	},
 	{
-		Name: "overtaken-append", Section: "paper, figure 2", Script: overtakenAppend, Rounds: 2,
+		Name:      "overtaken-append",
+		Section:   "paper, figure 2",
+		Script:    overtakenAppend,
+		Rounds:    2,
 		Statement: "An append that was overtaken removes nothing",
 		Situation: "An append reaches C after one that has more entries",
 		faults:    []moves.Kind{moves.LosePackets, moves.Delay, moves.Pause},
 	},
 	{
-		Name: "lost-append", Section: "paper 5.5", Script: lostAppend,
+		Name:      "lost-append",
+		Section:   "paper 5.5",
+		Script:    lostAppend,
 		Early:     true,
 		Statement: "An append that is lost is sent again",
 		Situation: "C lacks committed writes, and the connection that carried them is lost",
@@ -49,7 +63,8 @@ var replication = []Rule{
 	},
 }
 
-// The leader changes meanwhile, so the new one must find out where the follower's log ends.
+// followerCatchesUp tests that a follower gets every entry that it has missed. The leader changes meanwhile, so the new
+// one must find out where the follower's log ends.
 func followerCatchesUp(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(a, b)
@@ -57,7 +72,7 @@ func followerCatchesUp(s *moves.Player) {
 	s.Leaders.Inspect(c, b)
 }
 
-// C returns after the last write, so only its answer to a heartbeat can tell A that it lags.
+// restartWhileIdle lets C return after the last write, so that only its answer to a heartbeat can tell A that it lags.
 func restartWhileIdle(s *moves.Player) {
 	a, _, c := three(s)
 	down := s.Faults.Inject(moves.Kill, c)
@@ -68,14 +83,15 @@ func restartWhileIdle(s *moves.Player) {
 	s.Confirm(s.Snapshots.NeedIdleCatchUp(c))
 }
 
-// A believes that C has the whole log, and has no new entry that C could reject.
+// wipeWhileIdle lets C lose its data. A believes that C has the whole log, and has no new entry that C could reject.
 func wipeWhileIdle(s *moves.Player) {
 	_, _, c := three(s)
 	s.Confirm(s.Faults.TookEffect(s.Disks.Wipe(c)))
 	s.Confirm(s.Snapshots.NeedIdleCatchUp(c))
 }
 
-// Two terms pass, so the leader's first append to A follows an index at which A has an entry of another term.
+// logIsRepaired tests that a follower's conflicting entries are replaced. Two terms pass, so the leader's first append
+// to A follows an index at which A has an entry of another term.
 func logIsRepaired(s *moves.Player) {
 	a, b, c, diverged := diverge(s, longTail, 1, s.Links.Connect)
 	s.Confirm(diverged)
@@ -83,7 +99,8 @@ func logIsRepaired(s *moves.Player) {
 	s.Leaders.Inspect(a, c)
 }
 
-// Other entries are committed at the indexes for which A's clients still wait.
+// overwrittenRequest tests that an overwritten request is not acknowledged. Other entries are committed at the indexes
+// for which A's clients still wait.
 func overwrittenRequest(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(b, c)
@@ -96,7 +113,8 @@ func overwrittenRequest(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(a, b, c))
 }
 
-// The link from A to C keeps appends of A's first term, and delivers them when C has newer entries.
+// lateAppend tests that a late append changes nothing. The link from A to C keeps appends of A's first term, and
+// delivers them when C has newer entries.
 func lateAppend(s *moves.Player) {
 	a, b, c, diverged := diverge(s, shortTail, 1, s.Links.Connect)
 	s.Confirm(diverged, unseenArrival("the late append"))
@@ -107,9 +125,10 @@ func lateAppend(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// A lost packet delays only its own connection, so appends on other ones overtake it. On a single connection the delay
-// has the same effect: a heartbeat that is sent before the answer to an append lacks the entries of that append. The
-// pause keeps A from repairing what the late ones do to C, which alone has the last writes.
+// overtakenAppend tests that an append that was overtaken removes nothing. A lost packet delays only its own
+// connection, so appends on other ones overtake it. On a single connection the delay has the same effect: a heartbeat
+// that is sent before the answer to an append lacks the entries of that append. The pause keeps A from repairing what
+// the late ones do to C, which alone has the last writes.
 func overtakenAppend(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(a, c)
@@ -128,7 +147,8 @@ func overtakenAppend(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// The leader stays, so no election resets what it believes to have sent. It then needs C for its quorum.
+// lostAppend tests that an append that is lost is sent again. The leader stays, so no election resets what it believes
+// to have sent. It then needs C for its quorum.
 func lostAppend(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.ConnectAndReset(a, b)

@@ -9,6 +9,7 @@ import (
 
 func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 	for _, c := range []struct {
+		// n1 always claims to lead term 2. The node second then reports status.
 		rule, second string
 		status       histories.Status
 		confirmed    bool
@@ -28,9 +29,12 @@ func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 		)
 		rule, _ := Named(c.rule)
 		reach := rule.ReachIn(history)
-		advises := strings.Contains(reach.Why, "n1 and n2 both claimed to lead term 2")
-		if (len(reach.Evidence) > 0) != c.confirmed || advises == c.confirmed || reach.Forbidden == c.confirmed {
-			t.Errorf("%+v: %+v", c, reach)
+		if got := len(reach.Evidence) > 0; got != c.confirmed {
+			t.Errorf("%+v: the rule is confirmed: %t, want %t", c, got, c.confirmed)
+		}
+		namesRivals := strings.Contains(reach.Why, "n1 and n2 both claimed to lead term 2")
+		if want := !c.confirmed; namesRivals != want || reach.Forbidden != want {
+			t.Errorf("%+v: got %+v, want the two leaders named as forbidden: %t", c, reach, want)
 		}
 	}
 }

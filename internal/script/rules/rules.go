@@ -4,6 +4,9 @@
 //
 // In the scripts A is the first leader, and B, C and so on are its followers. The sections are those of "In Search of
 // an Understandable Consensus Algorithm (Extended Version)" and of Ongaro's dissertation.
+//
+// A tail is a sequence of entries at the end of a log that are not committed. All times in the scripts are multiples of
+// the time of an election, so s.Wait(0.5) waits for half of one.
 package rules
 
 import (
@@ -22,44 +25,59 @@ import (
 
 // Rule is a rule of Raft with its script. Saved runs have its name, so that must not change.
 type Rule struct {
-	Name      string
-	Topic     string
-	Section   string // Section says where the rule is stated.
-	Statement string // Statement is a sentence without its full stop.
-	Situation string // Situation is such a sentence about what the script passes to [moves.Player.Confirm].
+	Name  string
+	Topic string
+	// Section says where the rule is stated.
+	Section string
+	// Statement says what the rule demands, as a sentence without its full stop.
+	Statement string
+	// Situation says in the same form what the script passes to [moves.Player.Confirm].
+	Situation string
 	Script    func(*moves.Player)
-	Rounds    int // Rounds counts the situations, one for each [moves.Player].Round. The default is one.
-	Repeats   int // Repeats is how often each is reached, if a bug shows only by chance. The default is once.
-	Nodes     int // Nodes is the number of nodes for which the script is written. The default is three.
-	Sequels   []Sequel
+	// Rounds counts the situations, one for each [moves.Player].Round. The default is one.
+	Rounds int
+	// Repeats is how often each round is played, if a bug shows only by chance. The default is once.
+	Repeats int
+	// Nodes is the number of nodes for which the script is written. The default is three.
+	Nodes int
+	// Sequels has further rounds that only some tests play.
+	Sequels []Sequel
 
-	Reads     bool // Reads is true if only a system with linearizable reads promises the rule.
-	Snapshots bool // Snapshots is true if the situation needs a node that has received a snapshot.
-	Timed     bool // Timed is true if a cut must come between two messages.
-	Early     bool // Early is true if the script waits only for events, so it needs no measured election.
-	Batches   bool // Batches is true if the situation is likelier when a message has few entries.
+	// Reads is true if only a system with linearizable reads promises the rule.
+	Reads bool
+	// Snapshots is true if the situation needs a node that has received a snapshot.
+	Snapshots bool
+	// Timed is true if a cut must come between two messages.
+	Timed bool
+	// Early is true if the script waits only for events, so it needs no measured election.
+	Early bool
+	// Batches is true if the situation is likelier when a message has few entries.
+	Batches bool
 
-	Cell *stages.Cell // Cell is the cell whose script this is, or nil for a rule of Raft.
+	// Cell is the cell whose script this is, or nil for a rule of Raft.
+	Cell *stages.Cell
 
-	faults []moves.Kind // faults lists what the script injects besides partitions.
-	sizes  []int        // sizes lists the sizes of the clusters, unless all from Nodes to seven fit.
+	// faults lists what the script injects besides partitions.
+	faults []moves.Kind
+	// sizes lists the possible sizes of the cluster. If it is nil, all sizes from Nodes to maxNodes fit.
+	sizes []int
 	// isTriedOnce says that an attempt which misses is not repeated, because a search has many similar scripts.
 	isTriedOnce bool
 }
 
 // All has the rules in the order of the checklist.
 var All = slices.Concat(
-	about("elections", elections),
-	about("replication", replication),
-	about("commitment", commitment),
-	about("reads", reads),
-	about("persistence", persistence),
-	about("snapshots", snapshots),
-	about("membership", membership),
-	about("transfers", transfers),
+	withTopic("elections", elections),
+	withTopic("replication", replication),
+	withTopic("commitment", commitment),
+	withTopic("reads", reads),
+	withTopic("persistence", persistence),
+	withTopic("snapshots", snapshots),
+	withTopic("membership", membership),
+	withTopic("transfers", transfers),
 )
 
-func about(topic string, rules []Rule) []Rule {
+func withTopic(topic string, rules []Rule) []Rule {
 	return lists.Map(rules, func(r Rule) Rule {
 		r.Topic = topic
 		return r
@@ -87,7 +105,7 @@ func AwaitsSnapshots(name string) bool {
 	return r.Snapshots || r.Cell != nil && r.Cell.CatchesUp
 }
 
-// Describe says in a cluster how the script is to be played.
+// Describe fills in the fields of a cluster that say how the script is to be played.
 func (r Rule) Describe(c *moves.Cluster) {
 	c.ScriptFaults = r.Faults()
 	if r.Cell == nil {
@@ -99,8 +117,8 @@ func (r Rule) Describe(c *moves.Cluster) {
 // Size returns the number of nodes for which the script is written.
 func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
 
-// Sizes returns the sizes of the clusters on which the script can play, the best one first. A single further
-// node is worst, because it forms no group, so that more attempts miss.
+// Sizes returns the sizes of the clusters on which the script can play, the best one first. A single further node is
+// the worst case, because it cannot form a group with others, so that more attempts miss their situation.
 func (r Rule) Sizes() []int {
 	if r.sizes != nil {
 		return r.sizes
@@ -134,11 +152,13 @@ func (r Rule) Faults() []schedule.Step {
 // These are the numbers of entries that scripts write.
 const (
 	shortTail = 4
-	longTail  = 20  // This is more than a new leader appends until a script has seen its first commit.
-	backlog   = 160 // This is more than a system with a low snapshot threshold keeps.
+	// longTail is more than a new leader appends until a script has seen its first commit.
+	longTail = 20
+	// backlog is more than a system with a low snapshot threshold keeps.
+	backlog = 160
 )
 
-// three begins a script of three nodes.
+// three begins a script of three nodes, and returns the leader and its two followers.
 func three(s *moves.Player) (a, b, c string) {
 	nodes := s.Begin()
 	return nodes[0], nodes[1], nodes[2]
@@ -150,7 +170,8 @@ func leaveBehind(s *moves.Player, leader, follower string) moves.Writes {
 	return s.Clients.Write(leader, 1)
 }
 
-// leaveTail sends writes to a leader without a quorum, and observes that it has a number of them and others have none.
+// leaveTail sends count writes to a leader without a quorum. It observes that the leader has stored no fewer than least
+// of them, and that the others have none.
 func leaveTail(s *moves.Player, leader string, count, least int, others ...string) moves.Observation {
 	tail := s.Clients.Tail(leader, count)
 	return moves.All(s.Logs.Has(leader, tail, least), s.Logs.Lacks(tail, others...))

@@ -23,7 +23,11 @@ import (
 func storyOf(story string) (history []histories.Event) {
 	for i, key := range strings.Fields(story) {
 		e := histories.Event{
-			Time: time.Duration(i) * time.Second, Process: histories.Observer, F: evidence.ScriptEvent, Key: key, Error: key,
+			Time:    time.Duration(i) * time.Second,
+			Process: histories.Observer,
+			F:       evidence.ScriptEvent,
+			Key:     key,
+			Error:   key,
 		}
 		if round, err := strconv.ParseInt(key, 10, 64); err == nil {
 			e.Key = evidence.ScriptBegan
@@ -34,6 +38,7 @@ func storyOf(story string) (history []histories.Event) {
 	return history
 }
 
+// These rules stand for the scripts with one round, with two rounds, and with a snapshot.
 const oneRound, twoRounds, snapshot = "late-vote", "failed-sync", "snapshot-is-complete"
 
 func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
@@ -53,7 +58,7 @@ func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
 	} {
 		run := &checkers.Run{History: storyOf(c.story)}
 		if got := (Checker{&schedule.Script{Rule: c.rule}}).Check(t.Context(), run); got.Verdict != c.want {
-			t.Errorf("%+v: %s, %s", c, got.Verdict, got.Summary)
+			t.Errorf("%s with the story %q: got %s (%s), want %s", c.rule, c.story, got.Verdict, got.Summary, c.want)
 		}
 	}
 }
@@ -72,7 +77,7 @@ func TestOnlyAnOlderRunOfSnapshotsIsJudgedByItsWholeLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := (Checker{&schedule.Script{Rule: snapshot}}).Check(t.Context(), run); got.Verdict != c.want {
-			t.Errorf("%+v: %s, %s", c, got.Verdict, got.Summary)
+			t.Errorf("the story %q with the log %q: got %s (%s), want %s", c.story, c.log, got.Verdict, got.Summary, c.want)
 		}
 	}
 }
@@ -94,7 +99,7 @@ func TestARuleIsConfirmedOnlyIfEachRoundHasAnAttemptThatObservedEverything(t *te
 		rule, _ := Named(c.rule)
 		reach := rule.ReachIn(storyOf(c.story))
 		if reach.Why != "" || (len(reach.Evidence) > 0) != c.confirmed || (reach.Unobserved == "") != c.confirmed {
-			t.Errorf("%+v: %+v", c, reach)
+			t.Errorf("%s with the story %q: got %+v, want it reached, and confirmed: %t", c.rule, c.story, reach, c.confirmed)
 		}
 	}
 }
@@ -117,7 +122,8 @@ func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
 	} {
 		rule, _ := Named(c.rule)
 		if why := rule.ReachAt(storyOf(c.story), c.at, false).Why; (why == "") != c.blamed {
-			t.Errorf("%+v: %q", c, why)
+			t.Errorf("%s with the story %q at %s: the objection is %q, want the rule blamed: %t",
+				c.rule, c.story, c.at, why, c.blamed)
 		}
 	}
 }
@@ -151,7 +157,8 @@ func TestTheManualHasEveryRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range All {
-		if row := fmt.Sprintf("| `%s` | %s | %s |", r.Name, r.Statement, r.Section); strings.Count(string(page), row) != 1 {
+		row := fmt.Sprintf("| `%s` | %s | %s |", r.Name, r.Statement, r.Section)
+		if strings.Count(string(page), row) != 1 {
 			t.Errorf("docs/rules.md must have this once: %s", row)
 		}
 	}

@@ -2,48 +2,74 @@ package rules
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// snapshots has the rules for taking, sending and installing snapshots.
 var snapshots = []Rule{
 	{
-		Name: "snapshot-is-complete", Section: "paper 7", Script: snapshotIsComplete, Snapshots: true,
+		Name:      "snapshot-is-complete",
+		Section:   "paper 7",
+		Script:    snapshotIsComplete,
+		Snapshots: true,
 		Early:     true,
 		Statement: "A snapshot brings a follower up to date",
 		Situation: "C misses many writes, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Rounds: 3, Snapshots: true,
+		Name:      "snapshot-replaces-log",
+		Section:   "paper 7",
+		Script:    snapshotReplacesLog,
+		Rounds:    3,
+		Snapshots: true,
 		Early:     true,
 		Statement: "A snapshot replaces a conflicting log",
 		Situation: "A has a long tail that B and C lack, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "snapshot-is-sent-again", Section: "paper 7", Script: snapshotIsSentAgain, Repeats: 4, Snapshots: true,
+		Name:      "snapshot-is-sent-again",
+		Section:   "paper 7",
+		Script:    snapshotIsSentAgain,
+		Repeats:   4,
+		Snapshots: true,
 		Statement: "A snapshot arrives although connections break",
 		Situation: "The transfer of a snapshot to C is broken, and C later catches up by one",
 		faults:    []moves.Kind{moves.Kill, moves.BreakConnections},
 	},
 	{
-		Name: "snapshot-under-load", Section: "paper 7", Script: snapshotUnderLoad, Repeats: 2, Snapshots: true,
+		Name:      "snapshot-under-load",
+		Section:   "paper 7",
+		Script:    snapshotUnderLoad,
+		Repeats:   2,
+		Snapshots: true,
 		Statement: "A node catches up while the leader takes newer snapshots",
 		Situation: "C misses many writes, and asks for a snapshot while A replaces it",
 		faults:    []moves.Kind{moves.Kill, moves.BreakConnections, moves.SlowSync},
 	},
 	{
-		Name: "snapshot-is-durable", Section: "paper 7", Script: snapshotIsDurable, Snapshots: true,
+		Name:      "snapshot-is-durable",
+		Section:   "paper 7",
+		Script:    snapshotIsDurable,
+		Snapshots: true,
 		Early:     true,
 		Statement: "A snapshot survives a power failure",
 		Situation: "C catches up by a snapshot, and the power of all nodes fails",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLoss},
 	},
 	{
-		Name: "crash-during-snapshot", Section: "dissertation 5.1", Script: crashDuringSnapshot, Snapshots: true,
+		Name:      "crash-during-snapshot",
+		Section:   "dissertation 5.1",
+		Script:    crashDuringSnapshot,
+		Snapshots: true,
 		Statement: "A node recovers from a crash during a snapshot",
 		Situation: "C's power fails at an fsync after the transfer of a snapshot has begun",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLossAtSync},
 	},
 	{
-		Name: "snapshot-has-members", Section: "paper 7", Script: snapshotHasMembers, Snapshots: true, Nodes: 5,
+		Name:      "snapshot-has-members",
+		Section:   "paper 7",
+		Script:    snapshotHasMembers,
+		Snapshots: true,
+		Nodes:     5,
 		Statement: "A snapshot brings the current members",
 		Situation: "C misses two new voters, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill, moves.Learners},
@@ -52,7 +78,7 @@ var snapshots = []Rule{
 
 // catchUpBySnapshot lets a node miss more entries than the leader keeps, and returns when only these two have committed
 // a later write. The node is down meanwhile, because a link that is only cut would deliver the entries later. The
-// situation includes some earlier observations.
+// observations in earlier are confirmed as a part of the situation.
 func catchUpBySnapshot(s *moves.Player, leader, node string, entries int, earlier ...moves.Observation) {
 	s.Faults.Inject(moves.Kill, node)
 	catchUp := s.Snapshots.BeginCatchUp(node, leader, s.Clients.Write(leader, entries))
@@ -67,6 +93,7 @@ func missedWhileDown(node string, entries int) moves.Observation {
 	return moves.Seen("%d writes were acknowledged while %s was down", entries, node)
 }
 
+// snapshotIsComplete tests that a snapshot brings a follower up to date.
 func snapshotIsComplete(s *moves.Player) {
 	a, b, c := three(s)
 	catchUpBySnapshot(s, a, c, backlog)
@@ -74,19 +101,25 @@ func snapshotIsComplete(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// After the first round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
-// the conflicting entries are gone from the disk too.
+// snapshotReplacesLog tests that a snapshot replaces a conflicting log. After the first round A's tail goes past the
+// snapshot, if the threshold is low enough. The restart shows whether the conflicting entries are gone from the disk
+// too.
 func snapshotReplacesLog(s *moves.Player) {
-	a, b, c, diverged := diverge(s, 2*longTail, []int{1, longTail, longTail}[s.Round], s.Links.Connect)
-	catchUpBySnapshot(s, b, a, []int{backlog, longTail, longTail}[s.Round], diverged)
+	leastTail, missed := 1, backlog
+	if s.Round > 0 {
+		leastTail, missed = longTail, longTail
+	}
+	a, b, c, diverged := diverge(s, 2*longTail, leastTail, s.Links.Connect)
+	catchUpBySnapshot(s, b, a, missed, diverged)
 	s.Links.Connect()
 	s.Faults.Restart(moves.Kill, a)
 	s.Leaders.Elect(a, c)
 	s.Clients.Read(a)
 }
 
-// A cannot finish a transfer to C for a while, and then needs C for its quorum. It is repeated, because chance
-// decides whether a connection breaks in the middle of the snapshot.
+// snapshotIsSentAgain tests that a snapshot arrives although connections break. A cannot finish a transfer to C for a
+// while, and then needs C for its quorum. It is repeated, because chance decides whether a connection breaks in the
+// middle of the snapshot.
 func snapshotIsSentAgain(s *moves.Player) {
 	a, _, c := three(s)
 	breaking := s.Faults.Inject(moves.BreakConnections, c)
@@ -103,8 +136,9 @@ func snapshotIsSentAgain(s *moves.Player) {
 	s.Clients.Read(leader)
 }
 
-// The slow disk keeps A busy with replacing its snapshot for much of the time, and the broken connections let it begin
-// a transfer again and again. Only a snapshot has the answers to the reads of C.
+// snapshotUnderLoad tests that a node catches up while the leader takes newer snapshots. The slow disk keeps A busy
+// with replacing its snapshot for much of the time, and the broken connections let it begin a transfer again and again.
+// Only a snapshot has the answers to the reads of C.
 func snapshotUnderLoad(s *moves.Player) {
 	const mostReads, changesPerRead = 12, 8
 	a, _, c := three(s)
@@ -128,7 +162,8 @@ func snapshotUnderLoad(s *moves.Player) {
 	s.Clients.Read(leader)
 }
 
-// C has received its snapshot, and the others have taken theirs.
+// snapshotIsDurable tests that a snapshot survives a power failure. C has received its snapshot, and the others have
+// taken theirs.
 func snapshotIsDurable(s *moves.Player) {
 	a, b, c := three(s)
 	catchUpBySnapshot(s, a, c, backlog)
@@ -138,8 +173,9 @@ func snapshotIsDurable(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// C is about to receive a snapshot when its fsyncs begin to count, and each crash comes at a later one: usually those
-// of the file, of its directory and of the log. B leads afterwards, because A may have backed off for many seconds.
+// crashDuringSnapshot tests that a node recovers from a crash during a snapshot. C is about to receive a snapshot when
+// its fsyncs begin to count, and each crash comes at a later one: usually those of the file, of its directory and of
+// the log. B leads afterwards, because A may have backed off for many seconds.
 func crashDuringSnapshot(s *moves.Player) {
 	a, b, c := three(s)
 	down := s.Faults.Inject(moves.Kill, c)
@@ -160,7 +196,8 @@ func crashDuringSnapshot(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// C learns of two new voters only from a snapshot. If it kept its members, B's vote would be a majority of three.
+// snapshotHasMembers tests that a snapshot brings the current members. C learns of two new voters only from a snapshot.
+// If it kept its members, B's vote would be a majority of three.
 func snapshotHasMembers(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]

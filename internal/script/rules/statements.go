@@ -24,28 +24,32 @@ var stalls = []string{"no-service", "no-recovery", "progress"}
 
 // promisesProgress reports whether a cluster that does not serve violates the statement of the rule.
 func (r Rule) promisesProgress() bool {
-	isOfSafety := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic) ||
-		slices.Contains(onlySafety, r.Name)
-	return r.Topic != "" && !isOfSafety || slices.Contains(electsLeader, r.Name)
+	isSafetyTopic := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic)
+	isOnlySafety := isSafetyTopic || slices.Contains(onlySafety, r.Name)
+	return r.Topic != "" && !isOnlySafety || slices.Contains(electsLeader, r.Name)
 }
 
 // IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement. A crash can, because
 // many systems assert the invariants of Raft.
 func (r Rule) IsViolatedBy(f Failure) bool {
 	isStall := slices.Contains(stalls, f.Symptom)
-	isOfReads := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
+	isReadBug := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
 	switch {
-	case r.Topic == "": // The statement of a cell or a walk is only that the cluster survives.
+	case r.Topic == "":
+		// The statement of a cell or a walk is only that the cluster survives.
 		return true
 	case slices.Contains(electsLeader, r.Name):
-		return isStall && f.Mechanism != evidence.StalledReplication && (f.Mechanism != "" || f.Symptom == stalls[0])
+		// Without a known mechanism, only a cluster that does not serve at all points to a missing leader.
+		mayLackLeader := f.Mechanism != "" || f.Symptom == "no-service"
+		return isStall && f.Mechanism != evidence.StalledReplication && mayLackLeader
 	case isStall:
 		return r.promisesProgress()
 	case r.Reads:
-		isOfLog := known.IsCrash(f.Symptom) || f.Symptom == string(checkers.LostWrite) || f.Symptom == "two-leaders"
-		return isOfReads || f.Mechanism == evidence.EarlyRead || !isOfLog
-	case r.Topic == "membership" || r.Topic == "transfers": // A read also counts a quorum, and a lease must end.
+		isLogBug := known.IsCrash(f.Symptom) || f.Symptom == string(checkers.LostWrite) || f.Symptom == "two-leaders"
+		return isReadBug || f.Mechanism == evidence.EarlyRead || !isLogBug
+	case r.Topic == "membership" || r.Topic == "transfers":
+		// A read also counts a quorum, and a lease must end.
 		return true
 	}
-	return !isOfReads && (f.Mechanism != evidence.EarlyRead || r.Topic == "snapshots")
+	return !isReadBug && (f.Mechanism != evidence.EarlyRead || r.Topic == "snapshots")
 }

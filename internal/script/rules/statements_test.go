@@ -31,12 +31,12 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 	} {
 		rule, _ := Named(c.rule)
 		if got := rule.IsViolatedBy(Failure{Symptom: c.symptom, Mechanism: c.mechanism}); got != c.isViolated {
-			t.Errorf("%+v: %t", c, got)
+			t.Errorf("%s with %s and %q: violated is %t, want %t", c.rule, c.symptom, c.mechanism, got, c.isViolated)
 		}
 	}
 	for _, name := range slices.Concat(electsLeader, onlySafety) {
 		if _, known := Named(name); !known {
-			t.Errorf("there is no rule %s", name)
+			t.Errorf("the lists name the unknown rule %s, want only existing rules", name)
 		}
 	}
 }
@@ -53,14 +53,21 @@ func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 		{"follower-catches-up", evidence.ScriptStalled, checkers.Unknown},
 	} {
 		history := append(storyOf("0 confirmed reached"), histories.Event{
-			Process: histories.Observer, F: evidence.ScriptEvent, Key: c.key, Node: "n1", Error: "it was seen",
+			Process: histories.Observer,
+			F:       evidence.ScriptEvent,
+			Key:     c.key,
+			Node:    "n1",
+			Error:   "it was seen",
 		})
 		checker := Checker{&schedule.Script{Rule: c.rule}}
 		run := &checkers.Run{History: history}
 		run.Doubts = checker.Doubts(run)
 		got := checkers.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
-		if got.Verdict != c.want || got.HasUndecidedFinding() != (c.key == evidence.ScriptForbidden) {
-			t.Errorf("%+v: %s: %s", c, got.Verdict, got.Summary)
+		if got.Verdict != c.want {
+			t.Errorf("%s after %s: got %s (%s), want %s", c.rule, c.key, got.Verdict, got.Summary, c.want)
+		}
+		if want := c.key == evidence.ScriptForbidden; got.HasUndecidedFinding() != want {
+			t.Errorf("%s after %s: there is an undecided finding: %t, want %t", c.rule, c.key, !want, want)
 		}
 	}
 }

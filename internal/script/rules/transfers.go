@@ -2,27 +2,35 @@ package rules
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// transfers has the rules for transfers of the leadership.
 var transfers = []Rule{
 	{
-		Name: "transfer-loses-nothing", Section: "dissertation 3.10", Script: transferLosesNothing,
+		Name:      "transfer-loses-nothing",
+		Section:   "dissertation 3.10",
+		Script:    transferLosesNothing,
 		Statement: "A transfer to a node that lags loses nothing",
 		Situation: "C lacks a committed write when the transfer to it is requested",
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
 	},
 	{
-		Name: "failed-transfer-ends", Section: "dissertation 3.10", Script: failedTransferEnds, Rounds: 2,
+		Name:      "failed-transfer-ends",
+		Section:   "dissertation 3.10",
+		Script:    failedTransferEnds,
+		Rounds:    2,
 		Statement: "A leader gives up a transfer that fails",
 		Situation: "The cluster does not refuse a transfer to a node that is cut off",
 		faults:    []moves.Kind{moves.Transfer},
 	},
 }
 
-// The transfer begins while C lacks committed entries, and further writes arrive during it.
+// transferLosesNothing tests that a transfer to a node that lags loses nothing. The transfer begins while C lacks
+// committed entries, and further writes arrive during it.
 func transferLosesNothing(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	a, b, c := three(s)
 	s.Links.Delay()
-	s.Links.ConnectAndReset(a, b) // A link that holds the missing entries delivers them ahead of the request to campaign.
+	// A link that holds the missing entries delivers them ahead of the request to campaign.
+	s.Links.ConnectAndReset(a, b)
 	s.Clients.Write(a, shortTail)
 	s.Confirm(s.Logs.Lacks(leaveBehind(s, a, c), c))
 	s.Leaders.Transfer(c, 10)
@@ -35,8 +43,9 @@ func transferLosesNothing(s *moves.Player) {
 	s.Clients.Read(leader)
 }
 
-// A leader takes no writes during a transfer, and this one can never complete. In the second round C has the whole log,
-// so it is asked to campaign, but gets that request only after further commits.
+// failedTransferEnds tests that a leader gives up a transfer that fails. A leader takes no writes during a transfer,
+// and this one can never complete. In the second round C has the whole log, so it is asked to campaign, but gets that
+// request only after further commits.
 func failedTransferEnds(s *moves.Player) {
 	a, b, c := three(s)
 	s.Links.Connect(a, b)
