@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// exposeInvolved ends a script. After a change of the members it exposes a node while that change holds, and the member
-// itself when it votes again.
+// exposeInvolved ends a script by exposing the nodes that were involved. See [expose]. After a change of the members it
+// first exposes a node while that change is in effect, and then the changed member when it votes again.
 func (sc *scene) exposeInvolved() {
 	if sc.slowDisk != nil {
 		sc.Wait(0.5) // Wait for the node to catch up.
@@ -22,12 +22,14 @@ func (sc *scene) exposeInvolved() {
 	}
 	sc.settle()
 	votes := !slices.Contains(sc.nonvoters, sc.change.member)
-	if sc.change.removal != nil && votes { // A new voter may need a cluster that serves in order to join.
+	if sc.change.removal != nil && votes {
+		// A new voter may need a cluster that serves in order to join.
 		sc.restoreMembers()
 		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
 		sc.Watch(0.5, func() bool { return sc.Nodes.Status(sc.change.member).Commit > 0 })
 	}
-	if sc.change.isRemoval() && votes { // The nemesis may have undone the removal while the member was down.
+	if sc.change.isRemoval() && votes {
+		// The nemesis may have undone the removal while the member was down.
 		sc.Members.AwaitJoining(sc.change.member)
 	}
 	isLearner := sc.change.leavesLearner() && sc.Faults.TookEffect(sc.change.request).IsSeen()
@@ -46,8 +48,9 @@ func (sc *scene) exposeInvolved() {
 	}
 }
 
-// expose lets the clients see the state of a voter, even if followers never answer from their own. Its restart
-// usually comes last, because that would repair what is wrong only in its memory.
+// expose lets the clients see the state of a voter by making it the leader, so this works even if followers never
+// answer from their own state. The node usually restarts last, because a restart would repair what is wrong only in its
+// memory.
 func expose(sc *scene, node string) {
 	leader := sc.successor
 	if leader == "" {
@@ -65,13 +68,15 @@ func expose(sc *scene, node string) {
 	sc.Links.ConnectAndReset(quorum...)
 	leader = sc.Leaders.Need(node, append(slices.Clone(quorum[1:]), node)...)
 	if leader != node {
-		compareMembers(sc, leader, node) // The node may be unable to lead if its own members are wrong.
+		// The node may be unable to lead if its own members are wrong.
+		compareMembers(sc, leader, node)
 		quorum = elect(sc, node, leader, quorum, new(moves.Fault))
 	}
 	inspect(sc, node, quorum)
 	if c := sc.change; c != nil && c.member != node && slices.Contains(sc.voters(), c.member) {
 		sc.Links.Connect(lists.Union(slices.Clone(quorum), only(c.member))...)
-		sc.Clients.AskFollower(c.member) // A leader with wrong members may send nothing to it.
+		// A leader with wrong members may send nothing to it.
+		sc.Clients.AskFollower(c.member)
 		sc.Links.ConnectAndReset(quorum...)
 		sc.Leaders.Need(node, quorum...)
 	}
@@ -98,9 +103,9 @@ func (sc *scene) quorumOf(node string, others []string) []string {
 // electionTries is how often a script tries to elect a node. A late message can give its voter an equal log.
 const electionTries = 3
 
-// elect makes a node the leader, and returns its quorum. Its voters are those that have missed the last write of an
-// earlier quorum, as far as there are enough, and they reach only the node. crash is a fault that keeps it down, or
-// the zero one.
+// elect makes a node the leader, and returns its quorum. As far as possible, its voters are the nodes that have missed
+// the last write of the earlier quorum, and they reach only the node. crash is a fault that keeps the node down until
+// then, or the zero fault.
 func elect(sc *scene, node, leader string, quorum []string, crash *moves.Fault) []string {
 	for range electionTries {
 		quorum = sc.quorumOf(node, append(sc.voters(quorum...), sc.voters(leader)...))
@@ -109,7 +114,8 @@ func elect(sc *scene, node, leader string, quorum []string, crash *moves.Fault) 
 		sc.Faults.End(crash)
 		sc.Clients.Ask(node)
 		leader = sc.Leaders.TryServe(2*serveLimit, quorum...)
-		if leader == "" { // Only a quorum whose nodes all reach each other must serve.
+		if leader == "" {
+			// Only a quorum whose nodes all reach each other must serve.
 			sc.Links.Connect(quorum...)
 			leader = sc.Leaders.Need(node, quorum...)
 		}
@@ -127,6 +133,7 @@ func inspect(sc *scene, leader string, quorum []string) {
 	compareMembers(sc, leader, quorum[1:]...)
 }
 
+// compareMembers compares the members that the nodes list, if the script has changed them.
 func compareMembers(sc *scene, leader string, followers ...string) {
 	if sc.change != nil || len(sc.nonvoters) > 0 || sc.hasNewVoter {
 		sc.Members.CompareMembers(leader, followers...)

@@ -1,22 +1,29 @@
 package stages
 
+// forward is the procedure in which a follower forwards a write to the leader.
 var forward = procedure{
-	name: "forward", minNodes: 3, forwards: true,
+	name:     "forward",
+	minNodes: 3,
+	forwards: true,
 	stages: []stage{
 		{name: "appended", when: "while only the leader has a write that the node has forwarded", reach: forwardAppended},
 		{
-			name: "committed", when: "before the node learns that a write which it has forwarded is committed",
-			reach: forwardCommitted, likely: []string{newLeader},
+			name:   "committed",
+			when:   "before the node learns that a write which it has forwarded is committed",
+			reach:  forwardCommitted,
+			likely: []string{newLeader},
 		},
 	},
 }
 
+// forwardAppended holds the leader's messages to all others, so that only the leader stores the writes.
 func forwardAppended(sc *scene) {
 	sc.Clients.NeedForwarding()
 	sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader))
 	interruptForwarding(sc, sc.leader)
 }
 
+// forwardCommitted holds only the leader's messages to the node, so that the others commit the writes.
 func forwardCommitted(sc *scene) {
 	sc.Clients.NeedForwarding()
 	sc.hold(only(sc.leader), only(sc.node))
@@ -30,7 +37,8 @@ func interruptForwarding(sc *scene, storing string) {
 	forwarded := sc.Registers.OfferUpdates(sc.node)
 	sc.Wait(0.1) // Wait for the node to forward the writes, and for the acknowledgements.
 	isStored := grows()
-	if !isStored.IsSeen() { // The files show only new keys, which a node that forwards one at a time has not sent yet.
+	if !isStored.IsSeen() {
+		// The files show only new keys, which a node that forwards one at a time has not sent yet.
 		isStored = sc.Logs.Has(storing, forwarded, 1)
 	}
 	sc.interrupt(isStored)

@@ -4,10 +4,12 @@ import "github.com/capsize-raft/capsize/internal/script/moves"
 
 // interruption is a way to disturb a procedure.
 type interruption struct {
-	name, what    string
-	kind          kind
-	strikesLeader bool // strikesLeader is true if the interruption strikes the leader instead of the node.
-	// strike begins the interruption, releases the brakes of the scene, and ends its own faults other than cuts.
+	// name is a part of the names of the cells, and what describes the interruption in their statements.
+	name, what string
+	kind       kind
+	// strikesLeader is true if the interruption strikes the leader instead of the node.
+	strikesLeader bool
+	// strike begins the interruption, releases the holds of the scene, and ends its own faults other than cuts.
 	strike func(*scene)
 	faults []moves.Kind
 }
@@ -16,12 +18,19 @@ type interruption struct {
 type kind int
 
 const (
-	deposes     kind = iota
-	electsOften      // Such an interruption needs all voters.
+	// deposes replaces the leader.
+	deposes kind = iota
+	// electsOften causes several elections, and so needs all voters.
+	electsOften
+	// reelects lets the same leader win a later term.
 	reelects
+	// crashes ends a process, which then starts again.
 	crashes
+	// breaks resets a connection.
 	breaks
+	// delays delivers messages late.
 	delays
+	// timesOut lets the node campaign.
 	timesOut
 )
 
@@ -35,7 +44,7 @@ func (by interruption) crashesLeader() bool { return by.kind == crashes && by.st
 // forgetsRequests reports whether a change of the members that only the leader has is not requested again.
 func (by interruption) forgetsRequests() bool { return by.kind == deposes || by.crashesLeader() }
 
-// The names of the interruptions.
+// These are the names of the interruptions.
 const (
 	newLeader     = "new-leader"
 	newLeaders    = "new-leaders"
@@ -54,23 +63,36 @@ const (
 var interruptions = []interruption{
 	{name: newLeader, what: "a new leader", kind: deposes, strikesLeader: true, strike: replaceLeader},
 	{
-		name: newLeaders, what: "several elections", kind: electsOften, strikesLeader: true, strike: electRepeatedly,
-		faults: []moves.Kind{moves.Pause, moves.Kill},
+		name:          newLeaders,
+		what:          "several elections",
+		kind:          electsOften,
+		strikesLeader: true,
+		strike:        electRepeatedly,
+		faults:        []moves.Kind{moves.Pause, moves.Kill},
 	},
 	{
-		name: reelection, what: "a second election of the leader", kind: reelects, strikesLeader: true,
-		strike: reelectLeader,
+		name:          reelection,
+		what:          "a second election of the leader",
+		kind:          reelects,
+		strikesLeader: true,
+		strike:        reelectLeader,
 	},
 	crash(leaderRestart, "a restart of the leader", moves.Kill, true),
 	crash(nodeRestart, "a restart of the node", moves.Kill, false),
 	crash(leaderPower, "a power failure of the leader", moves.PowerLoss, true),
 	crash(nodePower, "a power failure of the node", moves.PowerLoss, false),
 	{
-		name: breakToNode, what: "a broken connection from the leader", kind: breaks, faults: []moves.Kind{moves.Reset},
+		name:   breakToNode,
+		what:   "a broken connection from the leader",
+		kind:   breaks,
+		faults: []moves.Kind{moves.Reset},
 		strike: func(sc *scene) { breakConnection(sc, sc.leader, sc.node) },
 	},
 	{
-		name: breakToLeader, what: "a broken connection to the leader", kind: breaks, faults: []moves.Kind{moves.Reset},
+		name:   breakToLeader,
+		what:   "a broken connection to the leader",
+		kind:   breaks,
+		faults: []moves.Kind{moves.Reset},
 		strike: func(sc *scene) { breakConnection(sc, sc.node, sc.leader) },
 	},
 	{name: lateToNode, what: "late messages from the leader", kind: delays, strike: delayRequests},
@@ -89,7 +111,8 @@ func depose(sc *scene, connect func(...string)) (tail moves.Writes) {
 func replaceLeader(sc *scene) {
 	tail := depose(sc, sc.Links.ConnectAndReset)
 	sc.proceedWithout(sc.leader)
-	if sc.loss != notLost { // A former leader may forward the change for as long as it keeps other requests open.
+	if sc.loss != notLost {
+		// A former leader may forward the change for as long as it keeps other requests open.
 		sc.awaitAnswers(tail)
 	}
 }
@@ -108,7 +131,8 @@ func electRepeatedly(sc *scene) {
 	for elections := 1; ; elections++ {
 		winner := sc.Leaders.TryVictory(serveLimit, others...)
 		sc.Wait(0.1) // Wait for its first entry to arrive.
-		if winner == "" || elections == most || elections >= least && winner == sc.node {
+		isLast := elections == most || elections >= least && winner == sc.node
+		if winner == "" || isLast {
 			if sc.exposed == sc.leader && sc.change == nil {
 				sc.successor = winner
 			}
@@ -138,7 +162,12 @@ func crash(name, what string, fault moves.Kind, strikesLeader bool) interruption
 		sc.Clients.Ask(node)
 	}
 	return interruption{
-		name: name, what: what, kind: crashes, strikesLeader: strikesLeader, strike: strike, faults: []moves.Kind{fault},
+		name:          name,
+		what:          what,
+		kind:          crashes,
+		strikesLeader: strikesLeader,
+		strike:        strike,
+		faults:        []moves.Kind{fault},
 	}
 }
 
@@ -150,18 +179,21 @@ func breakConnection(sc *scene, from, to string) {
 	sc.Registers.OfferUpdates(sc.node)
 	sc.Clients.Ask(sc.node)
 	sc.Wait(0.1)
-	if sc.change == nil { // Otherwise the leader may have no quorum.
+	// During a change of the members the leader may have no quorum for further writes.
+	if sc.change == nil {
 		sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
 	}
 	sc.finish(broken)
-	sc.Clients.Ask(sc.node) // The first read still waits for its answer.
+	// The first read still waits for its answer.
+	sc.Clients.Ask(sc.node)
 }
 
 // delayRequests delivers the messages of the leader to the node after the cluster has proceeded, either under that
 // leader or under another one.
 func delayRequests(sc *scene) {
 	late := sc.Links.Block(moves.Partition, only(sc.leader), only(sc.node))
-	sc.Clients.Ask(sc.node) // The answer is late too, and must not serve a later read.
+	// The answer is late too, and must not serve a later read.
+	sc.Clients.Ask(sc.node)
 	if sc.oneIn(2) {
 		sc.Registers.OfferUpdates(sc.node)
 		sc.Wait(0.05) // Wait for the node to forward it.
@@ -201,7 +233,8 @@ func delayAnswers(sc *scene) {
 // timeOutNode lets the node hear nothing until it campaigns. Each further fsync of a slow disk takes an election
 // meanwhile, so that the node campaigns at each of the remaining steps of its snapshot.
 func timeOutNode(sc *scene) {
-	silence := 1.5 // The unit is the time of an election.
+	// silence is how long the node hears nothing, in elections.
+	silence := 1.5
 	var faults []*moves.Fault
 	if sc.slowDisk != nil {
 		faults = append(faults, sc.Disks.Stall(sc.node))

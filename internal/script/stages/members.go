@@ -9,68 +9,107 @@ import (
 
 // A change of the members needs four nodes, so that three voters can lose their leader while the fourth is no voter.
 
+// addMember is the procedure that adds a node. Like every change of the members it needs four nodes, so that three
+// voters can lose their leader while the fourth node has no vote.
 var addMember = procedure{
-	name: "add-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
-	options: []Option{learners}, overlaps: overlapsOfChange,
+	name:     "add-member",
+	minNodes: 4,
+	faults:   []moves.Kind{moves.Remove, moves.AddVoter},
+	options:  []Option{learners},
+	overlaps: overlapsOfChange,
 	stages: []stage{
 		{
-			name: "appended", when: "while only the leader has a new member",
-			reach: appended(toAdd, mostlyByAppend), likely: []string{newLeaders}, keepsLog: true,
+			name:     "appended",
+			when:     "while only the leader has a new member",
+			reach:    appended(toAdd, mostlyByAppend),
+			likely:   []string{newLeaders},
+			keepsLog: true,
 		},
 		{name: "replicated", when: "before a new member is committed", reach: replicated(toAdd)},
 		{
-			name: "catching-up", when: "while a new member catches up", reach: newMemberCatchingUp,
-			faults: []moves.Kind{moves.Delay}, likely: []string{nodeRestart},
+			name:   "catching-up",
+			when:   "while a new member catches up",
+			reach:  newMemberCatchingUp,
+			faults: []moves.Kind{moves.Delay},
+			likely: []string{nodeRestart},
 		},
 		{
-			name: "committed", when: "before a voter learns of a new member", reach: newMemberUnknown,
+			name:   "committed",
+			when:   "before a voter learns of a new member",
+			reach:  newMemberUnknown,
 			likely: []string{newLeader},
 		},
 	},
 }
 
 var promoteMember = procedure{
-	name: "promote-member", minNodes: 4, faults: []moves.Kind{moves.Learners}, overlaps: overlapsOfChange,
+	name:     "promote-member",
+	minNodes: 4,
+	faults:   []moves.Kind{moves.Learners},
+	overlaps: overlapsOfChange,
 	stages: []stage{
 		{
-			name: "appended", when: "while only the leader has a promotion",
-			reach: appended(toPromote, mostlyBySnapshot), likely: []string{newLeader}, keepsLog: true,
+			name:     "appended",
+			when:     "while only the leader has a promotion",
+			reach:    appended(toPromote, mostlyBySnapshot),
+			likely:   []string{newLeader},
+			keepsLog: true,
 		},
 		{name: "replicated", when: "before a promotion is committed", reach: replicated(toPromote)},
 		{
-			name: "committed", when: "before the node learns of its promotion", reach: committed(toPromote),
+			name:   "committed",
+			when:   "before the node learns of its promotion",
+			reach:  committed(toPromote),
 			likely: []string{newLeader},
 		},
 	},
 }
 
 var removeMember = procedure{
-	name: "remove-member", minNodes: 4, faults: []moves.Kind{moves.Remove, moves.AddVoter},
-	options: []Option{learners, lingers}, overlaps: overlapsOfChange,
+	name:     "remove-member",
+	minNodes: 4,
+	faults:   []moves.Kind{moves.Remove, moves.AddVoter},
+	options:  []Option{learners, lingers},
+	overlaps: overlapsOfChange,
 	stages: []stage{
 		{
-			name: "appended", when: "while only the leader has a removal",
-			reach: appended(toRemove, mostlyByAppend), likely: []string{newLeader, reelection}, keepsLog: true,
+			name:     "appended",
+			when:     "while only the leader has a removal",
+			reach:    appended(toRemove, mostlyByAppend),
+			likely:   []string{newLeader, reelection},
+			keepsLog: true,
 		},
 		{
-			name: "replicated", when: "before a removal is committed", reach: replicated(toRemove),
+			name:   "replicated",
+			when:   "before a removal is committed",
+			reach:  replicated(toRemove),
 			likely: []string{lateToLeader},
 		},
 		{
-			name: "acknowledged", when: "while only the leader knows that a removal is committed",
-			reach: removalAcknowledged, likely: []string{newLeader},
+			name:   "acknowledged",
+			when:   "while only the leader knows that a removal is committed",
+			reach:  removalAcknowledged,
+			likely: []string{newLeader},
 		},
 		{
-			name: "committed", when: "before the node learns of a removal", reach: committed(toRemove),
+			name:   "committed",
+			when:   "before the node learns of a removal",
+			reach:  committed(toRemove),
 			likely: []string{nodeRestart},
 		},
 		{
-			name: "unsent", when: "while a removal is the only entry that the leader has not sent",
-			reach: func(sc *scene) { holdRemoval(sc, false) }, likely: []string{newLeader}, keepsLog: true,
+			name:     "unsent",
+			when:     "while a removal is the only entry that the leader has not sent",
+			reach:    func(sc *scene) { holdRemoval(sc, false) },
+			likely:   []string{newLeader},
+			keepsLog: true,
 		},
 		{
-			name: "behind-tail", when: "while only the leader has some writes and a later removal",
-			reach: func(sc *scene) { holdRemoval(sc, true) }, likely: []string{newLeader}, keepsLog: true,
+			name:     "behind-tail",
+			when:     "while only the leader has some writes and a later removal",
+			reach:    func(sc *scene) { holdRemoval(sc, true) },
+			likely:   []string{newLeader},
+			keepsLog: true,
 		},
 	},
 }
@@ -79,15 +118,25 @@ var removeMember = procedure{
 const lastingJoint = "joint=lasting"
 
 var demoteMember = procedure{
-	name: "demote-member", minNodes: 4, faults: []moves.Kind{moves.Demote}, snapshots: true, catchesUp: true,
+	name:      "demote-member",
+	minNodes:  4,
+	faults:    []moves.Kind{moves.Demote},
+	snapshots: true,
+	catchesUp: true,
 	stages: []stage{
 		{
-			name: "committed", when: "before the node learns of its demotion", reach: demotionUnknown,
-			habit: lastingJoint, likely: []string{newLeader, leaderRestart},
+			name:   "committed",
+			when:   "before the node learns of its demotion",
+			reach:  demotionUnknown,
+			habit:  lastingJoint,
+			likely: []string{newLeader, leaderRestart},
 		},
 		{
-			name: "in-snapshot", when: "after a snapshot has told the node of its demotion", reach: demotionInSnapshot,
-			habit: lastingJoint, likely: []string{newLeader, nodeRestart},
+			name:   "in-snapshot",
+			when:   "after a snapshot has told the node of its demotion",
+			reach:  demotionInSnapshot,
+			habit:  lastingJoint,
+			likely: []string{newLeader, nodeRestart},
 		},
 	},
 }
@@ -97,9 +146,12 @@ type memberChange struct {
 	member  string
 	kind    moves.Kind
 	request *moves.Fault
-	changed func() follow.Answer // changed reports whether a bystander lists other members than before.
-	removal *moves.Fault         // removal keeps the member out before it is added. It may be nil.
-	missed  moves.Writes         // missed has the writes that were made while the member was out.
+	// changed reports whether a bystander lists other members than before.
+	changed func() follow.Answer
+	// removal keeps the member out before it is added. It may be nil.
+	removal *moves.Fault
+	// missed has the writes that were made while the member was out.
+	missed moves.Writes
 }
 
 func (c *memberChange) isRemoval() bool {
@@ -119,19 +171,22 @@ func (c *memberChange) leavesLearner() bool {
 	return c.kind.Is(moves.Demote) || c.kind.Is(moves.AddLearner)
 }
 
-// How long a change is requested, in elections. A request that is given up leaves an entry that a new leader may
-// overwrite. A repeated one would cover a mistake in that, but shows a leader that then acknowledges it.
+// These say for how long a change is requested, in elections. A request that is given up leaves an entry that a new
+// leader may overwrite. A repeated request would hide a mistake in that, but reveals a leader that acknowledges it
+// wrongly.
 const (
 	givenUp  = 0.75
 	repeated = 20
 )
 
+// toAdd prepares the addition of the node, by removing it and letting it miss some writes.
 func toAdd(sc *scene) *memberChange {
 	c := &memberChange{member: sc.node, kind: wayToJoin(sc), removal: sc.Faults.Inject(moves.Remove, sc.node)}
 	c.missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
 	return c
 }
 
+// wayToJoin chooses whether a node joins as a learner or as a voter.
 func wayToJoin(sc *scene) moves.Kind {
 	if sc.May(moves.AddLearner) && !sc.oneIn(3) {
 		return moves.AddLearner
@@ -139,6 +194,7 @@ func wayToJoin(sc *scene) moves.Kind {
 	return moves.AddVoter
 }
 
+// toPromote prepares the promotion of the node, by making it a learner.
 func toPromote(sc *scene) *memberChange {
 	sc.Members.MakeLearners(sc.node)
 	// Some systems promote only a learner that has caught up.
@@ -168,6 +224,7 @@ func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
 	sc.Wait(0.15)
 }
 
+// requestChange requests the change of the scene, and repeats the request for the given number of elections.
 func (sc *scene) requestChange(elections float64) {
 	sc.change.changed = sc.Members.MembersChange(sc.bystander())
 	sc.change.request = sc.Members.Request(sc.change.kind, sc.change.member, elections)
@@ -181,10 +238,12 @@ func (sc *scene) requestChangeAfter(elections float64, before func()) {
 // bystander returns a node that is neither side of the procedure.
 func (sc *scene) bystander() string { return sc.Nodes.Others(sc.leader, sc.node)[0] }
 
-// How long a script waits while it holds the links of a leader, in elections.
+// These say how long a script waits while it holds the links of a leader, in elections.
 const (
-	appendLimit  = 0.3  // This is the longest wait until a change is observed.
-	releaseLimit = 0.75 // This is the longest wait for the messages of another link, which TCP may resend.
+	// appendLimit is the longest wait until a change is observed.
+	appendLimit = 0.3
+	// releaseLimit is the longest wait for the messages of another link, which TCP may have to resend.
+	releaseLimit = 0.75
 )
 
 // lossOfChange is what becomes of a change that only the leader has, if it is not requested again.
@@ -196,13 +255,15 @@ const (
 	replacedBySnapshot
 )
 
-// The losses from which a row draws. The rows differ, so that a short search is likely to have both.
+// A stage draws the loss of its change from one of these lists. Stages use different lists, so that a short search is
+// likely to have both losses.
 var (
 	mostlyByAppend   = []lossOfChange{replacedBySnapshot, replacedByAppend, replacedByAppend, replacedByAppend}
 	mostlyBySnapshot = []lossOfChange{replacedByAppend, replacedBySnapshot, replacedBySnapshot, replacedBySnapshot}
 )
 
-// appended lets the leader commit earlier writes while it has the change, so that it may take a snapshot then.
+// appended returns the way to the stage at which only the leader has a change. The leader commits earlier writes
+// meanwhile, so that it may take a snapshot while it has the change.
 func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*scene) {
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
@@ -239,7 +300,8 @@ func holdRemoval(sc *scene, hasTail bool) {
 		sc.loss = replacedByAppend
 		patience = givenUp
 	} else {
-		sc.change.member = sc.node // The leader may have to win again.
+		// The leader may have to win again.
+		sc.change.member = sc.node
 	}
 	var appends func() moves.Observation
 	sc.requestChangeAfter(patience, func() {
@@ -264,6 +326,7 @@ func commitDemotion(sc *scene, isolate func(), changes int) (missed moves.Writes
 	return missed, moves.All(isReplicated, sc.Logs.Lacks(missed, sc.node))
 }
 
+// demotionUnknown interrupts when all nodes but the demoted one have committed the demotion.
 func demotionUnknown(sc *scene) {
 	_, isCommitted := commitDemotion(sc, func() { sc.holdLinks(sc.node) }, fewChanges)
 	sc.interrupt(isCommitted)
@@ -272,13 +335,14 @@ func demotionUnknown(sc *scene) {
 // demotionInSnapshot lets the node miss its demotion and a backlog. If the change is a joint one and has not ended, the
 // snapshot has both configurations.
 func demotionInSnapshot(sc *scene) {
-	missed, isCommitted := commitDemotion(sc, func() { sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...) }, backlog)
+	isolate := func() { sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...) }
+	missed, isCommitted := commitDemotion(sc, isolate, backlog)
 	catchUp := sc.beginCatchUp(missed)
 	gotSnapshot := func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }
 	sc.interrupt(isCommitted, sc.AwaitSeen(catchUpLimit, gotSnapshot))
 }
 
-// replicate lets the followers append a change, and holds their acknowledgements with the only brake.
+// replicate lets the followers append a change, and holds back their acknowledgements. It adds no other hold.
 func replicate(sc *scene, prepare func(*scene) *memberChange) moves.Observation {
 	prepareChange(sc, prepare)
 	sc.leaderMayHaveLeft = sc.change.member == sc.leader
@@ -287,6 +351,7 @@ func replicate(sc *scene, prepare func(*scene) *memberChange) moves.Observation 
 	return sc.AwaitSeen(appendLimit, appends)
 }
 
+// replicated returns the way to the stage at which the followers have a change that is not committed.
 func replicated(prepare func(*scene) *memberChange) func(*scene) {
 	return func(sc *scene) { sc.interrupt(replicate(sc, prepare)) }
 }
@@ -300,7 +365,7 @@ func removalAcknowledged(sc *scene) {
 	sc.Clients.Offer(sc.leader)
 	sc.Wait(0.05) // Wait for the leader to append them.
 	sc.release()
-	sc.brake(unheard)
+	sc.addHold(unheard)
 	sc.interrupt(isReplicated, sc.AwaitSeen(releaseLimit, commits))
 }
 
@@ -315,7 +380,8 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 		known := sc.AwaitSeen(2, listed)
 		if sc.change.member != sc.leader {
 			hasWritten := sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
-			sc.mustServe = known.IsSeen() && hasWritten && sc.change.kind.Is(moves.Learners) && sc.by.kind == deposes
+			isDeposedInPromotion := sc.change.kind.Is(moves.Learners) && sc.by.kind == deposes
+			sc.mustServe = known.IsSeen() && hasWritten && isDeposedInPromotion
 		}
 		sc.interrupt(known)
 	}

@@ -13,37 +13,43 @@ import (
 // overlap is a second procedure, which a test has if it has the option.
 type overlap struct {
 	Option
-	begin func(*scene) // begin is called at the stage of the first procedure, just before the interruption. It may be nil.
+	// begin is called at the stage of the first procedure, just before the interruption. It may be nil.
+	begin func(*scene)
 }
 
 var (
 	withRemoval = overlap{
-		Option{Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4},
-		func(sc *scene) { overlapWithChange(sc, moves.Remove) },
+		Option: Option{Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4},
+		begin:  func(sc *scene) { overlapWithChange(sc, moves.Remove) },
 	}
 	withDemotion = overlap{
-		Option{Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4},
-		func(sc *scene) { overlapWithChange(sc, moves.Demote) },
+		Option: Option{Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4},
+		begin:  func(sc *scene) { overlapWithChange(sc, moves.Demote) },
 	}
-	// The node learns of its demotion only when it catches up: see [scene.missDemotion].
+	// The node learns of its demotion only when it catches up. See [scene.missDemotion].
 	withMissedDemotion = overlap{Option: Option{Name: "missed-demotion", Fault: moves.Demote, MinNodes: 4}}
-	// The absent side misses a backlog, so that a snapshot brings it the change: see [scene.missedChanges].
+	// The absent side misses a backlog, so that a snapshot brings it the change. See [scene.missedChanges].
 	withSnapshot = overlap{Option: Option{Name: "overlapping-snapshot", Fault: moves.Partition, Snapshots: true}}
-	withTransfer = overlap{Option{Name: "overlapping-transfer", Fault: moves.Transfer}, (*scene).overlapWithTransfer}
-	// Both changes must leave three voters.
+	withTransfer = overlap{
+		Option: Option{Name: "overlapping-transfer", Fault: moves.Transfer},
+		begin:  (*scene).overlapWithTransfer,
+	}
+	// This overlap needs five nodes, because the two changes must leave three voters.
 	withSecondChange = overlap{
-		Option{Name: "second-change", Fault: moves.RemoveRunning, MinNodes: 5}, (*scene).overlapWithRemoval,
+		Option: Option{Name: "second-change", Fault: moves.RemoveRunning, MinNodes: 5},
+		begin:  (*scene).overlapWithRemoval,
 	}
 )
 
-// The overlaps of a change of the members, of a procedure in which the node catches up, and of any other one.
+// These list the possible overlaps for a change of the members, for a procedure in which the node catches up, and for
+// any other procedure.
 var (
 	overlapsOfChange  = []overlap{withSnapshot, withTransfer, withSecondChange}
 	overlapsOfCatchUp = []overlap{withRemoval, withDemotion, withMissedDemotion}
 	overlapsOfOthers  = []overlap{withRemoval, withDemotion}
 )
 
-// chooseOverlap returns the first of some overlaps that the test has; the zero one if it has none.
+// chooseOverlap returns the first of the overlaps that the test has, or the zero overlap if it has none.
 func chooseOverlap(s *moves.Player, overlaps []overlap) overlap {
 	for _, o := range overlaps {
 		if s.HasOption(o.Name) && len(s.Nodes.Others()) >= o.MinNodes {
@@ -141,12 +147,13 @@ func (sc *scene) missedChanges(counts ...int) int {
 	return count
 }
 
-// reunite connects all nodes again, and ends a pause. With the option, the side that was struck first meets only a bare
-// quorum without the leader, which must elect one although its nodes have different terms. A leader that reached that
-// side would tell it the term, and so hide that the nodes cannot agree on one by themselves.
+// reunite connects all nodes again. With the option bareQuorum, it first ends the pause, and lets the struck node meet
+// only a bare quorum without the leader. That quorum must elect a leader although its nodes have different terms. A
+// leader that reached the struck node would tell it the term, and so hide that the nodes cannot agree on one by
+// themselves.
 func (sc *scene) reunite(pause *moves.Fault) {
 	struck := sc.struck()
-	isSure := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.brakes) == 0
+	isSure := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.holds) == 0
 	if sc.HasOption(bareQuorum.Name) && isSure && !sc.hasMetBareQuorum {
 		sc.hasMetBareQuorum = true
 		voters := sc.voters(struck)

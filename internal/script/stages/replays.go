@@ -7,17 +7,25 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
+// replay is the procedure in which a node restarts, replays its log and catches up.
 var replay = procedure{
-	name: "replay", minNodes: 3, faults: []moves.Kind{moves.Kill}, options: []Option{Removals, slowDisk},
+	name:     "replay",
+	minNodes: 3,
+	faults:   []moves.Kind{moves.Kill},
+	options:  []Option{Removals, slowDisk},
 	overlaps: overlapsOfCatchUp,
 	stages: []stage{
 		{name: "starting", when: "while the node starts", reach: nodeStarting},
 		{
-			name: "alone", when: "while the node has replayed only its own log", reach: nodeAlone,
+			name:   "alone",
+			when:   "while the node has replayed only its own log",
+			reach:  nodeAlone,
 			likely: []string{lateToNode},
 		},
 		{
-			name: "catching-up", when: "while the node catches up after a restart", reach: nodeCatchingUp,
+			name:   "catching-up",
+			when:   "while the node catches up after a restart",
+			reach:  nodeCatchingUp,
 			faults: []moves.Kind{moves.Delay},
 		},
 	},
@@ -36,7 +44,7 @@ func crashWithLog(sc *scene) (down *moves.Fault, missed moves.Writes) {
 	return down, sc.Registers.Change(sc.leader, fewChanges)
 }
 
-// nodeStarting comes at a random time, because a node says nothing until it has started.
+// nodeStarting interrupts at a random time, because a node reports nothing until it has started.
 func nodeStarting(sc *scene) {
 	if sc.May(moves.SlowSync) {
 		sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
@@ -47,6 +55,7 @@ func nodeStarting(sc *scene) {
 	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.No, "%s was still starting"))
 }
 
+// nodeAlone interrupts when the node runs again, but has not yet heard from the leader.
 func nodeAlone(sc *scene) {
 	down, missed := crashWithLog(sc)
 	sc.restart(down, sc.node)
@@ -58,13 +67,14 @@ func nodeAlone(sc *scene) {
 	sc.interrupt(lags, sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"))
 }
 
+// nodeCatchingUp interrupts while the restarted node gets the missed entries over slow links.
 func nodeCatchingUp(sc *scene) {
 	down, missed := crashWithLog(sc)
 	delay := sc.Links.DelayLinks(sc.node, 1)
 	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, missed)
 	sc.restart(down, sc.node)
 	sc.release()
-	sc.brake(delay)
+	sc.addHold(delay)
 	sc.Clients.Ask(sc.node)
 	sc.Watch(sc.Delays(pick(sc, 0.1, 0.1, 2)), func() bool { return sc.Snapshots.HasCaughtUp(catchUp).IsSeen() })
 	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Snapshots.Lags(catchUp))

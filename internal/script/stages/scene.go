@@ -10,44 +10,58 @@ import (
 
 // These are the numbers of changes that scripts make.
 const (
-	fewChanges  = 8
-	someChanges = 40  // With most settings this is enough for another snapshot.
-	backlog     = 160 // This is more than a system with a low snapshot threshold keeps.
+	fewChanges = 8
+	// someChanges is enough for another snapshot with most settings.
+	someChanges = 40
+	// backlog is more than a system with a low snapshot threshold keeps.
+	backlog = 160
 )
 
 // serveLimit is how long a script waits for nodes that may be unable to serve, in elections.
 const serveLimit = 5
 
-// scene is one attempt of a script.
+// A scene is the state of one attempt of a script.
 type scene struct {
 	*moves.Player
-	by      interruption
-	when    string  // when describes the [stage] that is interrupted.
-	overlap overlap // overlap is the zero value if there is no second procedure.
+	// by is the interruption of the cell.
+	by interruption
+	// when describes the [stage] that is interrupted.
+	when string
+	// overlap is the zero value if there is no second procedure.
+	overlap overlap
 
-	nodes        []string
-	leader, node string // These are the two sides of the procedure.
-	exposed      string // exposed is the side that is to be exposed.
+	nodes []string
+	// leader and node are the two sides of the procedure.
+	leader, node string
+	// exposed is the node whose state the end of the script inspects.
+	exposed string
 	// successor is the leader that has just repaired the log of the exposed node, or "". That node is exposed at once,
 	// because a restart or further writes could repair its state too.
-	successor   string
-	nonvoters   []string // nonvoters has the nodes that are known to be removed, or to be learners.
-	hasNewVoter bool     // hasNewVoter is true if a node has missed the addition of a voter.
+	successor string
+	// nonvoters has the nodes that are known to be removed, or to be learners.
+	nonvoters []string
+	// hasNewVoter is true if a node has missed the addition of a voter.
+	hasNewVoter bool
 
-	brakes []*moves.Fault // brakes hold the procedure at its stage until the interruption has begun.
-	// slowDisk is a brake that only a crash or an election releases early, so that a snapshot of the leader can meet a
+	// holds has the faults that keep the procedure at its stage until the interruption has begun.
+	holds []*moves.Fault
+	// slowDisk is a hold that only a crash or an election releases early, so that a snapshot of the leader can meet a
 	// node which still stores an earlier one. It may be nil.
 	slowDisk *moves.Fault
 	// mustServe says that a connected majority must serve during the interruption. That is not so while links are slow,
 	// or while nodes may disagree about the members.
 	mustServe bool
-	change    *memberChange // change is the change of the members that is interrupted, or nil.
-	loss      lossOfChange
-	proposals *moves.Proposals // proposals requests a second change.
-	// leavingPause holds the node whose removal that is, until it is complete.
+	// change is the change of the members that is interrupted, or nil.
+	change *memberChange
+	// loss says what becomes of that change if only the leader has it.
+	loss lossOfChange
+	// proposals requests a second change.
+	proposals *moves.Proposals
+	// leavingPause pauses the node that the second change removes, until that change is complete.
 	leavingPause *moves.Fault
 	// isQuorumUnknown says that a second procedure may have changed who leads or votes.
-	isQuorumUnknown  bool
+	isQuorumUnknown bool
+	// hasMetBareQuorum is true once [scene.reunite] has used the option bareQuorum.
 	hasMetBareQuorum bool
 	// leaderMayHaveLeft says that the leader may have committed its own removal. If the others apply a change only when
 	// they learn of its commit, they then need the node for a quorum.
@@ -61,14 +75,21 @@ func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 	nodes := s.Begin()
 	s.Registers.Prepare(nodes[0])
 	sc := &scene{
-		Player: s, by: by, overlap: chooseOverlap(s, overlaps),
-		nodes: nodes, leader: nodes[0], node: nodes[1], exposed: nodes[1], mustServe: true,
+		Player:    s,
+		by:        by,
+		overlap:   chooseOverlap(s, overlaps),
+		nodes:     nodes,
+		leader:    nodes[0],
+		node:      nodes[1],
+		exposed:   nodes[1],
+		mustServe: true,
 	}
 	if sc.overlap.Name == withSecondChange.Name {
 		sc.proposals = s.Members.PrepareProposals()
 	}
 	if s.HasOption(slowGoroutines.Name) {
-		s.Faults.DelayGoroutines(pick(sc, 0.5, 1, 2)) // A request of the script times out after three elections.
+		// A request of the script times out after three elections.
+		s.Faults.DelayGoroutines(pick(sc, 0.5, 1, 2))
 	}
 	return sc
 }
@@ -79,6 +100,7 @@ func (sc *scene) interrupt(observed ...moves.Observation) {
 	sc.strike()
 }
 
+// strike begins the overlap if there is one, interrupts the procedure, and connects all nodes again.
 func (sc *scene) strike() {
 	sc.beginOverlap()
 	sc.Interrupts(strings.ReplaceAll(sc.by.what+" "+sc.when, "the node", sc.node))
@@ -94,28 +116,28 @@ func (sc *scene) struck() string {
 	return sc.node
 }
 
-// brake adds a fault that holds the procedure at its stage.
-func (sc *scene) brake(f *moves.Fault) { sc.brakes = append(sc.brakes, f) }
+// addHold adds a fault that keeps the procedure at its stage.
+func (sc *scene) addHold(f *moves.Fault) { sc.holds = append(sc.holds, f) }
 
-// hold is a brake that holds back the messages from some nodes to others.
-func (sc *scene) hold(from, to []string) { sc.brake(sc.Links.Block(moves.Partition, from, to)) }
+// hold holds back the messages from some nodes to others, until the scene is released.
+func (sc *scene) hold(from, to []string) { sc.addHold(sc.Links.Block(moves.Partition, from, to)) }
 
-// holdLinks is a brake that holds back all messages of a node, so that its campaigns disturb nobody.
+// holdLinks holds back all messages from and to a node, so that its campaigns disturb nobody.
 func (sc *scene) holdLinks(node string) {
 	sc.hold(sc.Nodes.Others(node), only(node))
 	sc.hold(only(node), sc.Nodes.Others(node))
 }
 
-// release ends the brakes.
+// release ends the holds.
 func (sc *scene) release() {
-	sc.finish(sc.brakes...)
-	sc.brakes = nil
+	sc.finish(sc.holds...)
+	sc.holds = nil
 }
 
 // releaseAll is like [scene.release], and makes the disk fast again.
 func (sc *scene) releaseAll() {
 	if sc.slowDisk != nil {
-		sc.brake(sc.slowDisk)
+		sc.addHold(sc.slowDisk)
 		sc.slowDisk = nil
 	}
 	sc.release()
@@ -137,7 +159,7 @@ func (sc *scene) restart(crash *moves.Fault, node string) {
 	sc.Watch(1, func() bool { return sc.Nodes.Status(node).Up })
 }
 
-// voters returns the voters but some.
+// voters returns the nodes that vote, except for the given ones.
 func (sc *scene) voters(except ...string) []string {
 	return schedule.Without(sc.Nodes.Others(except...), sc.nonvoters)
 }
@@ -164,7 +186,8 @@ func (sc *scene) proceedWithout(absent string) {
 
 // awaitAnswers waits until a node has answered some writes, or is likely to have given them up.
 func (sc *scene) awaitAnswers(open moves.Writes) {
-	const requestLife = 8 // The unit is the time of an election.
+	// requestLife is how long a node may keep a request open, in elections.
+	const requestLife = 8
 	sc.Watch(requestLife, func() bool { return sc.Clients.Open(open).Count() == 0 })
 }
 

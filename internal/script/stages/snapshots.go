@@ -2,53 +2,92 @@ package stages
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// sendSnapshot is the procedure in which the leader sends a snapshot to a node that lags.
 var sendSnapshot = procedure{
-	name: "send-snapshot", minNodes: 3, snapshots: true, catchesUp: true, options: []Option{Removals, throttle},
-	faults: []moves.Kind{moves.Delay}, overlaps: overlapsOfCatchUp,
+	name:      "send-snapshot",
+	minNodes:  3,
+	snapshots: true,
+	catchesUp: true,
+	options:   []Option{Removals, throttle},
+	faults:    []moves.Kind{moves.Delay},
+	overlaps:  overlapsOfCatchUp,
 	stages: []stage{
 		{
-			name: "sending", when: "while a snapshot is on its way to the node", reach: snapshotOnItsWay,
+			name:   "sending",
+			when:   "while a snapshot is on its way to the node",
+			reach:  snapshotOnItsWay,
 			likely: []string{newLeader, breakToNode, breakToLeader, nodeRestart},
 		},
 		{
-			name: "installing", when: "while the node stores a snapshot of the leader", reach: snapshotBeingStored,
-			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodePower, nodeRestart, nodeTimeout},
+			name:   "installing",
+			when:   "while the node stores a snapshot of the leader",
+			reach:  snapshotBeingStored,
+			faults: []moves.Kind{moves.SlowSync},
+			likely: []string{nodePower, nodeRestart, nodeTimeout},
 		},
 		{
-			name: "installed", when: "before the leader learns that the node has its snapshot", reach: snapshotStored,
+			name:   "installed",
+			when:   "before the leader learns that the node has its snapshot",
+			reach:  snapshotStored,
 			likely: []string{breakToLeader, lateToLeader, nodePower},
 		},
 		{
-			name: "stalled", when: "while the node cannot sync a snapshot of the leader", reach: snapshotStalled,
-			faults: []moves.Kind{moves.StalledSync}, habit: asyncWrites, likely: []string{reelection, breakToNode},
+			name:   "stalled",
+			when:   "while the node cannot sync a snapshot of the leader",
+			reach:  snapshotStalled,
+			faults: []moves.Kind{moves.StalledSync},
+			habit:  asyncWrites,
+			likely: []string{reelection, breakToNode},
 		},
 		{
-			name: "cut-short", when: "after the sender of a snapshot has crashed", reach: snapshotCutShort,
+			name:   "cut-short",
+			when:   "after the sender of a snapshot has crashed",
+			reach:  snapshotCutShort,
 			faults: []moves.Kind{moves.StalledCreation, moves.Kill},
-			habit:  "state-bytes=1500000", likely: []string{nodeRestart},
+			habit:  "state-bytes=1500000",
+			likely: []string{nodeRestart},
 		},
 	},
 }
 
+// takeSnapshot is the procedure in which a node takes a snapshot of its own, and compacts its log.
 var takeSnapshot = procedure{
-	name: "take-snapshot", minNodes: 3, snapshots: true, options: []Option{Removals}, overlaps: overlapsOfOthers,
+	name:      "take-snapshot",
+	minNodes:  3,
+	snapshots: true,
+	options:   []Option{Removals},
+	overlaps:  overlapsOfOthers,
 	stages: []stage{
 		{
-			name: "written", when: "while a node writes a snapshot of its own", reach: ownSnapshotAt(moves.FileWritten),
-			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodeRestart},
+			name:   "written",
+			when:   "while a node writes a snapshot of its own",
+			reach:  ownSnapshotAt(moves.FileWritten),
+			faults: []moves.Kind{moves.SlowSync},
+			likely: []string{nodeRestart},
 		},
 		{
-			name: "synced", when: "between a node's own snapshot and its compaction", reach: ownSnapshotAt(moves.FileSynced),
-			faults: []moves.Kind{moves.SlowSync}, likely: []string{leaderRestart, nodePower},
+			name:   "synced",
+			when:   "between a node's own snapshot and its compaction",
+			reach:  ownSnapshotAt(moves.FileSynced),
+			faults: []moves.Kind{moves.SlowSync},
+			likely: []string{leaderRestart, nodePower},
 		},
 		{
-			name: "compacted", when: "just after a node has compacted its log", reach: ownSnapshotAt(moves.FileReplaces),
-			faults: []moves.Kind{moves.Delay}, likely: []string{newLeaders}, repeats: 6,
+			name:     "compacted",
+			when:     "just after a node has compacted its log",
+			reach:    ownSnapshotAt(moves.FileReplaces),
+			faults:   []moves.Kind{moves.Delay},
+			likely:   []string{newLeaders},
+			repeats:  6,
 			reachFor: map[string]func(*scene){newLeaders: compactedAfterLeader},
 		},
 		{
-			name: "overtaken", when: "after a snapshot of the leader has overtaken a node's own", reach: ownSnapshotOvertaken,
-			faults: []moves.Kind{moves.SlowSync}, likely: []string{nodeRestart}, keepsLog: true,
+			name:     "overtaken",
+			when:     "after a snapshot of the leader has overtaken a node's own",
+			reach:    ownSnapshotOvertaken,
+			faults:   []moves.Kind{moves.SlowSync},
+			likely:   []string{nodeRestart},
+			keepsLog: true,
 		},
 	},
 }
@@ -106,8 +145,8 @@ func (sc *scene) followLeader() {
 	}
 }
 
-// snapshotOnItsWay needs the delay for a snapshot whose parts are acknowledged one by one, and the limit of the rate
-// for one that is a stream.
+// snapshotOnItsWay interrupts the transfer of a snapshot. It slows the transfer down by a delay for a snapshot whose
+// parts are acknowledged one by one, and by a limit of the rate for one that is a stream.
 func snapshotOnItsWay(sc *scene) {
 	missed := sc.fallBehind()
 	slow := []*moves.Fault{sc.Links.DelayLinks(sc.node, 1)}
@@ -142,7 +181,8 @@ func interruptTransfer(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp
 	began := sc.Elapsed()
 	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
 	delays := pick(sc, 1.0, 3.0)
-	if sc.by.kind == deposes { // That loses the parts that are on their way, so more must have arrived.
+	if sc.by.kind == deposes {
+		// Deposing the leader loses the parts that are on their way, so more must have arrived.
 		delays = pick(sc, 7.0, 9.0)
 	}
 	if changeDuring(sc, c, sc.Delays(delays+betweenMessages)) {
@@ -166,10 +206,11 @@ func changeDuring(sc *scene, c moves.CatchUp, elections float64) (hasCaughtUp bo
 	return isDone() || sc.Watch(end-sc.Elapsed(), isDone)
 }
 
-// How long a leader takes to reach a node again, in elections: in most systems, and in those that back off.
+// These say how long a leader takes to reach a node again, in elections. connectLimit suffices for most systems, and
+// catchUpLimit also for those that back off.
 const connectLimit, catchUpLimit = 1.25, 5
 
-// awaitBeginning waits until a node has begun to catch up, or has caught up, and returns the former observation.
+// awaitBeginning waits until a node has begun to catch up, or has caught up. It returns the last result of hasBegun.
 func (sc *scene) awaitBeginning(
 	c moves.CatchUp, elections float64, hasBegun func(moves.CatchUp) moves.Observation,
 ) (beginning moves.Observation) {
@@ -231,7 +272,8 @@ func snapshotBeingStored(sc *scene) {
 	sc.followLeader()
 	// Only the snapshot has the answer to this read.
 	sc.Clients.AskSoon(sc.node)
-	if sc.by.kind != timesOut { // A timeout needs a further fsync to stall.
+	// A timeout does not wait, because it needs a further fsync that it can stall.
+	if sc.by.kind != timesOut {
 		sc.Disks.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}
 	sc.strike()
@@ -260,21 +302,24 @@ func snapshotCutShort(sc *scene) {
 
 // awaitSnapshotOfLeader makes enough changes for another snapshot, and waits for it, because large ones are rare.
 func awaitSnapshotOfLeader(sc *scene) {
-	const limit = 15 // The unit is the time of an election.
+	// limit is the longest wait, in elections.
+	const limit = 15
 	synced := sc.Snapshots.Stores(sc.leader, moves.FileSynced, false)
 	compacted := sc.Snapshots.Stores(sc.leader, moves.FileReplaces, false)
 	sc.Registers.Change(sc.leader, someChanges)
 	sc.Watch(limit, func() bool { return synced().IsSeen() || compacted().IsSeen() })
 }
 
+// snapshotStored interrupts when the node has installed a snapshot, but the leader has not got its answer.
 func snapshotStored(sc *scene) {
 	missed := sc.fallBehind()
-	sc.brake(sc.Links.DelayLinks(sc.node, 1))
+	sc.addHold(sc.Links.DelayLinks(sc.node, 1))
 	catchUp := sc.beginCatchUp(missed)
 	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
 	sc.followLeader()
 	sc.hold(only(sc.node), only(sc.leader))
-	sc.interrupt(sc.AwaitSeen(0.2, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp.From(sc.leader)) }))
+	gotSnapshot := func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp.From(sc.leader)) }
+	sc.interrupt(sc.AwaitSeen(0.2, gotSnapshot))
 }
 
 // ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
@@ -289,14 +334,15 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 			taker = sc.leader
 		}
 		if stage == moves.FileReplaces {
-			sc.brake(sc.Links.DelayLinks(taker, shortDelay))
+			sc.addHold(sc.Links.DelayLinks(taker, shortDelay))
 		} else {
 			sc.slowDisk = sc.Disks.SlowDownSoon(taker)
 		}
 		leaveBareQuorum(sc)
 		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
 		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.Stores(taker, stage, true))
-		if stage == moves.FileReplaces && sc.oneIn(2) { // Otherwise its log may be empty.
+		// Without this write the log of the node may be empty, which half of the tests are to cover.
+		if stage == moves.FileReplaces && sc.oneIn(2) {
 			sc.Clients.Write(sc.leader, 1)
 		}
 		sc.interrupt(reached)
@@ -310,7 +356,7 @@ const shortDelay = 0.3
 func compactedAfterLeader(sc *scene) {
 	sc.loseMember(sc.leader)
 	sc.exposed = sc.struck()
-	sc.brake(sc.Links.DelayLinks(sc.node, shortDelay))
+	sc.addHold(sc.Links.DelayLinks(sc.node, shortDelay))
 	sc.Wait(0.15) // Wait for the node to apply the earlier writes.
 	sc.interrupt(compactAfterLeader(sc))
 }

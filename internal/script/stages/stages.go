@@ -6,6 +6,8 @@
 // interruption then strikes the leader or the other node of the procedure. Last, a node that was involved is exposed:
 // it is needed for a quorum, leads, serves reads, and restarts. The seed chooses the details, so that a second test of
 // a cell differs from the first. The options of a test can add a second procedure, a bare quorum or slow goroutines.
+//
+// All times in the scripts are multiples of the time of an election.
 package stages
 
 import (
@@ -18,19 +20,29 @@ import (
 // Cell is one way to interrupt one stage of a procedure. Saved runs have its name, so that must not change.
 type Cell struct {
 	Procedure, Stage, Interruption string
-	Statement                      string // Statement is a sentence without its full stop.
-	Play                           func(*moves.Player)
-	Repeats                        int // Repeats is how often a test plays the script. The default is once.
+	// Statement is a sentence without its full stop.
+	Statement string
+	Play      func(*moves.Player)
+	// Repeats is how often a test plays the script. The default is once.
+	Repeats int
 
-	Faults    []moves.Kind // Faults lists what the script injects besides partitions.
-	Options   []Option     // A test has all of these options that the system allows.
-	Overlaps  []Option     // A test may have one of these overlaps.
-	MinNodes  int
-	Snapshots bool // Snapshots is true if the script needs frequent snapshots.
-	CatchesUp bool // CatchesUp is true if the script looks in the logs for a snapshot of the leader.
-	KeepsLog  bool // KeepsLog is true if a snapshot from the leader would repair what the script is to show.
-	Forwards  bool // Forwards is true if followers must forward writes, which only a run can tell.
-	IsLikely  bool // IsLikely is true if bugs were reported in this cell, so a short search plays it first.
+	// Faults lists what the script injects besides partitions.
+	Faults []moves.Kind
+	// Options has the options that a test uses whenever the system allows them.
+	Options []Option
+	// Overlaps has the second procedures, of which a test may have one.
+	Overlaps []Option
+	MinNodes int
+	// Snapshots is true if the script needs frequent snapshots.
+	Snapshots bool
+	// CatchesUp is true if the script looks in the logs for a snapshot of the leader.
+	CatchesUp bool
+	// KeepsLog is true if a snapshot from the leader would repair what the script is to show.
+	KeepsLog bool
+	// Forwards is true if followers must forward writes, which only a run can tell.
+	Forwards bool
+	// IsLikely is true if bugs were reported in this cell, so a short search plays it first.
+	IsLikely bool
 	// Habit is a setting of the nodes on libraries, as NAME=VALUE, that makes the stage last. It may be empty.
 	Habit string
 	// IsLikelyWithHabit replaces IsLikely for a system that has the habit.
@@ -42,14 +54,16 @@ func (c Cell) Name() string { return c.Procedure + "." + c.Stage + "." + c.Inter
 
 // Option is something that a script uses if it may, and can do without. Saved runs have its name.
 type Option struct {
-	Name      string
-	Fault     moves.Kind // Fault is the fault that the option needs.
-	MinNodes  int
-	Snapshots bool // Snapshots is true if the script needs frequent snapshots.
+	Name string
+	// Fault is the fault that the option needs.
+	Fault    moves.Kind
+	MinNodes int
+	// Snapshots is true if the script needs frequent snapshots.
+	Snapshots bool
 }
 
-// The options of the scripts. With Removals a script that changes no members lets a node miss or replay the removal of
-// another one, if the cluster has more than three.
+// These are the options of the scripts. With Removals, a script that changes no members lets a node miss or replay the
+// removal of another one, if the cluster has more than three nodes.
 var (
 	Removals = Option{Name: "removals", Fault: moves.Remove}
 	restarts = Option{Name: "restarts", Fault: moves.Kill}
@@ -83,15 +97,18 @@ type procedure struct {
 // stage is a stage of a procedure.
 type stage struct {
 	name string
-	when string // when completes a sentence such as "The cluster survives a new leader".
+	// when completes a sentence such as "The cluster survives a new leader".
+	when string
 	// reach leads a scene to the stage, and calls [scene.interrupt] there.
 	reach func(*scene)
 	// reachFor replaces reach for some interruptions, by their names.
 	reachFor map[string]func(*scene)
 	faults   []moves.Kind
+	// keepsLog and habit are copied to the cells of the stage. See [Cell].
 	keepsLog bool
 	habit    string
-	likely   []string // likely names the interruptions for [Cell].IsLikely, or with a habit for IsLikelyWithHabit.
+	// likely names the interruptions for [Cell].IsLikely, or with a habit for IsLikelyWithHabit.
+	likely []string
 	// repeats is how often a test plays such a cell, if the stage is quickly reached and its bugs show only by chance.
 	repeats int
 }
@@ -116,11 +133,20 @@ func Table() (cells []Cell) {
 func newCell(p procedure, st stage, by interruption) Cell {
 	isLikely := slices.Contains(st.likely, by.name)
 	c := Cell{
-		Procedure: p.name, Stage: st.name, Interruption: by.name,
-		Statement: "The cluster survives " + by.what + " " + st.when,
-		Faults:    slices.Concat(p.faults, st.faults, by.faults), Options: append([]Option{restarts}, p.options...),
-		MinNodes: p.minNodes, Snapshots: p.snapshots, CatchesUp: p.catchesUp, Forwards: p.forwards,
-		KeepsLog: st.keepsLog, IsLikely: isLikely && st.habit == "", Habit: st.habit, IsLikelyWithHabit: isLikely,
+		Procedure:         p.name,
+		Stage:             st.name,
+		Interruption:      by.name,
+		Statement:         "The cluster survives " + by.what + " " + st.when,
+		Faults:            slices.Concat(p.faults, st.faults, by.faults),
+		Options:           append([]Option{restarts}, p.options...),
+		MinNodes:          p.minNodes,
+		Snapshots:         p.snapshots,
+		CatchesUp:         p.catchesUp,
+		Forwards:          p.forwards,
+		KeepsLog:          st.keepsLog,
+		IsLikely:          isLikely && st.habit == "",
+		Habit:             st.habit,
+		IsLikelyWithHabit: isLikely,
 	}
 	if c.IsLikely {
 		c.Repeats = st.repeats

@@ -10,15 +10,16 @@ import (
 
 func TestTheTableHasEachCombinationOnce(t *testing.T) {
 	names := slices.Sorted(slices.Values(lists.Map(Table(), Cell.Name)))
-	if want := 35 * 12; len(slices.Compact(names)) != want || len(Table()) != want {
-		t.Errorf("%d cells, want %d: %q", len(Table()), want, names)
+	const stageCount, interruptionCount = 35, 12
+	if want := stageCount * interruptionCount; len(slices.Compact(names)) != want || len(Table()) != want {
+		t.Errorf("got %d cells, want %d with different names: %q", len(Table()), want, names)
 	}
 }
 
 func TestEachProcedureHasALikelyCell(t *testing.T) {
 	for _, p := range procedures {
 		if !slices.ContainsFunc(Table(), func(c Cell) bool { return c.Procedure == p.name && c.IsLikelyWithHabit }) {
-			t.Errorf("a short search would leave out %s", p.name)
+			t.Errorf("%s has no likely cell, want one so that a short search plays it", p.name)
 		}
 	}
 }

@@ -2,23 +2,32 @@ package stages
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
-// A node that writes in the background goes on handling messages, which may replace what it is still writing. A write
-// normally ends before the next message arrives, so these stages stall an fsync until the interruption is over.
-
+// asyncWrites is the habit of a node that writes in the background.
 const asyncWrites = "async-storage-writes=true"
 
+// syncEntries is the procedure in which a node syncs entries. A node that does so in the background goes on handling
+// messages, which may replace what it is still writing. A write normally ends before the next message arrives, so these
+// stages stall an fsync until the interruption is over.
 var syncEntries = procedure{
-	name: "sync-entries", minNodes: 3, faults: []moves.Kind{moves.StalledSync},
+	name:     "sync-entries",
+	minNodes: 3,
+	faults:   []moves.Kind{moves.StalledSync},
 	stages: []stage{
 		{
-			name: "leader", when: "while an fsync of the leader stalls", keepsLog: true,
-			reach: func(sc *scene) { stallEntries(sc, sc.leader) },
-			habit: asyncWrites, likely: []string{newLeader, newLeaders},
+			name:     "leader",
+			when:     "while an fsync of the leader stalls",
+			keepsLog: true,
+			reach:    func(sc *scene) { stallEntries(sc, sc.leader) },
+			habit:    asyncWrites,
+			likely:   []string{newLeader, newLeaders},
 		},
 		{
-			name: "follower", when: "while an fsync of the node stalls", keepsLog: true,
-			reach: func(sc *scene) { stallEntries(sc, sc.node) },
-			habit: asyncWrites, likely: []string{newLeader, nodeTimeout},
+			name:     "follower",
+			when:     "while an fsync of the node stalls",
+			keepsLog: true,
+			reach:    func(sc *scene) { stallEntries(sc, sc.node) },
+			habit:    asyncWrites,
+			likely:   []string{newLeader, nodeTimeout},
 		},
 	},
 }
@@ -44,6 +53,7 @@ func snapshotStalled(sc *scene) {
 	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }))
 }
 
+// awaitTrap waits for at most the given number of elections until a trap has caught an operation.
 func (sc *scene) awaitTrap(trap moves.Trap, elections float64) moves.Observation {
 	return sc.AwaitSeen(elections, func() moves.Observation { return sc.Disks.Affected(trap) })
 }
@@ -54,8 +64,9 @@ func interruptStalled(sc *scene, node string, stall moves.Trap, observed moves.O
 	sc.exposed = node
 	sc.mustServe = false
 	sc.isQuorumUnknown = true
-	if sc.by.kind == crashes && sc.struck() == node { // The node could not start again otherwise.
-		sc.brake(stall.Fault)
+	// A node that crashes could not start again while its disk stalls, so the interruption must end the stall.
+	if sc.by.kind == crashes && sc.struck() == node {
+		sc.addHold(stall.Fault)
 	}
 	sc.interrupt(observed)
 	sc.Wait(connectLimit)

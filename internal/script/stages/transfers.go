@@ -2,22 +2,34 @@ package stages
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// transfer is the procedure in which the leader hands its leadership to the node.
 var transfer = procedure{
-	name: "transfer", minNodes: 3, faults: []moves.Kind{moves.Transfer}, overlaps: overlapsOfOthers,
+	name:     "transfer",
+	minNodes: 3,
+	faults:   []moves.Kind{moves.Transfer},
+	overlaps: overlapsOfOthers,
 	stages: []stage{
 		{
-			name: "waiting", when: "while a transfer waits for the node to catch up", reach: transferWaiting,
+			name:   "waiting",
+			when:   "while a transfer waits for the node to catch up",
+			reach:  transferWaiting,
 			likely: []string{reelection},
 		},
 		{
-			name: "requested", when: "while the node is being asked to take over", reach: transferRequested,
+			name:   "requested",
+			when:   "while the node is being asked to take over",
+			reach:  transferRequested,
 			likely: []string{lateToNode, breakToNode},
 		},
 		{
-			name: "campaigning", when: "while the node campaigns to take over", reach: transferCampaigning,
+			name:  "campaigning",
+			when:  "while the node campaigns to take over",
+			reach: transferCampaigning,
 		},
 		{
-			name: "elected", when: "before the leader learns that the node has taken over", reach: transferUnheard,
+			name:   "elected",
+			when:   "before the leader learns that the node has taken over",
+			reach:  transferUnheard,
 			likely: []string{newLeader},
 		},
 	},
@@ -30,8 +42,8 @@ func requestTransfer(sc *scene, before func()) moves.Observation {
 	return accepted()
 }
 
-// beginTransfer calls a function, and then sends the request for a transfer. That is repeated until a leader that loses
-// its quorum has stepped down, because it may give up the first transfer before that.
+// beginTransfer calls before, and then requests a transfer. The request is repeated until a leader that loses its
+// quorum has stepped down, because it may give up the first transfer before that.
 func beginTransfer(sc *scene, before func()) (accepted func() moves.Observation) {
 	sc.exposed = sc.struck()
 	elections := 1.0
@@ -55,20 +67,23 @@ func transferWaiting(sc *scene) {
 	}))
 }
 
+// transferRequested interrupts while the request to campaign is on its way to a node that has the whole log.
 func transferRequested(sc *scene) {
 	isComplete := sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
 	sc.Wait(0.05) // Wait for its acknowledgement to arrive.
 	sc.interrupt(isComplete, requestTransfer(sc, func() { sc.hold(only(sc.leader), only(sc.node)) }))
 }
 
+// transferCampaigning interrupts while the node's requests for votes are on their way.
 func transferCampaigning(sc *scene) {
 	sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
 	sc.Wait(0.05)
 	term := sc.Nodes.Term(sc.node)
 	requestTransfer(sc, func() { sc.hold(only(sc.node), sc.Nodes.Others(sc.node)) })
-	sc.interrupt(sc.Nodes.WithTerms(sc.AwaitSeen(0.3, func() moves.Observation {
+	campaigns := sc.AwaitSeen(0.3, func() moves.Observation {
 		return moves.Saw(sc.Nodes.Term(sc.node) > term, "%s campaigns after the request for a transfer", sc.node)
-	})))
+	})
+	sc.interrupt(sc.Nodes.WithTerms(campaigns))
 }
 
 // transferUnheard reads at the leader before the transfer, which may give it a lease, and again as soon as the node has
@@ -79,7 +94,7 @@ func transferUnheard(sc *scene) {
 	beginTransfer(sc, func() {
 		sc.hold(only(sc.node), only(sc.leader))
 		sc.Clients.Ask(sc.leader)
-		sc.brake(sc.Links.BlockSoon(moves.Partition, sc.Nodes.Others(sc.leader, sc.node), only(sc.leader)))
+		sc.addHold(sc.Links.BlockSoon(moves.Partition, sc.Nodes.Others(sc.leader, sc.node), only(sc.leader)))
 	})
 	hasTakenOver := sc.Nodes.WithTerms(sc.AwaitSeen(0.4, func() moves.Observation {
 		return moves.Saw(sc.Nodes.Leads(sc.node), "%s leads after the request for a transfer", sc.node)
