@@ -30,13 +30,15 @@ func (c *conclusion) advice() (advice []string) {
 	system := &c.subject.System
 	isDurable := c.subject.Described.Durable
 	lacksNamedFault := slices.Contains(slices.Collect(maps.Values(result.Named)), false)
-	add(c.ledger.tally.Count(tally.Passed) == 0 || lacksNamedFault || result.StillGrows(),
-		"a longer --budget, because the last tests still reached new states")
+	wasTooShort := c.ledger.tally.Count(tally.Passed) == 0 || lacksNamedFault || result.StillGrows()
+	add(wasTooShort, "a longer --budget, because the last tests still reached new states")
+
 	judgesIndexes := !c.ignoresIndexes && !c.subject.Plan.IgnoreIndexes
 	isMostlyWithoutIndexes := 2*c.ledger.coverage.needs[checkers.NeedIndexes] > result.Tests
 	lacksIndexes := judgesIndexes && isMostlyWithoutIndexes
 	add(hasSystemFile && lacksIndexes, "`last` and `commit` in `status`, which reveal "+
 		"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
+
 	missing := missingAbility(c.subject.Described.Works, c.performs)
 	add(hasSystemFile && missing != "", missing)
 	for _, text := range c.lifecycleAdvice() {
@@ -44,6 +46,7 @@ func (c *conclusion) advice() (advice []string) {
 	}
 	unpromised := c.missingPromises()
 	add(hasSystemFile && unpromised != "", unpromised)
+
 	hasLeftOutSizes := system.MinNodes+system.MaxNodes > 0 && c.subject.Plan.Cluster != "ssh"
 	add(hasSystemFile && len(system.Sizes) == 0 && hasLeftOutSizes,
 		"`cluster-sizes` in the system file, so that the search fails if one of these sizes does not start")
@@ -54,14 +57,18 @@ func (c *conclusion) advice() (advice []string) {
 		"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
 	add(len(system.Settings) > 0 && result.Coverage.Snapshots == 0 && hasSystemFile,
 		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
-	add(hasSystemFile && !c.subject.Set[plankey.Workload] && !slices.ContainsFunc(system.Workloads, needsOperations),
+	hasOnlyRegisters := !slices.ContainsFunc(system.Workloads, needsOperations)
+	add(hasSystemFile && !c.subject.Set[plankey.Workload] && hasOnlyRegisters,
 		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
+
 	for _, need := range slices.Sorted(maps.Keys(c.ledger.coverage.needs)) {
 		// A search itself lets a fault last for as long as the system does not serve.
-		useful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults &&
+		isUseful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults &&
 			need != checkers.NeedIndexes
-		add(hasSystemFile && useful && c.ledger.coverage.needs[need] == result.Tests, "for further checks, "+need.Advice())
+		isAlwaysMissing := c.ledger.coverage.needs[need] == result.Tests
+		add(hasSystemFile && isUseful && isAlwaysMissing, "for further checks, "+need.Advice())
 	}
+
 	// The other faults work on every cluster, or depend on the system.
 	for _, group := range []string{"clock", "disk"} {
 		fault, _ := schedule.Named(group)

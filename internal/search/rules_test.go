@@ -96,7 +96,10 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 		s.ledger.tally.Add(tally.Passed, 1)
 		s.ledger.tally.Heed(tally.Test{SetAside: []string{habit}})
 		s.ledger.result.Rules = reports.Checklist{{
-			Name: "log-is-repaired", Result: reports.RuleNotApplicable, Why: why, Lack: faultspec.SystemLacks,
+			Name:   "log-is-repaired",
+			Result: reports.RuleNotApplicable,
+			Why:    why,
+			Lack:   faultspec.SystemLacks,
 		}}
 		s.conclusion().concludeRules()
 		s.ledger.tally.Conclude(&s.ledger.result)

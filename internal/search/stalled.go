@@ -109,7 +109,10 @@ func (l *ledger) reportStuck(o *trial.Outcome) {
 	l.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
 	l.tally.Add(tally.Undecided, 1)
 	tally.CollectUndecided(&l.result, reports.Undecided{
-		Reason: "still stuck", Tests: 1, Example: name, Report: o.Report(),
+		Reason:  "still stuck",
+		Tests:   1,
+		Example: name,
+		Report:  o.Report(),
 	})
 	l.keep(o)
 }

@@ -84,7 +84,7 @@ func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 				t.Errorf("%d tests run at a time, want 3", got)
 			}
 			if !all.await(t.Context()) {
-				t.Error("no test may follow those that have ended")
+				t.Error("no test is admitted after the others have ended, want one")
 			}
 		}
 	})

@@ -46,8 +46,9 @@ func (d *driver) phases() []phase {
 	rare := []turn{
 		{source: promised, isDue: afterRounds(func() int { return d.lifecycleDistance(promised.NextPass()) })},
 		{
-			source: diskErrors, elections: cellElections,
-			isDue: afterRounds(func() int { return d.diskErrorDistance(diskErrors.NextPass()) }),
+			source:    diskErrors,
+			elections: cellElections,
+			isDue:     afterRounds(func() int { return d.diskErrorDistance(diskErrors.NextPass()) }),
 		},
 	}
 

@@ -14,9 +14,10 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 	for name, c := range map[string]struct {
 		answer   histories.Type
 		answerer string
-		beyond   follow.Change // in the files of the node beyond the cut
-		allVote  bool
-		want     []string
+		// beyond is the change in the files of the node beyond the cut.
+		beyond  follow.Change
+		allVote bool
+		want    []string
 	}{
 		"half commits":              {histories.OK, "n1", stored(1, 9, 9), true, []string{evidence.ScriptViolated}},
 		"not every node may vote":   {histories.OK, "n1", stored(1, 9, 9), false, []string{evidence.ScriptForbidden}},

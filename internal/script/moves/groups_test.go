@@ -37,7 +37,8 @@ func onNodes(t *testing.T, size int, c Cluster, play func(s *Player, steps *[]st
 func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) {
 	onNodes(t, 4, Cluster{ScriptNodes: 3}, func(s *Player, steps *[]string) {
 		for _, c := range []struct {
-			connected  []string // nil: as before
+			// connected is nil if the links stay as they are.
+			connected  []string
 			node, want string
 		}{
 			{nil, "n3", "kill n3"},
@@ -109,7 +110,8 @@ func TestALearnerIsMadeAndPromotedInTheWayThatTheSystemHas(t *testing.T) {
 
 func TestAScriptDoesNotWaitForAWitnessToWin(t *testing.T) {
 	for _, c := range []struct {
-		absent string // at the last write
+		// absent is the node that misses the last write.
+		absent string
 		quorum []string
 		waits  bool
 	}{

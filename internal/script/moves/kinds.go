@@ -27,65 +27,92 @@ var (
 	Reset            = Partition.With("connections", "reset")
 	Delay            = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
 	BreakConnections = Kind{
-		fault: "packet", params: schedule.Params{"kind": "reset", "share": "0.6", "direction": "in"},
-		begins: "connections to %s break in the middle of their data", ends: "the connections to %s work again",
+		fault:  "packet",
+		params: schedule.Params{"kind": "reset", "share": "0.6", "direction": "in"},
+		begins: "connections to %s break in the middle of their data",
+		ends:   "the connections to %s work again",
 	}
 	LimitRate = Kind{
-		fault: "packet", params: schedule.Params{"kind": "rate", "direction": "in"},
-		begins: "the links to %s carry little data", ends: "the links to %s are fast again",
+		fault:  "packet",
+		params: schedule.Params{"kind": "rate", "direction": "in"},
+		begins: "the links to %s carry little data",
+		ends:   "the links to %s are fast again",
 	}
 	LosePackets = Kind{
-		fault: "packet", params: schedule.Params{"kind": "loss", "share": "0.2", "direction": "in"},
-		begins: "some packets to %s are lost, and are sent again later", ends: "the late packets to %s arrive",
+		fault:  "packet",
+		params: schedule.Params{"kind": "loss", "share": "0.2", "direction": "in"},
+		begins: "some packets to %s are lost, and are sent again later",
+		ends:   "the late packets to %s arrive",
 	}
 	Pause     = Kind{fault: "pause", begins: "%s is paused", ends: "%s continues"}
 	Kill      = Kind{fault: "kill", begins: "a crash ends %s", ends: "a restart of %s begins"}
 	Stop      = Kind{fault: "term", begins: "%s is asked to stop, and exits", ends: Kill.ends}
 	PowerLoss = Kind{fault: "power-failure", begins: "the power of %s fails", ends: "the power of %s returns"}
 	TornWrite = Kind{
-		fault: "disk", params: schedule.Params{"kind": "torn-last"},
+		fault:  "disk",
+		params: schedule.Params{"kind": "torn-last"},
 		begins: "a write of %s fails after a part of it has reached the disk",
 	}
 	PowerLossAtSync = Kind{
-		fault: "kill-at", params: schedule.Params{"lost": faultspec.PowerPrefix},
-		begins: "the power of %s fails at an fsync", ends: "the power of %s returns",
+		fault:  "kill-at",
+		params: schedule.Params{"lost": faultspec.PowerPrefix},
+		begins: "the power of %s fails at an fsync",
+		ends:   "the power of %s returns",
 	}
 	CrashAtWrite = Kind{
-		fault: "kill-at", params: schedule.Params{"fsyncs": "0", "lost": "none"},
-		begins: "a crash ends %s between two of its writes", ends: Kill.ends,
+		fault:  "kill-at",
+		params: schedule.Params{"fsyncs": "0", "lost": "none"},
+		begins: "a crash ends %s between two of its writes",
+		ends:   Kill.ends,
 	}
 	FailedSync = Kind{
-		fault: "disk", params: schedule.Params{"kind": "error", "on": "fsync"},
-		begins: "the fsyncs of %s fail", ends: "the disk of %s works again",
+		fault:  "disk",
+		params: schedule.Params{"kind": "error", "on": "fsync"},
+		begins: "the fsyncs of %s fail",
+		ends:   "the disk of %s works again",
 	}
 	SlowSync = Kind{
-		fault: "disk", params: schedule.Params{"kind": "slow", "on": "fsync"},
-		begins: "the fsyncs of %s become slow", ends: "the disk of %s is fast again",
+		fault:  "disk",
+		params: schedule.Params{"kind": "slow", "on": "fsync"},
+		begins: "the fsyncs of %s become slow",
+		ends:   "the disk of %s is fast again",
 	}
 	ClockBack = Kind{
-		fault: "clock", params: schedule.Params{"kind": "jump", "clock": "realtime", "by": "-1m"},
-		begins: "the wall clock of %s is set back by a minute", ends: "the clock of %s is right again",
+		fault:  "clock",
+		params: schedule.Params{"kind": "jump", "clock": "realtime", "by": "-1m"},
+		begins: "the wall clock of %s is set back by a minute",
+		ends:   "the clock of %s is right again",
 	}
 	Remove = Kind{
-		fault: "remove", params: schedule.Params{"voters": "2"},
-		begins: "%s is removed from the cluster", ends: "%s joins again without data",
+		fault:     "remove",
+		params:    schedule.Params{"voters": "2"},
+		begins:    "%s is removed from the cluster",
+		ends:      "%s joins again without data",
 		requested: "the removal of %s is requested",
 	}
 	RemoveRunning = Kind{
-		fault: "remove-running", begins: "%s is removed from the cluster, and keeps running", ends: Remove.ends,
+		fault:     "remove-running",
+		begins:    "%s is removed from the cluster, and keeps running",
+		ends:      Remove.ends,
 		requested: Remove.requested,
 	}
 	AddVoter = Kind{
-		fault: "add", params: schedule.Params{"as": "voter"},
-		begins: "%s joins again without data, as a voter", requested: "the addition of %s as a voter is requested",
+		fault:     "add",
+		params:    schedule.Params{"as": "voter"},
+		begins:    "%s joins again without data, as a voter",
+		requested: "the addition of %s as a voter is requested",
 	}
 	AddLearner = Kind{
-		fault: "add", params: schedule.Params{"as": "learner"},
-		begins: "%s joins again without data, as a learner", ends: Demote.ends,
+		fault:     "add",
+		params:    schedule.Params{"as": "learner"},
+		begins:    "%s joins again without data, as a learner",
+		ends:      Demote.ends,
 		requested: "the addition of %s as a learner is requested",
 	}
 	Demote = Kind{
-		fault: "demote", begins: "%s becomes a learner", ends: "%s is promoted",
+		fault:     "demote",
+		begins:    "%s becomes a learner",
+		ends:      "%s is promoted",
 		requested: "the demotion of %s is requested",
 	}
 	// Learners is what [Members.MakeLearners] needs of a system, which can promote a node if it has any way to make one.
@@ -97,24 +124,31 @@ var (
 // These faults act on the storage of a node.
 var (
 	StalledSync = Kind{
-		fault: "disk", params: schedule.Params{"kind": "stall", "on": faultspec.OnFsync},
-		begins: "an fsync of %s stalls", ends: FailedSync.ends,
+		fault:  "disk",
+		params: schedule.Params{"kind": "stall", "on": faultspec.OnFsync},
+		begins: "an fsync of %s stalls",
+		ends:   FailedSync.ends,
 	}
 	StalledCreation = Kind{
-		fault: "disk", params: schedule.Params{"kind": "stall", "on": faultspec.OnCreate},
-		begins: "%s is held as it creates a file", ends: "%s can create its file",
+		fault:  "disk",
+		params: schedule.Params{"kind": "stall", "on": faultspec.OnCreate},
+		begins: "%s is held as it creates a file",
+		ends:   "%s can create its file",
 	}
 	// Wipe is what [Disks.Wipe] needs.
 	Wipe = Kind{
-		fault: "amnesia", params: schedule.Params{faultspec.Rejoin: faultspec.RejoinRequired},
+		fault:  "amnesia",
+		params: schedule.Params{faultspec.Rejoin: faultspec.RejoinRequired},
 		begins: "%s starts again without its data",
 	}
 )
 
 // DelayGoroutines is what [Faults.DelayGoroutines] needs.
 var DelayGoroutines = Kind{
-	fault: "cpu", params: schedule.Params{"delay": "1s"},
-	begins: "one kind of goroutine falls behind on each of %s", ends: "the goroutines of %s are no longer delayed",
+	fault:  "cpu",
+	params: schedule.Params{"delay": "1s"},
+	begins: "one kind of goroutine falls behind on each of %s",
+	ends:   "the goroutines of %s are no longer delayed",
 }
 
 // leave is like [Remove], but tells nothing at its end, because the node has joined as a learner by then.
@@ -123,7 +157,8 @@ var leave = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begi
 // FailedOperation returns the fault that lets a single operation of one kind fail. The first one has the number 1.
 func FailedOperation(on string, number int) Kind {
 	return Kind{
-		fault: "disk", params: schedule.Params{"kind": "error", "on": on, "after": fmt.Sprint(number - 1), "count": "1"},
+		fault:  "disk",
+		params: schedule.Params{"kind": "error", "on": on, "after": fmt.Sprint(number - 1), "count": "1"},
 		begins: fmt.Sprintf("%s number %d of %%s fails", on, number),
 	}
 }

@@ -120,7 +120,8 @@ func TestTheWeakestObservationDecides(t *testing.T) {
 func TestALogLineShowsASnapshotOnlyFromTheRightNodeAtTheRightTime(t *testing.T) {
 	const installs = "installing snapshot 17"
 	for name, c := range map[string]struct {
-		atStart, before, node, line string // atStart lists the nodes that have logged the line then
+		// atStart lists the nodes that have logged the line at their start.
+		atStart, before, node, line string
 		shows                       bool
 	}{
 		"the node installs one":     {node: "n3", line: installs, shows: true},

@@ -65,7 +65,8 @@ func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
 
 // A snapshot that is written from the live state has the effects of entries after its index, which are applied again.
 func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
-	const repeated = window + 1 // always has both swaps of a pair
+	// This many changes always include both swaps of a pair.
+	const repeated = window + 1
 	for updates, shows := range map[string]bool{register.CAS: true, register.Delete: false} {
 		before, changes := changesWith(register.Write, updates)
 		want := applied(before, changes)

@@ -43,7 +43,7 @@ func changesAfter(t *testing.T, script, base string, marks []byte) string {
 	shell := exec.Command("sh", "-ec", setup+script, "sh", original)
 	shell.Dir = t.TempDir()
 	if out, err := shell.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("the script failed with %v: %s", err, out)
 	}
 	paths, err := filepath.Glob(filepath.Join(shell.Dir, "repo/m/*.go"))
 	if err != nil {
@@ -82,7 +82,8 @@ func TestTheChangedLinesAreThoseOfTheBranchAndTheWorkingTree(t *testing.T) {
 		"clone of a branch": {script: "edit second; commit; clone", want: second},
 		"not pushed":        {script: "git checkout main; clone; edit second; commit", want: second},
 		"pull request": {
-			script: "edit first; commit; git branch target; edit second; commit; clone; git checkout --detach", want: second,
+			script: "edit first; commit; git branch target; edit second; commit; clone; git checkout --detach",
+			want:   second,
 		},
 		"submodule": {
 			script: "cd ..; mv .git m; cd m; commit; cd ..; git init -b main; commit; cd m; git checkout -B main; " +

@@ -156,7 +156,11 @@ func (m *measuredFile) isSet(mark int) bool {
 
 func (m *measuredFile) placeOf(line codeLine, state reports.LineState) reports.ChangedPlace {
 	return reports.ChangedPlace{
-		File: m.name, Line: line.number, LastLine: line.number, Lines: 1, State: state,
-		Text: words.SafeLine(m.texts[line.number-1], maxQuoted),
+		File:     m.name,
+		Line:     line.number,
+		LastLine: line.number,
+		Lines:    1,
+		State:    state,
+		Text:     words.SafeLine(m.texts[line.number-1], maxQuoted),
 	}
 }

@@ -181,7 +181,13 @@ func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
 func merge(same []candidate) evidence.SharedEvent {
 	c := same[max(0, slices.IndexFunc(same, func(c candidate) bool { return c.Line == "" }))]
 	e := evidence.SharedEvent{
-		Node: c.Node, At: c.At, Does: c.Does, Did: c.Did, Failed: c.failed, Passed: c.passed, OnAffected: c.isOnAffected,
+		Node:       c.Node,
+		At:         c.At,
+		Does:       c.Does,
+		Did:        c.Did,
+		Failed:     c.failed,
+		Passed:     c.passed,
+		OnAffected: c.isOnAffected,
 	}
 	if c.Line == "" {
 		e.Kind = c.Kind

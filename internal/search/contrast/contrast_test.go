@@ -87,7 +87,8 @@ func TestAtMostThreeEventsAreShownAndOneIsOfTheTimeline(t *testing.T) {
 
 func TestACommonEventIsShownOnlyIfItIsAlwaysOnTheAffectedNode(t *testing.T) {
 	for isAlways, want := range map[bool]string{
-		true: "[the affected node restarted: 30 of 30 failed tests, 10 of 30 others]", false: "[]",
+		true:  "[the affected node restarted: 30 of 30 failed tests, 10 of 30 others]",
+		false: "[]",
 	} {
 		var failed, passed Tests
 		var last Test

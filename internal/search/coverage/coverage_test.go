@@ -46,7 +46,8 @@ func covered(workload, fault, skipped string) reports.Coverage {
 	c := New()
 	c.Add(Test{ListedTest: reports.ListedTest{Workload: workload, Nodes: 3}, Results: results}, time.Second)
 	return c.Result(Scope{
-		Workloads: []string{"register", "set", "bank"}, Nemesis: []string{"kill", "pause", "clock"},
+		Workloads: []string{"register", "set", "bank"},
+		Nemesis:   []string{"kill", "pause", "clock"},
 		Obstacle: func(fault schedule.Fault, _ schedule.Params) string {
 			return map[string]string{"clock": "needs root"}[fault.About().Name]
 		},

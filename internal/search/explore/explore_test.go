@@ -14,8 +14,10 @@ import (
 
 // described is a system with several workloads, a setting and some events, on which every fault works.
 var described = System{
-	Workloads: []string{"register", "set", "bank"}, MaxValueSize: 4 << 20, MaxLinkDelay: 25 * time.Millisecond,
-	Settings: []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
+	Workloads:    []string{"register", "set", "bank"},
+	MaxValueSize: 4 << 20,
+	MaxLinkDelay: 25 * time.Millisecond,
+	Settings:     []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
 	Events: []Event{
 		{Trigger: schedule.Trigger{Log: "rare"}, Count: 1}, {Trigger: schedule.Trigger{Log: "common"}, Count: 5000},
 	},
@@ -49,7 +51,7 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 		for _, step := range test.Schedule.Steps {
 			fault, _ := schedule.Named(step.Fault)
 			if about := fault.About(); about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
-				t.Fatalf("seed %d: a correct system may not survive %+v", test.Schedule.Seed, step)
+				t.Fatalf("seed %d: got %+v, want only steps that a correct system survives", test.Schedule.Seed, step)
 			}
 			seen[step.Fault] = true
 			seen[step.Entry] = true
@@ -98,7 +100,11 @@ func TestAnyTimeLimitGivesAValidSchedule(t *testing.T) {
 
 func TestFixedValuesStay(t *testing.T) {
 	fixed := Test{
-		Nodes: 4, Workload: "queue", Rate: 7, TimeLimit: 3 * time.Second, Nemesis: []string{"pause", "idle-election"},
+		Nodes:     4,
+		Workload:  "queue",
+		Rate:      7,
+		TimeLimit: 3 * time.Second,
+		Nemesis:   []string{"pause", "idle-election"},
 	}
 	for _, test := range drawn(described, fixed) {
 		if test.Nodes != 4 || test.Workload != "queue" || test.Rate != 7 || test.TimeLimit != 3*time.Second {
@@ -146,7 +152,7 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 		corrupts := func(s schedule.Step) bool { return s.Fault == "file" || s.Params["kind"] == "garble" }
 		for _, step := range test.Schedule.Steps {
 			if corrupts(step) != corrupts(test.Schedule.Steps[0]) || corrupts(step) && step.Lane != 1 {
-				t.Fatalf("seed %d mixes a corruption with %+v", test.Schedule.Seed, step)
+				t.Fatalf("seed %d has the step %+v, want either only corruptions in lane 1, or none", test.Schedule.Seed, step)
 			}
 			seen[step.Params["kind"]]++
 		}

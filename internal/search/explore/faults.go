@@ -376,7 +376,8 @@ func (f *faults) adapt(c template, usual time.Duration) time.Duration {
 	switch {
 	case c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(weights.quickRestart):
 		return f.duration(time.Millisecond, f.election)
-	case c.about.EndsAtElection: // The step must last long enough for that election.
+	case c.about.EndsAtElection:
+		// The step must last long enough for that election.
 		return max(usual, 3*f.election)
 	}
 	return usual

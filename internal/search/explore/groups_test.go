@@ -22,7 +22,7 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 		counts[test.Groups] = true
 		if test.Groups == 0 {
 			if !reflect.DeepEqual(test, Draw(seed, single, Test{})) {
-				t.Errorf("seed %d has one group, but differs from the test of a system without groups", seed)
+				t.Errorf("seed %d has one group, want the same test as for a system without groups", seed)
 			}
 			continue
 		}
@@ -62,10 +62,10 @@ func TestOnlyGroupsWithKeysMoveAndOnlyIfTheSystemCan(t *testing.T) {
 			t.Errorf("seed %d: got %+v, want several groups, and moves that aim at a group with keys", seed, test)
 		}
 		if Draw(seed, unable, Test{Groups: 4}).Schedule.Needs(schedule.Membership) {
-			t.Errorf("seed %d changes members that are fixed", seed)
+			t.Errorf("seed %d changes the members, want no change of fixed members", seed)
 		}
 		if Draw(seed, system, Test{Groups: 1}).Schedule.Needs(schedule.GroupMembers) {
-			t.Errorf("seed %d moves the only group", seed)
+			t.Errorf("seed %d moves a group, want no move if there is only one", seed)
 		}
 	}
 }

@@ -96,7 +96,11 @@ func duringStart(step schedule.Step) []schedule.Step {
 // isolation returns a step that cuts the node off from all others.
 func (l lifecycle) isolation(at time.Duration) schedule.Step {
 	return schedule.Step{
-		At: at, Duration: l.wait, Fault: "partition", Target: l.node, Params: schedule.Params{"kind": "isolate"},
+		At:       at,
+		Duration: l.wait,
+		Fault:    "partition",
+		Target:   l.node,
+		Params:   schedule.Params{"kind": "isolate"},
 	}
 }
 

@@ -180,8 +180,11 @@ func (f *faults) round() (steps []schedule.Step) {
 // pair.
 func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 	limit := schedule.Step{
-		Fault: "cpu", Target: schedule.All, Params: schedule.Params{"cores": pick(f.dice, weights.coresInRaces)},
-		Entry: f.entry, Lane: racesLane,
+		Fault:  "cpu",
+		Target: schedule.All,
+		Params: schedule.Params{"cores": pick(f.dice, weights.coresInRaces)},
+		Entry:  f.entry,
+		Lane:   racesLane,
 	}
 	if !f.system.Leaderless && len(f.nodes) >= 3 && f.chance(weights.racesOnLeader) {
 		limit.Target = schedule.Leader

@@ -55,7 +55,7 @@ func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
 		t.Errorf("got %s, want a rate below 40 and at most 10 s", got)
 	}
 	if fails, _ := simulatedBug(t.Context(), got); !fails {
-		t.Error("the smallest case does not fail")
+		t.Error("the smallest case passes, want it to fail like the first one")
 	}
 	if trials > 300 {
 		t.Errorf("it took %d trials, want at most 300", trials)

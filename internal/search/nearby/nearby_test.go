@@ -53,7 +53,7 @@ func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 			}
 		}
 		if variant.Faults.Seed != seed || !reflect.DeepEqual(variant, original.Variant(seed)) {
-			t.Fatalf("the variant does not follow from the seed %d", seed)
+			t.Fatalf("seed %d: want a variant that has this seed, and is the same each time", seed)
 		}
 		lengths[variant.TimeLimit] = true
 		rounds[len(variant.Faults.Steps)/3] = true
@@ -111,7 +111,8 @@ func TestAScriptKeepsItsRuleAndItsTimeLimit(t *testing.T) {
 
 func TestASimilarVariantKeepsTheSeedAndMovesEachStepOnlyALittle(t *testing.T) {
 	original := Test{TimeLimit: 9 * time.Second, Faults: schedule.Schedule{
-		Seed: 7, Steps: []schedule.Step{{At: 3 * time.Second, Duration: time.Second, Fault: "pause"}},
+		Seed:  7,
+		Steps: []schedule.Step{{At: 3 * time.Second, Duration: time.Second, Fault: "pause"}},
 	}}
 	times := make(map[time.Duration]bool)
 	for seed := range uint64(100) {

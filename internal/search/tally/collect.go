@@ -32,7 +32,10 @@ func ViolationOf(j *rundir.Judgement, by []string) (found *checkers.Result) {
 // FailureOf returns the failure of one test in which a checker has found a violation. The caller adds its run.
 func FailureOf(j *rundir.Judgement, violation *checkers.Result) reports.Failure {
 	return reports.Failure{
-		Kind: cmp.Or(j.Kind, violation.Checker), Cause: ExitCause(j.Results), Checker: violation.Checker, Tests: 1,
+		Kind:    cmp.Or(j.Kind, violation.Checker),
+		Cause:   ExitCause(j.Results),
+		Checker: violation.Checker,
+		Tests:   1,
 	}
 }
 

@@ -116,7 +116,10 @@ func (t *Tally) Merge(other Tally) {
 		t.Add(Outcome(outcome), tests)
 	}
 	t.Heed(Test{
-		Obstacle: other.obstacle, Caveats: other.caveats, SetAside: other.setAside, Warnings: other.warnings,
+		Obstacle: other.obstacle,
+		Caveats:  other.caveats,
+		SetAside: other.setAside,
+		Warnings: other.warnings,
 		Features: other.features,
 	})
 	t.LeaveOut(other.leftOut...)

@@ -140,7 +140,7 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 	for seed := range uint64(40) {
 		plan := s.cellTest(rule, seed, true).Plan
 		if plan.Workload == "register" && !plan.Deletes {
-			t.Errorf("the node misses no delete with the seed %d", seed)
+			t.Errorf("the seed %d has registers without deletes, want deletes", seed)
 		}
 		seen = lists.Union(seen, append(plan.Settings, plan.Workload, trial.ClustersOf(plan.Nodes)))
 	}
@@ -169,11 +169,11 @@ func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 		}
 		large++
 		if !slices.Contains(plan.Settings, "message-bytes=256") {
-			t.Errorf("the seed %d has large values without a snapshot or a low limit", seed)
+			t.Errorf("the seed %d has large values, want them only with message-bytes=256", seed)
 		}
 	}
 	if large == 0 {
-		t.Error("no test has large values")
+		t.Error("no test has large values, want some")
 	}
 }
 

@@ -19,7 +19,7 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 		series := s.nextSeries()
 		next, err := s.Next()
 		if next == nil {
-			t.Fatalf("the series %s has no test, and the error %v", series.Procedure, err)
+			t.Fatalf("the series %s returned the error %v, want a test", series.Procedure, err)
 		}
 		name := next.Rule()
 		played[series.Procedure] = append(played[series.Procedure], name[strings.LastIndex(name, ".")+1:])
@@ -48,7 +48,7 @@ func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
 	for s.NextPass() > 0 {
 		next, err := s.Next()
 		if next == nil {
-			t.Fatalf("a waiting series has no test, and the error %v", err)
+			t.Fatalf("a waiting series returned the error %v, want a test", err)
 		}
 		running = append(running, next)
 	}

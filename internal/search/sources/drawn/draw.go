@@ -34,36 +34,15 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 	if scripted, due := s.randomMoves(seed); due && !system.WantsAbsences && preload == 0 {
 		return scripted
 	}
-	system.Events = s.progress.Events()
-	system.Covered = s.progress.Faults()
-	if s.subject.DrawnTests > 2*subject.BasicEvery && s.subject.Budget >= subject.MinBudgetForProbes {
-		// A short search has no time for a test in which a node misses a long backlog.
-		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
-	}
-	if system.WantsAbsences {
-		// The test derives its rate from the time of an election.
-		system.Throughput = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
-	} else if s.subject.Timing.WallClock && s.subject.DrawnTests%subject.BasicEvery != busyAt {
-		quietRate := max(subject.MinQuietRate, quietOperations/system.ElectionOf(seed).Seconds())
-		system.Throughput = min(system.Throughput, quietRate)
-	}
-	groupsHadTheirShare := s.withManyGroups > time.Since(s.subject.Started)/manyGroupsShare
-	isEarly := s.subject.DrawnTests <= 2*subject.BasicEvery
-	if !s.subject.Timing.WallClock && (isEarly || groupsHadTheirShare) {
-		system.MaxGroups = min(system.MaxGroups, fewGroups)
-	}
-	system.Workloads = withMoreWatches(system.Workloads)
-	hasFirstAbsences := system.WantsAbsences && s.subject.DrawnTests == s.subject.Timing.AbsencesAt[0]
-	if hasFirstAbsences && slices.Contains(system.Workloads, "watch") {
-		// The scripts have snapshots too, but never below an open watch.
-		system.Workloads = []string{"watch"}
-	}
+	s.adaptToPosition(&system, seed)
+
 	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
 	left := max(s.subject.Left()-overhead, minLength)
 	shortest := min(max(7*overhead/2, minLength), left)
 	longest := min(max(shortest, s.subject.Budget/4, 6*system.Election), left)
 	plan, faults := s.drawPlan(seed, system)
+	// A basic test lasts about 20 elections, which leaves time for several faults.
 	basicLength := min(max(20*system.ElectionOf(seed), shortest), longest)
 	switch {
 	case s.isDue(basicAt):
@@ -89,6 +68,35 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 		plan.Nemesis = s.subject.Survivable(plan.Nemesis)
 	}
 	return trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
+}
+
+// adaptToPosition changes the description of the system for the next test: it adds what earlier tests have seen, and
+// limits the rate, the groups and the workloads to those that suit the position of the test in the search.
+func (s *Source) adaptToPosition(system *explore.System, seed uint64) {
+	system.Events = s.progress.Events()
+	system.Covered = s.progress.Faults()
+	if s.subject.DrawnTests > 2*subject.BasicEvery && s.subject.Budget >= subject.MinBudgetForProbes {
+		// A short search has no time for a test in which a node misses a long backlog.
+		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
+	}
+	if system.WantsAbsences {
+		// The test derives its rate from the time of an election.
+		system.Throughput = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
+	} else if s.subject.Timing.WallClock && s.subject.DrawnTests%subject.BasicEvery != busyAt {
+		quietRate := max(subject.MinQuietRate, quietOperations/system.ElectionOf(seed).Seconds())
+		system.Throughput = min(system.Throughput, quietRate)
+	}
+	groupsHadTheirShare := s.withManyGroups > time.Since(s.subject.Started)/manyGroupsShare
+	isEarly := s.subject.DrawnTests <= 2*subject.BasicEvery
+	if !s.subject.Timing.WallClock && (isEarly || groupsHadTheirShare) {
+		system.MaxGroups = min(system.MaxGroups, fewGroups)
+	}
+	system.Workloads = withMoreWatches(system.Workloads)
+	hasFirstAbsences := system.WantsAbsences && s.subject.DrawnTests == s.subject.Timing.AbsencesAt[0]
+	if hasFirstAbsences && slices.Contains(system.Workloads, "watch") {
+		// The scripts have snapshots too, but never below an open watch.
+		system.Workloads = []string{"watch"}
+	}
 }
 
 // withMoreWatches lists the workload watch several times among many others, because those share most of their code.

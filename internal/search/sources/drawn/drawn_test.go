@@ -235,7 +235,7 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 	chosen := harness.DefaultPlan()
 	chosen.Groups = 2
 	if groups := third(chosen, 6).Groups; groups != 2 {
-		t.Errorf("%d groups instead of the 2 that the user has chosen", groups)
+		t.Errorf("got %d groups, want the 2 that the user has chosen", groups)
 	}
 }
 
