@@ -211,7 +211,8 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 
 func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
-	for _, line := range []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"} {
+	lines := []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"}
+	for _, line := range lines {
 		crash := invalid("exits")
 		crash.Evidence = &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{line}}}}}
 		s.ledger.record(subjecttest.Ran(t, "crash", crash))

@@ -67,7 +67,8 @@ func TestATailIsJudgedEvenIfALaterMoveHasMissed(t *testing.T) {
 				s.giveUp(stuck)
 			})
 		})
-		if slices.Contains(got, evidence.ScriptForbidden) != (answer == histories.OK) || got[len(got)-1] != evidence.ScriptMissed {
+		isForbidden := slices.Contains(got, evidence.ScriptForbidden)
+		if isForbidden != (answer == histories.OK) || got[len(got)-1] != evidence.ScriptMissed {
 			t.Errorf("after the answer %s the events are %q, want a miss, and an accusation only after ok", answer, got)
 		}
 	}
@@ -95,7 +96,8 @@ func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
 			withPlayer(t, Cluster{Status: status, AsksNodes: asks}, func(s *Player) {
 				up, down := s.Nodes.SawUp("n1", follow.Yes, "%s is up"), s.Nodes.SawUp("n1", follow.No, "%s is down")
 				if up.IsSeen() != (asks && isUp) || down.IsSeen() != (asks && !isUp) {
-					t.Errorf("up: %t, asked: %t: got %+v and %+v, want only the true state of an asked node to be seen", isUp, asks, up, down)
+					t.Errorf("up: %t, asked: %t: got %+v and %+v, want only the true state of an asked node to be seen",
+						isUp, asks, up, down)
 				}
 			})
 		}

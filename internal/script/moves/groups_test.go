@@ -137,7 +137,8 @@ func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 			for _, node := range s.Nodes.Others() {
 				alone, others := len(s.Nodes.membersOf(node)), len(s.Nodes.membersOf(s.Nodes.Others(node)...))
 				if 2*alone > size || 2*others <= size || alone+others != size {
-					t.Errorf("of %d nodes, %s stands for %d, and the others for %d, want a minority and the rest", size, node, alone, others)
+					t.Errorf("of %d nodes, %s stands for %d, and the others for %d, want a minority and the rest",
+						size, node, alone, others)
 				}
 				if cut := s.Nodes.pairsBetween(s.Nodes.Others(node)); len(cut) != 2*alone*others {
 					t.Errorf("of %d nodes, %s is isolated by %v, want %d cuts", size, node, cut, 2*alone*others)

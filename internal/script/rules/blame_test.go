@@ -14,7 +14,13 @@ import (
 
 // lostWrite returns a failure in which the script of a rule has reached its situation, and lost a write.
 func lostWrite(rule string, mechanism evidence.Mechanism, circumstances ...string) Failure {
-	return Failure{Rule: rule, InSituation: true, Symptom: "lost-write", Mechanism: mechanism, Circumstances: circumstances}
+	return Failure{
+		Rule:          rule,
+		InSituation:   true,
+		Symptom:       "lost-write",
+		Mechanism:     mechanism,
+		Circumstances: circumstances,
+	}
 }
 
 func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {

@@ -50,7 +50,8 @@ func TestTheVerdictNamesWhatWasLeftOutOnce(t *testing.T) {
 	}
 	tally.LeaveOut("large values", "1 node")
 	tally.LeaveOut("1 node")
-	if got := tally.Verdict(); got.Status != rundir.StatusValid || !strings.HasSuffix(got.Reason, ": 1 node; large values") {
+	got := tally.Verdict()
+	if got.Status != rundir.StatusValid || !strings.HasSuffix(got.Reason, ": 1 node; large values") {
 		t.Errorf("got %+v, want valid, with 1 node and large values named once each", got)
 	}
 }
