@@ -1,6 +1,6 @@
 // Package checklist decides how the script of a rule is played, what its run says about the rule, and when a checklist
-// passes. The command checker rules, the sweeps of reference nodes and go test all use it, so they differ only in how
-// they start a run.
+// passes. The command "checker rules", the simulation of reference nodes and "go test" all use it, so they differ only
+// in how they start a run.
 package checklist
 
 import (
@@ -13,12 +13,16 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Script returns the script of a rule for a schedule, and the time limit of its run. The limit is generous, because
-// most scripts end by themselves after a tenth of it.
+// Script returns the script of a rule for a schedule, and the time limit of its run. election is about how long the
+// system takes to replace a leader, and resets says whether the cluster can reset connections. The limit is generous,
+// because most scripts end by themselves after a tenth of it.
 func Script(rule rules.Rule, election time.Duration, resets bool) (script *schedule.Script, limit time.Duration) {
-	const elections = 120
+	const (
+		minLimit         = 2 * time.Minute
+		limitInElections = 120
+	)
 	script = &schedule.Script{Rule: rule.Name, Election: election, Resets: resets}
-	return script, max(2*time.Minute, elections*election).Round(time.Second)
+	return script, max(minLimit, limitInElections*election).Round(time.Second)
 }
 
 // Result is what the test of a rule has shown. Saved searches have these values.
@@ -43,22 +47,34 @@ type Line struct {
 	Why string
 }
 
-// LineOf returns the result of a rule whose run has no violation. undecided says why that run is not valid, and is ""
-// if it is. mayHaveSnapshots is whether the run had a setting that makes snapshots frequent.
+// LineOf returns the result of a rule whose run has no violation. undecided says why the run is not valid, and is "" if
+// it is valid. mayHaveSnapshots says whether the run had a setting that makes snapshots frequent.
 //
-// A line excuses nothing: an unproven finding of its run keeps the whole checklist from passing, through the tally.
+// The line describes only the rule. If the run has a finding that could not be proven, the line is merely NotReached,
+// so the caller must also count the run's own verdict before it lets the checklist pass.
 func LineOf(reach rules.Reach, undecided string, mayHaveSnapshots bool) Line {
+	// Without such a setting, a script cannot be expected to write enough for a snapshot.
+	cannotForceSnapshot := reach.NoSnapshot && !mayHaveSnapshots
 	switch {
-	case reach.Unfit, reach.NoSnapshot && !mayHaveSnapshots:
-		return Line{NotApplicable, reach.Why}
+	case reach.Unfit || cannotForceSnapshot:
+		return Line{Result: NotApplicable, Why: reach.Why}
 	case reach.Why != "" || undecided != "":
-		return Line{NotReached, cmp.Or(reach.Why, undecided)}
+		return Line{Result: NotReached, Why: cmp.Or(reach.Why, undecided)}
 	}
-	return Line{Held, reach.Unobserved}
+	return Line{Result: Held, Why: reach.Unobserved}
 }
 
-// Count counts the results of a checklist. NotTried has the rules for which a search had no time.
-type Count struct{ Held, Unconfirmed, Violated, NotReached, NotTried, NotApplicable int }
+// Count has the number of rules with each result in a checklist.
+type Count struct {
+	Held int
+	// Unconfirmed counts the rules among Held whose situation could not be observed.
+	Unconfirmed int
+	Violated    int
+	NotReached  int
+	// NotTried counts the rules for which a search had no time. They have no [Line], so the caller sets this field.
+	NotTried      int
+	NotApplicable int
+}
 
 // Add counts a line. An unconfirmed rule also counts as held.
 func (c *Count) Add(line Line) {
@@ -83,7 +99,7 @@ const heldPerUnreached = 3
 // IsEnough reports whether so many rules have held that a checklist without a violation passes.
 func (c Count) IsEnough() bool { return c.Held > 0 && c.Held >= heldPerUnreached*c.NotReached }
 
-// String lists the numbers.
+// String returns a summary such as "3 rules: 2 held, 0 violated, 0 not reached, 1 not applicable".
 func (c Count) String() string {
 	held := fmt.Sprint(c.Held, " held")
 	if c.Unconfirmed > 0 {

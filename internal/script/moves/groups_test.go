@@ -85,9 +85,9 @@ func TestAScriptThatChangesTheMembersSetsTheFurtherNodesAside(t *testing.T) {
 		cluster := Cluster{ScriptNodes: 5, ScriptFaults: []schedule.Step{c.kind.Step()}, NoDemotion: c.noDemotion}
 		onNodes(t, 7, cluster, func(s *Player, steps *[]string) {
 			s.Heal()
-			if got := strings.Join(*steps, "; "); got != c.want || !slices.Equal(s.Nodes.Others(), s.cluster.Nodes[:5]) {
+			if got := strings.Join(*steps, "; "); got != c.want || !slices.Equal(s.Nodes.All(), s.cluster.Nodes[:5]) {
 				t.Errorf("%s: the steps are %q and the script has %s, want %q and five nodes",
-					c.kind.fault, got, s.Nodes.Others(), c.want)
+					c.kind.fault, got, s.Nodes.All(), c.want)
 			}
 		})
 	}
@@ -134,7 +134,7 @@ func TestAScriptDoesNotWaitForAWitnessToWin(t *testing.T) {
 func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 	for _, size := range []int{3, 5, 6, 7} {
 		onNodes(t, size, Cluster{ScriptNodes: 3}, func(s *Player, _ *[]string) {
-			for _, node := range s.Nodes.Others() {
+			for _, node := range s.Nodes.All() {
 				alone, others := len(s.Nodes.membersOf(node)), len(s.Nodes.membersOf(s.Nodes.Others(node)...))
 				if 2*alone > size || 2*others <= size || alone+others != size {
 					t.Errorf("of %d nodes, %s stands for %d, and the others for %d, want a minority and the rest",

@@ -147,7 +147,7 @@ func (s *Leaders) StopAtVictory(one, other string) (winner, voter string) {
 	if s.AwaitVictory(one, other) == other {
 		winner, voter = other, one
 	}
-	s.links.Connect()
+	s.links.IsolateAll()
 	return winner, voter
 }
 

@@ -34,6 +34,12 @@ type linkState struct {
 // delivers what was sent over a cut link when the link returns, unless the connection has ended.
 func (s *Links) Connect(nodes ...string) { s.Split(nodes) }
 
+// IsolateAll cuts every link between the nodes of the script. It is [Links.Connect] without any node.
+func (s *Links) IsolateAll() { s.Connect() }
+
+// IsolateAllAndReset is like [Links.IsolateAll], but loses what is sent meanwhile, as [Links.ConnectAndReset] does.
+func (s *Links) IsolateAllAndReset() { s.ConnectAndReset() }
+
 // ConnectAndReset is like [Links.Connect], but what is sent over a cut link is lost, because the next move on the
 // links resets its connection. On a cluster that cannot do that it is [Links.Connect], so a script that depends on the
 // loss lists [Reset] among its faults.

@@ -18,9 +18,10 @@ type Logs struct {
 // storeTime is how long a node may take to store writes that it has got, in elections.
 const storeTime = 0.3
 
-// Has observes that a node has stored at least a number of some writes. It waits for a moment until it has all.
+// Has observes that a node has stored no fewer than least of the writes. It waits up to storeTime for the node to store
+// all of them, so a script may also call it only in order to wait.
 //
-// A node that has none refutes nothing by itself, because it may keep uncommitted entries in memory.
+// If the node shows none of the writes, that alone refutes nothing, because it may keep uncommitted entries in memory.
 func (s *Logs) Has(node string, w Writes, least int) Observation {
 	if !s.core.isActive() {
 		return Observation{}
@@ -74,21 +75,23 @@ func (s *Logs) Lacks(w Writes, nodes ...string) Observation {
 	return Seen("%s %s %s", lists.And(nodes), verb, describeKeys(w.keys()))
 }
 
-// HasUnacknowledged observes that a node has one of those writes that have not succeeded.
-func (s *Logs) HasUnacknowledged(node string, w Writes) Observation {
+// SuccessorHasUnacknowledged observes that the successor of a leader that has exited stores at least one of the writes
+// which that leader did not acknowledge. w has the writes that were sent to the former leader.
+func (s *Logs) SuccessorHasUnacknowledged(successor string, w Writes) Observation {
 	s.core.locked(func() { w.requests = lists.Filter(w.requests, func(r *request) bool { return !r.succeeded() }) })
 	if w.Count() == 0 {
 		return Saw(false, "a write had no acknowledgement when its node exited")
 	}
-	count, where := s.countAt(s.nodes.frontOf(node), w)
+	count, where := s.countAt(s.nodes.frontOf(successor), w)
 	if where == "" {
 		return s.invisible()
 	}
 	return Saw(count > 0, "the successor has a write in its files that was not acknowledged")
 }
 
-// Commits returns the observation that the commit index of a node has reached its last entry at this call.
-func (s *Logs) Commits(node string) func() Observation {
+// CommitsChange returns a function that observes whether the node has committed a change of the members. The change
+// must be the last entry of the node's log at the time of this call.
+func (s *Logs) CommitsChange(node string) func() Observation {
 	before := s.nodes.statusOf(node)
 	return func() Observation {
 		if before.Last == 0 {
@@ -101,7 +104,7 @@ func (s *Logs) Commits(node string) func() Observation {
 	}
 }
 
-// Grows returns the observation that a node has got an entry after this call.
+// Grows returns a function that observes whether the node has appended an entry since this call.
 func (s *Logs) Grows(node string) func() Observation {
 	last := s.nodes.statusOf(node).Last
 	return func() Observation {
@@ -112,7 +115,7 @@ func (s *Logs) Grows(node string) func() Observation {
 	}
 }
 
-// KeepsLog returns the observation that a node has got no entry after this call.
+// KeepsLog returns a function that observes whether the node's last index is still the same as at this call.
 func (s *Logs) KeepsLog(node string) func() Observation {
 	last := s.nodes.statusOf(node).Last
 	return func() Observation {
@@ -123,9 +126,13 @@ func (s *Logs) KeepsLog(node string) func() Observation {
 	}
 }
 
-// ForbidCommits reports the acknowledgement of some writes while no node reaches a majority, so that no
-// client can have taken them elsewhere. It is proven if the nodes beyond the cut are seen to lack them, and if every
-// node is known to vote.
+// ForbidCommits records a finding if any of the writes was acknowledged. The caller must have split the cluster so that
+// no node reaches a majority, because a client could otherwise have taken a write to a node that may commit it. beyond
+// lists the nodes on the other side of the partition.
+//
+// The finding is a proven violation, [evidence.ScriptViolated], if those nodes are seen to lack the writes and every
+// node is known to vote. Otherwise the partition may have leaked, or the remaining voters may have been a majority, so
+// it is recorded as [evidence.ScriptForbidden], which only makes the verdict unknown.
 func (s *Logs) ForbidCommits(w Writes, beyond ...string) {
 	w = s.core.acknowledgedOf(w)
 	if w.Count() == 0 || !s.core.isActive() {
@@ -159,17 +166,17 @@ func (s *Logs) invisible() Observation {
 // These are the places in which a node can show its writes.
 const inLog, inFiles = "log", "files"
 
-// countAt returns how many of some writes a node has, and whether its log or its files show that. The place is "" if
-// neither does. The last index comes first, because it includes the entries that are only in memory.
+// countAt returns how many of the writes a node has, and where that was seen: inLog, inFiles, or "" if nothing shows
+// it. The last index in the status is preferred to the files, because it includes entries that are only in memory.
 func (s *Logs) countAt(node string, w Writes) (count int, where string) {
 	if w.lastIndex > 0 {
 		status := s.nodes.statusOf(node)
 		switch {
 		case status.Last == 0:
-		case status.Last <= w.lastIndex:
+			// The node has not reported its last index this time, so the files must decide.		case status.Last <= w.lastIndex:
 			return 0, inLog
-		case status.Term == w.term: // Otherwise the entries may be those of another leader.
-			return min(int(status.Last-w.lastIndex), w.Count()), inLog
+		case status.Term == w.term:
+			// In a later term, the new entries might come from another leader instead of these writes.			return min(int(status.Last-w.lastIndex), w.Count()), inLog
 		}
 	}
 	record := s.core.look()

@@ -128,7 +128,7 @@ func (s *Members) PrepareProposals() *Proposals {
 	if !s.core.isActive() {
 		return new(Proposals)
 	}
-	return &Proposals{remove: s.core.cluster.PrepareRemovals(s.core.ctx, s.nodes.Others())}
+	return &Proposals{remove: s.core.cluster.PrepareRemovals(s.core.ctx, s.nodes.All())}
 }
 
 // proposalTime is how long a proposal is repeated, in elections. No other leader can get it that soon.

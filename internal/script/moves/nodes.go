@@ -32,11 +32,14 @@ type nodeState struct {
 	leader string   // leader is the single node that was last seen to lead.
 }
 
-// Others returns all nodes of the script but these.
-func (s *Nodes) Others(nodes ...string) []string {
+// All returns all nodes of the script.
+func (s *Nodes) All() []string {
 	standsForItself := func(node string) bool { return s.groupOf(node).members[0] == node && !s.isAside(node) }
-	return schedule.Without(lists.Filter(s.core.cluster.Nodes, standsForItself), nodes)
+	return lists.Filter(s.core.cluster.Nodes, standsForItself)
 }
+
+// Others returns all nodes of the script except the given ones.
+func (s *Nodes) Others(nodes ...string) []string { return schedule.Without(s.All(), nodes) }
 
 // Status returns what a node says about itself, if anything. For a group it returns the status of the leader, or else
 // of a member with the highest term. A group is up when all of its members are.

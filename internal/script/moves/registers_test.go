@@ -103,7 +103,7 @@ func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
 		for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {
 			files := map[string][]follow.Change{"n1": log}
 			withPlayer(t, withFiles(files), func(s *Player) {
-				stores := s.Snapshots.Stores("n1", stage, c.isOwn)
+				stores := s.Snapshots.watchFiles("n1", stage, c.isOwn)
 				files["n1"] = slices.Concat(log, c.changes)
 				if o := stores(); o.IsSeen() != (stage == c.want) {
 					t.Errorf("%s: the observation of stage %d is %+v, want only stage %d to be seen", name, stage, o, c.want)

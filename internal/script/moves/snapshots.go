@@ -244,9 +244,19 @@ var fileTexts = map[SnapshotFile]string{
 	FileReplaces: "%s has a new file with its earlier keys, and has removed them from another one",
 }
 
-// Stores returns the observation that the latest snapshot which a node stores after this call has reached a stage. With
-// isOwn it ignores those that bring new keys, because the leader has sent them.
-func (s *Snapshots) Stores(node string, stage SnapshotFile, isOwn bool) func() Observation {
+// Stores returns a function that observes whether the latest snapshot that the node has stored since this call is at
+// the given stage. The node may have taken the snapshot itself or received it.
+func (s *Snapshots) Stores(node string, stage SnapshotFile) func() Observation {
+	return s.watchFiles(node, stage, false)
+}
+
+// StoresOwn is like [Snapshots.Stores], but only for a snapshot that the node has taken itself.
+func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observation {
+	return s.watchFiles(node, stage, true)
+}
+
+// watchFiles implements [Snapshots.Stores], and with isOwn [Snapshots.StoresOwn].
+func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func() Observation {
 	earlier := len(s.core.look().Copies(node))
 	return func() Observation {
 		record := s.core.look()
@@ -259,8 +269,9 @@ func (s *Snapshots) Stores(node string, stage SnapshotFile, isOwn bool) func() O
 			return Saw(false, fileTexts[stage], node)
 		}
 		last := copies[len(copies)-1]
-		isOther := isOwn && slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
-		return Saw(!isOther && stageOf(last, record.Nodes[node].Changes) == stage, fileTexts[stage], node)
+		// A file that brings keys which the node did not have before must have come from the leader.
+		isFromLeader := isOwn && slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
+		return Saw(!isFromLeader && stageOf(last, record.Nodes[node].Changes) == stage, fileTexts[stage], node)
 	}
 }
 

@@ -78,7 +78,7 @@ var commitment = []Rule{
 
 // commitNeedsMajority tests that a leader commits nothing alone.
 func commitNeedsMajority(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(b, c)
 	s.Confirm(leaveTail(s, a, shortTail, 1, b, c))
 	s.Clients.Read(s.Leaders.Serve(b, c))
@@ -124,7 +124,7 @@ func commitOnlyMatching(s *moves.Player) {
 // an entry of its own term, after which B cannot win.
 func oldEntriesNotCounted(s *moves.Player) {
 	s.Nodes.NeedRoles()
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Clients.OpenClients(a, longTail)
 	delay := s.Links.Delay()
 	s.Links.Connect(b, c)
@@ -156,7 +156,7 @@ var replicationTimes = []float64{0.2, 4}
 // it stops, and its successor commits them. The writes are spread over several round trips, because a leader may send
 // only one append at a time.
 func openRequestNotDenied(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Delay()
 	var sent []moves.Writes
 	for range 3 {
@@ -167,7 +167,7 @@ func openRequestNotDenied(s *moves.Player) {
 	open := s.Clients.Open(sent...)
 	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.Stop, a)))
 	leader := s.Leaders.Serve(b, c)
-	s.Confirm(s.Logs.HasUnacknowledged(leader, open))
+	s.Confirm(s.Logs.SuccessorHasUnacknowledged(leader, open))
 	s.Clients.Read(leader)
 }
 

@@ -108,20 +108,20 @@ const procedureLimit = 5
 
 // inAppend lets the operation fail while the follower B appends an entry.
 func (s diskError) inAppend() {
-	a, b, c := three(s.Player)
+	a, b, c := beginWithThree(s.Player)
 	s.failOnlyCopy(a, b, c)
 }
 
 // inProposal lets the operation fail while the leader A appends an entry.
 func (s diskError) inProposal() {
-	a, _, c := three(s.Player)
+	a, _, c := beginWithThree(s.Player)
 	s.failOnlyCopy(a, a, c)
 }
 
 // inBatch lets A go on after the error. Its memory may still have entries that its log lacks, and a restart would hide
 // that. So single writes take the indexes of those entries, and the keys are read before the restart too.
 func (s diskError) inBatch() {
-	a, _, c := three(s.Player)
+	a, _, c := beginWithThree(s.Player)
 	trap := s.Disks.SetTrap(s.fault, a, 1)
 	for range shortTail {
 		s.Clients.Offer(a)
@@ -163,7 +163,7 @@ func (s diskError) inTruncation() {
 // inOwnSnapshot writes while the snapshot of B is held, so that the compaction goes past the previous snapshot even if
 // B keeps some entries.
 func (s diskError) inOwnSnapshot() {
-	a, b, c := three(s.Player)
+	a, b, c := beginWithThree(s.Player)
 	s.failSnapshot(a, b, func(count int) { s.Clients.Write(a, count) })
 	s.Leaders.Inspect(b, c)
 }
@@ -171,7 +171,7 @@ func (s diskError) inOwnSnapshot() {
 // inNeededSnapshot is like [diskError.inOwnSnapshot], but C is absent, so that it cannot repair what B has lost. The
 // writes then need B, which may not answer while its snapshot is held.
 func (s diskError) inNeededSnapshot() {
-	a, b, c := three(s.Player)
+	a, b, c := beginWithThree(s.Player)
 	s.Links.ConnectAndReset(a, b)
 	s.failSnapshot(a, b, func(count int) {
 		for range count {
@@ -210,7 +210,7 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 
 // inInstallation lets the operation fail while C installs a snapshot.
 func (s diskError) inInstallation() {
-	a, b, c := three(s.Player)
+	a, b, c := beginWithThree(s.Player)
 	catchUp := s.leaveBehind(a, b, c)
 	trap := s.Disks.SetTrap(s.fault, c, procedureLimit)
 	s.Links.Connect(a, b, c)
@@ -223,7 +223,7 @@ func (s diskError) inInstallation() {
 
 // inNeededInstallation lets C acknowledge a write that follows its snapshot. C must then pass that write on to B.
 func (s diskError) inNeededInstallation() {
-	a, b, c := three(s.Player)
+	a, b, c := beginWithThree(s.Player)
 	catchUp := s.leaveBehind(a, b, c)
 	trap := s.Disks.SetTrap(s.fault, c, procedureLimit)
 	s.Links.Connect(a, c)
@@ -258,7 +258,7 @@ func (s diskError) inCampaign() { s.inElection(asCandidate) }
 // inElection lets B win with the vote of C, whose log is shorter, and cuts the links before B's first entry arrives. A
 // was down meanwhile, so it campaigns in the same term, and wins too if the node has not stored its vote.
 func (s diskError) inElection(role electionRole) {
-	a, b, c := three(s.Player)
+	a, b, c := beginWithThree(s.Player)
 	node := c
 	if role == asCandidate {
 		node = b
@@ -276,7 +276,7 @@ func (s diskError) inElection(role electionRole) {
 	s.Faults.End(waiting)
 	s.Watch(procedureLimit, func() bool { return s.Nodes.Leads(b) || s.Disks.Affected(trap).IsSeen() })
 	hasWon := s.Watch(s.Delays(3), func() bool { return s.Nodes.Leads(b) })
-	s.Links.ConnectAndReset()
+	s.Links.IsolateAllAndReset()
 	s.confirmError(trap, 0.1)
 	s.Faults.End(delay)
 	used := s.Nodes.AwaitRecordedTerm(b)
@@ -311,7 +311,7 @@ func (s diskError) mayContinue(trap moves.Trap, leader string) {
 func (s diskError) restartAfter(trap moves.Trap, node string) {
 	s.Wait(0.03)
 	failure := s.Faults.Crash(moves.PowerLoss, node)
-	s.Links.ConnectAndReset()
+	s.Links.IsolateAllAndReset()
 	s.Faults.End(trap.Fault)
 	s.Faults.AwaitHealed(trap.Fault)
 	restartAndAwait(s.Player, failure, node)

@@ -96,7 +96,7 @@ var elections = []Rule{
 // leaderIsReplaced tests that a majority replaces a leader that it has lost. The second election needs the vote of the
 // first leader, which must therefore have stepped down.
 func leaderIsReplaced(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	leaveBehind(s, a, c)
 	s.Links.Connect(b, c)
 	s.Confirm(s.Clients.Acknowledged())
@@ -111,14 +111,21 @@ func leaderIsReplaced(s *moves.Player) {
 func minorityElectsNobody(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
-	first := s.Nodes.Term(n[0])
+	firstTerm := s.Nodes.Term(n[0])
+
+	// Isolate the leader, split its followers into two pairs, and give both pairs time to campaign.
 	s.Links.Split(n[1:3], n[3:5])
 	earlier := s.Leaders.ElectionsOf(n...)
 	s.Confirm(s.Clients.Acknowledged())
-	s.Wait(3)
-	s.Confirm(s.Leaders.AwaitCampaign(3, first, n[1:3]...), s.Leaders.AwaitCampaign(3, first, n[3:5]...))
+	s.Wait(campaignWait)
+	s.Confirm(
+		s.Leaders.AwaitCampaign(campaignWait, firstTerm, n[1:3]...),
+		s.Leaders.AwaitCampaign(campaignWait, firstTerm, n[3:5]...),
+	)
+
+	// Neither pair may commit a write or elect a leader.
 	one, other := s.Clients.Offer(n[1:3]...), s.Clients.Offer(n[3:5]...)
-	s.Wait(0.5)
+	s.Wait(commitWait)
 	s.Logs.ForbidCommits(one, n[0], n[3], n[4])
 	s.Logs.ForbidCommits(other, n[:3]...)
 	s.Leaders.ForbidLeaders(earlier, n[1:]...)
@@ -128,22 +135,28 @@ func minorityElectsNobody(s *moves.Player) {
 // at once, and do not hear of each other.
 func oneVotePerTerm(s *moves.Player) {
 	s.Nodes.NeedTerms()
-	a, b, c := three(s)
-	first := s.Nodes.Term(a)
+	a, b, c := beginWithThree(s)
+	firstTerm := s.Nodes.Term(a)
+
+	// Isolate all nodes until B and C campaign in the same term. A system with PreVote does not raise the term of an
+	// isolated node, so the first wait may time out, and its result is ignored.
 	s.Links.Delay()
-	s.Links.Connect()
-	// With PreVote the terms do not change, so this wait may run out.
-	s.Watch(2, func() bool { return s.Nodes.Term(b) > first && s.Nodes.Term(c) > first })
-	level := s.Watch(3, func() bool { return s.Nodes.Term(b) == s.Nodes.Term(c) })
-	s.Expect(level, "%s and %s never campaigned in the same term", b, c)
+	s.Links.IsolateAll()
+	s.Watch(2, func() bool { return s.Nodes.Term(b) > firstTerm && s.Nodes.Term(c) > firstTerm })
+	inSameTerm := s.Watch(3, func() bool { return s.Nodes.Term(b) == s.Nodes.Term(c) })
+	s.Expect(inSameTerm, "%s and %s never campaigned in the same term", b, c)
 	s.Confirm(moves.Seen("%s and %s are both in term %d", b, c, s.Nodes.Term(b)))
+
+	// Let both candidates reach A, but not each other.
 	s.Links.Split([]string{a, b}, []string{a, c})
 	winner := s.Leaders.AwaitVictory(a, b, c)
 	competed := winner != a && s.Nodes.Term(b) == s.Nodes.Term(c)
 	s.Confirm(moves.Saw(competed, "one of two candidates won while the other was in its term"))
+
+	// If A has voted twice, both candidates now lead, and both accept writes.
 	s.Wait(0.3)
 	s.Clients.Offer(b, c)
-	s.Wait(0.5)
+	s.Wait(commitWait)
 }
 
 // voteSurvivesTimeout tests that a node keeps its vote when it asks for pre-votes. With PreVote, B times out without
@@ -151,100 +164,140 @@ func oneVotePerTerm(s *moves.Player) {
 // election. The restart ends A's first leadership.
 func voteSurvivesTimeout(s *moves.Player) {
 	s.Nodes.NeedTerms()
-	a, b, c := three(s)
-	first := s.Nodes.Term(a)
+	a, b, c := beginWithThree(s)
+	firstTerm := s.Nodes.Term(a)
+
+	// Let B miss a write, stop A, and check that the system has PreVote.
 	s.Links.ConnectAndReset(a, c)
 	s.Clients.Write(a, 1)
-	s.Links.ConnectAndReset()
+	s.Links.IsolateAllAndReset()
 	down := s.Faults.Inject(moves.Kill, a)
 	s.Nodes.TimeOutWithPreVote(b)
+
+	// Let A win the next term with B's vote, and cut the link before A's first entry arrives.
 	delay := s.Links.Delay()
 	s.Links.ConnectAndReset(a, b)
 	s.Faults.End(down)
 	s.Leaders.AwaitVictory(a)
-	s.Links.ConnectAndReset()
-	s.Expect(s.Nodes.Term(a) == first+1, "the election took more than one term")
+	s.Links.IsolateAllAndReset()
+	s.Expect(s.Nodes.Term(a) == firstTerm+1, "the election took more than one term")
 	s.Clients.Offer(a)
 	s.Faults.End(delay)
+
+	// Let B time out, and let C campaign in the term of B's vote. B must not vote a second time.
 	s.Nodes.TimeOutWithPreVote(b)
-	isBehind := s.Nodes.Term(b) == first+1 && s.Nodes.Term(c) == first
+	isBehind := s.Nodes.Term(b) == firstTerm+1 && s.Nodes.Term(c) == firstTerm
 	s.Confirm(moves.Saw(isBehind, "the voter was still in the term of its vote, and another node in the term before"))
 	s.Leaders.Elect(c, b)
 	s.Clients.Read(c)
 }
 
-// lateVote tests that a vote of an old term does not count. A vote is on its way when the link is cut. It arrives after
-// other nodes have committed entries in a later term. The candidate must be ahead of these, or it would yield to their
-// leader as soon as it had counted the vote.
+// lateVote tests that a vote of an old term does not count. The link is cut while a vote is on its way, and the vote
+// arrives only after the other nodes have committed entries in a later term.
 func lateVote(s *moves.Player) {
 	s.Nodes.NeedTerms()
-	a, candidate, voter := three(s)
-	first := s.Nodes.Term(a)
+	a, b, c := beginWithThree(s)
+	firstTerm := s.Nodes.Term(a)
+
+	// Isolate the leader, and wait until one of its followers campaigns.
 	delay := s.Links.Delay()
-	s.Links.Connect(candidate, voter)
-	s.Watch(10, func() bool {
-		candidate, voter = voter, candidate
-		return s.Nodes.Term(candidate) > first
-	})
-	s.Expect(s.Nodes.Term(voter) == first, "both nodes were in the new term before one was seen to campaign")
-	asked := s.Watch(1, func() bool { return s.Nodes.Term(voter) > first })
+	s.Links.Connect(b, c)
+	candidate, voter := awaitFirstCandidate(s, firstTerm, b, c)
+	s.Expect(s.Nodes.Term(voter) == firstTerm, "both nodes were in the new term before one was seen to campaign")
+
+	// The voter's term rises when it gets the request. Isolate the candidate at that moment, so that the link holds the
+	// vote, and let the other two nodes commit a write.
+	asked := s.Watch(1, func() bool { return s.Nodes.Term(voter) > firstTerm })
 	s.Links.Connect(a, voter)
 	s.Expect(asked && !s.Nodes.Leads(candidate), "the cut did not come between the request and the vote")
 	s.Faults.End(delay)
 	s.Leaders.Serve(a, voter)
-	// With PreVote its term stays.
-	s.Leaders.AwaitCampaign(1, first+1, candidate)
-	if s.Nodes.Term(candidate) > first+1 {
+
+	// Wait until the candidate's term is above the voter's, because it would otherwise yield to the new leader as soon
+	// as it had counted the vote. A system with PreVote does not raise the term of an isolated candidate, so the second
+	// wait applies only if the term has risen again.
+	s.Leaders.AwaitCampaign(1, firstTerm+1, candidate)
+	if s.Nodes.Term(candidate) > firstTerm+1 {
 		s.Watch(4, func() bool { return s.Nodes.Term(candidate) > s.Nodes.Term(voter) })
 	}
+
+	// Deliver the vote. If the candidate counts it, it leads without the committed write.
 	s.Confirm(unseenArrival("the late vote"))
 	s.Links.Connect(candidate, voter)
 	s.Clients.Read(s.Leaders.Serve(voter, candidate))
 }
 
-// votesDoNotAddUp tests that votes of different terms make no majority. B gets C's vote in one term, and E's in a later
-// one. It lacks the last write, which would be lost if it led. B first campaigns alone, so that its term stays ahead
-// and no other candidate makes it a follower.
+// awaitFirstCandidate waits until one of two nodes has left the given term, and returns that node as the candidate and
+// the other one as the voter. If neither does within ten elections, their order is arbitrary.
+func awaitFirstCandidate(s *moves.Player, term uint64, one, other string) (candidate, voter string) {
+	candidate, voter = one, other
+	s.Watch(10, func() bool {
+		// Either node may time out first, so the polls alternate between the two.
+		candidate, voter = voter, candidate
+		return s.Nodes.Term(candidate) > term
+	})
+	return candidate, voter
+}
+
+// votesDoNotAddUp tests that votes of different terms make no majority. B gets C's vote in one term, and E's vote in a
+// later one. B lacks the last write, which would be lost if B became the leader.
 func votesDoNotAddUp(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	first := s.Nodes.Term(a)
+	firstTerm := s.Nodes.Term(a)
+
+	// Let B campaign alone, so that its term stays ahead and no other candidate makes it a follower.
 	s.Links.Connect(a, c, d, e)
-	s.Wait(3)
-	campaigns := s.Leaders.AwaitCampaign(3, first, b)
-	if s.Nodes.Term(b) == first {
-		campaigns = s.Nodes.WithTerms(
-			moves.Hidden("a node that is alone keeps its term, as with PreVote, so it asks for no vote"))
-	}
-	// C still hears A, so B is the first to ask for its vote.
+	campaigns := awaitLoneCampaign(s, b, firstTerm)
+
+	// Let B get C's vote. C still hears A, so it does not campaign itself.
 	s.Links.Split([]string{b, c}, []string{a, c, d, e})
-	s.Watch(2, func() bool { return s.Nodes.Term(c) > first })
-	s.Wait(0.1)
+	s.Watch(2, func() bool { return s.Nodes.Term(c) > firstTerm })
+	s.Wait(0.1) // Wait for the vote to arrive.
+
+	// Commit a write without B and E.
 	s.Links.Connect(a, c, d)
-	past := s.Leaders.ElectionsOf(c)
-	earlier := past.Term()
-	reachedC := first < earlier && earlier <= s.Nodes.Term(b)
+	electionsSoFar := s.Leaders.ElectionsOf(c)
+	firstVoteTerm := electionsSoFar.Term()
+	reachedC := firstTerm < firstVoteTerm && firstVoteTerm <= s.Nodes.Term(b)
 	s.Leaders.Serve(a, c, d)
 	s.Confirm(campaigns, moves.Saw(reachedC, "a first voter took the term of the candidate"))
-	later := s.Nodes.Term(b)
-	isAhead := later > s.Nodes.Term(e)
+
+	// Let B get E's vote in a later term. With its own vote, B has then had three of five, but it must not win.
+	secondVoteTerm := s.Nodes.Term(b)
+	isAheadOfE := secondVoteTerm > s.Nodes.Term(e)
 	s.Links.Split([]string{b, e}, []string{a, c, d})
 	s.Watch(2, func() bool { return s.Nodes.Leads(b) })
-	s.Leaders.ForbidLeaders(past, b)
-	reachedE := isAhead && s.Nodes.Term(e) >= later && s.Nodes.Term(e) > earlier
+	s.Leaders.ForbidLeaders(electionsSoFar, b)
+	reachedE := isAheadOfE && s.Nodes.Term(e) >= secondVoteTerm && s.Nodes.Term(e) > firstVoteTerm
 	s.Confirm(moves.Saw(reachedE, "a second voter took a later term of the candidate"))
+
+	// Give B a majority. If it has won, the reads miss the write.
 	s.Links.Connect(b, c, e)
 	s.Clients.Read(s.Leaders.Serve(b, c, e))
+}
+
+// awaitLoneCampaign gives a node that was just isolated in the given term the time to campaign, and observes that it
+// has raised its term.
+func awaitLoneCampaign(s *moves.Player, node string, term uint64) moves.Observation {
+	s.Wait(campaignWait)
+	campaigns := s.Leaders.AwaitCampaign(campaignWait, term, node)
+	if s.Nodes.Term(node) == term {
+		return s.Nodes.WithTerms(
+			moves.Hidden("a node that is alone keeps its term, as with PreVote, so it asks for no vote"))
+	}
+	return campaigns
 }
 
 // voteForCompleteLog tests that a node that lacks a committed entry gets no vote. The node that lags has been waiting
 // for longer, so it usually asks first.
 func voteForCompleteLog(s *moves.Player) {
-	a, b, c := three(s)
-	first := s.Nodes.Term(a)
+	a, b, c := beginWithThree(s)
+	firstTerm := s.Nodes.Term(a)
 	lags := s.Logs.Lacks(leaveBehind(s, a, c), c)
-	s.Confirm(lags, s.Leaders.AwaitCampaign(0, first, c))
+	s.Confirm(lags, s.Leaders.AwaitCampaign(0, firstTerm, c))
+	// The random wait lets each repetition meet C at another point of its election timeout.
 	s.Wait(s.Random.Float64() / 4)
 	s.Links.Connect(b, c)
 	s.Clients.Read(s.Leaders.Serve(b, c))
@@ -260,43 +313,48 @@ func voteForNewerLog(s *moves.Player) {
 }
 
 // candidateLearnsTerm tests that a candidate of an old term learns the current one. C votes in two terms without
-// getting an entry, so only A can win. With PreVote A's term stays behind, unless C's rejection has the current one.
-// The restart ends B's leadership.
+// getting an entry, so of A and C only A can win. With PreVote, A's term stays behind C's until A learns the current
+// term from C's rejection.
 func candidateLearnsTerm(s *moves.Player) {
 	s.Nodes.NeedRoles()
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.ConnectAndReset(a, b)
 	lags := s.Logs.Lacks(s.Clients.Write(a, shortTail), c)
 	delay := s.Links.Delay()
+
+	// Let B win twice with C's vote. The cut keeps B's entries from C, and the restart ends B's leadership.
 	for range 2 {
 		s.Links.ConnectAndReset(b, c)
 		s.Leaders.AwaitVictory(b)
-		s.Links.ConnectAndReset()
+		s.Links.IsolateAllAndReset()
 		restartAndAwait(s, s.Faults.Inject(moves.Kill, b), b)
 	}
 	s.Faults.End(delay)
+
+	// A has the newer log and C has the later term, and together they must elect A.
 	isAhead := moves.Saw(s.Nodes.Term(c) > s.Nodes.Term(a), "the node that lags has the later term")
 	s.Confirm(lags, s.Nodes.WithTerms(isAhead))
 	s.Leaders.Elect(a, c)
 	s.Clients.Read(a)
 }
 
-// oldLeaderIsRejected tests that a follower rejects the leader of an old term. The pause keeps A from noticing that it
-// has lost its quorum. Without it, A has the time to repeat its appends.
+// oldLeaderIsRejected tests that a follower rejects the leader of an old term. In the first round A is paused, so that
+// it does not notice the loss of its quorum. In the second round it keeps running, and so has time to repeat its
+// appends.
 func oldLeaderIsRejected(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(b, c)
 	tail := leaveTail(s, a, shortTail, 1, b, c)
 	pause := new(moves.Fault)
 	if s.Round == 0 {
 		pause = s.Faults.Inject(moves.Pause, a)
 	}
-	if s.Leaders.Serve(b, c) == c {
-		c = b
-	}
+	follower := followerAfterElection(s, b, c)
 	s.Confirm(tail, s.Clients.Acknowledged())
-	s.Links.Connect(a, c)
+
+	// Let A reach only the follower of the new leader, which must reject A's entries.
+	s.Links.Connect(a, follower)
 	s.Clients.Offer(a)
 	s.Faults.End(pause)
-	s.Clients.Read(s.Leaders.Serve(c, a))
+	s.Clients.Read(s.Leaders.Serve(follower, a))
 }

@@ -63,7 +63,7 @@ var membership = []Rule{
 
 // newMemberCatchesUp tests that a new member gets the whole state.
 func newMemberCatchesUp(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	removal := s.Faults.Inject(moves.Remove, c)
 	s.Clients.Write(s.Leaders.Serve(a, b), longTail)
 	s.Confirm(s.Faults.TookEffect(removal), s.Clients.Acknowledged())

@@ -126,7 +126,7 @@ var persistence = []Rule{
 // logSurvives returns the script that tests whether the log survives a crash of all nodes.
 func logSurvives(crash moves.Kind) func(*moves.Player) {
 	return func(s *moves.Player) {
-		a, b, c := three(s)
+		a, b, c := beginWithThree(s)
 		s.Clients.Write(a, longTail)
 		restartAll(s, crash, a, b, c)
 		s.Clients.Read(s.Leaders.Serve(a, b, c))
@@ -142,7 +142,7 @@ func restartAll(s *moves.Player, kind moves.Kind, nodes ...string) {
 
 // followerSyncsFirst tests that a follower syncs before it acknowledges.
 func followerSyncsFirst(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	onlyCopyLosesPower(s, a, b, c)
 }
 
@@ -152,7 +152,7 @@ func followerSyncsFirst(s *moves.Player) {
 func stallPastRetry(s *moves.Player) {
 	// retryLimit is how long the write may take, in elections.
 	const retryLimit = 3
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	stall := s.Disks.SetTrap(moves.StalledSync, b, 1)
 	last := s.Clients.TryWrite(a, retryLimit)
@@ -167,7 +167,7 @@ func stallPastRetry(s *moves.Player) {
 
 // leaderSyncsFirst tests that a leader counts itself only after its sync.
 func leaderSyncsFirst(s *moves.Player) {
-	a, _, c := three(s)
+	a, _, c := beginWithThree(s)
 	onlyCopyLosesPower(s, a, a, c)
 }
 
@@ -190,7 +190,7 @@ func onlyCopyLosesPower(s *moves.Player, leader, holder, absent string) {
 // lost in the first round, so A must not have acknowledged them. They are committed in the second round, so it must not
 // have denied them.
 func failedSync(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	failing := s.Disks.InjectAtWrite(moves.FailedSync, a, a)
 	s.Confirm(s.Faults.TookEffect(failing))
@@ -209,8 +209,8 @@ func failedSync(s *moves.Player) {
 func voteSurvives(crash moves.Kind) func(*moves.Player) {
 	return func(s *moves.Player) {
 		s.Nodes.NeedTerms()
-		a, b, c := three(s)
-		first := s.Nodes.Term(a)
+		a, b, c := beginWithThree(s)
+		firstTerm := s.Nodes.Term(a)
 		delay := s.Links.Delay()
 		down := s.Faults.Inject(moves.Kill, a)
 		s.Wait(0.1)
@@ -220,14 +220,14 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 		restartAndAwait(s, down, a)
 		s.Faults.End(waiting)
 		winner, voter := s.Leaders.StopAtVictory(a, b)
-		s.Expect(s.Nodes.Term(winner) == first+1, "the election took more than one term")
+		s.Expect(s.Nodes.Term(winner) == firstTerm+1, "the election took more than one term")
 		s.Clients.Offer(winner)
 		s.Faults.End(delay)
 		failure := s.Faults.Inject(crash, voter)
-		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, first+1, voter), s.Faults.TookEffect(failure))
+		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, firstTerm+1, voter), s.Faults.TookEffect(failure))
 		s.Links.Connect(voter, c)
 		restartAndAwait(s, failure, voter)
-		campaignFirst(s, c, pause, voter, first+1)
+		campaignFirst(s, c, pause, voter, firstTerm+1)
 		s.Clients.Read(s.Leaders.Serve(c, voter))
 	}
 }
@@ -261,14 +261,14 @@ func termSurvivesRestart(s *moves.Player) {
 // restartLatecomer keeps C down during an election, so that it learns the term from the leader. After its second
 // restart it has nobody to learn the term from.
 func restartLatecomer(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	down := s.Faults.Inject(moves.Kill, c)
 	s.Faults.Restart(moves.Kill, a)
 	leader := s.Leaders.Serve(a, b)
 	s.Faults.End(down)
 	s.Links.Connect(leader, c)
 	used := s.Nodes.Term(s.Leaders.Serve(leader, c))
-	s.Links.Connect()
+	s.Links.IsolateAll()
 	restartAlone(s, c, used)
 }
 
@@ -293,7 +293,7 @@ func restartAlone(s *moves.Player, node string, used uint64) {
 // restartVoter restarts a node that has learned the term from a candidate. If it forgets the term, it follows A again,
 // although the winner can overwrite what these two commit.
 func restartVoter(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	delay := s.Links.Delay()
 	pause := s.Faults.Inject(moves.Pause, a)
 	s.Links.Connect(b, c)
@@ -339,7 +339,7 @@ func crashPoint(s *moves.Player) moves.Kind {
 // meanwhile. The node that has restarted last is the last to time out, so it is the voter.
 func crashInElection(role electionRole) func(*moves.Player) {
 	return func(s *moves.Player) {
-		a, b, c := three(s)
+		a, b, c := beginWithThree(s)
 		pause := s.Faults.Inject(moves.Pause, a)
 		s.Links.ConnectAndReset(b, c)
 		leader := s.Leaders.Serve(b, c)
@@ -359,7 +359,7 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		s.Faults.End(down)
 		crash := s.Disks.InjectInElection(crashPoint(s), victim, other)
 		s.Confirm(s.Faults.TookEffect(crash))
-		s.Links.ConnectAndReset()
+		s.Links.IsolateAllAndReset()
 		s.Faults.End(crash)
 		// Term 0 may mean that it is still starting.
 		s.Watch(3, func() bool { return used == 0 || s.Nodes.Term(victim) > 0 })
@@ -386,7 +386,7 @@ func repairSurvivesRestart(s *moves.Player) {
 	a, b, c, diverged := diverge(s, longTail, longTail/2, s.Links.ConnectAndReset)
 	s.Links.Connect(a, b)
 	s.Leaders.Serve(b, a)
-	s.Links.Connect()
+	s.Links.IsolateAll()
 	s.Confirm(diverged)
 	s.Faults.Restart(moves.Kill, a)
 	s.Leaders.Elect(a, c)
@@ -398,7 +398,7 @@ func repairSurvivesRestart(s *moves.Player) {
 // the error could repair the record, which a crash prevents. The second restart shows whether the node has appended
 // behind the torn record, instead of removing it.
 func tornWrite(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	if s.Round == 0 {
 		torn := s.Disks.InjectAtWrite(moves.TornWrite, b, a)
 		s.Confirm(s.Faults.TookEffect(torn))
@@ -411,7 +411,7 @@ func tornWrite(s *moves.Player) {
 	s.Heal()
 	s.Links.Connect(a, b)
 	s.Clients.Write(s.Leaders.Serve(a, b), shortTail)
-	s.Links.Connect()
+	s.Links.IsolateAll()
 	s.Faults.Restart(moves.Kill, b)
 	s.Leaders.Elect(b, c)
 	s.Clients.Read(b)

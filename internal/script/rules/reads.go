@@ -65,47 +65,59 @@ var reads = []Rule{
 	},
 }
 
+// staleAnswerWait is how long a script leaves a deposed leader isolated after a read, so that the leader has time to
+// give a stale answer before the cluster is healed. The unit is the time of an election.
+const staleAnswerWait = 0.25
+
 // deposedLeaderRead tests that a deposed leader serves no read. A leader that checks its quorum steps down soon, so the
 // read follows the new leader's first write at once.
 func deposedLeaderRead(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(b, c)
 	s.Leaders.Serve(b, c)
 	s.Confirm(s.Clients.Acknowledged())
 	s.Clients.Ask(a)
 	s.Confirm(s.Nodes.StillLeads(a))
-	s.Wait(0.25)
+	s.Wait(staleAnswerWait)
 }
 
-// pausedLeaderRead tests that late heartbeats confirm no read after a pause. A wakes up to a read, and then to answers
-// that its followers gave while it still led.
+// pausedLeaderRead tests that late heartbeats confirm no read after a pause. When A resumes, it finds a read, and then
+// the answers that its followers gave while it still led.
 func pausedLeaderRead(s *moves.Player) {
-	a, b, c := three(s)
-	first := s.Nodes.Term(a)
+	a, b, c := beginWithThree(s)
+	firstTerm := s.Nodes.Term(a)
+
+	// Let the links to A collect answers of its followers, and pause A before it notices that it hears nothing.
 	s.Links.Deafen(a)
 	s.Clients.Ask(a)
-	s.Wait(0.15)
+	s.Wait(0.15) // Wait for the followers to answer.
 	led := s.Nodes.StillLeads(a)
 	pause := s.Faults.Inject(moves.Pause, a)
+
+	// Let a new leader commit a write that A lacks.
 	s.Links.Connect(b, c)
-	if s.Leaders.Serve(b, c) == c {
-		c = b
-	}
+	follower := followerAfterElection(s, b, c)
 	s.Confirm(led, s.Clients.Acknowledged())
+
+	// Resume A with reads of that write, and deliver the old answers of one follower.
 	s.Clients.Ask(a)
 	s.Faults.End(pause)
 	s.Clients.Ask(a)
-	s.Links.Connect(a, c)
-	s.Wait(0.5)
-	heard := s.Watch(1, func() bool { return s.Nodes.Term(a) > first || first == 0 })
+	s.Links.Connect(a, follower)
+	s.Wait(0.5) // Wait for A to answer the reads.
+
+	// A later term at A shows that the link has delivered its messages. If the nodes report no terms, there is nothing
+	// to wait for, and WithTerms marks the observation as hidden.
+	reportsNoTerm := firstTerm == 0
+	heard := s.Watch(1, func() bool { return s.Nodes.Term(a) > firstTerm || reportsNoTerm })
 	s.Confirm(s.Nodes.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
 }
 
-// newLeaderRead tests that a new leader reads only after its first commit. B has the last write, but has not heard of
-// its commit. Its own first commit takes a while, because C lags by several batches. So a read that C forwards is
-// confirmed before that commit too.
+// newLeaderRead tests that a new leader reads only after its first commit. B has the last write, but has not heard that
+// it is committed. When B becomes the leader, its own first commit takes a while, because C lags by several batches.
+// That leaves time for reads at B, and for reads that C forwards, before B knows the commit index.
 func newLeaderRead(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	s.Clients.Write(a, backlog)
 	s.Links.Delay()
@@ -118,39 +130,41 @@ func newLeaderRead(s *moves.Player) {
 // followerRead tests that a follower that lags serves no old value. B is asked before it hears of the commit. C is
 // asked before and after its timeout, and while it catches up.
 func followerRead(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Delay()
 	last := leaveBehind(s, a, c)
 	s.Confirm(s.Clients.Acknowledged())
 	s.Clients.Ask(b)
 	s.Confirm(s.Logs.Lacks(last, c))
 	s.Clients.Ask(c)
-	s.Wait(1.5)
+	s.Wait(1.5) // Wait for C's election timeout to pass.
 	s.Clients.Ask(c)
 	s.Links.Connect(a, b, c)
 	s.Clients.Ask(c)
-	s.Wait(1)
-}
+	s.Wait(1) // Wait for C to catch up and answer.}
 
 // restartedNodeRead tests that a node reads only after it has replayed its log. The commit index need not be durable,
 // so after a restart no node knows how much of its log to apply.
 func restartedNodeRead(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Delay()
 	s.Clients.Write(a, 1)
 	restartAll(s, moves.Kill, a, b, c)
 	s.Clients.AskUntilAnswered(a, b, c)
 }
 
-// leaseIgnoresWallClock tests that a read lease does not depend on the wall clock. The clock changes after the last
-// renewal of the lease, which by that clock then lasts a minute longer.
+// leaseIgnoresWallClock tests that a read lease does not depend on the wall clock. A's clock is set back by a minute
+// after the last renewal of its lease, so a lease that is measured by that clock lasts a minute longer.
 func leaseIgnoresWallClock(s *moves.Player) {
-	a, b, c := three(s)
+	// The clock must change while the lease is still valid, so within this fraction of an election after the cut.
+	const clockChangeLimit = 0.2
+
+	a, b, c := beginWithThree(s)
 	s.Clients.Ask(a)
 	s.Links.Connect(b, c)
-	inTime := s.Links.FollowedCut(s.Faults.Inject(moves.ClockBack, a), 0.2)
+	inTime := s.Links.FollowedCut(s.Faults.Inject(moves.ClockBack, a), clockChangeLimit)
 	s.Leaders.Serve(b, c)
 	s.Confirm(inTime, s.Clients.Acknowledged())
 	s.Clients.Ask(a)
-	s.Wait(0.25)
+	s.Wait(staleAnswerWait)
 }

@@ -66,7 +66,7 @@ var replication = []Rule{
 // followerCatchesUp tests that a follower gets every entry that it has missed. The leader changes meanwhile, so the new
 // one must find out where the follower's log ends.
 func followerCatchesUp(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, backlog), c))
 	s.Leaders.Inspect(c, b)
@@ -74,7 +74,7 @@ func followerCatchesUp(s *moves.Player) {
 
 // restartWhileIdle lets C return after the last write, so that only its answer to a heartbeat can tell A that it lags.
 func restartWhileIdle(s *moves.Player) {
-	a, _, c := three(s)
+	a, _, c := beginWithThree(s)
 	down := s.Faults.Inject(moves.Kill, c)
 	s.Clients.Write(a, 2*shortTail)
 	s.Wait(1) // Wait for A to give up sending them.
@@ -85,7 +85,7 @@ func restartWhileIdle(s *moves.Player) {
 
 // wipeWhileIdle lets C lose its data. A believes that C has the whole log, and has no new entry that C could reject.
 func wipeWhileIdle(s *moves.Player) {
-	_, _, c := three(s)
+	_, _, c := beginWithThree(s)
 	s.Confirm(s.Faults.TookEffect(s.Disks.Wipe(c)))
 	s.Confirm(s.Snapshots.NeedIdleCatchUp(c))
 }
@@ -102,7 +102,7 @@ func logIsRepaired(s *moves.Player) {
 // overwrittenRequest tests that an overwritten request is not acknowledged. Other entries are committed at the indexes
 // for which A's clients still wait.
 func overwrittenRequest(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(b, c)
 	tail := s.Clients.Tail(a, shortTail)
 	diverged := moves.All(s.Logs.Has(a, tail, 1), s.Logs.Lacks(tail, b, c))
@@ -130,7 +130,7 @@ func lateAppend(s *moves.Player) {
 // that is sent before the answer to an append lacks the entries of that append. The pause keeps A from repairing what
 // the late ones do to C, which alone has the last writes.
 func overtakenAppend(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, c)
 	losing := s.Faults.Inject(moves.LosePackets, c)
 	s.Clients.Write(a, longTail)
@@ -150,7 +150,7 @@ func overtakenAppend(s *moves.Player) {
 // lostAppend tests that an append that is lost is sent again. The leader stays, so no election resets what it believes
 // to have sent. It then needs C for its quorum.
 func lostAppend(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.ConnectAndReset(a, b)
 	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, longTail), c))
 	s.Links.Connect(a, c)

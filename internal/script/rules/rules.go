@@ -102,7 +102,8 @@ func Named(name string) (Rule, bool) {
 // line of a log.
 func AwaitsSnapshots(name string) bool {
 	r := byName()[name]
-	return r.Snapshots || r.Cell != nil && r.Cell.CatchesUp
+	cellCatchesUp := r.Cell != nil && r.Cell.CatchesUp
+	return r.Snapshots || cellCatchesUp
 }
 
 // Describe fills in the fields of a cluster that say how the script is to be played.
@@ -158,8 +159,16 @@ const (
 	backlog = 160
 )
 
-// three begins a script of three nodes, and returns the leader and its two followers.
-func three(s *moves.Player) (a, b, c string) {
+// These are waits that many scripts share, as multiples of the time of an election.
+const (
+	// campaignWait is long enough for nodes that have lost their leader to campaign.
+	campaignWait = 3
+	// commitWait is long enough for a node to acknowledge an open write, if it is going to.
+	commitWait = 0.5
+)
+
+// beginWithThree begins a script of three nodes, and returns the leader and its two followers.
+func beginWithThree(s *moves.Player) (a, b, c string) {
 	nodes := s.Begin()
 	return nodes[0], nodes[1], nodes[2]
 }
@@ -170,6 +179,14 @@ func leaveBehind(s *moves.Player, leader, follower string) moves.Writes {
 	return s.Clients.Write(leader, 1)
 }
 
+// followerAfterElection waits until two connected nodes have committed a write, and returns the one that does not lead.
+func followerAfterElection(s *moves.Player, one, other string) string {
+	if s.Leaders.Serve(one, other) == other {
+		return one
+	}
+	return other
+}
+
 // leaveTail sends count writes to a leader without a quorum. It observes that the leader has stored no fewer than least
 // of them, and that the others have none.
 func leaveTail(s *moves.Player, leader string, count, least int, others ...string) moves.Observation {
@@ -177,11 +194,11 @@ func leaveTail(s *moves.Player, leader string, count, least int, others ...strin
 	return moves.All(s.Logs.Has(leader, tail, least), s.Logs.Lacks(tail, others...))
 }
 
-// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. The tail
-// must have the least number of entries. connect is the move that isolates A, and so decides whether the messages of
-// that time arrive later or never.
+// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. A gets tail
+// writes, and diverged observes that A has stored no fewer than least of them and that B and C have none. connect is
+// the move that isolates A, and so decides whether the messages of that time arrive later or never.
 func diverge(s *moves.Player, tail, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
-	a, b, c = three(s)
+	a, b, c = beginWithThree(s)
 	s.Clients.OpenClients(a, tail)
 	leaveBehind(s, a, c)
 	connect(b, c)

@@ -95,7 +95,7 @@ func missedWhileDown(node string, entries int) moves.Observation {
 
 // snapshotIsComplete tests that a snapshot brings a follower up to date.
 func snapshotIsComplete(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	catchUpBySnapshot(s, a, c, backlog)
 	s.Leaders.Elect(c, b)
 	s.Clients.Read(c)
@@ -111,7 +111,7 @@ func snapshotReplacesLog(s *moves.Player) {
 	}
 	a, b, c, diverged := diverge(s, 2*longTail, leastTail, s.Links.Connect)
 	catchUpBySnapshot(s, b, a, missed, diverged)
-	s.Links.Connect()
+	s.Links.IsolateAll()
 	s.Faults.Restart(moves.Kill, a)
 	s.Leaders.Elect(a, c)
 	s.Clients.Read(a)
@@ -121,7 +121,7 @@ func snapshotReplacesLog(s *moves.Player) {
 // while, and then needs C for its quorum. It is repeated, because chance decides whether a connection breaks in the
 // middle of the snapshot.
 func snapshotIsSentAgain(s *moves.Player) {
-	a, _, c := three(s)
+	a, _, c := beginWithThree(s)
 	breaking := s.Faults.Inject(moves.BreakConnections, c)
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
@@ -141,7 +141,7 @@ func snapshotIsSentAgain(s *moves.Player) {
 // Only a snapshot has the answers to the reads of C.
 func snapshotUnderLoad(s *moves.Player) {
 	const mostReads, changesPerRead = 12, 8
-	a, _, c := three(s)
+	a, _, c := beginWithThree(s)
 	breaking := s.Faults.Inject(moves.BreakConnections, c)
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
@@ -165,9 +165,9 @@ func snapshotUnderLoad(s *moves.Player) {
 // snapshotIsDurable tests that a snapshot survives a power failure. C has received its snapshot, and the others have
 // taken theirs.
 func snapshotIsDurable(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	catchUpBySnapshot(s, a, c, backlog)
-	s.Links.Connect()
+	s.Links.IsolateAll()
 	restartAll(s, moves.PowerLoss, a, b, c)
 	s.Leaders.Elect(c, b)
 	s.Clients.Read(c)
@@ -177,7 +177,7 @@ func snapshotIsDurable(s *moves.Player) {
 // its fsyncs begin to count, and each crash comes at a later one: usually those of the file, of its directory and of
 // the log. B leads afterwards, because A may have backed off for many seconds.
 func crashDuringSnapshot(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 	for fsyncs := 1; fsyncs <= 3; fsyncs++ {

@@ -27,7 +27,7 @@ var transfers = []Rule{
 // committed entries, and further writes arrive during it.
 func transferLosesNothing(s *moves.Player) {
 	s.Nodes.NeedRoles()
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Delay()
 	// A link that holds the missing entries delivers them ahead of the request to campaign.
 	s.Links.ConnectAndReset(a, b)
@@ -47,7 +47,7 @@ func transferLosesNothing(s *moves.Player) {
 // and this one can never complete. In the second round C has the whole log, so it is asked to campaign, but gets that
 // request only after further commits.
 func failedTransferEnds(s *moves.Player) {
-	a, b, c := three(s)
+	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	if s.Round == 0 {
 		s.Clients.Write(a, 1)

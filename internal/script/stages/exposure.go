@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// exposeInvolved ends a script by exposing the nodes that were involved. See [expose]. After a change of the members it
-// first exposes a node while that change is in effect, and then the changed member when it votes again.
+// exposeInvolved ends a script by exposing the nodes that took part in the procedure. To expose a node means to let the
+// clients see its state, as [expose] describes.
 func (sc *scene) exposeInvolved() {
 	if sc.slowDisk != nil {
 		sc.Wait(0.5) // Wait for the node to catch up.
@@ -20,32 +20,56 @@ func (sc *scene) exposeInvolved() {
 		expose(sc, sc.exposed)
 		return
 	}
+
+	// Expose a voter while the change of the members is in effect.
 	sc.settle()
-	votes := !slices.Contains(sc.nonvoters, sc.change.member)
-	if sc.change.removal != nil && votes {
-		// A new voter may need a cluster that serves in order to join.
-		sc.restoreMembers()
-		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
-		sc.Watch(0.5, func() bool { return sc.Nodes.Status(sc.change.member).Commit > 0 })
-	}
-	if sc.change.isRemoval() && votes {
-		// The nemesis may have undone the removal while the member was down.
-		sc.Members.AwaitJoining(sc.change.member)
-	}
-	isLearner := sc.change.leavesLearner() && sc.Faults.TookEffect(sc.change.request).IsSeen()
-	if isLearner && sc.Leaders.TryServe(serveLimit, sc.voters()...) != "" {
-		sc.Members.NeedCatchUp(sc.change.member)
-	}
-	first := sc.struck()
-	if slices.Contains(sc.nonvoters, first) {
-		first = schedule.Without([]string{sc.leader, sc.node}, only(first))[0]
-	}
-	expose(sc, first)
-	if member := sc.change.member; member != first {
+	sc.awaitChangedMember()
+	voter := sc.involvedVoter()
+	expose(sc, voter)
+
+	// Expose the changed member too. It can lead only after all nodes have their votes again.
+	if member := sc.change.member; member != voter {
 		sc.Links.Connect(sc.nodes...)
 		sc.restoreMembers()
 		expose(sc, member)
 	}
+}
+
+// awaitChangedMember waits until the member of a settled change is ready for the role that it now has.
+func (sc *scene) awaitChangedMember() {
+	member := sc.change.member
+	votes := !slices.Contains(sc.nonvoters, member)
+	wasAdded := sc.change.priorRemoval != nil
+	if wasAdded && votes {
+		// A new voter may need a cluster that serves in order to join.
+		sc.restoreMembers()
+		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
+		sc.Watch(0.5, func() bool { return sc.Nodes.Status(member).Commit > 0 })
+	}
+	if sc.change.isRemoval() && votes {
+		// The nemesis may have undone the removal while the member was down.
+		sc.Members.AwaitJoining(member)
+	}
+
+	// No quorum needs a learner, so nothing else would notice one that is stuck before its promotion repairs it. It can
+	// be expected to catch up only if the voters serve.
+	isLearner := sc.change.leavesLearner() && sc.Faults.TookEffect(sc.change.request).IsSeen()
+	if isLearner && sc.Leaders.TryServe(serveLimit, sc.voters()...) != "" {
+		sc.Members.NeedCatchUp(member)
+	}
+}
+
+// involvedVoter returns the side of the procedure that the interruption has struck. If that node has lost its vote, it
+// cannot be elected, so the other side is returned instead.
+func (sc *scene) involvedVoter() string {
+	struck := sc.struck()
+	if !slices.Contains(sc.nonvoters, struck) {
+		return struck
+	}
+	if struck == sc.leader {
+		return sc.node
+	}
+	return sc.leader
 }
 
 // expose lets the clients see the state of a voter by making it the leader, so this works even if followers never
@@ -63,33 +87,46 @@ func expose(sc *scene, node string) {
 	}
 	sc.Clients.Ask(node)
 
-	// The present leader needs the node first, because a new one would repair a follower that this one neglects.
+	// Make the present leader depend on the node first, because a new leader would repair a neglected follower.
 	quorum := sc.quorumOf(node, append(only(leader), sc.voters()...))
 	sc.Links.ConnectAndReset(quorum...)
 	leader = sc.Leaders.Need(node, append(slices.Clone(quorum[1:]), node)...)
+
+	// Make the node the leader, and read its state.
 	if leader != node {
-		// The node may be unable to lead if its own members are wrong.
+		// Compare the members first, because the node may be unable to win if its own list is wrong.
 		compareMembers(sc, leader, node)
 		quorum = elect(sc, node, leader, quorum, new(moves.Fault))
 	}
 	inspect(sc, node, quorum)
-	if c := sc.change; c != nil && c.member != node && slices.Contains(sc.voters(), c.member) {
-		sc.Links.Connect(lists.Union(slices.Clone(quorum), only(c.member))...)
-		// A leader with wrong members may send nothing to it.
-		sc.Clients.AskFollower(c.member)
-		sc.Links.ConnectAndReset(quorum...)
-		sc.Leaders.Need(node, quorum...)
-	}
+	readAtChangedMember(sc, node, quorum)
 
-	if sc.May(moves.Kill) && !sc.restartsFirst {
-		sc.Links.ConnectAndReset()
-		quorum = elect(sc, node, node, quorum, sc.Faults.Inject(moves.Kill, node))
+	// Restart the node and read again, which shows what it has stored.	if sc.May(moves.Kill) && !sc.restartsFirst {
+		sc.Links.IsolateAllAndReset()
+		down := sc.Faults.Inject(moves.Kill, node)
+		quorum = elect(sc, node, node, quorum, down)
 		inspect(sc, node, quorum)
 	}
 }
 
-// quorumOf returns a node, and as many of some others as it needs for a majority of the voters. It passes over
-// those without a vote, such as a former leader that was removed.
+// readAtChangedMember reads at the member that the script has changed, if that is a voter other than the leader. A
+// leader with a wrong list of members may send nothing to it. Afterwards only the quorum is connected again.
+func readAtChangedMember(sc *scene, leader string, quorum []string) {
+	if sc.change == nil {
+		return
+	}
+	member := sc.change.member
+	if member == leader || !slices.Contains(sc.voters(), member) {
+		return
+	}
+	sc.Links.Connect(lists.Union(slices.Clone(quorum), only(member))...)
+	sc.Clients.AskFollower(member)
+	sc.Links.ConnectAndReset(quorum...)
+	sc.Leaders.Need(leader, quorum...)
+}
+
+// quorumOf returns a smallest majority of the voters. It begins with node, and takes the rest from others in their
+// order. It skips nodes without a vote, such as a former leader that was removed.
 func (sc *scene) quorumOf(node string, others []string) []string {
 	quorum := only(node)
 	for _, other := range schedule.Without(others, sc.nonvoters) {
@@ -103,19 +140,24 @@ func (sc *scene) quorumOf(node string, others []string) []string {
 // electionTries is how often a script tries to elect a node. A late message can give its voter an equal log.
 const electionTries = 3
 
-// elect makes a node the leader, and returns its quorum. As far as possible, its voters are the nodes that have missed
-// the last write of the earlier quorum, and they reach only the node. crash is a fault that keeps the node down until
-// then, or the zero fault.
-func elect(sc *scene, node, leader string, quorum []string, crash *moves.Fault) []string {
+// elect makes node the leader, and returns the quorum that has elected it, with node first. The attempt ends if another
+// node wins each time. formerLeader and formerQuorum have committed the last write. crash is a fault that keeps node
+// down, which elect ends as soon as the links are in place. It is the zero fault if node is running.
+func elect(sc *scene, node, formerLeader string, formerQuorum []string, crash *moves.Fault) []string {
+	leader, quorum := formerLeader, formerQuorum
 	for range electionTries {
-		quorum = sc.quorumOf(node, append(sc.voters(quorum...), sc.voters(leader)...))
+		// Prefer voters outside the last quorum. They lack its last write, so they cannot win against the node.
+		preferred := append(sc.votersExcept(quorum...), sc.votersExcept(leader)...)
+		quorum = sc.quorumOf(node, preferred)
+
+		// Connect each voter only to the node, so that no other one can collect a majority.
 		links := lists.Map(quorum[1:], func(voter string) []string { return []string{node, voter} })
 		sc.Links.Split(links...)
 		sc.Faults.End(crash)
 		sc.Clients.Ask(node)
 		leader = sc.Leaders.TryServe(2*serveLimit, quorum...)
 		if leader == "" {
-			// Only a quorum whose nodes all reach each other must serve.
+			// That is no violation yet, because a quorum has to serve only if all of its nodes reach each other.
 			sc.Links.Connect(quorum...)
 			leader = sc.Leaders.Need(node, quorum...)
 		}
@@ -127,7 +169,7 @@ func elect(sc *scene, node, leader string, quorum []string, crash *moves.Fault) 
 	return quorum
 }
 
-// inspect reads the keys and the members at the leader of a quorum.
+// inspect reads the keys and the members at the leader, which must be the first node of the quorum.
 func inspect(sc *scene, leader string, quorum []string) {
 	sc.Clients.ReadThoroughly(leader)
 	compareMembers(sc, leader, quorum[1:]...)

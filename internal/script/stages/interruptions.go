@@ -127,7 +127,7 @@ func electRepeatedly(sc *scene) {
 	if !sc.leaderMayHaveLeft {
 		pause = sc.Faults.Inject(moves.Pause, sc.leader)
 	}
-	others := sc.voters(sc.leader)
+	others := sc.votersExcept(sc.leader)
 	for elections := 1; ; elections++ {
 		winner := sc.Leaders.TryVictory(serveLimit, others...)
 		sc.Wait(0.1) // Wait for its first entry to arrive.
@@ -222,7 +222,7 @@ func delayAnswers(sc *scene) {
 	sc.rejoin()
 	if sc.oneIn(2) {
 		loseQuorum(sc)
-		sc.Leaders.TryServe(serveLimit, sc.voters(sc.node)...)
+		sc.Leaders.TryServe(serveLimit, sc.votersExcept(sc.node)...)
 		sc.Links.Connect(sc.nodes...)
 	}
 	sc.finish(late)
@@ -254,9 +254,9 @@ func reelectLeader(sc *scene) {
 	loseQuorum(sc)
 	sc.releaseAll()
 	if sc.leaderMayHaveLeft || sc.isQuorumUnknown {
-		sc.Leaders.TryServe(serveLimit, sc.voters(sc.node)...)
+		sc.Leaders.TryServe(serveLimit, sc.votersExcept(sc.node)...)
 	} else {
-		sc.Leaders.Need(sc.leader, sc.voters(sc.node)...)
+		sc.Leaders.Need(sc.leader, sc.votersExcept(sc.node)...)
 	}
 }
 
@@ -266,7 +266,7 @@ const stepDownLimit = 2.5
 // loseQuorum cuts all links until the leader has stepped down, and then connects all nodes but the node of the
 // procedure. The leader has the longest log, so it wins again if the others need its vote.
 func loseQuorum(sc *scene) {
-	sc.Links.ConnectAndReset()
+	sc.Links.IsolateAllAndReset()
 	sc.release()
 	sc.Clients.Offer(sc.leader)
 	sc.Wait(1) // Wait for the others to campaign.

@@ -7,8 +7,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
-// A change of the members needs four nodes, so that three voters can lose their leader while the fourth is no voter.
-
 // addMember is the procedure that adds a node. Like every change of the members it needs four nodes, so that three
 // voters can lose their leader while the fourth node has no vote.
 var addMember = procedure{
@@ -42,6 +40,7 @@ var addMember = procedure{
 	},
 }
 
+// promoteMember is the procedure that makes a learner a voter.
 var promoteMember = procedure{
 	name:     "promote-member",
 	minNodes: 4,
@@ -65,6 +64,7 @@ var promoteMember = procedure{
 	},
 }
 
+// removeMember is the procedure that removes the node or the leader.
 var removeMember = procedure{
 	name:     "remove-member",
 	minNodes: 4,
@@ -117,6 +117,7 @@ var removeMember = procedure{
 // lastingJoint keeps a joint configuration open for longer than a script needs to interrupt it.
 const lastingJoint = "joint=lasting"
 
+// demoteMember is the procedure that makes a voter a learner.
 var demoteMember = procedure{
 	name:      "demote-member",
 	minNodes:  4,
@@ -148,12 +149,14 @@ type memberChange struct {
 	request *moves.Fault
 	// changed reports whether a bystander lists other members than before.
 	changed func() follow.Answer
-	// removal keeps the member out before it is added. It may be nil.
-	removal *moves.Fault
+	// priorRemoval is the fault that has taken the member out, so that this change can add it. It is nil unless the
+	// change is an addition.
+	priorRemoval *moves.Fault
 	// missed has the writes that were made while the member was out.
 	missed moves.Writes
 }
 
+// isRemoval reports whether the change itself removes the member.
 func (c *memberChange) isRemoval() bool {
 	return c.kind.Is(moves.Remove) || c.kind.Is(moves.RemoveRunning)
 }
@@ -175,13 +178,13 @@ func (c *memberChange) leavesLearner() bool {
 // leader may overwrite. A repeated request would hide a mistake in that, but reveals a leader that acknowledges it
 // wrongly.
 const (
-	givenUp  = 0.75
-	repeated = 20
+	briefRequest   = 0.75
+	lastingRequest = 20
 )
 
 // toAdd prepares the addition of the node, by removing it and letting it miss some writes.
 func toAdd(sc *scene) *memberChange {
-	c := &memberChange{member: sc.node, kind: wayToJoin(sc), removal: sc.Faults.Inject(moves.Remove, sc.node)}
+	c := &memberChange{member: sc.node, kind: wayToJoin(sc), priorRemoval: sc.Faults.Inject(moves.Remove, sc.node)}
 	c.missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
 	return c
 }
@@ -202,6 +205,7 @@ func toPromote(sc *scene) *memberChange {
 	return &memberChange{member: sc.node, kind: moves.Learners}
 }
 
+// toDemote returns the demotion of the node, which needs no preparation.
 func toDemote(sc *scene) *memberChange { return &memberChange{member: sc.node, kind: moves.Demote} }
 
 // toRemove removes the node, or a leader that the interruption strikes.
@@ -267,11 +271,11 @@ var (
 func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*scene) {
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
-		patience := float64(repeated)
+		patience := float64(lastingRequest)
 		loss := pick(sc, losses...)
 		if sc.by.forgetsRequests() {
 			sc.loss = loss
-			patience = givenUp
+			patience = briefRequest
 		}
 		followers := sc.Nodes.Others(sc.leader)
 		var unacknowledged *moves.Fault
@@ -295,10 +299,10 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 // Unlike [appended] it waits for no follower, so even a leader with a short lease still accepts the change.
 func holdRemoval(sc *scene, hasTail bool) {
 	prepareChange(sc, toRemove)
-	patience := float64(repeated)
+	patience := float64(lastingRequest)
 	if sc.by.forgetsRequests() {
 		sc.loss = replacedByAppend
-		patience = givenUp
+		patience = briefRequest
 	} else {
 		// The leader may have to win again.
 		sc.change.member = sc.node
@@ -320,7 +324,7 @@ func holdRemoval(sc *scene, hasTail bool) {
 func commitDemotion(sc *scene, isolate func(), changes int) (missed moves.Writes, isCommitted moves.Observation) {
 	prepareChange(sc, toDemote)
 	appends := sc.Members.Appends(sc.bystander())
-	sc.requestChangeAfter(repeated, isolate)
+	sc.requestChangeAfter(lastingRequest, isolate)
 	isReplicated := sc.AwaitSeen(appendLimit, appends)
 	missed = sc.Registers.Change(sc.leader, changes)
 	return missed, moves.All(isReplicated, sc.Logs.Lacks(missed, sc.node))
@@ -347,7 +351,7 @@ func replicate(sc *scene, prepare func(*scene) *memberChange) moves.Observation 
 	prepareChange(sc, prepare)
 	sc.leaderMayHaveLeft = sc.change.member == sc.leader
 	appends := sc.Members.Appends(sc.bystander())
-	sc.requestChangeAfter(repeated, func() { sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader)) })
+	sc.requestChangeAfter(lastingRequest, func() { sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader)) })
 	return sc.AwaitSeen(appendLimit, appends)
 }
 
@@ -360,7 +364,7 @@ func replicated(prepare func(*scene) *memberChange) func(*scene) {
 func removalAcknowledged(sc *scene) {
 	isReplicated := replicate(sc, toRemove)
 	sc.Wait(0.05) // Wait for the other followers.
-	commits := sc.Logs.Commits(sc.leader)
+	commits := sc.Logs.CommitsChange(sc.leader)
 	unheard := sc.Links.Block(moves.Partition, only(sc.leader), sc.Nodes.Others(sc.leader))
 	sc.Clients.Offer(sc.leader)
 	sc.Wait(0.05) // Wait for the leader to append them.
@@ -376,7 +380,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 		prepareChange(sc, prepare)
 		sc.leaderMayHaveLeft = sc.change.member == sc.leader
 		listed := sc.Members.ListsOthers(sc.Nodes.Others(sc.node, sc.change.member)...)
-		sc.requestChangeAfter(repeated, func() { sc.holdLinks(sc.node) })
+		sc.requestChangeAfter(lastingRequest, func() { sc.holdLinks(sc.node) })
 		known := sc.AwaitSeen(2, listed)
 		if sc.change.member != sc.leader {
 			hasWritten := sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
@@ -393,7 +397,7 @@ func newMemberCatchingUp(sc *scene) {
 	prepareChange(sc, toAdd)
 	delay := sc.Links.DelayLinks(sc.node, 1)
 	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
-	sc.requestChangeAfter(repeated, func() {
+	sc.requestChangeAfter(lastingRequest, func() {
 		if sc.Nodes.Status(sc.node).Up {
 			sc.hold(only(sc.leader), only(sc.node))
 		}
@@ -441,8 +445,8 @@ func (sc *scene) rejoin() {
 	if !removesNode || sc.isQuorumUnknown || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
 		return
 	}
-	sc.change = &memberChange{member: c.member, kind: wayToJoin(sc), removal: c.request}
-	sc.requestChange(repeated)
+	sc.change = &memberChange{member: c.member, kind: wayToJoin(sc), priorRemoval: c.request}
+	sc.requestChange(lastingRequest)
 	sc.Watch(2, hasTakenEffect)
 }
 
@@ -451,7 +455,7 @@ func (sc *scene) settle() {
 	c := sc.change
 	tookEffect := sc.Members.Settle(c.request)
 	if !tookEffect && mayHaveChanged(sc) {
-		sc.requestChange(repeated)
+		sc.requestChange(lastingRequest)
 		tookEffect = sc.Members.Settle(c.request)
 		sc.Expect(tookEffect, "the members may have changed after the change of %s was given up", c.member)
 	}
@@ -478,7 +482,7 @@ func mayHaveChanged(sc *scene) bool {
 // restoreMembers makes voters of all nodes again. The removal of the member ends first, or the end of its addition
 // would repeat it.
 func (sc *scene) restoreMembers() {
-	if removal := sc.change.removal; removal != nil {
+	if removal := sc.change.priorRemoval; removal != nil {
 		sc.finish(removal)
 	}
 	if sc.change.kind.Is(moves.Learners) {

@@ -52,7 +52,7 @@ var (
 // chooseOverlap returns the first of the overlaps that the test has, or the zero overlap if it has none.
 func chooseOverlap(s *moves.Player, overlaps []overlap) overlap {
 	for _, o := range overlaps {
-		if s.HasOption(o.Name) && len(s.Nodes.Others()) >= o.MinNodes {
+		if s.HasOption(o.Name) && len(s.Nodes.All()) >= o.MinNodes {
 			return o
 		}
 	}
@@ -77,7 +77,7 @@ func (sc *scene) beginOverlap() {
 func overlapWithChange(sc *scene, kind moves.Kind) {
 	sc.change = &memberChange{member: pick(sc, sc.node, lastBystander(sc)), kind: kind}
 	isCommitHeld := !sc.oneIn(3)
-	sc.requestChangeAfter(repeated, func() {
+	sc.requestChangeAfter(lastingRequest, func() {
 		if isCommitHeld {
 			sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader))
 		}
@@ -156,7 +156,7 @@ func (sc *scene) reunite(pause *moves.Fault) {
 	isSure := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.holds) == 0
 	if sc.HasOption(bareQuorum.Name) && isSure && !sc.hasMetBareQuorum {
 		sc.hasMetBareQuorum = true
-		voters := sc.voters(struck)
+		voters := sc.votersExcept(struck)
 		followers := slices.DeleteFunc(slices.Clone(voters), sc.Nodes.Leads)
 		quorum := sc.quorumOf(struck, append(followers, voters...))
 		sc.Links.ConnectAndReset(quorum...)

@@ -159,15 +159,16 @@ func (sc *scene) restart(crash *moves.Fault, node string) {
 	sc.Watch(1, func() bool { return sc.Nodes.Status(node).Up })
 }
 
-// voters returns the nodes that vote, except for the given ones.
-func (sc *scene) voters(except ...string) []string {
-	return schedule.Without(sc.Nodes.Others(except...), sc.nonvoters)
-}
+// voters returns the nodes that vote.
+func (sc *scene) voters() []string { return schedule.Without(sc.Nodes.All(), sc.nonvoters) }
+
+// votersExcept returns the nodes that vote, without the given ones.
+func (sc *scene) votersExcept(nodes ...string) []string { return schedule.Without(sc.voters(), nodes) }
 
 // proceedWithout lets the other voters commit a write, and then some changes. A node that is absent gets a read at the
 // moment at which its answer would be stale.
 func (sc *scene) proceedWithout(absent string) {
-	others := sc.voters(absent)
+	others := sc.votersExcept(absent)
 	var leader string
 	if sc.mustServe && absent == sc.leader {
 		leader = sc.Leaders.Need(sc.node, others...)

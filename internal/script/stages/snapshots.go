@@ -153,7 +153,7 @@ func snapshotOnItsWay(sc *scene) {
 	if sc.May(moves.LimitRate) && !sc.oneIn(3) {
 		slow = append(slow, sc.Links.Throttle(sc.node))
 	}
-	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten, false)
+	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten)
 	isOnItsWay := func(c moves.CatchUp) moves.Observation {
 		if stored := stores(); stored.IsSeen() {
 			return stored
@@ -266,7 +266,7 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 func snapshotBeingStored(sc *scene) {
 	missed := sc.fallBehind()
 	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
-	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten, false)
+	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten)
 	sc.beginCatchUp(missed)
 	sc.Confirm(sc.AwaitSeen(catchUpLimit, stores))
 	sc.followLeader()
@@ -296,7 +296,7 @@ func snapshotCutShort(sc *scene) {
 	sc.Confirm(hasBegun, sc.Snapshots.Lags(catchUp))
 	sc.holdLinks(sc.node)
 	sc.restart(down, sc.leader)
-	sc.leader = sc.currentLeader(sc.voters(sc.node)...)
+	sc.leader = sc.currentLeader(sc.votersExcept(sc.node)...)
 	sc.strike()
 }
 
@@ -304,8 +304,8 @@ func snapshotCutShort(sc *scene) {
 func awaitSnapshotOfLeader(sc *scene) {
 	// limit is the longest wait, in elections.
 	const limit = 15
-	synced := sc.Snapshots.Stores(sc.leader, moves.FileSynced, false)
-	compacted := sc.Snapshots.Stores(sc.leader, moves.FileReplaces, false)
+	synced := sc.Snapshots.Stores(sc.leader, moves.FileSynced)
+	compacted := sc.Snapshots.Stores(sc.leader, moves.FileReplaces)
 	sc.Registers.Change(sc.leader, someChanges)
 	sc.Watch(limit, func() bool { return synced().IsSeen() || compacted().IsSeen() })
 }
@@ -340,7 +340,7 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 		}
 		leaveBareQuorum(sc)
 		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
-		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.Stores(taker, stage, true))
+		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.StoresOwn(taker, stage))
 		// Without this write the log of the node may be empty, which half of the tests are to cover.
 		if stage == moves.FileReplaces && sc.oneIn(2) {
 			sc.Clients.Write(sc.leader, 1)
@@ -366,7 +366,7 @@ func compactedAfterLeader(sc *scene) {
 //
 // The node learns of the commits of two quick writes at once, which shifts its snapshots against those of the leader.
 func compactAfterLeader(sc *scene) moves.Observation {
-	compacts := func(node string) func() moves.Observation { return sc.Snapshots.Stores(node, moves.FileReplaces, true) }
+	compacts := func(node string) func() moves.Observation { return sc.Snapshots.StoresOwn(node, moves.FileReplaces) }
 	sc.Registers.Change(sc.leader, fewChanges)
 	sc.Wait(0.15) // Wait for the node to apply them.
 	for steps, quiet := 0, 0; steps < someChanges && quiet < fewChanges; steps++ {
@@ -415,7 +415,7 @@ func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observatio
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 		sc.Registers.Change(sc.leader, someChanges/2)
 		stall = sc.Disks.StallOnce(sc.node, passing)
-		stores := sc.Snapshots.Stores(sc.node, moves.FileWritten, true)
+		stores := sc.Snapshots.StoresOwn(sc.node, moves.FileWritten)
 		sc.Links.Connect(sc.nodes...)
 		sc.AwaitSeen(connectLimit, stores)
 		sc.Wait(0.05) // Wait for an fsync that does not stall to end.
@@ -431,7 +431,7 @@ func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observatio
 // leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
 // slow node, and the others lack the entries of its snapshot.
 func leaveBareQuorum(sc *scene) {
-	for _, spare := range sc.voters(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
+	for _, spare := range sc.votersExcept(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
 		sc.holdLinks(spare)
 	}
 }
