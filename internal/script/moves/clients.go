@@ -53,7 +53,8 @@ func (w Writes) Count() int { return len(w.requests) }
 
 func (w Writes) keys() []int64 { return lists.Map(w.requests, func(r *request) int64 { return r.key }) }
 
-// Write writes new keys at a node, and returns at the last acknowledgement.
+// Write writes count new keys at a node, and returns at the last acknowledgement. count must be at least 1. The attempt
+// ends if a write does not succeed.
 func (s *Clients) Write(node string, count int) Writes {
 	w := s.newWrites(node)
 	keys := s.newKeys(count)
@@ -65,8 +66,9 @@ func (s *Clients) Write(node string, count int) Writes {
 	return w
 }
 
-// writeFirst is [Clients.Write] at a healthy leader. If that answers some concurrent writes but lets others time out,
-// the script continues with one request at a time, because the same would end every attempt.
+// writeFirst makes the first writes of an attempt, which also test whether the system handles concurrent requests. If
+// the healthy leader lets some of them time out but answers a single write, the script sends one request at a time from
+// then on, because every attempt would otherwise end in the same way.
 func (s *Clients) writeFirst(leader string) {
 	term := s.nodes.Term(leader)
 	timeout := s.core.requestTimeout()
@@ -78,11 +80,13 @@ func (s *Clients) writeFirst(leader string) {
 	}
 	failed := lists.Filter(requests, func(r *request) bool { return !r.succeeded() })
 	wasAnswered := func(r *request) bool { return r.endedAt-r.sentAt < timeout/2 }
+	onlyTimedOut := !slices.ContainsFunc(failed, wasAnswered)
 	switch {
 	case len(failed) == 0:
 		s.noteAcknowledgement(requests[len(requests)-1])
 		s.core.tell("%s acknowledges %s", leader, describeKeys(keys))
-	case s.window > 1 && !slices.ContainsFunc(failed, wasAnswered) && s.nodes.Term(leader) == term:
+	case s.window > 1 && onlyTimedOut && s.nodes.Term(leader) == term:
+		// The term is unchanged, so no election explains the timeouts.
 		s.Write(leader, 1)
 		if s.core.isActive() {
 			s.window = 1
@@ -120,7 +124,8 @@ func (s *Clients) ReadThoroughly(node string) {
 	s.completeAll(read, node, keys)
 }
 
-// drain dequeues from the shared queue until it is empty. Only a broken one returns more elements than were written.
+// drain dequeues from the shared queue until it is empty. The number of requests is bounded by the number of writes,
+// because a broken queue might never become empty.
 func (s *Clients) drain(node string) {
 	for range s.written/window + 1 {
 		requests := s.completeAll(read, node, make([]int64, window))
@@ -148,20 +153,26 @@ func (s *Clients) OpenClients(leader string, count int) {
 	s.core.await(s.core.timeOf(3), func() bool { return haveEnded(requests) })
 }
 
-// Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
+// Tail sends count writes to a leader that has lost its quorum, so that they stay uncommitted in its log. Their
+// requests stay open. The attempt ends if the leader refuses more than half of them. If a partition is active,
+// [Links.checkTail] later reports any of these writes that was acknowledged.
 func (s *Clients) Tail(leader string, count int) Writes {
 	w := s.offer(leader, count)
 	w.cameLate = s.nodes.hasRoles && s.nodes.Status(leader).Role == "follower"
-	s.core.Wait(0.1)
-	taken := s.core.await(0, func() bool { return 2*len(lists.Filter(w.requests, (*request).wasRefused)) <= count })
+	s.core.Wait(0.1) // Wait for the leader to store or refuse the writes.
+	mostWereTaken := s.core.holdsNow(func() bool {
+		refusals := lists.Filter(w.requests, (*request).wasRefused)
+		return 2*len(refusals) <= count
+	})
 	if s.links.attempt.partition != nil {
 		s.links.attempt.tail.requests = append(s.links.attempt.tail.requests, w.requests...)
 	}
-	s.core.Expect(taken, "%s refused the writes that were to stay uncommitted", leader)
+	s.core.Expect(mostWereTaken, "%s refused the writes that were to stay uncommitted", leader)
 	return w
 }
 
-// Offer sends a few writes to each of some nodes, which may refuse them or leave them open.
+// Offer sends two writes to each of the nodes, and does not wait for the answers. A node may refuse them or leave them
+// open. A node that is named several times gets two writes each time.
 func (s *Clients) Offer(nodes ...string) (all Writes) {
 	for _, node := range nodes {
 		all.requests = append(all.requests, s.offer(node, 2).requests...)
@@ -176,6 +187,7 @@ func (s *Clients) TryWrite(node string, elections float64) Writes {
 	return w
 }
 
+// offer sends count writes of new keys to a node, and returns when they are on their way.
 func (s *Clients) offer(node string, count int) Writes {
 	w := s.newWrites(node)
 	keys := s.newKeys(count)
@@ -230,10 +242,11 @@ func (s *Clients) Acknowledged() Observation {
 	return Seen("%s acknowledged %s%s", latest.node, keyName(latest.key), histories.InTerm(" in term %d", latest.term))
 }
 
-// ClientsWait observes that some writes are still open, unless their node has answered them.
+// ClientsWait observes that the clients of the writes have not timed out, so that a wrong answer would still reach
+// them.
 func (s *Clients) ClientsWait(w Writes) Observation {
 	timedOut := func(r *request) bool { return r.ended && r.endedAt-r.sentAt >= s.core.timeOf(openTime) }
-	if s.core.await(0, func() bool { return slices.ContainsFunc(w.requests, timedOut) }) {
+	if s.core.holdsNow(func() bool { return slices.ContainsFunc(w.requests, timedOut) }) {
 		return Saw(false, "the clients of the tail still waited when it was replaced")
 	}
 	return Seen("%d of its clients wait, and the others have their answers", s.Open(w).Count())
@@ -245,7 +258,7 @@ func (s *Clients) CutInTime() Observation {
 	return s.Followed(s.links.attempt.partition, s.links.attempt.delay)
 }
 
-// Followed observes that a fault took effect within some time after the last acknowledgement.
+// Followed observes that the fault took effect less than within after the last acknowledgement.
 func (s *Clients) Followed(f *Fault, within time.Duration) Observation {
 	if !s.core.isActive() {
 		return Observation{}
@@ -281,7 +294,8 @@ func (s *Clients) FinalReads() []workloads.Op {
 	s.core.mu.Lock()
 	defer s.core.mu.Unlock()
 	keys := s.keys
-	if len(keys) == 0 || s.core.cluster.Marks.SharesKey() { // The reads also show whether the nodes have recovered.
+	if len(keys) == 0 || s.core.cluster.Marks.SharesKey() {
+		// A shared key needs only one read. Even without any key there is one, which shows whether the nodes serve.
 		keys = []int64{int64(follow.NthKey(1))}
 	}
 	return lists.Map(keys, func(key int64) workloads.Op {

@@ -88,8 +88,8 @@ type Demands struct {
 	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
 }
 
-// core is what all subjects need: the cluster, its clock, the record of the moves, and the outcome of the attempt. It
-// knows none of the subjects.
+// core is the state that all groups of moves share: the cluster, its clock, the record of the moves, and the outcome of
+// the attempt. It depends on none of those groups, such as [Links] or [Disks].
 type core struct {
 	cluster  Cluster
 	ctx      context.Context // ctx is the context that [Player.Play] was given.
@@ -105,9 +105,10 @@ type core struct {
 	err  error  // err is the first failure of the harness.
 }
 
-// attempt is how far one attempt has come. A subject that has state for an attempt keeps it in a field of this name.
+// attempt has the outcome of one run through a script. [Links], [Clients] and others keep their own state for an
+// attempt in a field that is also called attempt, which [Player.forgetAttempt] clears.
 type attempt struct {
-	outcome, why string      // Both are empty as long as every move has had its effect.
+	outcome, why string      // outcome and why are empty as long as every move has had its effect.
 	situation    Observation // situation combines all that was passed to [Player.Confirm].
 }
 
@@ -122,7 +123,8 @@ const (
 	stuck
 )
 
-// Expect ends the attempt unless an observation is as the script needs it. The text says what has happened instead.
+// Expect ends the attempt as missed unless observed is true, so that all further moves do nothing. The formatted text
+// says what has happened instead. Only the first reason of an attempt is kept.
 func (s *core) Expect(observed bool, format string, args ...any) {
 	if !observed && s.isActive() {
 		s.attempt.outcome = evidence.ScriptMissed
@@ -130,7 +132,8 @@ func (s *core) Expect(observed bool, format string, args ...any) {
 	}
 }
 
-// require ends the script unless the system has something.
+// require ends the script as not applicable unless has is true. what names the missing feature, and completes the
+// sentence "it needs".
 func (s *core) require(has bool, what string) {
 	if !has && s.isActive() {
 		s.attempt.outcome = evidence.ScriptUnfit
@@ -141,7 +144,8 @@ func (s *core) require(has bool, what string) {
 // giveUp lets the current attempt be the last one.
 func (s *core) giveUp(why obstacle) { s.obstacle = max(s.obstacle, why) }
 
-// evenIfMissed makes some moves although the attempt may have ended. If it had, it keeps its first outcome.
+// evenIfMissed calls moves as if the attempt were still active. If the attempt had already ended, its earlier outcome
+// is restored afterwards.
 func (s *core) evenIfMissed(moves func()) {
 	outcome, why := s.attempt.outcome, s.attempt.why
 	s.attempt.outcome = ""
@@ -186,6 +190,7 @@ func (s *core) Watch(elections float64, holds func() bool) bool {
 	return s.watchFor(s.timeOf(elections), holds)
 }
 
+// watchFor is like [core.Watch] with a limit that is a duration. It polls, and does not hold the lock.
 func (s *core) watchFor(limit time.Duration, holds func() bool) bool {
 	for end := s.now() + limit; s.isActive() && s.now() < end; {
 		if holds() {
@@ -197,7 +202,8 @@ func (s *core) watchFor(limit time.Duration, holds func() bool) bool {
 	return false
 }
 
-// await waits for a condition on requests and faults, which it checks under the lock, and reports whether it holds.
+// await waits up to limit for a condition on requests and faults, and reports whether it holds. It calls holds under
+// the lock, at once and after each [core.locked]. It returns false if the attempt has ended.
 func (s *core) await(limit time.Duration, holds func() bool) bool {
 	end := s.now() + limit
 	for s.isActive() {
@@ -216,6 +222,9 @@ func (s *core) await(limit time.Duration, holds func() bool) bool {
 	return false
 }
 
+// holdsNow checks a condition on requests and faults once, under the lock. It returns false if the attempt has ended.
+func (s *core) holdsNow(holds func() bool) bool { return s.await(0, holds) }
+
 // locked calls f under the lock, and lets [core.await] check its condition again.
 func (s *core) locked(f func()) {
 	s.mu.Lock()
@@ -230,19 +239,21 @@ func (s *core) locked(f func()) {
 // Elapsed returns the time since some origin, in elections.
 func (s *core) Elapsed() float64 { return float64(s.now()) / float64(s.cluster.Election) }
 
-// Delays returns the time of some usual delays, in elections.
+// Delays converts a number of link delays, as [Links.Delay] usually adds them, to a number of elections.
 func (s *core) Delays(count float64) float64 {
 	return count * float64(s.linkDelay()) / float64(s.cluster.Election)
 }
 
 func (s *core) now() time.Duration { return s.cluster.Clock.Now() }
 
+// timeOf converts a number of elections to a duration.
 func (s *core) timeOf(elections float64) time.Duration {
 	return time.Duration(elections * float64(s.cluster.Election)).Round(time.Microsecond)
 }
 
-// linkDelay returns the usual delay of [Links.Delay]. A cut fits into it, and elections still succeed. It has an upper
-// bound, because a system with slow elections may have other timeouts of a second, which a round trip must not exceed.
+// linkDelay returns the usual delay of [Links.Delay]. It is long enough for a script to cut a link while a message is
+// on its way, and short enough for elections to succeed. It has an upper bound, because a system with slow elections
+// may have other timeouts of a second, which a round trip must not exceed.
 func (s *core) linkDelay() time.Duration { return min(s.timeOf(0.08), 200*time.Millisecond) }
 
 // requestTimeout returns the timeout of a request that is to succeed.
@@ -259,18 +270,20 @@ func (s *core) Interrupts(how string) {
 // tell adds a sentence to the story of an attempt that continues.
 func (s *core) tell(format string, args ...any) { s.tellAs(evidence.ScriptMoved, format, args...) }
 
+// tellAs is like [core.tell], but gives the event a key that says what kind of move it was.
 func (s *core) tellAs(key, format string, args ...any) {
 	if s.isActive() {
 		s.record(key, fmt.Sprintf(format, args...))
 	}
 }
 
+// record adds an event of the script to the history, even if the attempt has ended.
 func (s *core) record(key, text string) {
 	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: key, Error: text})
 }
 
-// look returns where the keys are now, or nil if that is not observed.
-func (s *core) look() *follow.Record {
+// scanFiles returns which keys the files of the nodes have now, or nil if the files are not observed.
+func (s *core) scanFiles() *follow.Record {
 	if s.cluster.Follow == nil {
 		return nil
 	}

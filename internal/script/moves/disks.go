@@ -1,8 +1,6 @@
 package moves
 
-import (
-	"time"
-)
+import "time"
 
 // Disks makes the storage of a node slow, or lets it fail. Such a fault takes effect only when the node uses its disk,
 // so some of these moves also write.
@@ -21,14 +19,18 @@ type Trap struct {
 	expires time.Duration
 }
 
+// diskFaultDelay is how long a script waits for a fault of a disk to be installed, in elections. The fault reports
+// nothing until it affects an operation, so there is no event to wait for.
+const diskFaultDelay = 0.05
+
 // SetTrap begins a fault of a node's disk, which waits for its operation for the time of some elections.
 func (s *Disks) SetTrap(kind Kind, node string, elections float64) Trap {
 	const least, most = time.Second, 9 * time.Second // The fault accepts no patience outside of these bounds.
 	patience := min(max(s.core.timeOf(elections), least), most).Round(time.Millisecond)
 	expires := s.core.now() + patience
 	f := s.faults.begin(kind.With("patience", patience), []string{node})
-	s.core.Wait(0.05) // Wait for the disk to get the rule.
-	return Trap{f, expires}
+	s.core.Wait(diskFaultDelay)
+	return Trap{Fault: f, expires: expires}
 }
 
 // Affected observes that a trap has affected an operation.
@@ -60,42 +62,55 @@ func (s *Disks) InjectAtWrite(kind Kind, node, leader string) *Fault {
 // begun, so that the fault meets the node while it catches up.
 func (s *Disks) InjectAtConnect(kind Kind, node, leader string) *Fault {
 	f := s.faults.begin(kind, []string{node})
-	s.core.Wait(0.1)
+	s.core.Wait(0.1) // Wait for the fault to be installed.
 	s.links.Connect(s.core.cluster.Nodes...)
 	s.writeUntilDecided(f, leader)
 	s.faults.awaitEffect(f)
 	return f
 }
 
-// InjectInElection is [Disks.InjectAtWrite] for a kill at a write or an fsync of a node that is about to hold an
-// election with another one. If the election has too few of them, the fault meets the entries that follow.
+// InjectInElection is like [Disks.InjectAtWrite] for a fault that kills the node at a write or an fsync. The node must
+// be about to hold an election with other. If the election has too few disk operations, the fault strikes at the
+// entries that follow it.
 func (s *Disks) InjectInElection(kind Kind, node, other string) *Fault {
 	const patience = 4 * time.Second // The fault accepts no longer patience.
-	s.core.Wait(max(0, 1-float64(patience/2)/float64(s.core.cluster.Election)))
+
+	// If elections are slow, begin so late that half of the patience is left when the election is due.
+	halfPatienceInElections := float64(patience/2) / float64(s.core.cluster.Election)
+	s.core.Wait(max(0, 1-halfPatienceInElections))
 	f := s.faults.begin(kind.With("patience", patience), []string{node})
-	end := s.core.now() + s.core.faultLimit()
-	for s.core.isActive() && s.core.now() < end && !s.core.await(min(s.core.timeOf(0.25), patience/16), f.isDecided) {
-		s.clients.Offer(node, other)
-	}
+
+	// Either node may win, so both get writes.
+	interval := min(s.core.timeOf(0.25), patience/16)
+	s.repeatUntilDecided(f, interval, func() { s.clients.Offer(node, other) })
 	s.faults.awaitEffect(f)
 	return f
 }
 
 // writeUntilDecided writes at the leader until a fault has taken effect or has missed.
 func (s *Disks) writeUntilDecided(f *Fault, leader string) {
-	end := s.core.now() + s.core.faultLimit()
 	interval := min(s.core.timeOf(0.1), 100*time.Millisecond)
-	for s.core.isActive() && s.core.now() < end && !s.core.await(interval, f.isDecided) {
-		s.clients.sendAll(write, leader, s.clients.newKeys(window))
+	s.repeatUntilDecided(f, interval, func() { s.clients.sendAll(write, leader, s.clients.newKeys(window)) })
+}
+
+// repeatUntilDecided calls send after each interval, until the fault has taken effect, has missed, or has timed out.
+func (s *Disks) repeatUntilDecided(f *Fault, interval time.Duration, send func()) {
+	end := s.core.now() + s.core.faultLimit()
+	for s.core.isActive() && s.core.now() < end {
+		if s.core.await(interval, f.isDecided) {
+			return
+		}
+		send()
 	}
 }
 
-// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
-// The script also continues if the node calls no fsync, because any answer is early then.
+// SlowDown makes the fsyncs of a node so slow that a script can cut its power between a premature acknowledgement and
+// the end of the fsync. It writes at the leader until the node calls fsync. If the node never does, the script
+// continues all the same, because each of its acknowledgements is then premature.
 func (s *Disks) SlowDown(node, leader string) *Fault {
 	f := s.slowDown(node)
 	s.writeUntilDecided(f, leader)
-	if s.core.await(0, func() bool { return f.effective }) {
+	if s.core.holdsNow(func() bool { return f.effective }) {
 		s.core.tell(f.kind.begins, node)
 	} else {
 		s.core.tell("%s gets writes, but no fsync of it is seen", node)
@@ -106,7 +121,7 @@ func (s *Disks) SlowDown(node, leader string) *Fault {
 // SlowDownSoon is like [Disks.SlowDown], but makes no writes, so the fault takes effect at the next fsync.
 func (s *Disks) SlowDownSoon(node string) *Fault {
 	f := s.slowDown(node)
-	s.core.Wait(0.05) // Wait for the disk to get the rule.
+	s.core.Wait(diskFaultDelay)
 	s.core.tell(f.kind.begins, node)
 	return f
 }
@@ -125,7 +140,7 @@ func (s *Disks) Stall(node string) *Fault {
 // StallOnce lets a number of fsyncs of a node pass, and holds the next one until the fault is ended.
 func (s *Disks) StallOnce(node string, after int) *Fault {
 	f := s.faults.begin(SlowSync.With("delay", time.Minute).With("after", after).With("count", 1), []string{node})
-	s.core.Wait(0.05) // Wait for the disk to get the rule.
+	s.core.Wait(diskFaultDelay)
 	s.core.tell("one of the next fsyncs of %s stalls", node)
 	return f
 }

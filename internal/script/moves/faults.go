@@ -32,17 +32,20 @@ type Fault struct {
 	kind  Kind
 	nodes []string
 	end   func() // end is nil if the fault has not begun, or was already ended.
-	// ending tells the end of a fault whose kind has no text for it.
+	// ending is the sentence that the story gets when the fault ends, if its kind has none.
 	ending string
 
-	effective, over bool
-	lingers         bool          // lingers is true from the injection until the healing, even if the fault has missed.
-	isStuck         bool          // isStuck is true if the healing has failed.
-	since           time.Duration // since is when the fault took effect.
-	proof           []string      // proof is the evidence of the nemesis that the fault took effect.
-	problem         string        // problem says why the fault did not take effect, or was not healed.
+	// The lock of the core guards the following fields, which [Fault.note] updates.
+	effective bool          // effective is true once the fault has taken effect.
+	over      bool          // over is true once the fault was healed, has missed, or could not be healed.
+	lingers   bool          // lingers is true from the injection until the healing, even if the fault has missed.
+	isStuck   bool          // isStuck is true if the healing has failed.
+	since     time.Duration // since is when the fault took effect.
+	proof     []string      // proof is the evidence of the nemesis that the fault took effect.
+	problem   string        // problem says why the fault did not take effect, or was not healed.
 }
 
+// isDecided reports whether it is known if the fault takes effect. The caller must hold the lock of the core.
 func (f *Fault) isDecided() bool { return f.effective || f.over }
 
 func (f *Fault) endsProcess() bool {
@@ -52,15 +55,22 @@ func (f *Fault) endsProcess() bool {
 // note updates the state of a fault with an event of the nemesis.
 func (f *Fault) note(e histories.Event, now time.Duration) {
 	phase := e.Fault.Phase
-	f.lingers = phase == histories.Inject || f.lingers && phase != histories.Healed && phase != histories.Stuck
+	switch phase {
+	case histories.Inject:
+		f.lingers = true
+	case histories.Healed, histories.Stuck:
+		f.lingers = false
+	}
 	f.isStuck = phase == histories.Stuck
 	switch {
 	case f.over:
+		// The result of the fault is final.
 	case phase == histories.TookEffect:
 		f.effective = true
 		f.since = now
 		f.proof = e.Fault.Proof
-	case phase == histories.Missed && f.effective: // The fault is still to be healed.
+	case phase == histories.Missed && f.effective:
+		// The fault has had an effect, so it is over only when it has been healed.
 	case phase == histories.Missed, phase == histories.Healed, phase == histories.Stuck:
 		f.over = true
 		f.problem = e.Error
@@ -89,12 +99,14 @@ func (s *Faults) End(f *Fault) {
 	f.end = nil
 }
 
-// AwaitHealed waits until a fault that was ended is healed. A node that has restarted serves then.
+// AwaitHealed waits until a fault that was ended is healed, which for a crash means that the node serves again. If the
+// healing fails, the script ends.
 func (s *Faults) AwaitHealed(f *Fault) {
 	if !s.core.isActive() {
 		return
 	}
 	over := s.core.await(s.core.faultLimit(), func() bool { return f.over })
+	// A fault that has missed also has a problem, but it has left nothing to heal.
 	if !over || (f.effective && f.problem != "") {
 		s.core.Expect(false, "the fault %s was not healed", f.kind.fault)
 		s.core.giveUp(stuck)
@@ -144,7 +156,9 @@ func (s *Faults) endDelays() {
 	}
 }
 
-// setAside takes the votes of the further nodes until the attempt has ended, and returns the nodes of the script.
+// setAside takes the votes from the nodes that the script has no part for, by a fault of the given kind, and returns
+// the other nodes. These faults are kept apart from those of the script, so that [Player.Heal] does not end them before
+// the attempt is over.
 func (s *Faults) setAside(kind Kind, nodes []string) []string {
 	size := s.core.cluster.ScriptNodes
 	for _, node := range nodes[size:] {
@@ -155,7 +169,7 @@ func (s *Faults) setAside(kind Kind, nodes []string) []string {
 	return nodes[:size]
 }
 
-// begin begins a fault on all nodes for which some nodes of the script stand. It does not wait.
+// begin begins a fault on the given nodes of the script, including all members of their groups. It does not wait.
 func (s *Faults) begin(kind Kind, nodes []string) *Fault {
 	if len(nodes) == 1 {
 		s.placeSpareFor(kind, nodes[0])
@@ -163,7 +177,7 @@ func (s *Faults) begin(kind Kind, nodes []string) *Fault {
 	return s.beginOn(kind, s.nodes.membersOf(nodes...))
 }
 
-// beginOn begins a fault on single nodes.
+// beginOn begins a fault on exactly the given nodes of the cluster, whatever their groups are.
 func (s *Faults) beginOn(kind Kind, nodes []string) *Fault {
 	f := &Fault{kind: kind, nodes: nodes}
 	if !s.core.isActive() {
@@ -202,21 +216,25 @@ func (s *Faults) stateOf(f *Fault) (state Fault) {
 	return state
 }
 
-// placeSpareFor is called before a node gets a fault. The spare stays away from that if the others can serve without
-// the node. Otherwise it shares the fault, or it would keep the write or the vote that the node is to lose.
+// placeSpareFor moves the [spare] before a node gets a fault. If the other nodes can serve without that node, the spare
+// joins them. Otherwise the spare shares the fault, because it would keep the write or the vote that the node is
+// meant to lose.
 func (s *Faults) placeSpareFor(kind Kind, node string) {
 	majority := s.nodes.attempt.spare.majority
 	if !slices.Contains(majority, node) {
 		return
 	}
 	others := schedule.Without(majority, []string{node})
+	onlySlowsDown := kind.params["kind"] == SlowSync.params["kind"]
 	switch {
-	case kind.params["kind"] == SlowSync.params["kind"]: // A slow node still serves.
+	case onlySlowsDown:
+		// A slow node still serves, so the spare can share its fault.
 		s.nodes.moveSpare(node)
 	case s.nodes.isMajority(others):
 		s.nodes.moveSpare(others...)
 		s.nodes.attempt.spare.majority = others
-	case kind.fault == Pause.fault: // A paused node loses nothing.
+	case kind.fault == Pause.fault:
+		// A paused node loses nothing, so the spare can stay with the nodes that run.
 		s.nodes.moveSpare(lists.Filter(others, func(other string) bool { return !s.isStopped(other) })...)
 	case !s.isStopped(s.nodes.attempt.spare.node):
 		s.nodes.moveSpare(node)
@@ -226,6 +244,9 @@ func (s *Faults) placeSpareFor(kind Kind, node string) {
 // isStopped reports whether a fault keeps a node down or paused.
 func (s *Faults) isStopped(node string) bool {
 	return slices.ContainsFunc(s.attempt.faults, func(f *Fault) bool {
-		return f.end != nil && (f.endsProcess() || f.kind.fault == Pause.fault) && slices.Contains(f.nodes, node)
+		if f.end == nil || !slices.Contains(f.nodes, node) {
+			return false
+		}
+		return f.endsProcess() || f.kind.fault == Pause.fault
 	})
 }

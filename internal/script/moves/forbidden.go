@@ -8,23 +8,25 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// A history can be linearizable although a node has broken a rule: a leader may commit with half of the voters, as long
-// as elections still need more. So the moves whose names begin with Forbid record what a script sees of that, which
-// becomes a finding of the checker of scripts.
+// A history can be linearizable although a node has broken a rule. For example, a leader may commit with half of the
+// voters and lose nothing, as long as elections still need more. The moves whose names begin with Forbid therefore
+// record such behaviour when a script sees it, and the checker of scripts reports it. This file has their common parts.
 
 // NeedMajorities ends a script unless commits and elections need a majority of the nodes.
 func (s *core) NeedMajorities() {
 	s.require(s.cluster.OtherQuorums == "", "quorums that are majorities of the nodes, but "+s.cluster.OtherQuorums)
 }
 
-// forbid records that a node has done something which the rule forbids. The text says what.
+// forbid records that a node has done something which the rule forbids, as the formatted text describes. key is
+// [evidence.ScriptViolated] if that is proven, and [evidence.ScriptForbidden] if the setup may explain it.
 func (s *core) forbid(key, node, format string, args ...any) {
 	if s.isActive() {
 		s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: key, Node: node, Error: fmt.Sprintf(format, args...)})
 	}
 }
 
-// expectMinority ends the attempt if the minority in which a node has succeeded may be a quorum of this system.
+// expectMinority ends the attempt unless it is certain that the node had no quorum. It is called before [core.forbid],
+// which then records nothing, so that a system with other quorums than majorities is not accused.
 func (s *core) expectMinority(node string) {
 	s.NeedMajorities()
 	if s.isActive() && s.cluster.CountsAllVotes != nil {
@@ -32,6 +34,8 @@ func (s *core) expectMinority(node string) {
 	}
 }
 
+// forbidAcknowledgement records an unproven finding for writes that were acknowledged without a majority. It does
+// nothing if w is empty.
 func (s *core) forbidAcknowledgement(w Writes) {
 	if w.Count() > 0 {
 		node := w.requests[0].node
@@ -40,6 +44,7 @@ func (s *core) forbidAcknowledgement(w Writes) {
 	}
 }
 
+// describeAcknowledgement returns the text of a finding about w, which must not be empty.
 func describeAcknowledgement(w Writes) string {
 	return w.requests[0].node + " acknowledged " + describeKeys(w.keys()) + ", although it could reach no majority"
 }

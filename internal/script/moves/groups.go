@@ -8,21 +8,28 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// A script also plays on more nodes than it is written for. Each of its nodes then stands for a group, whose members
-// stay connected and get the same faults. Any two of three groups are a majority, and none is one alone, so the script
-// keeps its meaning. That does not hold for five groups of seven nodes, of which a majority must have C or E, and a
-// minority not both. A single further node is a [spare], and a script that changes the members sets them all aside.
+// A script can play on a cluster with more nodes than it is written for. Each node of the script then stands for a
+// group of nodes, which stay connected to each other and get the same faults. With three groups, any two are a majority
+// and none is a majority alone, so the script keeps its meaning.
+//
+// There are three special cases:
+//   - If seven nodes form five groups, the groups of C and E have two members. Three groups are then a majority only if
+//     they include C or E, and two groups are a minority only if they are not C and E.
+//   - A single extra node moves between the groups. See [spare].
+//   - A script that changes the members forms no groups, and takes the votes from the extra nodes instead.
 
-// group is the nodes for which the first of them stands.
+// group is a set of nodes that play one node of a script. The script knows it by the name of its first member.
 type group struct {
 	members []string
 	front   string // front is the member that has led last, and so gets the requests.
 }
 
+// hasGroups reports whether the cluster has more nodes than the script is written for.
 func (s *Nodes) hasGroups() bool {
 	return s.core.cluster.ScriptNodes > 0 && s.core.cluster.ScriptNodes < len(s.core.cluster.Nodes)
 }
 
+// isAside reports whether [Faults.setAside] has taken the node out of the script.
 func (s *Nodes) isAside(node string) bool {
 	return slices.ContainsFunc(s.attempt.aside, func(f *Fault) bool { return slices.Contains(f.nodes, node) })
 }
@@ -48,7 +55,8 @@ func (s *Nodes) membersOf(nodes ...string) (members []string) {
 // frontOf returns the node that gets the requests for a node of the script.
 func (s *Nodes) frontOf(node string) string { return s.groupOf(node).front }
 
-// noteLeader lets a node get the requests for its group, and returns the node that stands for it.
+// noteLeader records that a node of the cluster leads, so that it gets the requests for its group. It returns the name
+// by which the script knows that group.
 func (s *Nodes) noteLeader(leader string) string {
 	g := s.groupOf(leader)
 	g.front = leader
@@ -56,23 +64,26 @@ func (s *Nodes) noteLeader(leader string) string {
 	return g.members[0]
 }
 
-// pairsBetween returns the pairs of nodes that share no group.
-func (s *Nodes) pairsBetween(groups ...[]string) []faultspec.Pair {
+// pairsBetween returns the links that must be cut so that only the nodes within each set are connected. The sets
+// consist of nodes of the script.
+func (s *Nodes) pairsBetween(sets ...[]string) []faultspec.Pair {
 	return lists.Filter(schedule.AllPairs(s.core.cluster.Nodes), func(pair faultspec.Pair) bool {
+		if s.cutsSpare(pair, sets) {
+			return true
+		}
 		from, to := s.groupOf(pair.From).members[0], s.groupOf(pair.To).members[0]
-		return s.cutsSpare(pair, groups) || from != to && !slices.ContainsFunc(groups, func(group []string) bool {
-			return slices.Contains(group, from) && slices.Contains(group, to)
-		})
+		hasBoth := func(set []string) bool { return slices.Contains(set, from) && slices.Contains(set, to) }
+		return from != to && !slices.ContainsFunc(sets, hasBoth)
 	})
 }
 
-// A witness votes and stores the log, but never leads. A quorum in which only a witness has the last write cannot
-// serve, and that is no bug, so a script must not wait for it.
-
+// isWitness reports whether a node votes and stores the log, but never leads. A quorum in which only a witness has the
+// last write cannot serve. That is no bug, so a script must not wait for such a quorum.
 func (s *Nodes) isWitness(node string) bool { return slices.Contains(s.core.cluster.NeverLead, node) }
 
-// placeWitnesses gives the witnesses the last parts among some followers, which scripts elect least often. After an
-// attempt that has missed they get the first ones, unless the last ones are only further members of groups.
+// placeWitnesses orders the followers so that the witnesses come last, because scripts elect the last followers least
+// often. After every odd number of missed attempts the witnesses come first instead, in case this script does elect the
+// last one. With groups they always stay last, where they are only extra members of a group.
 func (s *Nodes) placeWitnesses(followers []string) []string {
 	witnesses := lists.Filter(followers, s.isWitness)
 	others := schedule.Without(followers, witnesses)

@@ -14,8 +14,8 @@ import (
 type Kind struct {
 	fault  string
 	params schedule.Params
-	// begins and ends are the sentences for the story, with a formatting verb for the nodes. If one is empty, the move
-	// writes its own sentence.
+	// begins and ends are the sentences that describe the fault in the story, which is the list of moves in a report.
+	// Each has a formatting verb for the nodes. If one is empty, the move writes its own sentence.
 	begins, ends string
 	requested    string // requested is the sentence for [Members.Request].
 }
@@ -115,9 +115,11 @@ var (
 		ends:      "%s is promoted",
 		requested: "the demotion of %s is requested",
 	}
-	// Learners is what [Members.MakeLearners] needs of a system, which can promote a node if it has any way to make one.
+	// Learners promotes a learner. A script also lists it in order to use [Members.MakeLearners], because a system can
+	// promote a node if it has any way to make a learner.
 	Learners = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
-	// Transfer is what [Leaders.Transfer] needs of a system. That is a request and no step, because it may fail.
+	// Transfer is never injected. A script lists it in order to use [Leaders.Transfer], which sends its own request,
+	// because a transfer is allowed to fail.
 	Transfer = Kind{fault: "transfer"}
 )
 
@@ -151,10 +153,12 @@ var DelayGoroutines = Kind{
 	ends:   "the goroutines of %s are no longer delayed",
 }
 
-// leave is like [Remove], but tells nothing at its end, because the node has joined as a learner by then.
+// leave is like [Remove], but adds no sentence to the story when it ends, because [Members.MakeLearners] has already
+// added the node again by then.
 var leave = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
 
-// FailedOperation returns the fault that lets a single operation of one kind fail. The first one has the number 1.
+// FailedOperation returns the fault that lets a single disk operation fail. on is the kind of operation, such as
+// [faultspec.OnFsync], and number says which of the following ones fails, counting from 1.
 func FailedOperation(on string, number int) Kind {
 	return Kind{
 		fault:  "disk",
@@ -165,7 +169,8 @@ func FailedOperation(on string, number int) Kind {
 
 // Step returns a step of this kind that lasts until a script ends it.
 func (k Kind) Step(nodes ...string) schedule.Step {
-	return schedule.Step{Fault: k.fault, Params: k.params, Target: strings.Join(nodes, ","), Duration: 24 * time.Hour}
+	const longerThanAnyRun = 24 * time.Hour
+	return schedule.Step{Fault: k.fault, Params: k.params, Target: strings.Join(nodes, ","), Duration: longerThanAnyRun}
 }
 
 // Is reports whether two kinds are the same fault with the same parameters.
@@ -173,7 +178,7 @@ func (k Kind) Is(other Kind) bool {
 	return k.fault == other.fault && maps.Equal(k.params, other.params)
 }
 
-// With returns the kind with a further parameter.
+// With returns a copy of the kind with a further parameter. If the kind already has that parameter, it keeps its value.
 func (k Kind) With(name string, value any) Kind {
 	params := schedule.Params{name: fmt.Sprint(value)}
 	maps.Copy(params, k.params)

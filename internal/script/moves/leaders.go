@@ -24,8 +24,8 @@ type Leaders struct {
 // winLimit is how long a script waits for an election that it must see happen, in elections.
 const winLimit = 10
 
-// Serve waits until a quorum has committed a write, and returns its leader. If nothing reveals that, any node serves
-// like a leader, and Serve returns the first.
+// Serve waits until the nodes, which must be a connected quorum, have committed a write, and returns their leader. If
+// nothing reveals the leader, then every node accepts writes, and Serve returns the first of the nodes.
 func (s *Leaders) Serve(nodes ...string) string {
 	return s.tellLeader(nodes, s.serve(nodes))
 }
@@ -41,8 +41,8 @@ func (s *Leaders) TryServe(elections float64, nodes ...string) string {
 	return s.tellLeader(nodes, s.leaderAfter(first, nodes))
 }
 
-// Need is like [Leaders.Serve] for a majority of the voters that needs one of its nodes. They must be running, and must
-// reach each other and nobody else, because it is a violation if they commit nothing.
+// Need is like [Leaders.Serve] for a quorum that is no majority without node. The nodes of the quorum must be running,
+// and must reach each other and nobody else, because it is reported as a violation if they commit nothing.
 func (s *Leaders) Need(node string, quorum ...string) (leader string) {
 	if s.core.cluster.Demands.Write == nil || !s.core.isActive() {
 		leader = s.TryServe(winLimit, quorum...)
@@ -56,7 +56,8 @@ func (s *Leaders) Need(node string, quorum ...string) (leader string) {
 	return leader
 }
 
-// tellLeader tells who has committed the last write, and returns that leader, or else the first of the nodes.
+// tellLeader adds to the story who has committed the last write, and notes the term of that write. It returns leader,
+// or the first of the nodes if leader is "".
 func (s *Leaders) tellLeader(nodes []string, leader string) string {
 	committed := keyName(s.clients.attempt.latest.key)
 	if leader == "" {
@@ -78,7 +79,8 @@ func (s *Leaders) serve(nodes []string) string {
 	return s.leaderAfter(first, nodes)
 }
 
-// leaderAfter notes the first write that some nodes have committed, and returns their leader, or "".
+// leaderAfter notes first as the latest acknowledged write, and returns the leader of the nodes that have committed it.
+// It returns "" if nothing reveals the leader.
 func (s *Leaders) leaderAfter(first *request, nodes []string) (leader string) {
 	s.clients.keep(first.key)
 	s.clients.noteAcknowledgement(first)
@@ -90,23 +92,30 @@ func (s *Leaders) leaderAfter(first *request, nodes []string) (leader string) {
 	return leader
 }
 
-// findLeader finds a leader that nothing reveals. The others commit at once without any node but the leader, and each
-// cut is too short for an election.
+// findLeader finds the leader of a system that reports no roles, by isolating each node in turn. The other nodes still
+// commit a write at once unless the isolated node is the leader. If the result is ambiguous, the attempt ends.
 func (s *Leaders) findLeader() string {
+	// Both times are in elections. The cut is too short to cause an election.
+	const cutTime, recoveryTime = 0.25, 0.5
 	needed := lists.Filter(s.core.cluster.Nodes, func(node string) bool {
 		others := s.nodes.Others(node)
 		s.links.setCuts(s.nodes.pairsBetween(others))
 		probe := s.clients.send(write, others[0], s.clients.newKey(), s.core.cluster.Election)
-		committed := s.core.await(s.core.timeOf(0.25), probe.succeeded)
+		committed := s.core.await(s.core.timeOf(cutTime), probe.succeeded)
 		s.links.setCuts(nil)
-		s.core.Wait(0.5)
+		s.core.Wait(recoveryTime)
 		return !committed
 	})
 	s.core.Expect(len(needed) == 1, "the leader was not found; %s would reveal it", s.nodes.adviceForRoles())
-	return append(needed, s.core.cluster.Nodes...)[0]
+	if len(needed) == 0 {
+		// The attempt has ended, but the rest of the script still needs the name of a node.
+		return s.core.cluster.Nodes[0]
+	}
+	return needed[0]
 }
 
-// Elect connects a node only to voters whose logs are older, so that no other one can win, and waits for its commit.
+// Elect connects the node with the voters, and waits until it leads and has committed a write. The logs of the voters
+// must be older than the node's, so that none of them can win. The attempt ends if one does.
 func (s *Leaders) Elect(node string, voters ...string) {
 	s.links.Connect(append([]string{node}, voters...)...)
 	s.AwaitElected(node, voters...)
@@ -121,8 +130,8 @@ func (s *Leaders) AwaitElected(node string, voters ...string) {
 	s.core.Expect(leader == node, "%s became the leader instead of %s", leader, node)
 }
 
-// outrunSpare waits until a node has won before the spare could. The wait has a limit, because the spare refuses its
-// vote if it has a further entry.
+// outrunSpare keeps the [spare] away from the voters until the node has won, because the spare could otherwise win
+// itself. The wait has a limit, because a spare with a longer log refuses its vote.
 func (s *Leaders) outrunSpare(node string, voters []string) {
 	if s.nodes.attempt.spare.node != "" && s.core.cluster.Status != nil {
 		s.links.handicapSpare(node)
@@ -131,8 +140,8 @@ func (s *Leaders) outrunSpare(node string, voters []string) {
 	}
 }
 
-// Inspect reads the state of one of three nodes, even if followers never answer from their own. It commits a write on
-// that node and a helper alone, and then lets the third node elect it.
+// Inspect reads the keys from the state of one of three nodes, even if followers never answer from their own state. It
+// commits a write on only that node and the helper, so that the third node lags and must elect it.
 func (s *Leaders) Inspect(node, helper string) {
 	s.links.Connect(helper, node)
 	s.Serve(helper, node)
@@ -175,13 +184,16 @@ func (s *Leaders) TryVictory(elections float64, nodes ...string) string {
 	return winner
 }
 
-// campaignTime is the time within which a node without a leader campaigns, in elections. A measured election ends with
-// the shorter of two timeouts.
+// campaignTime is the time within which a node without a leader campaigns, in elections. It is more than one, because a
+// measured election ends with the shorter of two nodes' timeouts, and a single node may take longer.
 const campaignTime = 3
 
-// AwaitCampaign waits until one of some nodes, which had followed the leader of a term and have lost it some elections
-// ago, campaigns. If the statuses do not show that, it waits until that is likely.
+// AwaitCampaign waits until one of the nodes campaigns, and observes that. The nodes must have followed the leader of
+// the given term, and ago is the number of elections since they lost it. If the statuses of the system show no
+// campaigns, it only waits until one is likely.
 func (s *Leaders) AwaitCampaign(ago float64, term uint64, nodes ...string) Observation {
+	// minWait leaves time to poll the statuses, even if the campaign is overdue.
+	const minWait = 0.1
 	limit := float64(campaignTime)
 	if !s.nodes.hasTerms || s.hidesCampaigns {
 		limit = 1
@@ -189,13 +201,13 @@ func (s *Leaders) AwaitCampaign(ago float64, term uint64, nodes ...string) Obser
 	o := Hidden("a node that campaigns keeps its term, as with PreVote, so its status shows no campaign")
 	campaigns := func(node string) bool {
 		status := s.nodes.Status(node)
-		does := status.Term > term || status.Role == "candidate" || status.Role == "precandidate"
-		if does {
+		isCandidate := status.Term > term || status.Role == "candidate" || status.Role == "precandidate"
+		if isCandidate {
 			o = Seen("%s campaigns%s", node, histories.InTerm(" in term %d", status.Term))
 		}
-		return does
+		return isCandidate
 	}
-	s.core.Watch(max(limit-ago, 0.1), func() bool { return s.nodes.hasTerms && slices.ContainsFunc(nodes, campaigns) })
+	s.core.Watch(max(limit-ago, minWait), func() bool { return s.nodes.hasTerms && slices.ContainsFunc(nodes, campaigns) })
 	s.hidesCampaigns = o.sight == hidden
 	return s.nodes.WithTerms(o)
 }
@@ -218,7 +230,8 @@ func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observ
 	s.core.work.Go(func(ctx context.Context) error {
 		ctx, cancel := s.core.cluster.Clock.WithTimeout(ctx, s.core.timeOf(elections))
 		defer cancel()
-		err := s.core.cluster.Transfer(ctx, to) // A system may refuse it, and the script observes who leads.
+		// An error is no failure of the harness, because a system may refuse a transfer or give it up.
+		err := s.core.cluster.Transfer(ctx, to)
 		if err != nil && s.core.now()-began < s.core.timeOf(0.25) {
 			s.core.locked(func() { o = Hidden("the request for the transfer failed at once, so none may have begun") })
 		}
@@ -245,7 +258,8 @@ func (s *Leaders) ElectionsOf(nodes ...string) Elections {
 	}
 }
 
-// ForbidLeaders reports a further election of one of some nodes, which have reached no majority since.
+// ForbidLeaders records a finding for each of the nodes that has won an election after the earlier ones. None of the
+// nodes may have been able to reach a majority since then.
 func (s *Leaders) ForbidLeaders(earlier Elections, nodes ...string) {
 	for _, node := range nodes {
 		status := s.nodes.Status(node)

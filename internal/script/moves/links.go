@@ -82,13 +82,13 @@ func (s *Links) Deafen(node string) {
 	s.core.tell("the messages to %s are held back", node)
 }
 
-// Hold also holds back what one node sends to another one.
+// Hold holds back what one node sends to another one, in addition to the links that are already cut.
 func (s *Links) Hold(from, to string) {
 	s.setCuts(append(slices.Clone(s.attempt.cuts), faultspec.Pair{From: from, To: to}))
 	s.core.tell("the messages from %s to %s are held back", from, to)
 }
 
-// Release lets arrive what one node has sent to another one. The opposite direction stays as it is.
+// Release delivers what one node has sent to another one over a cut link. The opposite direction stays as it is.
 func (s *Links) Release(from, to string) {
 	released := faultspec.Pair{From: from, To: to}
 	s.setCuts(lists.Filter(s.attempt.cuts, func(pair faultspec.Pair) bool { return pair != released }))
@@ -117,8 +117,8 @@ func (s *Links) BlockSoon(kind Kind, from, to []string) *Fault {
 	return f
 }
 
-// delayFactors change the delay after each attempt that has missed. The measured election includes more than one
-// timeout in some systems, whose leaders then lose their lease under the usual delay.
+// delayFactors scale the delay of [Links.Delay], indexed by the number of missed attempts. In some systems the measured
+// election includes more than one timeout, so the usual delay is too long, and their leaders lose their lease under it.
 var delayFactors = [maxMisses]float64{1, 0.5, 1, 0.25, 2}
 
 // Delay delays all messages between nodes, so that a later move fits between two of them.
@@ -169,9 +169,11 @@ func (s *Links) FollowedCut(f *Fault, elections float64) Observation {
 	return Seen(f.kind.begins+" %s after the cut", lists.And(f.nodes), words.Duration(after))
 }
 
+// setCuts cuts exactly the given links, and restores all others.
 func (s *Links) setCuts(pairs []faultspec.Pair) { s.replacePartition(Partition, pairs) }
 
-// replacePartition begins the new partition first, so that a link which both cut is never open.
+// replacePartition replaces the active partition by one that cuts the given links. It begins the new partition before
+// it ends the old one, so that a link which both of them cut is never open.
 func (s *Links) replacePartition(kind Kind, pairs []faultspec.Pair) {
 	if !s.core.isActive() {
 		return
@@ -197,8 +199,8 @@ func (s *Links) checkTail() {
 	s.attempt.tail = Writes{}
 }
 
-// handicapSpare connects the spare only to a node that is to win an election, because its log is as good as that
-// node's. This lasts until the next move on the links.
+// handicapSpare connects the [spare] only to the node that is to win an election. The spare's log is as good as that
+// node's, so it could otherwise win itself. This lasts until [Links.endHandicap] or the next move on the links.
 func (s *Links) handicapSpare(node string) {
 	if s.nodes.attempt.spare.node == "" || s.attempt.handicap != nil {
 		return
@@ -209,6 +211,7 @@ func (s *Links) handicapSpare(node string) {
 	s.attempt.handicap = s.faults.Inject(Partition.With("pairs", pairList(pairs)))
 }
 
+// endHandicap undoes [Links.handicapSpare], if that is in effect.
 func (s *Links) endHandicap() {
 	if handicap := s.attempt.handicap; handicap != nil {
 		s.attempt.handicap = nil
@@ -217,4 +220,5 @@ func (s *Links) endHandicap() {
 	}
 }
 
+// pairList formats links as the value of the parameter "pairs" of a fault.
 func pairList(pairs []faultspec.Pair) string { return strings.Join(schedule.PairNames(pairs), ",") }

@@ -173,13 +173,15 @@ func (s *Logs) countAt(node string, w Writes) (count int, where string) {
 		status := s.nodes.statusOf(node)
 		switch {
 		case status.Last == 0:
-			// The node has not reported its last index this time, so the files must decide.		case status.Last <= w.lastIndex:
+			// The node has not reported its last index this time, so the files must decide.
+		case status.Last <= w.lastIndex:
 			return 0, inLog
 		case status.Term == w.term:
-			// In a later term, the new entries might come from another leader instead of these writes.			return min(int(status.Last-w.lastIndex), w.Count()), inLog
+			// In a later term, the new entries might come from another leader instead of these writes.
+			return min(int(status.Last-w.lastIndex), w.Count()), inLog
 		}
 	}
-	record := s.core.look()
+	record := s.core.scanFiles()
 	answers := lists.Map(w.keys(), func(key int64) follow.Answer {
 		return record.Holds(node, follow.Key(key), follow.Latest)
 	})

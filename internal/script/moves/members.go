@@ -84,9 +84,12 @@ func (s *Members) MakeVoters(nodes ...string) {
 // interceptLimit is how long a request may take to become ready, in elections.
 const interceptLimit = 1
 
-// Intercept calls begin, which requests a change of the members or a transfer, and holds that request back while it
-// calls meanwhile. The nemesis and the adapter have listed the members by then, which many systems cannot do without a
-// quorum, so meanwhile may cut the links of the leader.
+// Intercept calls begin, which must request a change of the members or a transfer. It holds the request back just
+// before it is sent to the leader, calls meanwhile, and then lets the request go.
+//
+// This allows meanwhile to cut the links of the leader. It could not do so before begin, because a request first lists
+// the members, which many systems cannot do without a quorum. If the cluster cannot intercept requests, meanwhile is
+// called first nevertheless.
 func (s *Members) Intercept(leader string, begin, meanwhile func()) {
 	if s.core.cluster.Intercept == nil {
 		meanwhile()
@@ -151,10 +154,12 @@ func (s *Members) Propose(p *Proposals, node string) {
 	s.core.Wait(proposalTime / 2) // Wait for the request to arrive.
 }
 
-// CompleteProposals connects all nodes, and lets the nemesis make the removals, because a proposal may still take
-// effect. It does so even if the attempt has missed its situation, so a script defers it.
+// CompleteProposals connects all nodes, and lets the nemesis make the proposed removals, so that the members are known
+// again whether or not a proposal has taken effect. A script should defer it, because it must run even if the attempt
+// has missed its situation.
 func (s *Members) CompleteProposals(p *Proposals) {
-	const patience = 20 // The unit is the time of an election.
+	// patience is how long each removal is requested, in elections.
+	const patience = 20
 	s.core.evenIfMissed(func() {
 		removals := lists.Map(p.nodes, func(node string) *Fault {
 			return s.Request(RemoveRunning.With("voters", 2), node, patience)
@@ -166,9 +171,9 @@ func (s *Members) CompleteProposals(p *Proposals) {
 	})
 }
 
-// CompareMembers lets the probes compare the members of a leader that has just committed a write with the members of
-// the followers that it has needed for that. If they are wrong, the script ends, because each comparison would wait as
-// long.
+// CompareMembers demands that the leader lists the requested members, and that the followers agree. The leader must
+// have just committed a write for which it needed these followers. If the members are wrong, the script ends, because
+// each further attempt would only wait for the same result.
 func (s *Members) CompareMembers(leader string, followers ...string) {
 	if s.core.cluster.Demands.Members != nil && s.core.isActive() {
 		s.faults.endDelays()
@@ -189,19 +194,22 @@ func (s *Members) NeedCatchUp(learner string) {
 	s.faults.endDelays()
 	s.core.tell("the learner %s has to catch up", learner)
 	if !s.core.cluster.Demands.CatchUp(s.core.ctx, learner) {
-		s.core.Wait(0.05) // The pause keeps a report from taking the promotion for the cause.
+		// The healing promotes the learner. Wait a moment, so that a report does not blame the failure on that.
+		s.core.Wait(0.05)
 		s.core.Expect(false, "the learner %s was not seen to catch up", learner)
 		s.core.giveUp(refused) // Further attempts would only wait as long.
 	}
 }
 
-// Appends returns the observation that a node has got an entry after this call, or lists other members. No client may
-// write meanwhile, so that it is the entry of a change of the members.
+// Appends returns a function that observes whether the node has got the entry of a change of the members since this
+// call. It takes any new entry for that one, so no client may write meanwhile. If the status has no last index, it
+// compares the members that the node lists instead.
 func (s *Members) Appends(node string) func() Observation {
 	last := s.nodes.statusOf(node).Last
 	listed := s.ListsOthers(node)
 	return func() Observation {
-		if now := s.nodes.statusOf(node).Last; last > 0 {
+		now := s.nodes.statusOf(node).Last
+		if last > 0 {
 			return Saw(now > last, "%s has appended the entry %d, which no client has written", node, last+1)
 		}
 		if o := listed(); o.IsSeen() {
@@ -211,7 +219,7 @@ func (s *Members) Appends(node string) func() Observation {
 	}
 }
 
-// ListsOthers returns the observation that each of some nodes lists other members than it did at this call.
+// ListsOthers returns a function that observes whether each of the nodes lists other members than it did at this call.
 func (s *Members) ListsOthers(nodes ...string) func() Observation {
 	before := lists.Map(nodes, s.listAt)
 	return func() Observation {

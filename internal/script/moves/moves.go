@@ -94,15 +94,19 @@ func (s *Player) Play(ctx context.Context, script func(*Player), rounds, repeats
 	return s.err
 }
 
-// playRound repeats a script until it has come to its end often enough, and another attempt would show no more.
+// playRound plays the script until repeats attempts have come to their end. It makes up to maxTries of them if the
+// situation was not observed but might be. No attempt begins after lastBegin.
 func (s *Player) playRound(script func(*Player), repeats int, lastBegin time.Duration) {
 	ended := 0
+	// isSettled becomes true when a further attempt could not observe more of the situation.
 	isSettled := s.cluster.SingleTries
-	for ended < repeats || !isSettled && ended < maxTries {
+	needsRetry := func() bool { return !isSettled && ended < maxTries }
+	for ended < repeats || needsRetry() {
 		if !s.isActive() || s.obstacle != noObstacle || s.misses == maxMisses || s.now() >= lastBegin {
 			return
 		}
-		switch a := s.try(script); a.outcome {
+		a := s.try(script)
+		switch a.outcome {
 		case evidence.ScriptUnfit:
 			s.giveUp(refused)
 		case evidence.ScriptMissed:
@@ -137,7 +141,16 @@ func (s *Player) try(script func(*Player)) attempt {
 		s.record(evidence.ScriptReached, "")
 	}
 
+	s.cleanUp()
+	return ended
+}
+
+// cleanUp heals the cluster after an attempt, reads what the attempt has written, and forgets its state.
+func (s *Player) cleanUp() {
+	// Let the moves work again, even if the attempt has missed.
 	s.attempt.outcome = ""
+
+	// Stop placing the spare, and let Heal also bring back the nodes that were set aside.
 	s.Nodes.attempt.spare = spare{}
 	s.Links.attempt.handicap = nil
 	s.Faults.attempt.faults = append(s.Faults.attempt.faults, s.Nodes.attempt.aside...)
@@ -149,7 +162,6 @@ func (s *Player) try(script func(*Player)) attempt {
 	}
 	cancelAll(s.Clients.attempt.requests)
 	s.forgetAttempt()
-	return ended
 }
 
 // forgetAttempt clears the state that the core and the subjects keep for one attempt.
@@ -166,6 +178,8 @@ func (s *Player) forgetAttempt() {
 // order.
 func (s *Player) Begin() []string {
 	nodes := s.cluster.Nodes
+
+	// Wait until all nodes are in the same term, and find their leader.
 	s.Watch(winLimit, func() bool {
 		term := s.Nodes.Term(nodes[0])
 		return !slices.ContainsFunc(nodes[1:], func(node string) bool { return s.Nodes.Term(node) != term })
@@ -177,10 +191,14 @@ func (s *Player) Begin() []string {
 	s.tell("%s leads%s", leader, histories.InTerm(" in term %d", s.Nodes.Term(leader)))
 	s.Clients.writeFirst(leader)
 	s.Wait(0.25) // Wait for the followers to learn of the commit.
+
+	// Find out what the statuses of this system contain.
 	status := s.Nodes.Status(leader)
 	s.Nodes.hasRoles = status.Term > 0 // A role without any term may come from an old line of a log.
 	s.Nodes.hasTerms = hasCurrentTerm(status)
 	s.Nodes.hasLastIndex = status.Last > 0
+
+	// Give the followers their parts in the script.
 	followers := s.Nodes.Others(leader)
 	s.Random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
 	return s.formGroups(append([]string{leader}, s.Nodes.placeWitnesses(followers)...))
@@ -191,7 +209,7 @@ func (s *Player) formGroups(nodes []string) []string {
 	if !s.Nodes.hasGroups() {
 		return nodes
 	}
-	if kind, changes := s.wayAside(); changes {
+	if kind, changesMembers := s.faultForExtraNodes(); changesMembers {
 		return s.Faults.setAside(kind, nodes)
 	}
 	size := s.cluster.ScriptNodes
@@ -213,15 +231,17 @@ func (s *Player) formGroups(nodes []string) []string {
 	return nodes[:size]
 }
 
-// wayAside returns the fault that takes the votes of the further nodes, if the script changes the members. Groups would
-// not be majorities after such a change.
-func (s *Player) wayAside() (kind Kind, changes bool) {
+// faultForExtraNodes reports whether the script changes the members, and if so, returns the fault that takes the votes
+// from the nodes for which the script has no part. Such a script cannot use groups, because they would no longer form
+// majorities after the change.
+func (s *Player) faultForExtraNodes() (kind Kind, changesMembers bool) {
 	uses := func(kinds ...Kind) bool {
 		return slices.ContainsFunc(s.cluster.ScriptFaults, func(step schedule.Step) bool {
 			return slices.ContainsFunc(kinds, func(kind Kind) bool { return kind.fault == step.Fault })
 		})
 	}
-	if uses(Remove, RemoveRunning) || uses(Learners) && s.cluster.NoDemotion {
+	makesLearnersByRemoval := uses(Learners) && s.cluster.NoDemotion
+	if uses(Remove, RemoveRunning) || makesLearnersByRemoval {
 		return Remove, true
 	}
 	return Demote, uses(Learners, Demote)

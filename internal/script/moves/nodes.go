@@ -28,7 +28,7 @@ type Nodes struct {
 type nodeState struct {
 	groups []*group // groups is nil if each node of the script is a single one.
 	spare  spare
-	aside  []*Fault // These faults keep the further nodes out of the script, so [Player.Heal] does not end them.
+	aside  []*Fault // aside has the faults that keep extra nodes out of the script. [Player.Heal] does not end them.
 	leader string   // leader is the single node that was last seen to lead.
 }
 
@@ -48,7 +48,8 @@ func (s *Nodes) Status(node string) (status histories.Status) {
 	for i, member := range s.membersOf(node) {
 		own := s.statusOf(member)
 		isUp = isUp && own.Up
-		if i == 0 || own.Term > status.Term || own.Term == status.Term && own.Role == "leader" {
+		leadsSameTerm := own.Term == status.Term && own.Role == "leader"
+		if i == 0 || own.Term > status.Term || leadsSameTerm {
 			status = own
 		}
 	}
@@ -110,11 +111,14 @@ func (s *Nodes) NeedTerms() {
 		"`status` with the current `term` in the system file, as a request or with `program: true`"))
 }
 
+// hasCurrentTerm reports whether a status has the node's current term, rather than none or the term of its last applied
+// entry.
 func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !status.AppliedTerm }
 
 // TimeOutWithPreVote lets an isolated follower time out, and ends a script if that raises its term.
 func (s *Nodes) TimeOutWithPreVote(node string) {
-	const silence = 2 // The unit is the time of an election.
+	// silence is how long the node hears nothing, in elections.
+	const silence = 2
 	term := s.Term(node)
 	s.core.Expect(term > 0, "%s reported no term while it was isolated", node)
 	hasCampaigned := s.core.Watch(silence, func() bool { return s.Term(node) > term })
@@ -132,7 +136,8 @@ func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
 	return term
 }
 
-// KeepTerm waits for so long that the checkers take the current term of a node to be stored.
+// KeepTerm waits until the node has been in its current term for so long that the checkers expect the term to survive a
+// crash.
 func (s *Nodes) KeepTerm(node string) {
 	const stored = 1200 * time.Millisecond
 	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {
@@ -140,7 +145,8 @@ func (s *Nodes) KeepTerm(node string) {
 	}
 }
 
-// WithTerms returns an observation that rests on terms, unless the nodes report none.
+// WithTerms returns o if the nodes report their terms. Otherwise o means nothing, so WithTerms returns a hidden
+// observation that says what the system would have to report.
 func (s *Nodes) WithTerms(o Observation) Observation {
 	if !s.hasTerms {
 		return Hidden("%s would show the elections", cmp.Or(s.core.cluster.StatusAdvice, "`status` with the current `term`"))
@@ -148,7 +154,8 @@ func (s *Nodes) WithTerms(o Observation) Observation {
 	return o
 }
 
-// SawUp observes that [Nodes.IsUp] has an answer for a node. The format has a verb for the node.
+// SawUp observes that [Nodes.IsUp] returns want for the node. format describes that state, and has one verb for the
+// name of the node.
 func (s *Nodes) SawUp(node string, want follow.Answer, format string) Observation {
 	answer := s.IsUp(node)
 	if answer == follow.Unknown {
@@ -167,7 +174,8 @@ func (s *Nodes) StillLeads(node string) Observation {
 	return Saw(s.Leads(node), "%s still took itself for the leader after a read", node)
 }
 
-// ForbidLowerTerm reports a node whose term is below one in which it has voted or stored an entry.
+// ForbidLowerTerm records a finding if the node's current term, now, is below the term used, in which it has voted or
+// stored an entry.
 func (s *Nodes) ForbidLowerTerm(node string, used, now uint64) {
 	if s.hasTerms && now < used {
 		s.core.forbid(evidence.ScriptForbidden, node, "%s is in term %d, although it had answered in term %d",
@@ -183,6 +191,8 @@ func (s *Nodes) withoutLastIndex(node, what string) Observation {
 	return Hidden("`last` in `status` would show %s", what)
 }
 
+// awaitLeader waits up to the given number of elections until one of the nodes says that it leads. It notes and returns
+// that leader, or "" if there is none.
 func (s *Nodes) awaitLeader(elections float64, nodes []string) (leader string) {
 	s.core.Watch(elections, func() bool {
 		leader = s.leaderAmong(s.membersOf(nodes...))

@@ -14,17 +14,22 @@ type Observation struct {
 	text  string // text is the evidence, or else says what is missing.
 }
 
-// sight is how well a condition was observed. Of several observations the highest value counts.
+// sight says how well a condition was observed. The values are ordered from the best to the worst.
 type sight int
 
 const (
-	seen    sight = iota
-	late          // The condition was not seen this time, for example between two polls, but another attempt may see it.
-	hidden        // No attempt can see the condition in this system.
-	refuted       // The contrary was seen.
+	// seen means that the condition was seen to hold.
+	seen sight = iota
+	// late means that the condition was not seen this time, for example because it held only between two polls. Another
+	// attempt may see it.
+	late
+	// hidden means that no attempt can see the condition in this system.
+	hidden
+	// refuted means that the contrary was seen.
+	refuted
 )
 
-// IsSeen reports whether the condition was seen to hold.
+// IsSeen reports whether the condition was seen to hold. It is false for the zero value, which has no evidence.
 func (o Observation) IsSeen() bool { return o.sight == seen && o.text != "" }
 
 // IsRefuted reports whether the contrary of the condition was seen.
@@ -40,7 +45,8 @@ func Hidden(format string, args ...any) Observation {
 	return Observation{hidden, fmt.Sprintf(format, args...)}
 }
 
-// Saw is like [Seen] for a condition on statuses. Polls can miss a state, so a false condition refutes nothing.
+// Saw returns [Seen] if holds is true. Otherwise it returns an observation that another attempt may improve, and not a
+// refutation, because polls of a status can miss a short state.
 func Saw(holds bool, format string, args ...any) Observation {
 	if holds {
 		return Seen(format, args...)
@@ -48,7 +54,8 @@ func Saw(holds bool, format string, args ...any) Observation {
 	return Observation{late, "no attempt saw that " + fmt.Sprintf(format, args...)}
 }
 
-// All returns the observation that several conditions hold together.
+// All returns the observation that several conditions hold together. It is as good as the worst of them, and has the
+// texts of only the worst ones, so that it says either what was seen or what is missing.
 func All(observations ...Observation) (all Observation) {
 	var texts []string
 	for _, o := range observations {

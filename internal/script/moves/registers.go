@@ -26,7 +26,7 @@ type Registers struct {
 
 // registerState has the keys of one attempt that are written more than once.
 type registerState struct {
-	unchanged []int64  // Each of these keys is changed only once, so that no later change can cover a loss.
+	unchanged []int64  // unchanged has the keys that will be changed only once, so that no later change hides a loss.
 	swapped   int64    // swapped is the key that gets all swaps, or 0 if the system has no swaps.
 	value     int64    // value is what that key holds if all swaps have taken effect.
 	early     *request // early is the last swap that was to be refused.
@@ -34,8 +34,8 @@ type registerState struct {
 	isOffered bool     // isOffered is true if that key has got a write since the last [Registers.Change].
 }
 
-// spareRegisters is how many of the registers are changed only once.
-const spareRegisters = 10
+// singleUseRegisters is how many of the registers are changed only once.
+const singleUseRegisters = 10
 
 // change is an update with its key.
 type change struct {
@@ -48,7 +48,8 @@ func (s *Registers) Prepare(leader string) {
 	if !s.core.cluster.Marks.InRegisters() || !s.core.isActive() {
 		return
 	}
-	keys := make([]int64, 2+spareRegisters)
+	// The first key gets the swaps, the second one the offered writes, and each of the others a single change.
+	keys := make([]int64, 2+singleUseRegisters)
 	for i := range keys {
 		keys[i] = s.newNumber()
 		s.clients.keep(keys[i])
@@ -77,11 +78,11 @@ func (s *Registers) Change(leader string, count int) Writes {
 	for made < count && s.core.isActive() {
 		requests := s.sendChanges(leader, made, s.clients.window)
 		s.core.await(s.core.requestTimeout(), func() bool { return haveEnded(requests) })
-		if !s.core.await(0, func() bool { return haveAnswers(requests) }) {
+		if !s.core.holdsNow(func() bool { return haveAnswers(requests) }) {
 			break
 		}
 		made += len(requests)
-		w.requests = append(w.requests, lists.Filter(requests, (*request).isFollowed)...)
+		w.requests = append(w.requests, lists.Filter(requests, (*request).hasTrackedKey)...)
 	}
 	if w.Count() > 0 {
 		s.clients.noteAcknowledgement(w.requests[w.Count()-1])
@@ -91,10 +92,12 @@ func (s *Registers) Change(leader string, count int) Writes {
 	return w
 }
 
-// ChangeUntil is like [Registers.Change], but returns as soon as something is seen, while its last changes may be open.
-// It goes no faster than a node stores the changes, so that a slow node needs no snapshot from the leader. Single
-// changes alternate with several, so that such a node learns of two commits at once, and takes its snapshots at other
-// entries.
+// ChangeUntil is like [Registers.Change], but returns as soon as observe sees its condition, or after count changes. It
+// returns the last observation, and its last changes may still be open.
+//
+// It goes no faster than node stores the changes, so that a slow node needs no snapshot from the leader. It alternates
+// between a single change and several at once. The node then learns of several commits together, and so takes its
+// snapshots at other entries than the leader.
 func (s *Registers) ChangeUntil(leader, node string, count int, observe func() Observation) (o Observation) {
 	s.core.tell("%s gets changes", leader)
 	var sent Writes
@@ -105,20 +108,30 @@ func (s *Registers) ChangeUntil(leader, node string, count int, observe func() O
 			requests = append(requests, s.sendChanges(leader, made+1, window-2)...)
 		}
 		made += len(requests)
-		sent.requests = append(sent.requests, lists.Filter(requests, (*request).isFollowed)...)
-		var last follow.Key // No key is followed once the keys of a script are used up.
+		sent.requests = append(sent.requests, lists.Filter(requests, (*request).hasTrackedKey)...)
+
+		// Wait for the answers, and after several changes also until the node has stored the last new key. There is no
+		// such key if the script has used up the keys that are tracked in the files.
+		var last follow.Key
 		if sent.Count() > 0 {
 			last = follow.Key(sent.requests[sent.Count()-1].key)
 		}
 		s.core.watchFor(s.core.requestTimeout(), func() bool {
 			hasEnded := s.core.await(s.core.linkDelay()/4, func() bool { return haveEnded(requests) })
 			o = observe()
-			return o.IsSeen() || hasEnded && (isSingle || s.core.look().Holds(node, last, follow.Latest) != follow.No)
+			if o.IsSeen() {
+				return true
+			}
+			if !hasEnded {
+				return false
+			}
+			return isSingle || s.core.scanFiles().Holds(node, last, follow.Latest) != follow.No
 		})
-		if !s.core.await(0, func() bool { return haveAnswers(requests) }) {
+		if !s.core.holdsNow(func() bool { return haveAnswers(requests) }) {
 			break
 		}
-		if !isSingle && !o.IsSeen() { // The node's answer is on its way.
+		if !isSingle && !o.IsSeen() {
+			// The node's answer is still on its way, so look for a little less than one link delay.
 			o = s.core.AwaitSeen(s.core.Delays(0.75), observe)
 		}
 	}
@@ -141,6 +154,7 @@ func (s *Registers) OfferUpdates(node string) Writes {
 	return s.clients.Offer(node)
 }
 
+// leaveOpen sends a change to a node without waiting for its answer. what names the operation in the story.
 func (s *Registers) leaveOpen(node, what string, c change) {
 	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets a %s of %s, which is left open", node, what, keyName(c.key))
 	s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, s.core.timeOf(openTime))
@@ -156,18 +170,19 @@ func (s *Registers) overwriteOffered(leader string) {
 	for _, op := range []workloads.Op{s.clients.opOf(read, r.offered), s.overwrite(r.offered).op} {
 		sent := s.clients.sendOp(op, s.nodes.frontOf(leader), r.offered, s.core.requestTimeout())
 		s.core.await(s.core.requestTimeout(), func() bool { return sent.ended })
-		if !s.core.await(0, sent.succeeded) {
+		if !s.core.holdsNow(sent.succeeded) {
 			return
 		}
 	}
 	s.core.tell("%s answers a read and a write of %s", leader, keyName(r.offered))
 }
 
+// overwrite returns a write of a new value to an existing key.
 func (s *Registers) overwrite(key int64) change {
 	return change{key, workloads.Op{F: register.Write, Key: keyName(key), Value: histories.Int(s.newNumber())}}
 }
 
-// sendChanges sends the next changes of a move that has made a number of them.
+// sendChanges sends count changes to the leader. made is the number of changes that the move has sent before.
 func (s *Registers) sendChanges(leader string, made, count int) (requests []*request) {
 	for n := made; n < made+count; n++ {
 		c := s.nthChange(n)
@@ -183,7 +198,8 @@ func (s *Registers) sendChanges(leader string, made, count int) (requests []*req
 // These are the positions of the two swaps among each [window] changes of a move, and of its only overwrite and delete.
 const earlySwapAt, swapAt, overwriteAt, deleteAt = 1, 2, 3, 7
 
-// nthChange returns a change of a move. Those that have no other part write a new key.
+// nthChange returns change number n of a move, counting from 0, and updates the expected state of the registers. A
+// change that is neither a swap, the overwrite nor the delete writes a new key.
 func (s *Registers) nthChange(n int) change {
 	r := &s.attempt
 	switch {
@@ -201,6 +217,7 @@ func (s *Registers) nthChange(n int) change {
 	return change{key, s.clients.opOf(write, key)}
 }
 
+// changeOnce returns the operation f on the next unchanged key, and uses that key up. There must be one left.
 func (s *Registers) changeOnce(f string, value histories.Value) change {
 	r := &s.attempt
 	key := r.unchanged[0]
@@ -211,12 +228,13 @@ func (s *Registers) changeOnce(f string, value histories.Value) change {
 // swapStep is the difference between two values of the swapped register. It keeps them apart from all other numbers.
 const swapStep = 1000
 
-// earlySwap returns a swap that expects the value which only the next one will write. So it is refused, unless a node
-// applies it again to a later state, and then that node keeps a value which no client has seen. It also succeeds if the
-// next one overtakes it.
+// earlySwap returns a swap that expects the value which only the following swap will write. A correct node therefore
+// refuses it. A node that applies it a second time, to a later state, accepts it, and then holds a value that no client
+// has seen.
 func (s *Registers) earlySwap() change {
 	r := &s.attempt
-	if r.early != nil && s.core.await(0, r.early.succeeded) {
+	// The previous early swap has succeeded if the swap after it overtook it, and then the register holds its value.
+	if r.early != nil && s.core.holdsNow(r.early.succeeded) {
 		r.value += swapStep / 2
 	}
 	return r.swap(r.value+swapStep, r.value+swapStep+swapStep/2)

@@ -47,10 +47,12 @@ func (r *request) isUnsent() bool   { return !r.sent && !r.ended }
 func (r *request) succeeded() bool  { return r.ended && r.result.Type == histories.OK }
 func (r *request) wasRefused() bool { return r.ended && r.result.Type == histories.Fail }
 
-func (r *request) isFollowed() bool { return follow.Key(r.key).IsValid() }
+// hasTrackedKey reports whether the key of the request is one that is looked for in the files of the nodes.
+func (r *request) hasTrackedKey() bool { return follow.Key(r.key).IsValid() }
 
 func haveEnded(requests []*request) bool { return !slices.ContainsFunc(requests, (*request).isOpen) }
 
+// haveAnswers reports whether each request has succeeded or was refused, so that none has an unknown result.
 func haveAnswers(requests []*request) bool {
 	return !slices.ContainsFunc(requests, func(r *request) bool { return !r.succeeded() && !r.result.Refused })
 }
@@ -63,6 +65,7 @@ func cancelAll(requests []*request) {
 
 func keyName(key int64) string { return fmt.Sprint("k", key) }
 
+// describeKeys names a range of keys, which must not be empty, by its first and last key.
 func describeKeys(keys []int64) string {
 	if len(keys) == 1 {
 		return keyName(keys[0])
@@ -70,7 +73,7 @@ func describeKeys(keys []int64) string {
 	return keyName(keys[0]) + " to " + keyName(keys[len(keys)-1])
 }
 
-// newWrites returns the writes that a node is about to get.
+// newWrites returns an empty [Writes] with the term and the last index that the node has before it gets them.
 func (s *Clients) newWrites(node string) Writes {
 	if !s.nodes.hasLastIndex {
 		return Writes{}
@@ -88,6 +91,7 @@ func (s *Clients) opOf(f string, key int64) workloads.Op {
 	return s.core.cluster.Marks.ReadOp(name)
 }
 
+// newKey returns an unused key. Unlike [Clients.newKeys], it does not keep the key for the later reads.
 func (s *Clients) newKey() int64 {
 	s.written++
 	return int64(follow.NthKey(s.written))
@@ -108,6 +112,7 @@ func (s *Clients) newKeys(count int) []int64 {
 	return keys
 }
 
+// keep adds a key to those that are read again later.
 func (s *Clients) keep(key int64) { s.core.locked(func() { s.keys = append(s.keys, key) }) }
 
 // keepLast keeps the last of some keys for the later reads.
@@ -117,7 +122,8 @@ func (s *Clients) keepLast(keys []int64) {
 	}
 }
 
-// noteAcknowledgement notes the last acknowledged write, and the nodes that can have it.
+// noteAcknowledgement notes r as the last acknowledged write, and which nodes cannot have it because they were down or
+// cut off.
 func (s *Clients) noteAcknowledgement(r *request) {
 	s.attempt.latest = *r
 	s.attempt.absent = lists.Filter(s.core.cluster.Nodes, func(node string) bool {
@@ -127,7 +133,8 @@ func (s *Clients) noteAcknowledgement(r *request) {
 	})
 }
 
-// expectCandidate ends the attempt if only witnesses among some nodes can win an election.
+// expectCandidate ends the attempt if, among the given nodes, only witnesses can have the last write. No node that may
+// lead could then win an election.
 func (s *Clients) expectCandidate(nodes ...string) {
 	complete := schedule.Without(s.nodes.membersOf(nodes...), s.attempt.absent)
 	witnesses := lists.Filter(complete, s.nodes.isWitness)
@@ -136,7 +143,8 @@ func (s *Clients) expectCandidate(nodes ...string) {
 	}
 	s.core.tellAs(evidence.ScriptWitness, "only %s could win an election", lists.And(witnesses))
 	s.core.Expect(false, "only %s could win an election, but `never-lead` rules that out", lists.And(witnesses))
-	if s.core.misses > 0 { // The witnesses have had both parts.
+	if s.core.misses > 0 {
+		// After a miss, placeWitnesses has already tried the witnesses in the other position.
 		s.core.giveUp(refused)
 	}
 }
@@ -146,7 +154,8 @@ func (s *Clients) completeAll(f, node string, keys []int64) (completed []*reques
 	front := s.nodes.frontOf(node)
 	timeout := s.core.requestTimeout()
 	for part := range slices.Chunk(keys, s.window) {
-		for _, r := range lists.Map(part, func(key int64) *request { return s.send(f, front, key, timeout) }) {
+		requests := lists.Map(part, func(key int64) *request { return s.send(f, front, key, timeout) })
+		for _, r := range requests {
 			ended := s.core.await(timeout+s.core.cluster.Patience, func() bool { return r.ended })
 			if !ended {
 				s.core.Expect(false, "a client of %s did not return", node)
@@ -178,7 +187,8 @@ func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *reques
 		return first
 	}
 	began := s.core.now()
-	first := s.repeat(f, nodes, nextKey, s.core.cluster.Patience+3*max(s.core.cluster.OpTimeout, s.core.cluster.Election))
+	overtime := 3 * max(s.core.cluster.OpTimeout, s.core.cluster.Election)
+	first := s.repeat(f, nodes, nextKey, s.core.cluster.Patience+overtime)
 	if first == nil && s.core.isActive() {
 		s.attempt.silence = s.core.now() - began
 		text := fmt.Sprintf("no %s succeeded at %s for %s", f, lists.And(s.nodes.membersOf(nodes...)),
@@ -206,8 +216,8 @@ func (s *Clients) tryUnderDelays(f string, nodes []string, nextKey func() int64)
 	return first
 }
 
-// repeat repeats an operation at some nodes, and returns the first request that succeeds within a limit, or nil. A node
-// may have forwarded a request to a leader that is gone, so it gets another one before that has timed out.
+// repeat repeats the operation f at each of the nodes, with keys from nextKey, and returns the first request that
+// succeeds. It returns nil after limit. The other requests are cancelled.
 func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit time.Duration) *request {
 	nodes = s.nodes.membersOf(nodes...)
 	began := s.core.now()
@@ -217,16 +227,24 @@ func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit t
 	latest := make(map[string]*request)
 	leader := ""
 	for waited := time.Duration(0); s.core.isActive() && waited <= limit; waited = s.core.now() - began {
+		// The timeouts and the pauses grow with the wait, so that a long outage does not fill the history with
+		// requests.
 		timeout := min(max(s.core.cluster.Election, waited/2), longest)
 		former := leader
 		leader = s.nodes.leaderAmong(nodes)
 		for _, node := range nodes {
 			last := latest[node]
 			hasWon := node == leader && node != former
-			isDue := func() bool { // A client program that still starts would only be slowed down by another one.
-				return !last.isUnsent() && (hasWon || s.core.now()-last.sentAt > timeout/3 || !last.isOpen())
+			isDue := func() bool {
+				if last.isUnsent() {
+					// A client program that is still starting would only be slowed down by another one.
+					return false
+				}
+				// The node may have forwarded the last request to a leader that is gone, so do not wait for its timeout.
+				isOverdue := s.core.now()-last.sentAt > timeout/3
+				return hasWon || isOverdue || !last.isOpen()
 			}
-			if last == nil || s.core.await(0, isDue) {
+			if last == nil || s.core.holdsNow(isDue) {
 				latest[node] = s.send(f, node, nextKey(), timeout)
 				requests = append(requests, latest[node])
 			}
@@ -248,7 +266,8 @@ func (s *Clients) send(f, node string, key int64, timeout time.Duration) *reques
 	return s.sendOp(s.opOf(f, key), node, key, timeout)
 }
 
-// sendOp begins an operation on a key.
+// sendOp begins an operation on a key at a single node, and returns at once. The request is updated under the lock of
+// the core as it proceeds. If the attempt has ended, the request is never sent.
 func (s *Clients) sendOp(op workloads.Op, node string, key int64, timeout time.Duration) *request {
 	ctx, cancel := s.core.cluster.Clock.WithCancel(s.core.ctx)
 	r := &request{node: node, key: key, cancel: cancel}
@@ -268,7 +287,8 @@ func (s *Clients) sendOp(op workloads.Op, node string, key int64, timeout time.D
 			r.ended = true
 			r.endedAt = s.core.now()
 			r.result = result
-			if !errors.Is(err, clientloop.ErrStop) { // The history has the loss of that node.
+			if !errors.Is(err, clientloop.ErrStop) {
+				// ErrStop is no failure of the harness, because the history already records the loss of the node.
 				s.core.err = cmp.Or(s.core.err, err)
 			}
 		})

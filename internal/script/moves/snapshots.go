@@ -81,7 +81,7 @@ func (c CatchUp) From(leader string) CatchUp {
 func (s *Snapshots) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 	lines := len(s.core.cluster.Snapshots.all())
 	c := CatchUp{node: node, leader: s.nodes.frontOf(leader), missed: missed, lines: lines}
-	if record := s.core.look(); record != nil {
+	if record := s.core.scanFiles(); record != nil {
 		c.copies = len(record.Copies(node))
 		c.changes = len(record.Nodes[node].Changes)
 	}
@@ -95,7 +95,8 @@ func (s *Snapshots) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 const logLag = 200 * time.Millisecond
 
 // ConfirmSnapshot is like [Player.Confirm] for the condition that a node has caught up by a snapshot. Without evidence
-// the attempt has not reached its situation, but it is not repeated, because the same writes would not need one either.
+// of a snapshot, the attempt has not reached its situation. It is not repeated then, because the same number of writes
+// would not cause a snapshot the next time either.
 func (s *Snapshots) ConfirmSnapshot(c CatchUp) {
 	var text string
 	s.core.watchFor(logLag, func() bool {
@@ -115,10 +116,11 @@ func (s *Snapshots) ConfirmSnapshot(c CatchUp) {
 func (s *Snapshots) evidenceOfSnapshot(c CatchUp) string {
 	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !l.text.Fails() })
 	if len(lines) > 0 {
+		// Prefer a line of the receiver to one of the sender.
 		own := slices.IndexFunc(lines, func(l snapshotLine) bool { return l.node == c.node })
 		return lines[max(own, 0)].quote()
 	}
-	if c.missed.Count() > 0 && arrivedInCopy(s.core.look(), c) {
+	if c.missed.Count() > 0 && arrivedInCopy(s.core.scanFiles(), c) {
 		return c.node + " got " + keyName(c.missed.keys()[0]) + " in a new file, together with its earlier keys"
 	}
 	return ""
@@ -168,7 +170,8 @@ func (s *Snapshots) Interrupted(c CatchUp) Observation {
 // of line that every node has logged at its start says nothing, because they cannot all have received a snapshot.
 func (s *Snapshots) linesDuring(c CatchUp) []snapshotLine {
 	all := s.core.cluster.Snapshots.all()
-	atStart := make(map[string][]string) // It lists the nodes that have logged each kind of line.
+	// atStart maps each kind of line to the nodes that have logged it before the script began.
+	atStart := make(map[string][]string)
 	for _, l := range all {
 		if l.isOld {
 			atStart[l.kind()] = lists.Union(atStart[l.kind()], []string{l.node})
@@ -177,7 +180,8 @@ func (s *Snapshots) linesDuring(c CatchUp) []snapshotLine {
 	return lists.Filter(all[c.lines:], func(l snapshotLine) bool {
 		receives := l.node == c.node && l.text.MayReceive()
 		sends := l.node == c.leader && l.text.MaySend()
-		return (receives || sends) && len(atStart[l.kind()]) < len(s.core.cluster.Nodes)
+		isLoggedByEveryStart := len(atStart[l.kind()]) >= len(s.core.cluster.Nodes)
+		return (receives || sends) && !isLoggedByEveryStart
 	})
 }
 
@@ -190,14 +194,16 @@ func (s *Snapshots) HasCaughtUp(c CatchUp) Observation {
 	case where == "":
 		return s.logs.invisible()
 	case has && where == inLog && c.last > c.missed.lastIndex:
+		// The node's own tail already reached those indexes, so its last index must have changed.
 		has = s.nodes.statusOf(c.node).Last != c.last
 	case has && where == inFiles && count < c.missed.Count():
-		has = hasReplacedFiles(s.core.look().Nodes[c.node].Changes, c.changes)
+		// The keys may be in an incomplete snapshot, which counts only when it has replaced an older file.
+		has = hasReplacedFiles(s.core.scanFiles().Nodes[c.node].Changes, c.changes)
 	}
 	return Saw(has, "%s has writes in its %s that it had missed", c.node, where)
 }
 
-// hasReplacedFiles reports whether a file of some earlier changes has lost keys since.
+// hasReplacedFiles reports whether a file that appears in the first earlier changes has lost keys in a later one.
 func hasReplacedFiles(changes []follow.Change, earlier int) bool {
 	earlier = min(earlier, len(changes))
 	return slices.ContainsFunc(changes[earlier:], func(later follow.Change) bool {
@@ -257,9 +263,9 @@ func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observatio
 
 // watchFiles implements [Snapshots.Stores], and with isOwn [Snapshots.StoresOwn].
 func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func() Observation {
-	earlier := len(s.core.look().Copies(node))
+	earlier := len(s.core.scanFiles().Copies(node))
 	return func() Observation {
-		record := s.core.look()
+		record := s.core.scanFiles()
 		if !record.Visible(node) {
 			return Hidden("no key is visible in the files of %s, so its snapshots are not either", node)
 		}
@@ -277,11 +283,13 @@ func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func
 
 func hasFreshKeys(c follow.Copy) bool { return len(c.Fresh) > 0 }
 
+// stageOf returns how far the snapshot file c has come, given all changes in the files of its node.
 func stageOf(c follow.Copy, changes []follow.Change) SnapshotFile {
 	stage := FileWritten
 	for _, change := range changes {
 		switch {
 		case change.By < c.By:
+			// The change happened before the file appeared.
 		case change.Kind == follow.Gone && change.File != c.File && change.After >= c.After:
 			return FileReplaces
 		case change.Kind == follow.Synced && change.File == c.File:

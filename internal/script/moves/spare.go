@@ -8,11 +8,12 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Four nodes cannot be divided into three groups of which any two are a majority, nor six into five. Every majority of
-// the script then needs the one further node, the spare, which therefore changes its group. It always joins a node with
-// which it has shared the last majority, so that both have the same committed entries and votes.
-
-// spare is that node in an attempt. The zero value means that there is none.
+// spare is the extra node of a cluster that has exactly one node more than the script is written for. The zero value
+// means that there is none.
+//
+// Four nodes cannot be divided into three groups of which any two are a majority, and the same holds for six nodes and
+// five groups. Every majority of the script needs the spare, which therefore moves between the groups. It always joins
+// a node with which it has shared the last majority, so that both have the same committed entries and votes.
 type spare struct {
 	node     string
 	majority []string // majority has the nodes of the script whose quorum the spare has completed last.
@@ -21,10 +22,11 @@ type spare struct {
 // host returns the node of the script in whose group the spare is.
 func (s *Nodes) host() string { return s.groupOf(s.attempt.spare.node).members[0] }
 
+// isMajority reports whether the nodes are a majority of the nodes of the script.
 func (s *Nodes) isMajority(nodes []string) bool { return 2*len(nodes) > s.core.cluster.ScriptNodes }
 
-// moveSpare lets the spare join the first of some nodes, unless it is with one of them. An attempt in which it leads
-// cannot continue then, because the script takes its former group for the leader.
+// moveSpare moves the spare to the group of the first of the hosts, unless it already is with one of them. If the spare
+// leads, the move ends the attempt, because the script would still take the spare's former group for the leader.
 func (s *Nodes) moveSpare(hosts ...string) {
 	node := s.attempt.spare.node
 	if len(hosts) == 0 || slices.Contains(hosts, s.host()) {
@@ -39,12 +41,14 @@ func (s *Nodes) moveSpare(hosts ...string) {
 	s.core.tell("%s now stands for %s", hosts[0], lists.And(next.members))
 }
 
+// expectNoSpare ends the attempt if the given leader is the spare.
 func (s *Nodes) expectNoSpare(leader string) {
 	hasWon := leader != "" && leader == s.attempt.spare.node
 	s.core.Expect(!hasWon, "%s was only to complete the majority, but has won an election", leader)
 }
 
-// placeSpareIn is called before some sets of nodes are connected. It keeps the spare in each one that is a majority.
+// placeSpareIn must be called before the sets of nodes are connected. It moves the spare to a host that is in each set
+// that is a majority, and that was also in the previous majority.
 func (s *Nodes) placeSpareIn(sets ...[]string) {
 	if s.attempt.spare.node == "" {
 		return
@@ -64,8 +68,9 @@ func (s *Nodes) placeSpareIn(sets ...[]string) {
 	}
 }
 
-// cutsSpare reports whether a link is one of the spare, whose group is in none of the connected sets. A node that is
-// to be alone must not pass its tail on to the spare, which would take that to the next majority.
+// cutsSpare reports whether a link must be cut because it leads to or from the spare, whose host is in none of the
+// connected sets. An isolated host must not pass its uncommitted entries on to the spare, which would carry them to the
+// next majority.
 func (s *Nodes) cutsSpare(link faultspec.Pair, sets [][]string) bool {
 	node := s.attempt.spare.node
 	hasHost := func(set []string) bool { return slices.Contains(set, s.host()) }

@@ -141,7 +141,8 @@ func followerRead(s *moves.Player) {
 	s.Clients.Ask(c)
 	s.Links.Connect(a, b, c)
 	s.Clients.Ask(c)
-	s.Wait(1) // Wait for C to catch up and answer.}
+	s.Wait(1) // Wait for C to catch up and answer.
+}
 
 // restartedNodeRead tests that a node reads only after it has replayed its log. The commit index need not be durable,
 // so after a restart no node knows how much of its log to apply.

@@ -101,7 +101,8 @@ func expose(sc *scene, node string) {
 	inspect(sc, node, quorum)
 	readAtChangedMember(sc, node, quorum)
 
-	// Restart the node and read again, which shows what it has stored.	if sc.May(moves.Kill) && !sc.restartsFirst {
+	// Restart the node and read again, which shows what it has stored.
+	if sc.May(moves.Kill) && !sc.restartsFirst {
 		sc.Links.IsolateAllAndReset()
 		down := sc.Faults.Inject(moves.Kill, node)
 		quorum = elect(sc, node, node, quorum, down)
