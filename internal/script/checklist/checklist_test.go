@@ -7,21 +7,23 @@ import (
 )
 
 func TestARuleHoldsOnlyInAValidRunThatReachedItsSituation(t *testing.T) {
-	for _, c := range []struct {
+	for name, c := range map[string]struct {
 		reach     rules.Reach
 		undecided string
 		want      Result
 	}{
-		{rules.Reach{}, "", Held},
-		{rules.Reach{Unobserved: "no status"}, "", Held},
-		{rules.Reach{}, "a fault was not healed", NotReached},
-		{rules.Reach{Why: "n1 acknowledged", Forbidden: true}, "", NotReached},
-		{rules.Reach{Why: "it needs terms", Unfit: true}, "", NotApplicable},
-		{rules.Reach{Why: "no snapshot", NoSnapshot: true}, "", NotApplicable},
+		"confirmed":                  {want: Held},
+		"unconfirmed":                {reach: rules.Reach{Unobserved: "no status"}, want: Held},
+		"undecided run":              {undecided: "a fault was not healed", want: NotReached},
+		"unproven finding":           {reach: rules.Reach{Why: "n1 acknowledged", Forbidden: true}, want: NotReached},
+		"missing feature":            {reach: rules.Reach{Why: "it needs terms", Unfit: true}, want: NotApplicable},
+		"no way to force a snapshot": {reach: rules.Reach{Why: "no snapshot", NoSnapshot: true}, want: NotApplicable},
 	} {
-		if got := LineOf(c.reach, c.undecided, false); got.Result != c.want {
-			t.Errorf("%+v: got %+v, want %s", c, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := LineOf(c.reach, c.undecided, false); got.Result != c.want {
+				t.Errorf("LineOf returned %+v, want the result %s", got, c.want)
+			}
+		})
 	}
 }
 
@@ -32,9 +34,11 @@ func TestAChecklistPassesOnlyIfEnoughRulesHeld(t *testing.T) {
 		{Held: 3, NotReached: 1}: true,
 		{Held: 2, NotReached: 1}: false,
 	} {
-		if got := count.IsEnough(); got != want {
-			t.Errorf("%s: passes is %t, want %t", count, got, want)
-		}
+		t.Run(count.String(), func(t *testing.T) {
+			if got := count.IsEnough(); got != want {
+				t.Errorf("IsEnough returned %t, want %t", got, want)
+			}
+		})
 	}
 }
 
@@ -45,6 +49,6 @@ func TestUnconfirmedRulesAreCounted(t *testing.T) {
 	}
 	const want = "3 rules: 2 held (1 unconfirmed), 0 violated, 0 not reached, 1 not applicable"
 	if got := count.String(); got != want {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("the summary is %q, want %q", got, want)
 	}
 }

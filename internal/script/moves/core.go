@@ -8,88 +8,14 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
-	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Cluster is what the moves act on.
-type Cluster struct {
-	Nodes []string
-	// ScriptNodes is the number of nodes for which the script is written. If it is 0, the script uses all nodes.
-	ScriptNodes  int
-	ScriptFaults []schedule.Step // ScriptFaults has one step of each kind that the script needs.
-	Options      []string        // Options has the names in [schedule.Script].May.
-	NeverLead    []string        // NeverLead lists the witnesses.
-	Clock        clock.Clock
-	Seed         uint64
-	Callers      *clientloop.Callers
-	Marks        marks.Marks // Marks turns a write or a read of a key into an operation of the workload.
-	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
-	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
-	// Status returns the status of a node, whose term is 0 if it is unknown. It is nil if neither a status nor a log
-	// shows the roles.
-	Status func(ctx context.Context, node string) histories.Status
-	// StatusAdvice says what the user needs for a status, if that is not a key of a system file.
-	StatusAdvice string
-	// Recorded returns the last status of a node that the history has.
-	Recorded func(node string) histories.Status
-	// Follow finds the files in which the keys are stored. It may be nil.
-	Follow    func(context.Context) *follow.Record
-	Snapshots *SnapshotLog
-	// Transfer asks the cluster to transfer its leadership. It may be nil.
-	Transfer func(ctx context.Context, to string) error
-	// Members returns the members that a node lists, or "" if the node does not answer. It may be nil.
-	Members func(ctx context.Context, node string) string
-	// Intercept lets the next change of the members or transfer call a function just before it is sent to a leader,
-	// unless end was called. It may be nil.
-	Intercept func(leader string, before func(context.Context)) (end func())
-	// PrepareRemovals lists the members at some nodes. It returns a function that asks whichever of them leads for a
-	// removal, without the nemesis. It may be nil.
-	PrepareRemovals func(ctx context.Context, leaders []string) (remove func(ctx context.Context, node string))
-	// OtherQuorums says why a minority of the nodes may commit or elect. It is empty if only a majority may.
-	OtherQuorums string
-	// CountsAllVotes reports false if the system may have taken a vote that a node would otherwise need.
-	CountsAllVotes func(ctx context.Context, node string) bool
-	// ReviewVoters records what may explain that a node has committed without some others, at a time of the history.
-	ReviewVoters func(ctx context.Context, node string, lacking []string, at time.Duration)
-	Demands      Demands
-	Record       func(histories.Event) // Record adds an event of the observer to the history.
-
-	Updates          []string // Updates lists the operations that change a register.
-	SingleTries      bool     // SingleTries is true if an attempt that has missed its situation is not repeated.
-	OnlyLeaderWrites bool     // OnlyLeaderWrites is true if followers refuse writes.
-	AllVote          bool     // AllVote is true if each node has a vote, and a copy of every key.
-	AsksNodes        bool     // AsksNodes is true if a status is a new answer, and not a log line or an earlier poll.
-	NoDemotion       bool     // NoDemotion is true if a node becomes a learner only by joining as one.
-	IsReference      bool     // IsReference is true in the simulation of reference nodes.
-	Resets           bool     // Resets is true if [Links.ConnectAndReset] can reset connections.
-
-	Election  time.Duration // Election is about how long it takes to replace a leader. The default is a second.
-	OpTimeout time.Duration
-	Patience  time.Duration // Patience is the time within which a connected quorum must serve.
-	TimeLimit time.Duration // TimeLimit is the duration of the run. No attempt begins in its second half.
-}
-
-// Demands are the probes that a script can ask for. The checker of quorums demands nothing while a fault has changed
-// the members, but a script knows which nodes vote. The probes record their results, and the checkers judge those.
-type Demands struct {
-	// Write demands a write of a quorum that needs a node, and has been silent for some time. It is nil if no quorum
-	// must serve.
-	Write func(ctx context.Context, needed string, quorum []string, silence time.Duration)
-	// Members demands that a leader lists the requested members, and that its followers agree. It may be nil.
-	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
-	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
-	CatchUp func(ctx context.Context, learner string) (isMet bool)
-	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile.
-	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
-}
-
-// core is the state that all groups of moves share: the cluster, its clock, the record of the moves, and the outcome of
-// the attempt. It depends on none of those groups, such as [Links] or [Disks].
+// core is the state that all subjects of a [Player] share: the cluster, its clock, the record of the moves, and the
+// outcome of the attempt. It depends on none of the subjects, such as [Links] or [Disks].
 type core struct {
 	cluster  Cluster
 	ctx      context.Context // ctx is the context that [Player.Play] was given.

@@ -2,6 +2,7 @@ package moves
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -25,99 +26,80 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 		"the write times out":       {histories.Info, "n1", stored(1, 9, 9), true, nil},
 		"the client was redirected": {histories.OK, "n3", stored(1, 9, 9), true, nil},
 	} {
-		cluster := withFiles(map[string][]follow.Change{"n3": {c.beyond}})
-		cluster.AllVote = c.allVote
-		got := withPlayer(t, cluster, func(s *Player) {
-			w := writesOf(1, 1)
-			w.requests[0].node, w.requests[0].ended = "n1", true
-			w.requests[0].result = histories.Operation{Type: c.answer, Node: c.answerer}
-			s.Logs.ForbidCommits(w, "n3")
+		t.Run(name, func(t *testing.T) {
+			cluster := withFiles(map[string][]follow.Change{"n3": {c.beyond}})
+			cluster.AllVote = c.allVote
+			got := withPlayer(t, cluster, func(s *Player) {
+				w := writesOf(1, 1)
+				w.requests[0].node, w.requests[0].ended = "n1", true
+				w.requests[0].result = histories.Operation{Type: c.answer, Node: c.answerer}
+				s.Logs.ForbidCommits(w, "n3")
+			})
+			if !slices.Equal(got, c.want) {
+				t.Errorf("ForbidCommits recorded the events %q, want %q", got, c.want)
+			}
 		})
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
-		}
 	}
 }
 
 func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
 	for isEarly, want := range map[bool][]string{true: {evidence.ScriptForbidden}, false: nil} {
-		got := withPlayer(t, Cluster{}, func(s *Player) {
-			s.Links.attempt.tail = writesOf(1, 1)
-			r := s.Links.attempt.tail.requests[0]
-			r.result.Type = histories.OK
-			r.ended = isEarly
-			s.Links.setCuts(nil)
-			r.ended = true
-			s.Links.checkTail()
+		t.Run(fmt.Sprint("acknowledged early=", isEarly), func(t *testing.T) {
+			got := withPlayer(t, Cluster{}, func(s *Player) {
+				s.Links.attempt.tail = writesOf(1, 1)
+				r := s.Links.attempt.tail.requests[0]
+				r.result.Type = histories.OK
+				r.ended = isEarly
+				s.Links.setCuts(nil)
+				r.ended = true
+				s.Links.checkTail()
+			})
+			if !slices.Equal(got, want) {
+				t.Errorf("acknowledged before the change: %t: the events are %q, want %q", isEarly, got, want)
+			}
 		})
-		if !slices.Equal(got, want) {
-			t.Errorf("acknowledged before the change: %t: the events are %q, want %q", isEarly, got, want)
-		}
 	}
 }
 
 func TestATailIsJudgedEvenIfALaterMoveHasMissed(t *testing.T) {
 	for _, answer := range []histories.Type{histories.OK, histories.Info} {
-		got := withPlayer(t, Cluster{}, func(s *Player) {
-			s.try(func(s *Player) {
-				s.Links.attempt.tail = writesOf(1, 1)
-				s.Links.attempt.tail.requests[0].result.Type = answer
-				s.Links.attempt.tail.requests[0].ended = true
-				s.Expect(false, "nobody was elected")
-				s.giveUp(stuck)
+		t.Run(fmt.Sprint("answer ", answer), func(t *testing.T) {
+			got := withPlayer(t, Cluster{}, func(s *Player) {
+				s.try(func(s *Player) {
+					s.Links.attempt.tail = writesOf(1, 1)
+					s.Links.attempt.tail.requests[0].result.Type = answer
+					s.Links.attempt.tail.requests[0].ended = true
+					s.Expect(false, "nobody was elected")
+					s.giveUp(stuck)
+				})
 			})
+			isForbidden := slices.Contains(got, evidence.ScriptForbidden)
+			if want := answer == histories.OK; isForbidden != want {
+				t.Errorf("the events %q have a finding: %t, want %t", got, isForbidden, want)
+			}
+			if last := got[len(got)-1]; last != evidence.ScriptMissed {
+				t.Errorf("the last event is %q, want %q", last, evidence.ScriptMissed)
+			}
 		})
-		isForbidden := slices.Contains(got, evidence.ScriptForbidden)
-		if isForbidden != (answer == histories.OK) || got[len(got)-1] != evidence.ScriptMissed {
-			t.Errorf("after the answer %s the events are %q, want a miss, and an accusation only after ok", answer, got)
-		}
 	}
 }
 
 func TestOnlyANewLeaderOfALaterTermIsForbidden(t *testing.T) {
-	for earlier, count := range map[Elections]int{{3, "n1"}: 0, {2, "n1"}: 1, {2, "n2"}: 0} {
-		cluster := Cluster{Status: func(context.Context, string) histories.Status {
-			return histories.Status{Up: true, Role: "leader", Term: 3}
-		}}
-		got := withPlayer(t, cluster, func(s *Player) {
-			s.Nodes.hasTerms = true
-			s.Leaders.ForbidLeaders(earlier, "n2")
-		})
-		if len(got) != count {
-			t.Errorf("after %+v the events are %q, want %d", earlier, got, count)
-		}
-	}
-}
-
-func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
-	for _, isUp := range []bool{true, false} {
-		for _, asks := range []bool{true, false} {
-			status := func(context.Context, string) histories.Status { return histories.Status{Up: isUp} }
-			withPlayer(t, Cluster{Status: status, AsksNodes: asks}, func(s *Player) {
-				up, down := s.Nodes.SawUp("n1", follow.Yes, "%s is up"), s.Nodes.SawUp("n1", follow.No, "%s is down")
-				if up.IsSeen() != (asks && isUp) || down.IsSeen() != (asks && !isUp) {
-					t.Errorf("up: %t, asked: %t: got %+v and %+v, want only the true state of an asked node to be seen",
-						isUp, asks, up, down)
-				}
-			})
-		}
-	}
-}
-
-func TestMembersAreUnchangedOnlyIfANodeHasListedThemBothTimes(t *testing.T) {
-	for answers, want := range map[[2]string]follow.Answer{
-		{"n1, n2", "n1, n2"}: follow.No,
-		{"n1, n2", "n1"}:     follow.Yes,
-		{"", "n1"}:           follow.Unknown,
-		{"n1, n2", ""}:       follow.Unknown,
-		{"", ""}:             follow.Unknown,
+	for earlier, count := range map[Elections]int{
+		{term: 3, leader: "n1"}: 0,
+		{term: 2, leader: "n1"}: 1,
+		{term: 2, leader: "n2"}: 0,
 	} {
-		listed := answers[0]
-		withPlayer(t, Cluster{Members: func(context.Context, string) string { return listed }}, func(s *Player) {
-			changed := s.Members.MembersChange("n1")
-			listed = answers[1]
-			if got := changed(); got != want {
-				t.Errorf("%q: %v, want %v", answers, got, want)
+		t.Run(fmt.Sprintf("after %+v", earlier), func(t *testing.T) {
+			cluster := Cluster{Status: func(context.Context, string) histories.Status {
+				return histories.Status{Up: true, Role: "leader", Term: 3}
+			}}
+			got := withPlayer(t, cluster, func(s *Player) {
+				s.Nodes.hasTerms = true
+				s.Leaders.ForbidLeaders(earlier, "n2")
+			})
+			if len(got) != count {
+				t.Errorf("after %+v the events are %q, want %d", earlier, got, count)
 			}
 		})
 	}
@@ -132,14 +114,16 @@ func TestAMinorityThatMayBeAQuorumEndsTheAttemptWithoutAnAccusation(t *testing.T
 		evidence.ScriptMissed: {CountsAllVotes: counts(false)},
 		evidence.ScriptUnfit:  {OtherQuorums: "they are flexible"},
 	} {
-		got := withPlayer(t, cluster, func(s *Player) {
-			s.forbidAcknowledgement(writesOf(1, 1))
-			if s.attempt.outcome != outcome {
-				t.Errorf("the outcome is %q, want %q", s.attempt.outcome, outcome)
+		t.Run("outcome="+outcome, func(t *testing.T) {
+			got := withPlayer(t, cluster, func(s *Player) {
+				s.forbidAcknowledgement(writesOf(1, 1))
+				if s.attempt.outcome != outcome {
+					t.Errorf("the outcome is %q, want %q", s.attempt.outcome, outcome)
+				}
+			})
+			if (len(got) > 0) != (outcome == "") {
+				t.Errorf("with the outcome %q the events are %q, want some only if the attempt continues", outcome, got)
 			}
 		})
-		if (len(got) > 0) != (outcome == "") {
-			t.Errorf("with the outcome %q the events are %q, want some only if the attempt continues", outcome, got)
-		}
 	}
 }

@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -37,12 +36,12 @@ func (s *Logs) Has(node string, w Writes, least int) Observation {
 	case where == "":
 		return s.invisible()
 	case count == 0 && w.cameLate:
-		return Observation{refuted, "the leader stepped down before it got the writes that were to stay uncommitted"}
+		return refutation("the leader stepped down before it got the writes that were to stay uncommitted")
 	case count == 0:
 		return Hidden("%s has none of the writes in its %s, but may keep them in memory", node, where)
 	case count < least:
-		return Observation{refuted, fmt.Sprintf("%s has only %d of %d open writes in its %s, and %d are needed; "+
-			"the system may handle one request at a time", node, count, w.Count(), where, least)}
+		return refutation("%s has only %d of %d open writes in its %s, and %d are needed; "+
+			"the system may handle one request at a time", node, count, w.Count(), where, least)
 	case count < w.Count():
 		return Seen("%s has %d of %s in its %s", node, count, describeKeys(w.keys()), where)
 	}
@@ -56,7 +55,7 @@ func (s *Logs) Lacks(w Writes, nodes ...string) Observation {
 		return Observation{}
 	}
 	if w.Count() == 0 {
-		return Observation{refuted, "the leader answered none of the writes that were to be missed"}
+		return refutation("the leader answered none of the writes that were to be missed")
 	}
 	nodes = s.nodes.membersOf(nodes...)
 	for _, node := range nodes {
@@ -65,7 +64,7 @@ func (s *Logs) Lacks(w Writes, nodes ...string) Observation {
 			return s.invisible()
 		}
 		if count > 0 {
-			return Observation{refuted, fmt.Sprintf("%s has writes in its %s that it was to miss", node, where)}
+			return refutation("%s has writes in its %s that it was to miss", node, where)
 		}
 	}
 	verb := "lack"

@@ -2,9 +2,13 @@ package moves
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
 func TestAnInterceptedRequestIsSentOnlyAfterTheScriptHasActed(t *testing.T) {
@@ -29,4 +33,45 @@ func TestAnInterceptedRequestIsSentOnlyAfterTheScriptHasActed(t *testing.T) {
 			t.Errorf("the order is %q, want listed, cut, sent", got)
 		}
 	})
+}
+
+func TestMembersAreUnchangedOnlyIfANodeHasListedThemBothTimes(t *testing.T) {
+	for answers, want := range map[[2]string]follow.Answer{
+		{"n1, n2", "n1, n2"}: follow.No,
+		{"n1, n2", "n1"}:     follow.Yes,
+		{"", "n1"}:           follow.Unknown,
+		{"n1, n2", ""}:       follow.Unknown,
+		{"", ""}:             follow.Unknown,
+	} {
+		t.Run(fmt.Sprintf("%q then %q", answers[0], answers[1]), func(t *testing.T) {
+			listed := answers[0]
+			withPlayer(t, Cluster{Members: func(context.Context, string) string { return listed }}, func(s *Player) {
+				changed := s.Members.MembersChange("n1")
+				listed = answers[1]
+				if got := changed(); got != want {
+					t.Errorf("MembersChange returned %v, want %v", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestALearnerIsMadeAndPromotedInTheWayThatTheSystemHas(t *testing.T) {
+	for noDemotion, want := range map[bool]string{
+		false: "demote n2; demote n3; end demote n2; end demote n3",
+		true:  "remove n3; remove n2; add n2; end remove n2; end add n2; end remove n3",
+	} {
+		t.Run(fmt.Sprint("noDemotion=", noDemotion), func(t *testing.T) {
+			onNodes(t, 5, Cluster{NoDemotion: noDemotion}, func(s *Player, steps *[]string) {
+				learners := s.Members.MakeLearners("n2", "n3")
+				s.Members.MakeVoters("n2", "n3")
+				if got := strings.Join(*steps, "; "); got != want {
+					t.Errorf("the steps are %q, want %q", got, want)
+				}
+				if slices.Contains(learners, "n3") == noDemotion {
+					t.Errorf("the learners are %s, want n3 among them only if the system can demote", learners)
+				}
+			})
+		})
+	}
 }

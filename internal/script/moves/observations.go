@@ -37,12 +37,17 @@ func (o Observation) IsRefuted() bool { return o.sight == refuted }
 
 // Seen returns the observation of something that a script has seen.
 func Seen(format string, args ...any) Observation {
-	return Observation{seen, fmt.Sprintf(format, args...)}
+	return Observation{sight: seen, text: fmt.Sprintf(format, args...)}
 }
 
 // Hidden returns the observation of something that cannot be seen. The text says what would show it.
 func Hidden(format string, args ...any) Observation {
-	return Observation{hidden, fmt.Sprintf(format, args...)}
+	return Observation{sight: hidden, text: fmt.Sprintf(format, args...)}
+}
+
+// refutation returns the observation that the contrary of a condition was seen. The text says what was seen.
+func refutation(format string, args ...any) Observation {
+	return Observation{sight: refuted, text: fmt.Sprintf(format, args...)}
 }
 
 // Saw returns [Seen] if holds is true. Otherwise it returns an observation that another attempt may improve, and not a
@@ -51,7 +56,7 @@ func Saw(holds bool, format string, args ...any) Observation {
 	if holds {
 		return Seen(format, args...)
 	}
-	return Observation{late, "no attempt saw that " + fmt.Sprintf(format, args...)}
+	return Observation{sight: late, text: "no attempt saw that " + fmt.Sprintf(format, args...)}
 }
 
 // All returns the observation that several conditions hold together. It is as good as the worst of them, and has the

@@ -179,7 +179,7 @@ func (s *Registers) overwriteOffered(leader string) {
 
 // overwrite returns a write of a new value to an existing key.
 func (s *Registers) overwrite(key int64) change {
-	return change{key, workloads.Op{F: register.Write, Key: keyName(key), Value: histories.Int(s.newNumber())}}
+	return change{key: key, op: workloads.Op{F: register.Write, Key: keyName(key), Value: histories.Int(s.newNumber())}}
 }
 
 // sendChanges sends count changes to the leader. made is the number of changes that the move has sent before.
@@ -214,7 +214,7 @@ func (s *Registers) nthChange(n int) change {
 		return s.changeOnce(register.Delete, histories.Nil)
 	}
 	key := s.clients.newKey()
-	return change{key, s.clients.opOf(write, key)}
+	return change{key: key, op: s.clients.opOf(write, key)}
 }
 
 // changeOnce returns the operation f on the next unchanged key, and uses that key up. There must be one left.
@@ -222,7 +222,7 @@ func (s *Registers) changeOnce(f string, value histories.Value) change {
 	r := &s.attempt
 	key := r.unchanged[0]
 	r.unchanged = r.unchanged[1:]
-	return change{key, workloads.Op{F: f, Key: keyName(key), Value: value}}
+	return change{key: key, op: workloads.Op{F: f, Key: keyName(key), Value: value}}
 }
 
 // swapStep is the difference between two values of the swapped register. It keeps them apart from all other numbers.
@@ -242,5 +242,5 @@ func (s *Registers) earlySwap() change {
 
 func (r *registerState) swap(expected, replacement int64) change {
 	op := workloads.Op{F: register.CAS, Key: keyName(r.swapped), Value: histories.Ints(expected, replacement)}
-	return change{r.swapped, op}
+	return change{key: r.swapped, op: op}
 }

@@ -2,17 +2,15 @@ package moves
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -38,7 +36,9 @@ func changesWith(updates ...string) (state map[int64]int64, changes []change) {
 func applied(before map[int64]int64, changes []change) map[int64]int64 {
 	state := maps.Clone(before)
 	for _, c := range changes {
-		switch pair, _ := c.op.Value.Ints(); {
+		// The kind of an operation determines the type of its value, so the conversions need no check.
+		pair, _ := c.op.Value.Ints()
+		switch {
 		case c.op.F == register.Write:
 			state[c.key], _ = c.op.Value.Int()
 		case c.op.F == register.Delete:
@@ -52,14 +52,16 @@ func applied(before map[int64]int64, changes []change) map[int64]int64 {
 
 func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
 	for _, updates := range [][]string{{register.Write}, {register.CAS, register.Delete, register.Write}} {
-		before, changes := changesWith(updates...)
-		used := slices.Compact(slices.Sorted(slices.Values(lists.Map(changes, func(c change) string { return c.op.F }))))
-		if !slices.Equal(used, updates) {
-			t.Errorf("a system with %q gets %q, want all of its updates and no other", updates, used)
-		}
-		if applied(before, changes)[2] == before[2] {
-			t.Errorf("with %q no register is overwritten, want one", updates)
-		}
+		t.Run(fmt.Sprint(updates), func(t *testing.T) {
+			before, changes := changesWith(updates...)
+			used := slices.Compact(slices.Sorted(slices.Values(lists.Map(changes, func(c change) string { return c.op.F }))))
+			if !slices.Equal(used, updates) {
+				t.Errorf("a system with %q gets %q, want all of its updates and no other", updates, used)
+			}
+			if applied(before, changes)[2] == before[2] {
+				t.Errorf("with %q no register is overwritten, want one", updates)
+			}
+		})
 	}
 }
 
@@ -68,48 +70,18 @@ func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
 	// This many changes always include both swaps of a pair.
 	const repeated = window + 1
 	for updates, shows := range map[string]bool{register.CAS: true, register.Delete: false} {
-		before, changes := changesWith(register.Write, updates)
-		want := applied(before, changes)
-		for index := range len(changes) - 2*repeated {
-			end := index + repeated
-			restored := applied(applied(before, changes[:end]), changes[index:])
-			if maps.Equal(restored, want) == shows {
-				t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v; want a difference from %v: %t",
-					updates, index, end, restored, want, shows)
-			}
-		}
-	}
-}
-
-func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
-	after := func(kind keyscan.Kind, file int) follow.Change {
-		return follow.Change{Kind: kind, File: file, Keys: stored(0, 1, 8).Keys, After: time.Minute, By: time.Minute}
-	}
-	log := []follow.Change{stored(0, 1, 4), stored(0, 5, 8)}
-	own, received := after(follow.Stored, 1), stored(1, 1, 60)
-	for name, c := range map[string]struct {
-		changes []follow.Change
-		isOwn   bool
-		want    SnapshotFile
-	}{
-		"only the log":             {nil, true, noFile},
-		"a new file":               {[]follow.Change{own}, true, FileWritten},
-		"the log is synced":        {[]follow.Change{own, after(follow.Synced, 0)}, true, FileWritten},
-		"the file is synced":       {[]follow.Change{own, after(follow.Synced, 1)}, true, FileSynced},
-		"the log is compacted":     {[]follow.Change{own, after(follow.Synced, 1), after(follow.Gone, 0)}, true, FileReplaces},
-		"a snapshot of the leader": {[]follow.Change{received}, false, FileWritten},
-		"which is not its own":     {[]follow.Change{received}, true, noFile},
-	} {
-		for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {
-			files := map[string][]follow.Change{"n1": log}
-			withPlayer(t, withFiles(files), func(s *Player) {
-				stores := s.Snapshots.watchFiles("n1", stage, c.isOwn)
-				files["n1"] = slices.Concat(log, c.changes)
-				if o := stores(); o.IsSeen() != (stage == c.want) {
-					t.Errorf("%s: the observation of stage %d is %+v, want only stage %d to be seen", name, stage, o, c.want)
+		t.Run(updates, func(t *testing.T) {
+			before, changes := changesWith(register.Write, updates)
+			want := applied(before, changes)
+			for index := range len(changes) - 2*repeated {
+				end := index + repeated
+				restored := applied(applied(before, changes[:end]), changes[index:])
+				if maps.Equal(restored, want) == shows {
+					t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v; want a difference from %v: %t",
+						updates, index, end, restored, want, shows)
 				}
-			})
-		}
+			}
+		})
 	}
 }
 

@@ -227,8 +227,7 @@ func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit t
 	latest := make(map[string]*request)
 	leader := ""
 	for waited := time.Duration(0); s.core.isActive() && waited <= limit; waited = s.core.now() - began {
-		// The timeouts and the pauses grow with the wait, so that a long outage does not fill the history with
-		// requests.
+		// The timeouts and the pauses between requests grow with the time that has passed.
 		timeout := min(max(s.core.cluster.Election, waited/2), longest)
 		former := leader
 		leader = s.nodes.leaderAmong(nodes)
@@ -240,7 +239,7 @@ func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit t
 					// A client program that is still starting would only be slowed down by another one.
 					return false
 				}
-				// The node may have forwarded the last request to a leader that is gone, so do not wait for its timeout.
+				// The last request may have been forwarded to a leader that is gone, so do not await its timeout.
 				isOverdue := s.core.now()-last.sentAt > timeout/3
 				return hasWon || isOverdue || !last.isOpen()
 			}

@@ -2,14 +2,9 @@ package moves
 
 import (
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
@@ -21,44 +16,6 @@ type Snapshots struct {
 	nodes *Nodes
 	logs  *Logs
 }
-
-// SnapshotLog collects the log lines about snapshots that go from one node to another. The zero value is empty. It is
-// safe for concurrent use.
-type SnapshotLog struct {
-	mu    sync.Mutex
-	lines []snapshotLine
-}
-
-type snapshotLine struct {
-	node  string
-	text  loglines.SnapshotLine
-	isOld bool // isOld is true if the line was logged before the script began.
-}
-
-// maxSnapshotLines bounds a [SnapshotLog], which ignores further lines.
-const maxSnapshotLines = 1 << 14
-
-// Add notes a line of a node's log. An old line was logged before the script began.
-func (l *SnapshotLog) Add(node, line string, isOld bool) {
-	if !loglines.SnapshotLine(line).IsAboutTransfer() {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.lines) < maxSnapshotLines {
-		l.lines = append(l.lines, snapshotLine{node, loglines.SnapshotLine(answers.Shorten(secrets.Hide(line))), isOld})
-	}
-}
-
-func (l *SnapshotLog) all() []snapshotLine {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lines
-}
-
-func (l snapshotLine) kind() string { return strings.Join(loglines.Words(string(l.text)), " ") }
-
-func (l snapshotLine) quote() string { return l.node + ` logged "` + string(l.text) + `"` }
 
 // CatchUp is the moment from which a node can get the writes that it has missed.
 type CatchUp struct {
@@ -231,72 +188,6 @@ func (s *Snapshots) GotSnapshot(c CatchUp) Observation {
 		return All(Seen("%s", text), caughtUp)
 	}
 	return Saw(false, "a log line or a file showed a snapshot")
-}
-
-// SnapshotFile is how far a node has come with a new file that has its earlier keys, as a snapshot does.
-type SnapshotFile int
-
-// Such a file passes through these stages.
-const (
-	noFile       SnapshotFile = iota
-	FileWritten               // The file is not synced.
-	FileSynced                // No other file has lost keys.
-	FileReplaces              // Another file has lost keys, as the log does when it is compacted.
-)
-
-var fileTexts = map[SnapshotFile]string{
-	FileWritten:  "%s has written its earlier keys to a new file, which is not yet synced",
-	FileSynced:   "%s has synced a new file with its earlier keys, and has not yet removed them from another one",
-	FileReplaces: "%s has a new file with its earlier keys, and has removed them from another one",
-}
-
-// Stores returns a function that observes whether the latest snapshot that the node has stored since this call is at
-// the given stage. The node may have taken the snapshot itself or received it.
-func (s *Snapshots) Stores(node string, stage SnapshotFile) func() Observation {
-	return s.watchFiles(node, stage, false)
-}
-
-// StoresOwn is like [Snapshots.Stores], but only for a snapshot that the node has taken itself.
-func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observation {
-	return s.watchFiles(node, stage, true)
-}
-
-// watchFiles implements [Snapshots.Stores], and with isOwn [Snapshots.StoresOwn].
-func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func() Observation {
-	earlier := len(s.core.scanFiles().Copies(node))
-	return func() Observation {
-		record := s.core.scanFiles()
-		if !record.Visible(node) {
-			return Hidden("no key is visible in the files of %s, so its snapshots are not either", node)
-		}
-		copies := record.Copies(node)
-		copies = copies[min(earlier, len(copies)):]
-		if len(copies) == 0 {
-			return Saw(false, fileTexts[stage], node)
-		}
-		last := copies[len(copies)-1]
-		// A file that brings keys which the node did not have before must have come from the leader.
-		isFromLeader := isOwn && slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
-		return Saw(!isFromLeader && stageOf(last, record.Nodes[node].Changes) == stage, fileTexts[stage], node)
-	}
-}
-
-func hasFreshKeys(c follow.Copy) bool { return len(c.Fresh) > 0 }
-
-// stageOf returns how far the snapshot file c has come, given all changes in the files of its node.
-func stageOf(c follow.Copy, changes []follow.Change) SnapshotFile {
-	stage := FileWritten
-	for _, change := range changes {
-		switch {
-		case change.By < c.By:
-			// The change happened before the file appeared.
-		case change.Kind == follow.Gone && change.File != c.File && change.After >= c.After:
-			return FileReplaces
-		case change.Kind == follow.Synced && change.File == c.File:
-			stage = FileSynced
-		}
-	}
-	return stage
 }
 
 // NeedIdleCatchUp lets the probes demand that a follower of a connected cluster catches up while nobody writes.

@@ -2,10 +2,14 @@ package moves
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
@@ -18,11 +22,11 @@ func TestAFormerLeaderHasNotCaughtUpWhileItHasOnlyItsTail(t *testing.T) {
 		missed.lastIndex = 12
 		catchUp := s.Snapshots.BeginCatchUp("n1", "n2", missed)
 		if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() {
-			t.Errorf("with its tail: got %+v, want it not to be seen", o)
+			t.Errorf("with its tail, HasCaughtUp returned %+v, want it not to be seen", o)
 		}
 		status.Last = 170
 		if o := s.Snapshots.HasCaughtUp(catchUp); !o.IsSeen() {
-			t.Errorf("with the log of the leader: got %+v, want it to be seen", o)
+			t.Errorf("with the log of the leader, HasCaughtUp returned %+v, want it to be seen", o)
 		}
 	})
 }
@@ -41,12 +45,105 @@ func TestANodeHasNotCaughtUpWhileItHasOnlyThePartsOfASnapshot(t *testing.T) {
 		"a snapshot without a log": {[]follow.Change{stored(1, 1, 20), gone(0)}, true},
 		"all writes":               {[]follow.Change{stored(0, 5, 40)}, true},
 	} {
-		files := map[string][]follow.Change{"n1": {log}}
-		withPlayer(t, withFiles(files), func(s *Player) {
-			catchUp := s.Snapshots.BeginCatchUp("n1", "n2", writesOf(5, 40))
-			files["n1"] = append(files["n1"], c.changes...)
-			if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() != c.want {
-				t.Errorf("%s: got %+v, want it to be seen: %t", name, o, c.want)
+		t.Run(name, func(t *testing.T) {
+			files := map[string][]follow.Change{"n1": {log}}
+			withPlayer(t, withFiles(files), func(s *Player) {
+				catchUp := s.Snapshots.BeginCatchUp("n1", "n2", writesOf(5, 40))
+				files["n1"] = append(files["n1"], c.changes...)
+				if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() != c.want {
+					t.Errorf("HasCaughtUp returned %+v, want it to be seen: %t", o, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestALogLineShowsASnapshotOnlyFromTheRightNodeAtTheRightTime(t *testing.T) {
+	const installs = "installing snapshot 17"
+	for name, c := range map[string]struct {
+		// atStart lists the nodes that have logged the line at their start.
+		atStart, before, node, line string
+		shows                       bool
+	}{
+		"the node installs one":     {node: "n3", line: installs, shows: true},
+		"its leader sends one":      {node: "n1", line: "Sending a snapshot to peer 3", shows: true},
+		"it had got one before":     {atStart: "n3", node: "n3", line: installs, shows: true},
+		"another node installs one": {node: "n2", line: installs},
+		"before the catch-up":       {before: installs},
+		"every start logs it":       {atStart: "n1 n2 n3", node: "n3", line: installs},
+		"it is denied":              {node: "n3", line: "rejected append, receiving snapshot FALSE, term 2"},
+		"it fails":                  {node: "n1", line: "sending the snapshot to n3 failed"},
+		"it is the node's own":      {node: "n3", line: "restored from snapshot 7"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			recorded := withPlayer(t, Cluster{}, func(s *Player) {
+				for node := range strings.FieldsSeq(c.atStart) {
+					s.cluster.Snapshots.Add(node, "installing snapshot 1", true)
+				}
+				s.cluster.Snapshots.Add("n3", c.before, false)
+				catchUp := s.Snapshots.BeginCatchUp("n3", "n1", writesOf(5, 9))
+				s.cluster.Snapshots.Add(c.node, c.line, false)
+				s.Snapshots.ConfirmSnapshot(catchUp)
+			})
+			if len(recorded) != 1 || (recorded[0] == evidence.ScriptSnapshot) != c.shows {
+				t.Errorf("the events are %q, want one, which shows a snapshot: %t", recorded, c.shows)
+			}
+		})
+	}
+}
+
+func TestANewFileShowsASnapshotOnlyIfTheLogNeverHadTheKey(t *testing.T) {
+	log := []follow.Change{stored(0, 1, 2), stored(0, 3, 4)}
+	compacted := append(slices.Clone(log), stored(0, 5, 9), stored(1, 1, 9))
+	received := append(slices.Clone(log), stored(1, 1, 9))
+	for name, c := range map[string]struct {
+		leader, node []follow.Change
+		shows        bool
+	}{
+		"received":                     {compacted, received, true},
+		"taken by the node":            {compacted, compacted, false},
+		"taken in the same look":       {compacted, append(slices.Clone(received), stored(0, 5, 9)), false},
+		"the leader has none to offer": {log, received, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			record := withFiles(map[string][]follow.Change{"n1": c.leader, "n3": c.node}).Follow(t.Context())
+			if got := arrivedInCopy(record, CatchUp{node: "n3", leader: "n1", missed: writesOf(5, 9)}); got != c.shows {
+				t.Errorf("the files show a snapshot: %t, want %t", got, c.shows)
+			}
+		})
+	}
+}
+
+func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
+	after := func(kind keyscan.Kind, file int) follow.Change {
+		return follow.Change{Kind: kind, File: file, Keys: stored(0, 1, 8).Keys, After: time.Minute, By: time.Minute}
+	}
+	log := []follow.Change{stored(0, 1, 4), stored(0, 5, 8)}
+	own, received := after(follow.Stored, 1), stored(1, 1, 60)
+	compacted := []follow.Change{own, after(follow.Synced, 1), after(follow.Gone, 0)}
+	for name, c := range map[string]struct {
+		changes []follow.Change
+		isOwn   bool
+		want    SnapshotFile
+	}{
+		"only the log":             {nil, true, noFile},
+		"a new file":               {[]follow.Change{own}, true, FileWritten},
+		"the log is synced":        {[]follow.Change{own, after(follow.Synced, 0)}, true, FileWritten},
+		"the file is synced":       {[]follow.Change{own, after(follow.Synced, 1)}, true, FileSynced},
+		"the log is compacted":     {compacted, true, FileReplaces},
+		"a snapshot of the leader": {[]follow.Change{received}, false, FileWritten},
+		"which is not its own":     {[]follow.Change{received}, true, noFile},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {
+				files := map[string][]follow.Change{"n1": log}
+				withPlayer(t, withFiles(files), func(s *Player) {
+					stores := s.Snapshots.watchFiles("n1", stage, c.isOwn)
+					files["n1"] = slices.Concat(log, c.changes)
+					if o := stores(); o.IsSeen() != (stage == c.want) {
+						t.Errorf("the observation of stage %d is %+v, want only stage %d to be seen", stage, o, c.want)
+					}
+				})
 			}
 		})
 	}

@@ -96,6 +96,7 @@ func (f Failure) yieldsTo(other Failure) bool {
 
 // isOffTopic reports whether the script of a rule about reads has lost a write, which no such rule exists to prevent.
 func (f Failure) isOffTopic() bool {
+	// A failure of the calibration has no rule, and the zero rule is not about reads.
 	rule, _ := Named(f.Rule)
 	return rule.Reads && f.Symptom == string(checkers.LostWrite)
 }
@@ -139,6 +140,7 @@ type Bug struct {
 // comes first if it blocks a rule. The simplest scripts follow. The runs that failed outside of any situation come
 // last, because their stories say least.
 func Bugs(failures []Failure) (bugs []Bug) {
+	// Sort the failures so that the one which describes a bug best comes first.
 	order := make([]int, len(failures))
 	for i := range order {
 		order[i] = i
@@ -157,6 +159,8 @@ func Bugs(failures []Failure) (bugs []Bug) {
 			i-j,
 		)
 	})
+
+	// Add each failure to the first bug that explains it, or else begin a new bug.
 	for _, i := range order {
 		known := slices.IndexFunc(bugs, func(bug Bug) bool { return failures[bug.Shown].explains(failures[i]) })
 		if known < 0 {
@@ -165,18 +169,22 @@ func Bugs(failures []Failure) (bugs []Bug) {
 			bugs[known].Repeats = append(bugs[known].Repeats, i)
 		}
 	}
-	isTelling := func(bug Bug) bool {
+
+	// Move the bugs whose stories say least to the end.
+	isInformative := func(bug Bug) bool {
 		isOfScript := func(i int) bool { return failures[i].Rule != "" }
 		shown := failures[bug.Shown]
-		return shown.InSituation || shown.Rule == "" && slices.ContainsFunc(bug.Repeats, isOfScript)
+		calibrationBlocksScript := shown.Rule == "" && slices.ContainsFunc(bug.Repeats, isOfScript)
+		return shown.InSituation || calibrationBlocksScript
 	}
-	slices.SortStableFunc(bugs, func(a, b Bug) int { return lists.TrueFirst(isTelling(a), isTelling(b)) })
+	slices.SortStableFunc(bugs, func(a, b Bug) int { return lists.TrueFirst(isInformative(a), isInformative(b)) })
 	return bugs
 }
 
-// explains reports whether the bug of a failure would cause another failure too. Equal symptoms are not enough, because
-// most bugs end as a lost write. If a node has exited, its last words decide.
+// explains reports whether the bug behind f would also cause the other failure. Equal symptoms are not enough, because
+// most bugs end as a lost write. If a node has exited, the messages with which it exited decide.
 func (f Failure) explains(other Failure) bool {
+	// f is simpler if it comes from the calibration, or if the other failure had all of its circumstances.
 	isSimpler := f.Rule == "" || !slices.ContainsFunc(f.Circumstances, func(circumstance string) bool {
 		return !slices.Contains(other.Circumstances, circumstance)
 	})
@@ -191,7 +199,8 @@ func (f Failure) explains(other Failure) bool {
 	case isKnown && f.Mechanism == generalForm[other.Mechanism]:
 		return true
 	case isKnown && other.fitsRule():
-		// Only then is the other mechanism a bug of its own. Otherwise it may be a late effect of the same bug.
+		// A different mechanism is a bug of its own only if it is the one that its rule exists to prevent. Otherwise it
+		// may be a late effect of the same bug.
 		return false
 	}
 	return f.Symptom == other.Symptom && (isSimpler || other.isOffTopic())

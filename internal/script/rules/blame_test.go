@@ -96,17 +96,19 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 			[]Failure{outside, lostWrite("failed-sync", "", "disk")}, "failed-sync snapshot-is-complete",
 		},
 	} {
-		// The order in which the scripts have ended must not matter.
-		for range 2 {
-			slices.Reverse(c.failures)
-			got := lists.Join(Bugs(c.failures), " ", func(bug Bug) string {
-				all := append([]int{bug.Shown}, bug.Repeats...)
-				return lists.Join(all, "+", func(i int) string { return c.failures[i].Rule })
-			})
-			if got != c.want {
-				t.Errorf("%s: got %q, want %q", name, got, c.want)
+		t.Run(name, func(t *testing.T) {
+			// The order in which the scripts have ended must not matter.
+			for range 2 {
+				slices.Reverse(c.failures)
+				got := lists.Join(Bugs(c.failures), " ", func(bug Bug) string {
+					all := append([]int{bug.Shown}, bug.Repeats...)
+					return lists.Join(all, "+", func(i int) string { return c.failures[i].Rule })
+				})
+				if got != c.want {
+					t.Errorf("the bugs are %q, want %q", got, c.want)
+				}
 			}
-		}
+		})
 	}
 }
 

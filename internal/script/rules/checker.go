@@ -27,27 +27,15 @@ func (Checker) Name() string { return "script" }
 func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	// An unknown rule is no error, so that the run of a later release can be read too.
 	rule, _ := Named(c.Script.Rule)
-	table := &checkers.Table{
-		Title:   "The script " + c.Script.Rule,
-		Text:    rule.Statement,
-		Columns: []string{"attempt", "time", "what happened"},
-	}
 	attempts := evidence.Attempts(run.History)
-	for i, attempt := range attempts {
-		number := strconv.Itoa(i + 1)
-		for _, move := range attempt.Moves {
-			table.Rows = append(table.Rows, []string{number, checkers.Clock(move.At), move.String()})
-		}
-		if attempt.Why != "" {
-			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
-		}
-	}
+	table := storyTable(c.Script.Rule, rule.Statement, attempts)
 	if move := rule.forbiddenIn(attempts, run.History); move != nil {
 		f := findingOf(move)
 		return checkers.Result{Verdict: checkers.Invalid, Title: f.Title, Summary: f.Text, Evidence: table}.WithFindings(f)
 	}
 	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
-		// An older release has recorded no evidence, so the run is valid but unconfirmed.
+		// The run comes from an older release, which recorded no evidence of snapshots. The logs show one, so the run
+		// counts as valid but unconfirmed.
 		rule.Snapshots = false
 	}
 	reach := rule.With(c.Script.May).ReachIn(run.History)
@@ -61,22 +49,6 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			reach.Unobserved)
 	}
 	return checkers.Result{Verdict: checkers.Valid, Summary: summary, Evidence: table}
-}
-
-// findingOf returns the finding for a move in which a script saw what its rule forbids.
-func findingOf(move *evidence.Move) checkers.Finding {
-	f := checkers.Finding{
-		Class: checkers.ClassSafety,
-		Nodes: strings.Fields(move.Node),
-		From:  move.At,
-		To:    move.At,
-		Text:  move.Text,
-		Title: "A script saw what its rule forbids",
-	}
-	if move.Key == evidence.ScriptViolated {
-		f.Title = "Commit without a majority on " + move.Node
-	}
-	return f
 }
 
 // Doubts returns why the finding of a run may be no violation.
@@ -99,6 +71,41 @@ func (c Checker) Doubts(run *checkers.Run) []doubts.Doubt {
 		Reason: "the script " + c.Script.Rule + " cannot rule out a late status, an incomplete cut, or quorums that " +
 			"`flexible-quorums` or `manages-members` in a system file would declare",
 	}}
+}
+
+// storyTable returns a table with the moves of all attempts of the named script.
+func storyTable(name, statement string, attempts []evidence.Attempt) *checkers.Table {
+	table := &checkers.Table{
+		Title:   "The script " + name,
+		Text:    statement,
+		Columns: []string{"attempt", "time", "what happened"},
+	}
+	for i, attempt := range attempts {
+		number := strconv.Itoa(i + 1)
+		for _, move := range attempt.Moves {
+			table.Rows = append(table.Rows, []string{number, checkers.Clock(move.At), move.String()})
+		}
+		if attempt.Why != "" {
+			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
+		}
+	}
+	return table
+}
+
+// findingOf returns the finding for a move in which a script saw what its rule forbids.
+func findingOf(move *evidence.Move) checkers.Finding {
+	f := checkers.Finding{
+		Class: checkers.ClassSafety,
+		Nodes: strings.Fields(move.Node),
+		From:  move.At,
+		To:    move.At,
+		Text:  move.Text,
+		Title: "A script saw what its rule forbids",
+	}
+	if move.Key == evidence.ScriptViolated {
+		f.Title = "Commit without a majority on " + move.Node
+	}
+	return f
 }
 
 // hasObservations reports whether a script has recorded any evidence of its situation, which older releases did not do.

@@ -84,18 +84,23 @@ func commitNeedsMajority(s *moves.Player) {
 	s.Clients.Read(s.Leaders.Serve(b, c))
 }
 
-// halfCommitsNothing tests that half of an even cluster commits nothing. Only the leader's half gets writes at first.
-// The other half has the time to elect a leader, and then gets some too.
+// halfCommitsNothing tests that half of an even cluster commits nothing.
 func halfCommitsNothing(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
+
+	// Split the cluster into halves, and send writes to the leader's half.
 	s.Links.Split(n[:2], n[2:])
 	tail := s.Clients.Tail(n[0], shortTail)
 	earlier := s.Leaders.ElectionsOf(n...)
 	s.Confirm(s.Logs.Has(n[1], tail, 1), s.Logs.Lacks(tail, n[2:]...))
-	s.Wait(3)
+
+	// Give the other half the time to elect a leader, and send it writes too.
+	s.Wait(campaignWait)
 	offered := s.Clients.Offer(n[2:]...)
-	s.Wait(0.5)
+	s.Wait(commitWait)
+
+	// Neither half may have committed a write or elected a leader.
 	s.Logs.ForbidCommits(tail, n[2:]...)
 	s.Logs.ForbidCommits(offered, n[:2]...)
 	s.Leaders.ForbidLeaders(earlier, n...)
@@ -111,10 +116,14 @@ func commitOnlyMatching(s *moves.Player) {
 	if s.Round == 1 {
 		leader, other = other, leader
 	}
+
+	// Let A hear of the commit index over slow links, and repair its log.
 	delay := s.Links.Delay()
 	s.Links.Connect(a, leader)
 	s.Leaders.Serve(leader, a)
 	s.Faults.End(delay)
+
+	// Make A the leader, so that the reads show whether it has applied its own tail.
 	s.Leaders.Elect(a, other)
 	s.Clients.Read(a)
 }
@@ -125,22 +134,29 @@ func commitOnlyMatching(s *moves.Player) {
 func oldEntriesNotCounted(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	a, b, c := beginWithThree(s)
+
+	// Leave a tail at A. Let B win the next term, and leave an entry at B that reaches nobody.
 	s.Clients.OpenClients(a, longTail)
 	delay := s.Links.Delay()
 	s.Links.Connect(b, c)
 	tail := s.Clients.Tail(a, longTail)
 	b, c = s.Leaders.StopAtVictory(b, c)
 	rival := leaveTail(s, b, 1, 1, c)
+
+	// Let A win again with C's vote, and replicate its old tail to C.
 	committed := s.Nodes.Status(a).Commit
 	s.Links.Connect(a, c)
 	s.Watch(2, func() bool { return !s.Nodes.Leads(a) })
 	s.Expect(s.Leaders.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
 	s.Confirm(rival)
 	s.Watch(replicationTimes[s.Round], func() bool { return s.Nodes.Status(a).Commit > committed })
-	// The long round has no read. One that goes through the log is an entry of A's term, which A would then commit.
+	// Read at A, which must not show its tail yet. The long round has no read, because a read that goes through the log
+	// is an entry of A's new term, which A would then commit.
 	if s.Round == 0 {
 		s.Clients.Glance(a)
 	}
+
+	// Return to B, which can overwrite the tail on C unless A has committed an entry of its new term.
 	s.Links.Connect(b, c)
 	s.Confirm(s.Logs.Has(c, tail, 1))
 	s.Faults.End(delay)
@@ -148,16 +164,18 @@ func oldEntriesNotCounted(s *moves.Player) {
 	s.Leaders.Inspect(a, b)
 }
 
-// replicationTimes are how long A replicates its tail in each round, in elections. A leader that appends an entry when
-// it wins must be stopped before that arrives, and another one may step back by one entry for each round trip.
+// replicationTimes says for each round how long A replicates its tail, in elections. The short round is for a leader
+// that appends an entry when it wins, and must be stopped before that entry arrives. The long round is for a leader
+// that needs a round trip for each entry by which it steps back in a follower's log.
 var replicationTimes = []float64{0.2, 4}
 
 // openRequestNotDenied tests that a write that may still commit is not denied. A's last entries are on their way when
-// it stops, and its successor commits them. The writes are spread over several round trips, because a leader may send
-// only one append at a time.
+// it stops, and its successor commits them.
 func openRequestNotDenied(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.Delay()
+
+	// Spread the writes over several round trips, because a leader may send only one append at a time.
 	var sent []moves.Writes
 	for range 3 {
 		sent = append(sent, s.Clients.Offer(a))
@@ -165,6 +183,8 @@ func openRequestNotDenied(s *moves.Player) {
 	}
 	sent = append(sent, s.Clients.Tail(a, shortTail))
 	open := s.Clients.Open(sent...)
+
+	// Stop A while these writes are open, and let its successor commit those that have arrived.
 	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.Stop, a)))
 	leader := s.Leaders.Serve(b, c)
 	s.Confirm(s.Logs.SuccessorHasUnacknowledged(leader, open))
@@ -178,6 +198,8 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	n := s.Begin()
 	a, b := n[0], n[1]
+
+	// Leave a tail on A and B, and let the other three elect a leader, which becomes C.
 	delay := s.Links.Delay()
 	s.Links.Split(n[:2], n[2:])
 	tail := s.Clients.Tail(a, shortTail)
@@ -186,12 +208,16 @@ func replacedWriteNotDenied(s *moves.Player) {
 		holdFirstEntries(s, n[2:])
 	}
 	c := s.Leaders.AwaitVictory(n[2:]...)
+
+	// Let C replace the tail on A alone, while A's clients still wait.
 	s.Links.Connect(a, c)
 	s.Faults.End(delay)
 	rival := s.Clients.Offer(c)
 	s.Wait(0.25) // Wait for A to store the entries of C.
 	voters := s.Nodes.Others(a, b, c)
 	s.Confirm(isCopied, s.Logs.Has(a, rival, 1), s.Clients.ClientsWait(tail))
+
+	// Let B win with the votes of D and E, and so commit the tail after all.
 	s.Links.Split([]string{b, voters[0]}, []string{b, voters[1]})
 	s.Expect(s.Leaders.TryServe(5, b) == b, "an entry of %s reached its voters before the cut", c)
 	s.Clients.Read(b)
@@ -202,10 +228,12 @@ func replacedWriteNotDenied(s *moves.Player) {
 func holdFirstEntries(s *moves.Player, nodes []string) {
 	hasAllVotes := func(node string) bool {
 		own := s.Nodes.Status(node)
-		return own.Role == "candidate" && !slices.ContainsFunc(nodes, func(other string) bool {
+		hasNotVoted := func(other string) bool {
 			voter := s.Nodes.Status(other)
-			return other != node && (voter.Role != "follower" || voter.Term != own.Term)
-		})
+			followsInTerm := voter.Role == "follower" && voter.Term == own.Term
+			return other != node && !followsInTerm
+		}
+		return own.Role == "candidate" && !slices.ContainsFunc(nodes, hasNotVoted)
 	}
 	oldTerm := s.Nodes.Term(nodes[0])
 	winner := -1
@@ -221,35 +249,46 @@ func holdFirstEntries(s *moves.Player, nodes []string) {
 }
 
 // progressIsReset tests that a new term counts no earlier acknowledgement. B acknowledges a long tail that is then
-// overwritten. If A remembers that when it leads again, it takes itself and E for a majority. The same happens if it
-// counts B's last answers, which arrive only then. B is paused meanwhile, because its requests for votes would follow
-// these answers and depose A.
+// overwritten. If A remembers that when it leads again, it takes itself, B and E for a majority, although only E has
+// its new entries. The same happens if it counts B's last answers, which arrive only then.
 func progressIsReset(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+
+	// Let B acknowledge a long tail of A.
 	s.Clients.OpenClients(a, 2*longTail)
 	s.Links.Split([]string{a, b}, []string{c, d, e})
 	tail := s.Clients.Tail(a, 2*longTail)
-	s.Wait(0.1)
+	s.Wait(0.1) // Wait for B to store the writes and to answer.
 	acknowledged := s.Logs.Has(b, tail, longTail)
+
+	// Hold back B's answers to two more writes. Pause B, because its requests for votes would follow these answers and
+	// depose A.
 	s.Links.Hold(b, a)
 	s.Clients.Offer(a)
-	s.Wait(0.1)
+	s.Wait(0.1) // Wait for B to store the writes and to answer.
 	pause := s.Faults.Inject(moves.Pause, b)
+
+	// Let the other three elect a leader, which overwrites A's tail.
 	s.Leaders.Serve(c, d, e)
 	s.Links.Connect(a, c, d)
 	if s.Leaders.Serve(c, d, a) == d {
 		c, d = d, c
 	}
+
+	// Make A's log longer than the logs of D and E, so that A wins their votes.
 	s.Links.Connect(a, c)
-	// This makes A's log longer than D's.
 	s.Clients.Offer(a, c)
-	s.Wait(0.25)
+	s.Wait(0.25) // Wait for A to store the writes.
 	s.Leaders.Elect(a, d, e)
 	s.Confirm(acknowledged, unseenArrival("the late acknowledgement"))
+
+	// Leave A only E and the late answers of B. A must not commit the new writes.
 	s.Links.Split([]string{a, e}, []string{b, c, d})
 	s.Links.Release(b, a)
 	s.Clients.Tail(a, shortTail)
+
+	// The real majority lacks these writes, so its reads show the loss if A has acknowledged one.
 	s.Links.Hold(b, a)
 	s.Faults.End(pause)
 	s.Clients.Read(s.Leaders.Serve(b, c, d))

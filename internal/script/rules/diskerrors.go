@@ -118,8 +118,9 @@ func (s diskError) inProposal() {
 	s.failOnlyCopy(a, a, c)
 }
 
-// inBatch lets A go on after the error. Its memory may still have entries that its log lacks, and a restart would hide
-// that. So single writes take the indexes of those entries, and the keys are read before the restart too.
+// inBatch lets the operation fail while the leader A appends concurrent writes, and lets A continue afterwards. Its
+// memory may then have entries that its log lacks, which a restart would hide. So further single writes take the
+// indexes of those entries, and the keys are read both before and after the restart.
 func (s diskError) inBatch() {
 	a, _, c := beginWithThree(s.Player)
 	trap := s.Disks.SetTrap(s.fault, a, 1)
@@ -136,7 +137,8 @@ func (s diskError) inBatch() {
 	s.readWith(a, c)
 }
 
-// failOnlyCopy lets the disk of a holder fail at a write that it must later pass on to the absent node.
+// failOnlyCopy commits a write without the absent node, and lets the disk of holder fail at that write. The holder then
+// restarts and forms a quorum with the absent node, so it has the only copy that the reads can see.
 func (s diskError) failOnlyCopy(leader, holder, absent string) {
 	s.Links.Connect(s.Nodes.Others(absent)...)
 	trap := s.Disks.SetTrap(s.fault, holder, 1)
@@ -147,7 +149,8 @@ func (s diskError) failOnlyCopy(leader, holder, absent string) {
 	s.readWith(holder, absent)
 }
 
-// inTruncation lets B replace the tail of A. B then needs A for a write, which A must pass on to C.
+// inTruncation lets the operation fail while B replaces the tail of A. B needs A for a write meanwhile, which A must
+// later pass on to C.
 func (s diskError) inTruncation() {
 	a, b, c, diverged := diverge(s.Player, 2*shortTail, 1, s.Links.ConnectAndReset)
 	s.Expect(!diverged.IsRefuted(), "%s has got no tail", a)
@@ -160,8 +163,8 @@ func (s diskError) inTruncation() {
 	s.readWith(a, c)
 }
 
-// inOwnSnapshot writes while the snapshot of B is held, so that the compaction goes past the previous snapshot even if
-// B keeps some entries.
+// inOwnSnapshot lets the operation fail while B takes a snapshot. It writes while that snapshot is held, so that the
+// compaction goes past the previous snapshot even if B keeps some entries.
 func (s diskError) inOwnSnapshot() {
 	a, b, c := beginWithThree(s.Player)
 	s.failSnapshot(a, b, func(count int) { s.Clients.Write(a, count) })
@@ -186,6 +189,9 @@ func (s diskError) inNeededSnapshot() {
 func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 	s.Clients.Write(leader, longTail)
 	s.Wait(0.5) // Wait for a snapshot of these writes to end.
+
+	// Write until the node begins a snapshot, and hold it there. A trap for a creation must be set first, because an
+	// operation that is already held can no longer fail.
 	var trap moves.Trap
 	// The trap for a creation is set first, because an operation that is already held can no longer fail.
 	if s.operation == faultspec.OnCreate {
@@ -198,8 +204,12 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 	}
 	hasBegun := s.AwaitSeen(2, func() moves.Observation { return s.Disks.Affected(held) })
 	s.Expect(hasBegun.IsSeen(), "%s created no file during %d writes, so it has taken no snapshot", node, backlog)
+
+	// Let the log grow beyond the snapshot.
 	write(2)
 	s.Wait(0.1) // Wait for the node to store them.
+
+	// Let the snapshot continue, and fail.
 	if s.operation != faultspec.OnCreate {
 		trap = s.Disks.SetTrap(s.fault, node, 1)
 	}
@@ -252,11 +262,14 @@ func (s diskError) confirmErrorIn(catchUp moves.CatchUp, trap moves.Trap) {
 	s.confirmError(trap, 0.25)
 }
 
-func (s diskError) inVote()     { s.inElection(asVoter) }
+// inVote lets the operation fail while C stores its vote.
+func (s diskError) inVote() { s.inElection(asVoter) }
+
+// inCampaign lets the operation fail while B stores the term in which it campaigns.
 func (s diskError) inCampaign() { s.inElection(asCandidate) }
 
-// inElection lets B win with the vote of C, whose log is shorter, and cuts the links before B's first entry arrives. A
-// was down meanwhile, so it campaigns in the same term, and wins too if the node has not stored its vote.
+// inElection lets the operation fail at the node that has the given role in an election. B wins with the vote of C
+// while A is down. A then campaigns in the same term, and wins too if the node has not stored its vote.
 func (s diskError) inElection(role electionRole) {
 	a, b, c := beginWithThree(s.Player)
 	node := c
@@ -264,12 +277,17 @@ func (s diskError) inElection(role electionRole) {
 		node = b
 	}
 	term := s.Nodes.Term(a)
+
+	// Let C miss a write, so that only B can win, and stop A.
 	s.Links.ConnectAndReset(a, b)
 	s.Clients.Write(a, 1)
 	delay := s.Links.Delay()
 	down := s.Faults.Inject(moves.Kill, a)
 	s.Links.ConnectAndReset(b, c)
 	s.Wait(0.1) // Wait for the last messages of A to be stored.
+
+	// Let B campaign, and cut the links before its first entry arrives. C is paused until then, so that it does not
+	// campaign first.
 	trap := s.Disks.SetTrap(s.fault, node, procedureLimit)
 	waiting := s.Faults.Inject(moves.Pause, c)
 	s.Leaders.AwaitCampaign(0, term, b)
@@ -279,12 +297,17 @@ func (s diskError) inElection(role electionRole) {
 	s.Links.IsolateAllAndReset()
 	s.confirmError(trap, 0.1)
 	s.Faults.End(delay)
+
+	// Restart the node. If B has won, the node has answered in B's term, and must still know that term.
 	used := s.Nodes.AwaitRecordedTerm(b)
 	s.Clients.Offer(b)
 	s.restartAfter(trap, node)
-	if after := s.Nodes.AwaitRecordedTerm(node); hasWon && after > 0 {
+	after := s.Nodes.AwaitRecordedTerm(node)
+	if hasWon && after > 0 {
 		s.Nodes.ForbidLowerTerm(node, used, after)
 	}
+
+	// Let A campaign in the same term. The node is paused until then, so that it does not move on to a later one.
 	s.Links.Connect(a, node)
 	waiting = s.Faults.Inject(moves.Pause, node)
 	restartAndAwait(s.Player, down, a)
@@ -298,8 +321,9 @@ func (s diskError) confirmError(trap moves.Trap, elections float64) {
 	s.Confirm(s.AwaitSeen(elections, func() moves.Observation { return s.Disks.Affected(trap) }))
 }
 
-// mayContinue sends another write in some tests, which a node may store behind the gap that its error has left. None
-// follows a failed fsync, because the next fsync would save the earlier write too.
+// mayContinue sends another write in half of the tests in which the operation has failed, because a node may store it
+// behind the gap that the error has left. It sends none after a failed fsync, because the next fsync would save the
+// earlier write too.
 func (s diskError) mayContinue(trap moves.Trap, leader string) {
 	if s.operation != faultspec.OnFsync && s.Disks.Affected(trap).IsSeen() && s.Random.IntN(2) == 0 {
 		s.Clients.TryWrite(leader, 0.5)

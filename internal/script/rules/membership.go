@@ -76,25 +76,33 @@ func newMemberCatchesUp(s *moves.Player) {
 // committed.
 func membersSurviveRestart(s *moves.Player) {
 	n := s.Begin()
+
+	// Remove the fourth node, and commit later entries.
 	removal := s.Faults.Inject(moves.Remove, n[3])
 	s.Clients.Write(s.Leaders.Serve(n[:3]...), longTail)
-	s.Wait(0.5)
+	s.Wait(0.5) // Wait for the followers to learn of the commits.
 	s.Confirm(s.Faults.TookEffect(removal))
+
+	// Restart the other three, which must restore the members from what they have stored.
 	restartAll(s, moves.Kill, n[:3]...)
 	s.Leaders.Serve(n[:3]...)
 	s.Wait(1)
+
+	// Two of them must now be able to serve.
 	s.Links.Connect(n[1:3]...)
 	s.Clients.Read(s.Leaders.Serve(n[1:3]...))
 }
 
-// removedLeaderRetires tests that a removed leader counts for nothing. A and B would be two of three if A still
-// counted.
+// removedLeaderRetires tests that a removed leader counts for nothing. If A took itself for one of the three remaining
+// voters, A and B would seem to be a majority.
 func removedLeaderRetires(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d := n[0], n[1], n[2], n[3]
 	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.RemoveRunning, a)))
 	s.Leaders.Serve(b, c, d)
 	s.Wait(0.5)
+
+	// Connect A only to B. These two must commit no write and serve no read, while C and D go on.
 	s.Links.Split([]string{a, b}, []string{c, d})
 	s.Clients.Offer(a, b)
 	leader := s.Leaders.Serve(c, d)
@@ -107,13 +115,19 @@ func removedLeaderRetires(s *moves.Player) {
 func learnerDoesNotCount(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+
+	// Take the votes from D and E, and let all nodes learn of that.
 	learners := s.Members.MakeLearners(d, e)
 	s.Clients.Write(a, 1)
 	s.Wait(0.5)
+
+	// Leave A only these two. B and C are a majority of the voters, and elect a new leader.
 	s.Links.Split([]string{a, d, e}, []string{b, c})
 	tail := s.Clients.Tail(a, shortTail)
 	s.Confirm(s.Logs.Has(d, tail, 1), s.Logs.Lacks(tail, b, c))
 	leader := s.Leaders.Serve(b, c)
+
+	// A must serve no read. Nobody on its side may commit a write, even after the time for an election.
 	s.Clients.Ask(a)
 	s.Wait(2)
 	s.Clients.Offer(a)
@@ -129,10 +143,14 @@ func oneChangeAtATime(s *moves.Player) {
 	proposals := s.Members.PrepareProposals()
 	defer s.Members.CompleteProposals(proposals)
 	appends := s.Members.Appends(a)
+
+	// Leave A only B, and ask it for two removals, of which the first cannot be committed.
 	s.Links.Split([]string{a, b}, []string{c, d, e})
 	s.Members.Propose(proposals, d)
 	s.Confirm(appends())
 	s.Members.Propose(proposals, e)
+
+	// A must commit no write and serve no read, while the other three go on.
 	s.Clients.Offer(a)
 	leader := s.Leaders.Serve(c, d, e)
 	s.Clients.Ask(a)
@@ -141,9 +159,10 @@ func oneChangeAtATime(s *moves.Player) {
 	s.Members.CompareMembers(leader)
 }
 
-// newLeaderCommitsFirst tests that a new leader commits an entry before a change. Each of two leaders removes another
-// one of four nodes, so two nodes are a majority for each. The second one must first commit an entry on three, or else
-// the first one can still win an election, as Ongaro reported on raft-dev in 2015.
+// newLeaderCommitsFirst tests that a new leader commits an entry before a change. Two successive leaders each remove a
+// different one of four nodes, so that each of them takes two nodes for a majority. The second leader must first commit
+// an entry on three nodes, because the first one could otherwise still win an election. Ongaro reported this bug on
+// raft-dev in 2015.
 func newLeaderCommitsFirst(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	n := s.Begin()
@@ -151,10 +170,14 @@ func newLeaderCommitsFirst(s *moves.Player) {
 	proposals := s.Members.PrepareProposals()
 	defer s.Members.CompleteProposals(proposals)
 	appends := s.Members.Appends(a)
+
+	// Isolate A, and let it append the removal of D.
 	s.Links.Delay()
 	s.Links.ConnectAndReset(b, c, d)
 	s.Members.Propose(proposals, d)
 	isUncommitted := appends()
+
+	// As soon as a successor wins, leave it only D, and ask it to remove C. If C wins, it swaps its part with B.
 	keepsLog := map[string]func() moves.Observation{b: s.Logs.KeepsLog(b), c: s.Logs.KeepsLog(c)}
 	if s.Leaders.AwaitVictory(b, c, d) == c {
 		b, c = c, b
@@ -162,9 +185,13 @@ func newLeaderCommitsFirst(s *moves.Player) {
 	s.Links.ConnectAndReset(b, d)
 	s.Members.Propose(proposals, c)
 	s.Confirm(isUncommitted, keepsLog[c]())
+
+	// A correct leader has not begun the removal, so it cannot commit with D alone.
 	if s.Leaders.TryServe(1, b, d) == "" {
 		return
 	}
+
+	// B and D have committed a write. If A can win with C's vote, its reads miss that write.
 	s.Links.Split([]string{a, c}, []string{b, d})
 	if leader := s.Leaders.TryServe(5, a, c); leader != "" {
 		s.Clients.Read(leader)

@@ -12,7 +12,7 @@ import (
 // more of a system than the rule does, and a saved test keeps the moves with which it has found its bug.
 type Sequel struct {
 	stages.Option
-	// Promise is what the key survives of a system file must list for the round, or "".
+	// Promise is what a system file must list under the key "survives" for this round to be played, or "".
 	Promise string
 	script  func(*moves.Player)
 }
@@ -30,7 +30,8 @@ func (r Rule) Options() []string {
 	return lists.Map(r.allOptions(), func(o stages.Option) string { return o.Name })
 }
 
-// With returns a copy of the rule whose script uses the given [Rule.Options].
+// With returns a copy of the rule that uses the named [Rule.Options]. The copy needs their faults too, and plays each
+// chosen sequel as a further round after the rule's own rounds.
 func (r Rule) With(options []string) Rule {
 	r.faults = slices.Clone(r.faults)
 	for _, o := range r.allOptions() {

@@ -146,9 +146,9 @@ func followerSyncsFirst(s *moves.Player) {
 	onlyCopyLosesPower(s, a, b, c)
 }
 
-// stallPastRetry stalls B's fsync while A sends the append again, or a heartbeat after it. Neither has a new entry for
-// which B would wait, and yet B must not acknowledge the first one. A second write would give B such an entry, so there
-// is none.
+// stallPastRetry stalls B's fsync of a write for so long that A repeats the append, or sends a heartbeat. Neither
+// message has a new entry whose fsync B would wait for, and yet B's answer must not acknowledge the stalled entry. The
+// script sends only one write, because a second one would make B wait.
 func stallPastRetry(s *moves.Player) {
 	// retryLimit is how long the write may take, in elections.
 	const retryLimit = 3
@@ -158,6 +158,8 @@ func stallPastRetry(s *moves.Player) {
 	last := s.Clients.TryWrite(a, retryLimit)
 	failure := s.Faults.Crash(moves.PowerLoss, b)
 	s.Confirm(s.Logs.Lacks(last, c), s.Disks.Affected(stall))
+
+	// Restart B with only C. If A has acknowledged the write, B must still have it.
 	s.Links.Connect(b, c)
 	s.Faults.End(stall.Fault)
 	s.Faults.AwaitHealed(stall.Fault)
@@ -180,15 +182,17 @@ func onlyCopyLosesPower(s *moves.Player, leader, holder, absent string) {
 	last := s.Clients.Write(leader, 1)
 	failure := s.Faults.Inject(moves.PowerLoss, holder)
 	s.Confirm(s.Logs.Lacks(last, absent), s.Clients.Followed(failure, s.Disks.SyncDelay()))
+
+	// The holder and the absent node form the next quorum, so the write survives only if the holder had synced it.
 	s.Links.Connect(holder, absent)
 	s.Faults.End(slow)
 	s.Faults.End(failure)
 	s.Clients.Read(s.Leaders.Serve(holder, absent))
 }
 
-// failedSync tests that a failed fsync neither counts nor denies a write. Only B may have the last writes. They are
-// lost in the first round, so A must not have acknowledged them. They are committed in the second round, so it must not
-// have denied them.
+// failedSync tests that a failed fsync neither counts nor denies a write. A's fsyncs fail while C is cut off, so only B
+// may have the last writes. The first round continues without B and loses them, so A must not have acknowledged them.
+// The second round continues without A and commits them, so A must not have denied them.
 func failedSync(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
@@ -196,7 +200,11 @@ func failedSync(s *moves.Player) {
 	s.Confirm(s.Faults.TookEffect(failing))
 	s.Wait(0.1)
 	failure := s.Faults.Crash(moves.PowerLoss, a)
-	survivor := []string{a, b}[s.Round]
+
+	survivor := a
+	if s.Round == 1 {
+		survivor = b
+	}
 	s.Links.Connect(survivor, c)
 	s.Faults.End(failing)
 	s.Faults.End(failure)
@@ -211,6 +219,9 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 		s.Nodes.NeedTerms()
 		a, b, c := beginWithThree(s)
 		firstTerm := s.Nodes.Term(a)
+
+		// Stop A, and pause C so that it stays in the first term. B is paused until A runs again, so that it does not
+		// use up terms by campaigning alone.
 		delay := s.Links.Delay()
 		down := s.Faults.Inject(moves.Kill, a)
 		s.Wait(0.1)
@@ -219,10 +230,14 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 		s.Links.Connect(a, b)
 		restartAndAwait(s, down, a)
 		s.Faults.End(waiting)
+
+		// Let A and B elect a leader in the next term, and cut the link before its first entry arrives.
 		winner, voter := s.Leaders.StopAtVictory(a, b)
 		s.Expect(s.Nodes.Term(winner) == firstTerm+1, "the election took more than one term")
 		s.Clients.Offer(winner)
 		s.Faults.End(delay)
+
+		// Crash the voter, and let C ask it for its vote in the same term.
 		failure := s.Faults.Inject(crash, voter)
 		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, firstTerm+1, voter), s.Faults.TookEffect(failure))
 		s.Links.Connect(voter, c)
@@ -232,8 +247,9 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 	}
 }
 
-// campaignFirst ends the pause of a candidate, and stops the voter until the candidate has had the time to reach a
-// term. With PreVote it reaches that only when the voter answers.
+// campaignFirst lets the candidate campaign in the given term before the voter can. It ends the fault pause, which
+// holds the candidate, and pauses the voter until the candidate has had the time to reach that term. With PreVote the
+// candidate reaches it only after the voter has answered, so there is a second wait.
 func campaignFirst(s *moves.Player, candidate string, pause *moves.Fault, voter string, term uint64) {
 	s.Expect(s.Nodes.Term(voter) <= term, "%s campaigned before %s could", voter, candidate)
 	waiting := s.Faults.Inject(moves.Pause, voter)
@@ -294,6 +310,8 @@ func restartAlone(s *moves.Player, node string, used uint64) {
 // although the winner can overwrite what these two commit.
 func restartVoter(s *moves.Player) {
 	a, b, c := beginWithThree(s)
+
+	// Let B and C elect a leader while A is paused, and cut the link before the winner's first entry arrives.
 	delay := s.Links.Delay()
 	pause := s.Faults.Inject(moves.Pause, a)
 	s.Links.Connect(b, c)
@@ -301,10 +319,14 @@ func restartVoter(s *moves.Player) {
 	used := s.Nodes.Term(winner)
 	s.Clients.Tail(winner, 1)
 	s.Faults.End(delay)
+
+	// Restart the voter, and connect it to A, which still takes itself for the leader.
 	restartAlone(s, voter, used)
 	s.Links.Connect(a, voter)
 	s.Faults.End(pause)
 	s.Leaders.Serve(a, voter)
+
+	// Return to the winner, which must not overwrite what the other two have committed.
 	s.Links.Connect(winner, voter)
 	s.Clients.Read(s.Leaders.Serve(winner, voter))
 }
@@ -334,12 +356,14 @@ func crashPoint(s *moves.Player) moves.Kind {
 	return moves.PowerLossAtSync.With("fsyncs", 2+s.Random.IntN(5))
 }
 
-// crashInElection returns the script in which a node with the role crashes during an election. A is paused during the
-// election before that. If the node has lost its term, it reports a lower one, and lets A replace what was committed
-// meanwhile. The node that has restarted last is the last to time out, so it is the voter.
+// crashInElection returns the script in which a node with the given role crashes during an election. If the crash
+// destroys its stored term, the node reports a lower one, and lets the former leader A replace what was committed
+// without A.
 func crashInElection(role electionRole) func(*moves.Player) {
 	return func(s *moves.Player) {
 		a, b, c := beginWithThree(s)
+
+		// Let B and C commit a write in a later term while A is paused.
 		pause := s.Faults.Inject(moves.Pause, a)
 		s.Links.ConnectAndReset(b, c)
 		leader := s.Leaders.Serve(b, c)
@@ -350,6 +374,9 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		}
 		used := s.Nodes.Term(victim)
 		s.Nodes.KeepTerm(victim)
+
+		// Restart their leader in order to cause an election. The node that has restarted is the last to time out, so
+		// it is the voter.
 		down := s.Faults.Inject(moves.Kill, leader)
 		if role == asVoter {
 			waiting := s.Faults.Inject(moves.Pause, other)
@@ -359,21 +386,25 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		s.Faults.End(down)
 		crash := s.Disks.InjectInElection(crashPoint(s), victim, other)
 		s.Confirm(s.Faults.TookEffect(crash))
+
+		// Restart the victim without any link, so that it can know its term only from its disk.
 		s.Links.IsolateAllAndReset()
 		s.Faults.End(crash)
-		// Term 0 may mean that it is still starting.
+		// The victim may report term 0 while it is still starting. If used is 0, the system reports no terms at all.
 		s.Watch(3, func() bool { return used == 0 || s.Nodes.Term(victim) > 0 })
 		if after := s.Nodes.AwaitRecordedTerm(victim); after > 0 {
 			s.Nodes.ForbidLowerTerm(victim, used, after)
 		}
+
+		// Let A, which is still in the first term, reach only the victim.
 		s.Links.Connect(a, victim)
 		s.Faults.End(pause)
 		s.Clients.Read(s.Leaders.Serve(a, victim))
 	}
 }
 
-// restartAndAwait returns as soon as the node reports a status again, so before it campaigns. It does not wait long,
-// because some systems, such as etcd, report none until they have a quorum.
+// restartAndAwait ends the crash of a node, and returns as soon as the node reports a status again, which is before it
+// campaigns. It does not wait long, because some systems, such as etcd, report none until they have a quorum.
 func restartAndAwait(s *moves.Player, crash *moves.Fault, node string) {
 	s.Faults.End(crash)
 	s.Watch(1, func() bool { return s.Nodes.Status(node).Up })
@@ -393,24 +424,28 @@ func repairSurvivesRestart(s *moves.Player) {
 	s.Clients.Read(a)
 }
 
-// tornWrite tests that a node recovers from an incomplete write. A power failure seldom tears a short record, so the
-// first round waits for a write that crosses the end of a sector. No later write succeeds, because a node that survived
-// the error could repair the record, which a crash prevents. The second restart shows whether the node has appended
-// behind the torn record, instead of removing it.
+// tornWrite tests that a node recovers from an incomplete write. The first round tears a write of B, and the second
+// round cuts B's power at an fsync. A power failure seldom tears a short record, which is why the first round uses a
+// fault that waits for a write across the end of a sector.
 func tornWrite(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	if s.Round == 0 {
 		torn := s.Disks.InjectAtWrite(moves.TornWrite, b, a)
 		s.Confirm(s.Faults.TookEffect(torn))
+		// Kill B before its disk works again, because a node that survived the error could repair the record.
 		s.Faults.Crash(moves.Kill, b)
 		s.Faults.End(torn)
 		s.Faults.AwaitHealed(torn)
 	} else {
 		s.Confirm(s.Faults.TookEffect(s.Disks.InjectAtWrite(moves.PowerLossAtSync, b, a)))
 	}
+
+	// Commit further writes on only A and B.
 	s.Heal()
 	s.Links.Connect(a, b)
 	s.Clients.Write(s.Leaders.Serve(a, b), shortTail)
+
+	// A second restart shows whether B has appended them behind the torn record, instead of removing it.
 	s.Links.IsolateAll()
 	s.Faults.Restart(moves.Kill, b)
 	s.Leaders.Elect(b, c)

@@ -45,6 +45,8 @@ func randomRule(name string, crashes ...moves.Kind) Rule {
 // randomTurn leaves out one node, most often the leader, and returns the leader of the other two.
 func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 	oneIn := func(n int) bool { return s.Random.IntN(n) == 0 }
+
+	// Isolate one node, and leave it a few writes that it cannot commit.
 	absent := leader
 	if oneIn(3) {
 		absent = s.Nodes.Others(leader)[s.Random.IntN(2)]
@@ -58,6 +60,8 @@ func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 	for range s.Random.IntN(shortTail) {
 		s.Clients.Offer(absent)
 	}
+
+	// Sometimes restart a node of the quorum, and read while the quorum recovers.
 	var crash *moves.Fault
 	if len(crashes) > 0 && oneIn(3) {
 		crash = s.Faults.Inject(crashes[s.Random.IntN(len(crashes))], quorum[s.Random.IntN(2)])
@@ -66,6 +70,8 @@ func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 	if oneIn(2) {
 		s.Clients.AskUntilAnswered(quorum...)
 	}
+
+	// Commit a write that the absent node lacks, and try to read it there.
 	leader = s.Leaders.Serve(quorum...)
 	s.Clients.Ask(absent)
 	if crash != nil {

@@ -42,6 +42,8 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 			reach.Serial = move.Text
 		}
 	}
+
+	// Forbidden behaviour or a stall in any attempt keeps the rule from holding, even if another attempt went well.
 	if seen := r.forbiddenIn(attempts, history); seen != nil {
 		return Reach{Why: "the script saw what the rule forbids: " + seen.Text, Forbidden: true, Serial: reach.Serial}
 	}
@@ -51,6 +53,8 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 	if reach.Why != "" {
 		return reach
 	}
+
+	// The rule is confirmed only if each round has an attempt that observed all of its situation.
 	for round := range max(r.Rounds, 1) {
 		found, missing := r.evidenceOf(lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round }))
 		if missing != "" {
@@ -79,11 +83,13 @@ func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
 	for _, attempt := range attempts {
 		switch {
 		case attempt.Outcome == "":
+			// The run ended during this attempt, so it says nothing.
 		case attempt.Outcome == evidence.ScriptReached && (!r.Snapshots || attempt.Has(evidence.ScriptSnapshot)):
 			return Reach{Story: attempt.Moves}
 		case attempt.Outcome == evidence.ScriptReached:
 			reach = Reach{Why: noSnapshot, NoSnapshot: true}
 		case !reach.NoSnapshot:
+			// A miss does not replace the reason of an earlier attempt that lacked only the snapshot.
 			reach = Reach{Why: attempt.Why, Unfit: attempt.Outcome == evidence.ScriptUnfit}
 			reach.Witness = attempt.Has(evidence.ScriptWitness)
 		}
@@ -126,6 +132,7 @@ func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapsh
 		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
 		switch {
 		case attempt.Began > at:
+			// The attempt began after the failure, so it cannot have caused it.
 		case len(contrary) > 0:
 			reach.Why = contrary[0].Text
 		case len(observed) == 0 || observed[0].At > at:

@@ -109,7 +109,7 @@ func overwrittenRequest(s *moves.Player) {
 	s.Clients.Write(s.Leaders.Serve(b, c), 2*shortTail)
 	s.Confirm(diverged, s.Clients.ClientsWait(tail))
 	s.Heal()
-	s.Wait(1)
+	s.Wait(1) // Wait for A's tail to be replaced, and for its answers to the waiting clients.
 	s.Clients.Read(s.Leaders.Serve(a, b, c))
 }
 
@@ -118,17 +118,20 @@ func overwrittenRequest(s *moves.Player) {
 func lateAppend(s *moves.Player) {
 	a, b, c, diverged := diverge(s, shortTail, 1, s.Links.Connect)
 	s.Confirm(diverged, unseenArrival("the late append"))
+
+	// Repair A's log while its link to C stays cut.
 	s.Links.Connect(a, b)
 	s.Leaders.Serve(b, a)
+	// Connecting A to C delivers the old appends. Then make C the leader, so that the reads show its log.
 	s.Leaders.Elect(a, c)
 	s.Leaders.Elect(c, b)
 	s.Clients.Read(c)
 }
 
-// overtakenAppend tests that an append that was overtaken removes nothing. A lost packet delays only its own
-// connection, so appends on other ones overtake it. On a single connection the delay has the same effect: a heartbeat
-// that is sent before the answer to an append lacks the entries of that append. The pause keeps A from repairing what
-// the late ones do to C, which alone has the last writes.
+// overtakenAppend tests that an append that was overtaken removes nothing. In the first round packets to C are lost,
+// which delays only their own connection, so that appends on other connections overtake them. The second round adds a
+// delay for systems with a single connection: a heartbeat that is sent before the answer to an append lacks the entries
+// of that append.
 func overtakenAppend(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, c)
@@ -138,17 +141,21 @@ func overtakenAppend(s *moves.Player) {
 		s.Links.Delay()
 		s.Clients.Write(a, 2*shortTail)
 	}
+
+	// Pause A, so that it cannot repair what the late appends do to C, and let them arrive.
 	s.Faults.Inject(moves.Pause, a)
 	s.Confirm(unseenArrival("an overtaken append"))
 	s.Wait(0.1)
 	s.Faults.End(losing)
 	s.Faults.AwaitHealed(losing)
+
+	// B lacks the last writes, so the reads show whether C has kept them.
 	s.Leaders.Elect(c, b)
 	s.Clients.Read(c)
 }
 
-// lostAppend tests that an append that is lost is sent again. The leader stays, so no election resets what it believes
-// to have sent. It then needs C for its quorum.
+// lostAppend tests that an append that is lost is sent again. A remains the leader, so no election resets what it
+// believes to have sent to C. A then needs C for its quorum.
 func lostAppend(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.ConnectAndReset(a, b)

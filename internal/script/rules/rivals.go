@@ -8,10 +8,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// unjudgedRivals describes two nodes that have claimed to lead the same term, if the rule exists to prevent that. It
-// looks only at loose statuses, which may read the role and the term at different moments. Those prove no second
-// leader, so no checker judges them. But the rule must not count as held, because a node that has voted twice often
-// leaves no other sign.
+// unjudgedRivals returns a forbidden move if two nodes have claimed to lead the same term and the rule exists to
+// prevent that. Otherwise it returns nil.
+//
+// It looks only at loose statuses, whose role and term may have been read at different moments. Such statuses do not
+// prove a second leader, so no checker judges them. The rule must not count as held nevertheless, because a node that
+// has voted twice often leaves no other sign.
 func (r Rule) unjudgedRivals(history []histories.Event) *evidence.Move {
 	if !slices.Contains(slices.Concat(rulesOf[evidence.TwoLeaders], rulesOf[evidence.ForgottenVote]), r.Name) {
 		return nil

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -22,19 +23,25 @@ func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader", AppliedTerm: true}, true},
 		{"lost-append", "n2", histories.Status{Term: 2, Role: "leader"}, true},
 	} {
-		c.status.Loose = true
-		history := append(storyOf("0 confirmed reached"),
-			histories.Event{Node: "n1", Status: &histories.Status{Term: 2, Role: "leader", Loose: true}},
-			histories.Event{Node: c.second, Status: &c.status},
-		)
-		rule, _ := Named(c.rule)
-		reach := rule.ReachIn(history)
-		if got := len(reach.Evidence) > 0; got != c.confirmed {
-			t.Errorf("%+v: the rule is confirmed: %t, want %t", c, got, c.confirmed)
-		}
-		namesRivals := strings.Contains(reach.Why, "n1 and n2 both claimed to lead term 2")
-		if want := !c.confirmed; namesRivals != want || reach.Forbidden != want {
-			t.Errorf("%+v: got %+v, want the two leaders named as forbidden: %t", c, reach, want)
-		}
+		t.Run(fmt.Sprintf("%s: %s is %s in term %d", c.rule, c.second, c.status.Role, c.status.Term), func(t *testing.T) {
+			c.status.Loose = true
+			history := append(storyOf("0 confirmed reached"),
+				histories.Event{Node: "n1", Status: &histories.Status{Term: 2, Role: "leader", Loose: true}},
+				histories.Event{Node: c.second, Status: &c.status},
+			)
+			rule := ruleNamed(t, c.rule)
+			reach := rule.ReachIn(history)
+			if got := len(reach.Evidence) > 0; got != c.confirmed {
+				t.Errorf("with the status %+v the rule is confirmed: %t, want %t", c.status, got, c.confirmed)
+			}
+			namesRivals := strings.Contains(reach.Why, "n1 and n2 both claimed to lead term 2")
+			wantRivals := !c.confirmed
+			if namesRivals != wantRivals {
+				t.Errorf("the reason is %q, want it to name both leaders: %t", reach.Why, wantRivals)
+			}
+			if reach.Forbidden != wantRivals {
+				t.Errorf("Forbidden is %t, want %t", reach.Forbidden, wantRivals)
+			}
+		})
 	}
 }

@@ -38,6 +38,16 @@ func storyOf(story string) (history []histories.Event) {
 	return history
 }
 
+// ruleNamed returns the rule with the given name, and fails the test if there is none.
+func ruleNamed(t *testing.T, name string) Rule {
+	t.Helper()
+	rule, known := Named(name)
+	if !known {
+		t.Fatalf("there is no rule %s", name)
+	}
+	return rule
+}
+
 // These rules stand for the scripts with one round, with two rounds, and with a snapshot.
 const oneRound, twoRounds, snapshot = "late-vote", "failed-sync", "snapshot-is-complete"
 
@@ -56,10 +66,12 @@ func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
 		{snapshot, "0 confirmed snapshot reached", checkers.Valid},
 		{snapshot, "0 confirmed snapshot missed", checkers.Unknown},
 	} {
-		run := &checkers.Run{History: storyOf(c.story)}
-		if got := (Checker{&schedule.Script{Rule: c.rule}}).Check(t.Context(), run); got.Verdict != c.want {
-			t.Errorf("%s with the story %q: got %s (%s), want %s", c.rule, c.story, got.Verdict, got.Summary, c.want)
-		}
+		t.Run(c.rule+": "+c.story, func(t *testing.T) {
+			run := &checkers.Run{History: storyOf(c.story)}
+			if got := (Checker{&schedule.Script{Rule: c.rule}}).Check(t.Context(), run); got.Verdict != c.want {
+				t.Errorf("the verdict is %s (%s), want %s", got.Verdict, got.Summary, c.want)
+			}
+		})
 	}
 }
 
@@ -72,13 +84,15 @@ func TestOnlyAnOlderRunOfSnapshotsIsJudgedByItsWholeLogs(t *testing.T) {
 		{"began reached", "Installed remote snapshot", checkers.Valid},
 		{"0 confirmed no-snapshot reached", "Installed remote snapshot", checkers.Unknown},
 	} {
-		run := &checkers.Run{History: storyOf(c.story), Logs: map[string]string{"n1": filepath.Join(t.TempDir(), "log")}}
-		if err := os.WriteFile(run.Logs["n1"], []byte(c.log), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if got := (Checker{&schedule.Script{Rule: snapshot}}).Check(t.Context(), run); got.Verdict != c.want {
-			t.Errorf("the story %q with the log %q: got %s (%s), want %s", c.story, c.log, got.Verdict, got.Summary, c.want)
-		}
+		t.Run(c.story, func(t *testing.T) {
+			run := &checkers.Run{History: storyOf(c.story), Logs: map[string]string{"n1": filepath.Join(t.TempDir(), "log")}}
+			if err := os.WriteFile(run.Logs["n1"], []byte(c.log), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			if got := (Checker{&schedule.Script{Rule: snapshot}}).Check(t.Context(), run); got.Verdict != c.want {
+				t.Errorf("with the log %q the verdict is %s (%s), want %s", c.log, got.Verdict, got.Summary, c.want)
+			}
+		})
 	}
 }
 
@@ -96,11 +110,19 @@ func TestARuleIsConfirmedOnlyIfEachRoundHasAnAttemptThatObservedEverything(t *te
 		{twoRounds, "0 confirmed reached 1 confirmed missed", false},
 		{twoRounds, "0 confirmed reached 1 confirmed reached", true},
 	} {
-		rule, _ := Named(c.rule)
-		reach := rule.ReachIn(storyOf(c.story))
-		if reach.Why != "" || (len(reach.Evidence) > 0) != c.confirmed || (reach.Unobserved == "") != c.confirmed {
-			t.Errorf("%s with the story %q: got %+v, want it reached, and confirmed: %t", c.rule, c.story, reach, c.confirmed)
-		}
+		t.Run(c.rule+": "+c.story, func(t *testing.T) {
+			rule := ruleNamed(t, c.rule)
+			reach := rule.ReachIn(storyOf(c.story))
+			if reach.Why != "" {
+				t.Errorf("the situation was not reached (%s), want it reached", reach.Why)
+			}
+			if hasEvidence := len(reach.Evidence) > 0; hasEvidence != c.confirmed {
+				t.Errorf("the evidence is %q, want some: %t", reach.Evidence, c.confirmed)
+			}
+			if isObserved := reach.Unobserved == ""; isObserved != c.confirmed {
+				t.Errorf("Unobserved is %q, want it empty: %t", reach.Unobserved, c.confirmed)
+			}
+		})
 	}
 }
 
@@ -120,15 +142,24 @@ func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
 		{snapshot, "0 confirmed missed", time.Hour, false},
 		{snapshot, "0 confirmed snapshot missed", time.Hour, true},
 	} {
-		rule, _ := Named(c.rule)
-		if why := rule.ReachAt(storyOf(c.story), c.at, false).Why; (why == "") != c.blamed {
-			t.Errorf("%s with the story %q at %s: the objection is %q, want the rule blamed: %t",
-				c.rule, c.story, c.at, why, c.blamed)
+		t.Run(c.rule+": "+c.story, func(t *testing.T) {
+			rule := ruleNamed(t, c.rule)
+			if why := rule.ReachAt(storyOf(c.story), c.at, false).Why; (why == "") != c.blamed {
+				t.Errorf("at %s the objection is %q, want the rule blamed: %t", c.at, why, c.blamed)
+			}
+		})
+	}
+}
+
+func TestEveryRuleStatesItsSituation(t *testing.T) {
+	for _, r := range All {
+		if r.Situation == "" {
+			t.Errorf("%s states no situation, want one for the checklist", r.Name)
 		}
 	}
 }
 
-func TestEveryRuleHasASituationAndAMutant(t *testing.T) {
+func TestEveryRuleHasAMutant(t *testing.T) {
 	text, err := os.ReadFile("../../../ci/e2e/testdata/rule-mutants.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -142,9 +173,6 @@ func TestEveryRuleHasASituationAndAMutant(t *testing.T) {
 		found = append(found, mutant.Rules...)
 	}
 	for _, r := range All {
-		if r.Situation == "" {
-			t.Errorf("%s states no situation", r.Name)
-		}
 		if !slices.Contains(found, r.Name) {
 			t.Errorf("rule-mutants.yaml has no bug that %s finds", r.Name)
 		}

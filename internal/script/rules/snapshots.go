@@ -89,6 +89,7 @@ func catchUpBySnapshot(s *moves.Player, leader, node string, entries int, earlie
 	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
+// missedWhileDown returns the observation that a node was down during the given number of acknowledged writes.
 func missedWhileDown(node string, entries int) moves.Observation {
 	return moves.Seen("%d writes were acknowledged while %s was down", entries, node)
 }
@@ -126,8 +127,12 @@ func snapshotIsSentAgain(s *moves.Player) {
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 	s.Confirm(missedWhileDown(c, backlog))
+
+	// Restart C, and let A try to send the snapshot over the breaking connections for a while.
 	restartAndAwait(s, down, c)
 	s.Wait(3)
+
+	// Repair the connections, and let A depend on C.
 	s.Faults.End(breaking)
 	s.Links.Connect(a, c)
 	leader := s.Leaders.Serve(a, c)
@@ -146,6 +151,8 @@ func snapshotUnderLoad(s *moves.Player) {
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 	s.Confirm(missedWhileDown(c, backlog))
+
+	// Restart C, and keep A taking snapshots until C has caught up.
 	slow := s.Disks.SlowDownSoon(a)
 	s.Registers.Change(a, changesPerRead)
 	s.Faults.End(down)
@@ -153,6 +160,8 @@ func snapshotUnderLoad(s *moves.Player) {
 		s.Clients.AskSoon(c)
 		s.Registers.Change(a, changesPerRead)
 	}
+
+	// End the faults, and let A depend on C.
 	s.Faults.End(slow)
 	s.Faults.End(breaking)
 	s.Links.Connect(a, c)
@@ -180,6 +189,8 @@ func crashDuringSnapshot(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
+
+	// Restart C without links, and cut its power at the first, second and third fsync after they return.
 	for fsyncs := 1; fsyncs <= 3; fsyncs++ {
 		s.Links.ConnectAndReset(a, b)
 		s.Clients.Write(a, longTail)
@@ -188,6 +199,8 @@ func crashDuringSnapshot(s *moves.Player) {
 		s.Confirm(s.Faults.TookEffect(down))
 	}
 	s.Confirm(s.Snapshots.Sends(catchUp))
+
+	// Let C catch up under B, and make it the leader.
 	s.Links.Connect(b, c)
 	s.Faults.End(down)
 	s.Leaders.Serve(b, c)
@@ -201,23 +214,31 @@ func crashDuringSnapshot(s *moves.Player) {
 func snapshotHasMembers(s *moves.Player) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+
+	// Begin with three voters, and let all nodes learn of that.
 	s.Members.MakeLearners(d, e)
 	s.Clients.Write(a, 1)
 	s.Wait(0.5)
+
+	// While C is down, give D and E their votes, and write so much that C needs a snapshot.
 	down := s.Faults.Inject(moves.Kill, c)
 	s.Members.MakeVoters(d, e)
 	leader := s.Leaders.Serve(a, b, d, e)
 	catchUp := s.Snapshots.BeginCatchUp(c, leader, s.Clients.Write(leader, backlog))
 	s.Confirm(moves.Seen("%s and %s became voters", d, e), missedWhileDown(c, backlog))
+
+	// Let C catch up.
 	s.Faults.End(down)
 	s.Links.Connect(a, b, c)
 	s.Leaders.Serve(a, b, c)
 	s.Snapshots.ConfirmSnapshot(catchUp)
+
+	// B and C are two of five voters, so they must elect no leader.
 	s.Links.Split([]string{a, d, e}, []string{b, c})
 	earlier := s.Leaders.ElectionsOf(b, c)
 	s.Leaders.Serve(a, d, e)
-	s.Wait(3)
+	s.Wait(campaignWait)
 	s.Clients.Offer(b, c)
-	s.Wait(0.5)
+	s.Wait(commitWait)
 	s.Leaders.ForbidLeaders(earlier, b, c)
 }

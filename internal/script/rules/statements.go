@@ -10,7 +10,7 @@ import (
 
 // A script can meet any bug on its way, so a failure in its situation need not contradict the statement of its rule.
 
-// electsLeader has the rules that only a missing leader violates.
+// electsLeader names the rules that promise an election, so that only a cluster without a leader violates them.
 var electsLeader = []string{"leader-is-replaced", "candidate-learns-term"}
 
 // onlySafety has the rules outside of elections, commitment and reads whose statements promise no progress.
@@ -26,7 +26,11 @@ var stalls = []string{"no-service", "no-recovery", "progress"}
 func (r Rule) promisesProgress() bool {
 	isSafetyTopic := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic)
 	isOnlySafety := isSafetyTopic || slices.Contains(onlySafety, r.Name)
-	return r.Topic != "" && !isOnlySafety || slices.Contains(electsLeader, r.Name)
+	if slices.Contains(electsLeader, r.Name) {
+		return true
+	}
+	isRuleOfRaft := r.Topic != ""
+	return isRuleOfRaft && !isOnlySafety
 }
 
 // IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement. A crash can, because
@@ -48,8 +52,13 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 		isLogBug := known.IsCrash(f.Symptom) || f.Symptom == string(checkers.LostWrite) || f.Symptom == "two-leaders"
 		return isReadBug || f.Mechanism == evidence.EarlyRead || !isLogBug
 	case r.Topic == "membership" || r.Topic == "transfers":
-		// A read also counts a quorum, and a lease must end.
+		// Even a stale read violates these rules, because a read must count the right members for its quorum, and a
+		// transfer must end the former leader's lease.
 		return true
 	}
-	return !isReadBug && (f.Mechanism != evidence.EarlyRead || r.Topic == "snapshots")
+	if f.Mechanism == evidence.EarlyRead {
+		// Of the remaining rules, only those about snapshots cover a read from a state that is not yet complete.
+		return r.Topic == "snapshots"
+	}
+	return !isReadBug
 }

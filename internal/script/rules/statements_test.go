@@ -29,11 +29,16 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 		{"follower-read", "crash", "", false},
 		{Cells()[0].Name, "no-service", "", true},
 	} {
-		rule, _ := Named(c.rule)
-		if got := rule.IsViolatedBy(Failure{Symptom: c.symptom, Mechanism: c.mechanism}); got != c.isViolated {
-			t.Errorf("%s with %s and %q: violated is %t, want %t", c.rule, c.symptom, c.mechanism, got, c.isViolated)
-		}
+		t.Run(c.rule+": "+c.symptom, func(t *testing.T) {
+			rule := ruleNamed(t, c.rule)
+			if got := rule.IsViolatedBy(Failure{Symptom: c.symptom, Mechanism: c.mechanism}); got != c.isViolated {
+				t.Errorf("with the mechanism %q, IsViolatedBy returned %t, want %t", c.mechanism, got, c.isViolated)
+			}
+		})
 	}
+}
+
+func TestTheListsOfStatementsNameOnlyExistingRules(t *testing.T) {
 	for _, name := range slices.Concat(electsLeader, onlySafety) {
 		if _, known := Named(name); !known {
 			t.Errorf("the lists name the unknown rule %s, want only existing rules", name)
@@ -52,22 +57,24 @@ func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 		{"half-commits-nothing", evidence.ScriptStalled, checkers.Valid},
 		{"follower-catches-up", evidence.ScriptStalled, checkers.Unknown},
 	} {
-		history := append(storyOf("0 confirmed reached"), histories.Event{
-			Process: histories.Observer,
-			F:       evidence.ScriptEvent,
-			Key:     c.key,
-			Node:    "n1",
-			Error:   "it was seen",
+		t.Run(c.rule+": "+c.key, func(t *testing.T) {
+			history := append(storyOf("0 confirmed reached"), histories.Event{
+				Process: histories.Observer,
+				F:       evidence.ScriptEvent,
+				Key:     c.key,
+				Node:    "n1",
+				Error:   "it was seen",
+			})
+			checker := Checker{&schedule.Script{Rule: c.rule}}
+			run := &checkers.Run{History: history}
+			run.Doubts = checker.Doubts(run)
+			got := checkers.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
+			if got.Verdict != c.want {
+				t.Errorf("the verdict is %s (%s), want %s", got.Verdict, got.Summary, c.want)
+			}
+			if want := c.key == evidence.ScriptForbidden; got.HasUndecidedFinding() != want {
+				t.Errorf("there is an undecided finding: %t, want %t", !want, want)
+			}
 		})
-		checker := Checker{&schedule.Script{Rule: c.rule}}
-		run := &checkers.Run{History: history}
-		run.Doubts = checker.Doubts(run)
-		got := checkers.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
-		if got.Verdict != c.want {
-			t.Errorf("%s after %s: got %s (%s), want %s", c.rule, c.key, got.Verdict, got.Summary, c.want)
-		}
-		if want := c.key == evidence.ScriptForbidden; got.HasUndecidedFinding() != want {
-			t.Errorf("%s after %s: there is an undecided finding: %t, want %t", c.rule, c.key, !want, want)
-		}
 	}
 }

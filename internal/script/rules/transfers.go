@@ -29,14 +29,20 @@ func transferLosesNothing(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	a, b, c := beginWithThree(s)
 	s.Links.Delay()
-	// A link that holds the missing entries delivers them ahead of the request to campaign.
+
+	// Let C miss some writes. The connections are reset, because a link that only held the entries would deliver them
+	// ahead of the request to campaign.
 	s.Links.ConnectAndReset(a, b)
 	s.Clients.Write(a, shortTail)
 	s.Confirm(s.Logs.Lacks(leaveBehind(s, a, c), c))
+
+	// Request the transfer, and send further writes both before and after C is connected again.
 	s.Leaders.Transfer(c, 10)
 	s.Clients.Offer(a)
 	s.Links.Connect(a, b, c)
 	s.Clients.Offer(a)
+
+	// C must have every acknowledged write, and A must not answer a read from its old state.
 	s.Leaders.AwaitVictory(c)
 	leader := s.Leaders.Serve(c, b)
 	s.Clients.Ask(a)
@@ -52,10 +58,16 @@ func failedTransferEnds(s *moves.Player) {
 	if s.Round == 0 {
 		s.Clients.Write(a, 1)
 	}
+
+	// Request a transfer to the isolated C, and wait until the request has timed out.
 	accepted := s.Leaders.Transfer(c, 1)
 	s.Wait(1)
 	s.Confirm(accepted())
+
+	// The other two must accept writes again.
 	s.Clients.Write(s.Leaders.Serve(a, b), longTail)
+
+	// Deliver what A has sent to C, and give C the time to act on it.
 	s.Links.Connect(a, b, c)
 	s.Wait(0.5)
 	s.Clients.Read(s.Leaders.Serve(a, b, c))

@@ -30,15 +30,16 @@ func forwardCommitted(sc *scene) {
 	interruptForwarding(sc, sc.bystander())
 }
 
-// interruptForwarding strikes when a node has stored the forwarded writes. It then leaves all nodes connected while the
-// node may send them again.
+// interruptForwarding sends writes to the node of the procedure, and interrupts as soon as the node storing has them in
+// its log. It then waits for the answers with all nodes connected, because the writes may be forwarded a second time.
 func interruptForwarding(sc *scene, storing string) {
 	grows := sc.Logs.Grows(storing)
 	forwarded := sc.Registers.OfferUpdates(sc.node)
 	sc.Wait(0.1) // Wait for the node to forward the writes, and for the acknowledgements.
 	isStored := grows()
 	if !isStored.IsSeen() {
-		// The files show only new keys, which a node that forwards one at a time has not sent yet.
+		// The last index has shown nothing, so look in the files. They are only the second choice, because they show
+		// only new keys, and a node that forwards one request at a time has not sent those yet.
 		isStored = sc.Logs.Has(storing, forwarded, 1)
 	}
 	sc.interrupt(isStored)

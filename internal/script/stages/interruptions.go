@@ -60,6 +60,7 @@ const (
 	nodeTimeout   = "node-timeout"
 )
 
+// interruptions lists all interruptions in the order of the table.
 var interruptions = []interruption{
 	{name: newLeader, what: "a new leader", kind: deposes, strikesLeader: true, strike: replaceLeader},
 	{
@@ -100,7 +101,8 @@ var interruptions = []interruption{
 	{name: nodeTimeout, what: "an election timeout of the node", kind: timesOut, strike: timeOutNode},
 }
 
-// depose isolates the leader, which gets writes that it cannot commit. connect decides whether its messages are lost.
+// depose isolates the leader, releases the holds, and returns some writes that the leader gets but cannot commit.
+// connect is the move that isolates it, and so decides whether its messages are lost or only late.
 func depose(sc *scene, connect func(...string)) (tail moves.Writes) {
 	connect(sc.Nodes.Others(sc.leader)...)
 	sc.releaseAll()
@@ -117,8 +119,9 @@ func replaceLeader(sc *scene) {
 	}
 }
 
-// electRepeatedly lets other nodes lead in several terms without any request, the node of the procedure last if it can.
-// So the first leader returns with a log that conflicts, but is hardly behind. The pause keeps it from campaigning.
+// electRepeatedly lets other nodes win two or three elections without any request. It stops after the second one if the
+// node of the procedure has won that. The first leader then returns with a log that conflicts with theirs, but is
+// hardly behind. It is paused meanwhile, so that it does not campaign.
 func electRepeatedly(sc *scene) {
 	const least, most = 2, 3
 	depose(sc, sc.Links.ConnectAndReset)
@@ -131,7 +134,8 @@ func electRepeatedly(sc *scene) {
 	for elections := 1; ; elections++ {
 		winner := sc.Leaders.TryVictory(serveLimit, others...)
 		sc.Wait(0.1) // Wait for its first entry to arrive.
-		isLast := elections == most || elections >= least && winner == sc.node
+		mayStopEarly := elections >= least && winner == sc.node
+		isLast := elections == most || mayStopEarly
 		if winner == "" || isLast {
 			if sc.exposed == sc.leader && sc.change == nil {
 				sc.successor = winner
@@ -139,16 +143,19 @@ func electRepeatedly(sc *scene) {
 			break
 		}
 		down := sc.Faults.Inject(moves.Kill, winner)
-		sc.Wait(0.25) // The pause lets another node campaign first.
+		sc.Wait(0.25) // Keep the winner down for a moment, so that another node campaigns first.
 		sc.restart(down, winner)
 	}
+
+	// Let the first leader return with a read waiting, and give it the time to catch up.
 	sc.reunite(pause)
 	sc.Clients.Ask(sc.leader)
 	sc.Faults.End(pause)
 	sc.Wait(0.5)
 }
 
-// crash returns the interruption that ends one side, which starts again at once or after the others have proceeded.
+// crash returns the interruption that ends the leader, if strikesLeader is true, or else the node, by the given fault.
+// That side starts again either at once or after the others have proceeded. name and what are as in [interruption].
 func crash(name, what string, fault moves.Kind, strikesLeader bool) interruption {
 	strike := func(sc *scene) {
 		node := sc.struck()
@@ -184,7 +191,7 @@ func breakConnection(sc *scene, from, to string) {
 		sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
 	}
 	sc.finish(broken)
-	// The first read still waits for its answer.
+	// Send a second read while the first one may still wait for its answer.
 	sc.Clients.Ask(sc.node)
 }
 
@@ -192,7 +199,7 @@ func breakConnection(sc *scene, from, to string) {
 // leader or under another one.
 func delayRequests(sc *scene) {
 	late := sc.Links.Block(moves.Partition, only(sc.leader), only(sc.node))
-	// The answer is late too, and must not serve a later read.
+	// The leader's answer to this read arrives late too, and the node must not use it for a later read.
 	sc.Clients.Ask(sc.node)
 	if sc.oneIn(2) {
 		sc.Registers.OfferUpdates(sc.node)

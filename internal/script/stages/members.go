@@ -142,106 +142,6 @@ var demoteMember = procedure{
 	},
 }
 
-// memberChange is the change of one member.
-type memberChange struct {
-	member  string
-	kind    moves.Kind
-	request *moves.Fault
-	// changed reports whether a bystander lists other members than before.
-	changed func() follow.Answer
-	// priorRemoval is the fault that has taken the member out, so that this change can add it. It is nil unless the
-	// change is an addition.
-	priorRemoval *moves.Fault
-	// missed has the writes that were made while the member was out.
-	missed moves.Writes
-}
-
-// isRemoval reports whether the change itself removes the member.
-func (c *memberChange) isRemoval() bool {
-	return c.kind.Is(moves.Remove) || c.kind.Is(moves.RemoveRunning)
-}
-
-// leavesVoter reports whether the member votes after the change has taken effect, or was given up.
-func (c *memberChange) leavesVoter(tookEffect bool) bool {
-	if c.isRemoval() || c.kind.Is(moves.Demote) {
-		return !tookEffect
-	}
-	return tookEffect && !c.kind.Is(moves.AddLearner)
-}
-
-// leavesLearner reports whether the member is a learner after the change has taken effect.
-func (c *memberChange) leavesLearner() bool {
-	return c.kind.Is(moves.Demote) || c.kind.Is(moves.AddLearner)
-}
-
-// These say for how long a change is requested, in elections. A request that is given up leaves an entry that a new
-// leader may overwrite. A repeated request would hide a mistake in that, but reveals a leader that acknowledges it
-// wrongly.
-const (
-	briefRequest   = 0.75
-	lastingRequest = 20
-)
-
-// toAdd prepares the addition of the node, by removing it and letting it miss some writes.
-func toAdd(sc *scene) *memberChange {
-	c := &memberChange{member: sc.node, kind: wayToJoin(sc), priorRemoval: sc.Faults.Inject(moves.Remove, sc.node)}
-	c.missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
-	return c
-}
-
-// wayToJoin chooses whether a node joins as a learner or as a voter.
-func wayToJoin(sc *scene) moves.Kind {
-	if sc.May(moves.AddLearner) && !sc.oneIn(3) {
-		return moves.AddLearner
-	}
-	return moves.AddVoter
-}
-
-// toPromote prepares the promotion of the node, by making it a learner.
-func toPromote(sc *scene) *memberChange {
-	sc.Members.MakeLearners(sc.node)
-	// Some systems promote only a learner that has caught up.
-	sc.Logs.Has(sc.node, sc.Registers.Change(sc.leader, fewChanges), 1)
-	return &memberChange{member: sc.node, kind: moves.Learners}
-}
-
-// toDemote returns the demotion of the node, which needs no preparation.
-func toDemote(sc *scene) *memberChange { return &memberChange{member: sc.node, kind: moves.Demote} }
-
-// toRemove removes the node, or a leader that the interruption strikes.
-func toRemove(sc *scene) *memberChange {
-	c := &memberChange{member: sc.node, kind: moves.Remove}
-	if sc.by.strikesLeader && sc.oneIn(2) {
-		c.member = sc.leader
-	}
-	if sc.May(moves.RemoveRunning) && !sc.oneIn(3) {
-		c.kind = moves.RemoveRunning
-	}
-	sc.Registers.Change(sc.leader, fewChanges)
-	return c
-}
-
-// prepareChange brings the cluster to the point at which a change can be requested, with equal logs on all members.
-func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
-	sc.change = prepare(sc)
-	sc.mustServe = false
-	sc.Wait(0.15)
-}
-
-// requestChange requests the change of the scene, and repeats the request for the given number of elections.
-func (sc *scene) requestChange(elections float64) {
-	sc.change.changed = sc.Members.MembersChange(sc.bystander())
-	sc.change.request = sc.Members.Request(sc.change.kind, sc.change.member, elections)
-}
-
-// requestChangeAfter is like [scene.requestChange], but calls a function just before the leader gets the request.
-func (sc *scene) requestChangeAfter(elections float64, before func()) {
-	sc.Members.Intercept(sc.leader, func() { sc.requestChange(elections) }, before)
-}
-
-// bystander returns a node that is neither side of the procedure.
-func (sc *scene) bystander() string { return sc.Nodes.Others(sc.leader, sc.node)[0] }
-
 // These say how long a script waits while it holds the links of a leader, in elections.
 const (
 	// appendLimit is the longest wait until a change is observed.
@@ -266,8 +166,9 @@ var (
 	mostlyBySnapshot = []lossOfChange{replacedByAppend, replacedBySnapshot, replacedBySnapshot, replacedBySnapshot}
 )
 
-// appended returns the way to the stage at which only the leader has a change. The leader commits earlier writes
-// meanwhile, so that it may take a snapshot while it has the change.
+// appended returns a [stage].reach function for the stage at which only the leader has a change. prepare returns the
+// change, and its loss is drawn from losses. The leader commits earlier writes meanwhile, so that it may take a
+// snapshot while it has the change.
 func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*scene) {
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
@@ -277,6 +178,9 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 			sc.loss = loss
 			patience = briefRequest
 		}
+
+		// Just before the request, let the followers store some writes whose acknowledgements are held back. Then hold
+		// the leader's messages, so that the change reaches nobody.
 		followers := sc.Nodes.Others(sc.leader)
 		var unacknowledged *moves.Fault
 		var earlier moves.Writes
@@ -289,14 +193,17 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 			appends = sc.Members.Appends(sc.leader)
 		})
 		hasAppended := sc.AwaitSeen(appendLimit, appends)
+
+		// Deliver the acknowledgements, so that the leader commits the earlier writes while it has the change.
 		sc.finish(unacknowledged)
 		sc.Watch(releaseLimit, func() bool { return sc.Clients.Open(earlier).Count() == 0 })
 		sc.interrupt(hasAppended)
 	}
 }
 
-// holdRemoval lets the conflict with the next leader's log begin at the entry of a removal, or at a tail before it.
-// Unlike [appended] it waits for no follower, so even a leader with a short lease still accepts the change.
+// holdRemoval interrupts while only the leader has a removal. The conflict with the next leader's log begins at the
+// entry of the removal or, with hasTail, at some writes before it. Unlike [appended] it waits for no follower, so even
+// a leader with a short lease still accepts the change.
 func holdRemoval(sc *scene, hasTail bool) {
 	prepareChange(sc, toRemove)
 	patience := float64(lastingRequest)
@@ -304,7 +211,7 @@ func holdRemoval(sc *scene, hasTail bool) {
 		sc.loss = replacedByAppend
 		patience = briefRequest
 	} else {
-		// The leader may have to win again.
+		// The leader may have to win again, so it must not be the member that is removed.
 		sc.change.member = sc.node
 	}
 	var appends func() moves.Observation
@@ -319,8 +226,9 @@ func holdRemoval(sc *scene, hasTail bool) {
 	sc.interrupt(sc.AwaitSeen(appendLimit, appends))
 }
 
-// commitDemotion isolates the node, and lets the others commit its demotion and some changes. It does not wait for the
-// lists of members, which show a joint change only when that has ended.
+// commitDemotion calls isolate just before the demotion of the node is requested, and lets the others commit that and
+// the given number of changes. It returns the writes that the node has missed, and the observation of that state. It
+// does not wait for the lists of members, which show a joint change only when that has ended.
 func commitDemotion(sc *scene, isolate func(), changes int) (missed moves.Writes, isCommitted moves.Observation) {
 	prepareChange(sc, toDemote)
 	appends := sc.Members.Appends(sc.bystander())
@@ -373,8 +281,9 @@ func removalAcknowledged(sc *scene) {
 	sc.interrupt(isReplicated, sc.AwaitSeen(releaseLimit, commits))
 }
 
-// committed lets all others commit a change, and a write after it. They know the new members then, so after a
-// promotion they need the vote of a node that takes itself for a learner.
+// committed returns a [stage].reach function for the stage at which all but the node have committed a change, and some
+// writes after it. The others know the new members then, so after a promotion they need the vote of a node that still
+// takes itself for a learner.
 func committed(prepare func(*scene) *memberChange) func(*scene) {
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
@@ -391,8 +300,9 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 	}
 }
 
-// newMemberCatchingUp holds the messages to a node that runs before it is added, because it would otherwise have caught
-// up before the others list it. One that is started afterwards may need those messages in order to start.
+// newMemberCatchingUp interrupts while a new member catches up over slow links. If the node already runs before it is
+// added, the leader's messages to it are held, because it would otherwise have caught up before the others list it.
+// They are not held for a node that is started afterwards, which may need them in order to start.
 func newMemberCatchingUp(sc *scene) {
 	prepareChange(sc, toAdd)
 	delay := sc.Links.DelayLinks(sc.node, 1)
@@ -405,6 +315,8 @@ func newMemberCatchingUp(sc *scene) {
 	sc.AwaitSeen(serveLimit, func() moves.Observation { return sc.Faults.TookEffect(sc.change.request) })
 	sc.release()
 	sc.Expect(sc.Members.Settle(sc.change.request), "%s could not be added", sc.node)
+
+	// Interrupt once if that may replace the leader, and otherwise again and again until the node has caught up.
 	runs := func(moves.CatchUp) moves.Observation {
 		return sc.Nodes.SawUp(sc.node, follow.Yes, "the new member %s runs")
 	}
@@ -425,69 +337,17 @@ func newMemberUnknown(sc *scene) {
 	missed := sc.Registers.Change(sc.leader, fewChanges)
 	sc.exposed = sc.bystander()
 	sc.Logs.Has(sc.exposed, missed, 1)
+
+	// Add the node while the exposed voter hears nothing.
 	sc.holdLinks(sc.exposed)
 	sc.Members.MakeVoters(sc.node)
 	sc.hasNewVoter = true
 	missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
 	sc.Wait(0.15) // Wait for the others to learn of the commit.
+
+	// Send the last writes only to the new member, so that no other follower can win.
 	sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader, sc.node, sc.exposed))
 	sc.Logs.Has(sc.node, sc.Clients.Offer(sc.leader), 1)
 	sc.mustServe = sc.by.kind == deposes
 	sc.interrupt(moves.Seen("%s has joined as a voter", sc.node), sc.Logs.Lacks(missed, sc.exposed))
-}
-
-// rejoin may add the node again without its data, if it was just removed, so that late messages meet a new member of
-// the same name.
-func (sc *scene) rejoin() {
-	c := sc.change
-	hasTakenEffect := func() bool { return sc.Faults.TookEffect(sc.change.request).IsSeen() }
-	removesNode := c != nil && c.isRemoval() && c.member == sc.node
-	if !removesNode || sc.isQuorumUnknown || sc.oneIn(3) || !sc.Watch(1, hasTakenEffect) {
-		return
-	}
-	sc.change = &memberChange{member: c.member, kind: wayToJoin(sc), priorRemoval: c.request}
-	sc.requestChange(lastingRequest)
-	sc.Watch(2, hasTakenEffect)
-}
-
-// settle waits until the members are known again.
-func (sc *scene) settle() {
-	c := sc.change
-	tookEffect := sc.Members.Settle(c.request)
-	if !tookEffect && mayHaveChanged(sc) {
-		sc.requestChange(lastingRequest)
-		tookEffect = sc.Members.Settle(c.request)
-		sc.Expect(tookEffect, "the members may have changed after the change of %s was given up", c.member)
-	}
-	if !c.leavesVoter(tookEffect) {
-		sc.nonvoters = append(sc.nonvoters, c.member)
-	}
-}
-
-// mayHaveChanged reports whether a change that was given up may be in effect when all nodes are connected again. A
-// former leader may forward the request then, and the nemesis does not undo a promotion. No quorum would be as the
-// script expects it, so only a list with the earlier members rules that out.
-func mayHaveChanged(sc *scene) bool {
-	sc.Leaders.TryServe(serveLimit, sc.Nodes.Others(sc.change.member)...)
-	latest := follow.Unknown
-	sc.Watch(1, func() bool {
-		if answer := sc.change.changed(); answer != follow.Unknown {
-			latest = answer
-		}
-		return latest == follow.Yes
-	})
-	return latest != follow.No
-}
-
-// restoreMembers makes voters of all nodes again. The removal of the member ends first, or the end of its addition
-// would repeat it.
-func (sc *scene) restoreMembers() {
-	if removal := sc.change.priorRemoval; removal != nil {
-		sc.finish(removal)
-	}
-	if sc.change.kind.Is(moves.Learners) {
-		sc.Members.MakeVoters(sc.change.member)
-	}
-	sc.Heal()
-	sc.nonvoters = nil
 }

@@ -1,8 +1,6 @@
 package stages
 
 import (
-	"slices"
-
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -26,9 +24,10 @@ var (
 		Option: Option{Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4},
 		begin:  func(sc *scene) { overlapWithChange(sc, moves.Demote) },
 	}
-	// The node learns of its demotion only when it catches up. See [scene.missDemotion].
+	// With withMissedDemotion, the node learns of its demotion only when it catches up. See [scene.missDemotion].
 	withMissedDemotion = overlap{Option: Option{Name: "missed-demotion", Fault: moves.Demote, MinNodes: 4}}
-	// The absent side misses a backlog, so that a snapshot brings it the change. See [scene.missedChanges].
+	// With withSnapshot, the absent side misses so many writes that it learns of the change from a snapshot. See
+	// [scene.missedChanges].
 	withSnapshot = overlap{Option: Option{Name: "overlapping-snapshot", Fault: moves.Partition, Snapshots: true}}
 	withTransfer = overlap{
 		Option: Option{Name: "overlapping-transfer", Fault: moves.Transfer},
@@ -85,13 +84,15 @@ func overlapWithChange(sc *scene, kind moves.Kind) {
 	sc.Wait(0.1) // Wait for the followers to get the entry.
 }
 
+// overlapWithTransfer requests a transfer of the leadership to the node or to a bystander.
 func (sc *scene) overlapWithTransfer() {
 	sc.Leaders.Transfer(pick(sc, sc.node, sc.bystander()), 1)
 	sc.Wait(0.1) // Wait for the request to arrive.
 }
 
-// overlapWithRemoval asks the leader directly, because the nemesis makes one change after the other. The node is
-// paused meanwhile. It could otherwise learn of its removal and exit, which only a step of the nemesis excuses.
+// overlapWithRemoval requests the removal of a bystander as a second change. It asks the leader directly, because the
+// nemesis makes only one change at a time. The bystander is paused meanwhile. It could otherwise learn of its removal
+// and exit, and an exit counts as a crash unless the nemesis has caused it.
 func (sc *scene) overlapWithRemoval() {
 	leaving := lastBystander(sc)
 	sc.leavingPause = sc.Faults.Inject(moves.Pause, leaving)
@@ -120,7 +121,8 @@ func (sc *scene) missDemotion() {
 	sc.Expect(sc.Members.Settle(sc.change.request), "%s could not be demoted while it was absent", sc.node)
 }
 
-// loseMember removes a node that has no part in the procedure, unless another change is to overlap with that.
+// loseMember removes a node that has no part in the procedure, if the test may remove nodes and the cluster has more
+// than three. It does nothing if the test has an overlap, because that changes the members itself.
 func (sc *scene) loseMember(leader string) {
 	if len(sc.nodes) <= 3 || !sc.May(moves.Remove) || sc.overlap.Name != "" {
 		return
@@ -132,12 +134,6 @@ func (sc *scene) loseMember(leader string) {
 	}
 }
 
-// lastBystander returns another node than [scene.bystander], in a cluster of four nodes or more.
-func lastBystander(sc *scene) string {
-	others := sc.Nodes.Others(sc.leader, sc.node)
-	return others[len(others)-1]
-}
-
 // missedChanges returns how many changes an absent node misses: one of some numbers, or enough for a snapshot.
 func (sc *scene) missedChanges(counts ...int) int {
 	count := pick(sc, counts...)
@@ -145,24 +141,4 @@ func (sc *scene) missedChanges(counts ...int) int {
 		return backlog
 	}
 	return count
-}
-
-// reunite connects all nodes again. With the option bareQuorum, it first ends the pause, and lets the struck node meet
-// only a bare quorum without the leader. That quorum must elect a leader although its nodes have different terms. A
-// leader that reached the struck node would tell it the term, and so hide that the nodes cannot agree on one by
-// themselves.
-func (sc *scene) reunite(pause *moves.Fault) {
-	struck := sc.struck()
-	isSure := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.holds) == 0
-	if sc.HasOption(bareQuorum.Name) && isSure && !sc.hasMetBareQuorum {
-		sc.hasMetBareQuorum = true
-		voters := sc.votersExcept(struck)
-		followers := slices.DeleteFunc(slices.Clone(voters), sc.Nodes.Leads)
-		quorum := sc.quorumOf(struck, append(followers, voters...))
-		sc.Links.ConnectAndReset(quorum...)
-		sc.Faults.End(pause)
-		sc.Leaders.Need(struck, quorum...)
-		sc.successor = ""
-	}
-	sc.Links.Connect(sc.nodes...)
 }

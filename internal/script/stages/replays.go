@@ -49,6 +49,7 @@ func nodeStarting(sc *scene) {
 	if sc.May(moves.SlowSync) {
 		sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
 	}
+	// This stage ends before the node catches up, so it does not matter which writes it has missed.
 	down, _ := crashWithLog(sc)
 	sc.Faults.End(down)
 	sc.Wait(0.02 + sc.Random.Float64()/5)
@@ -61,7 +62,8 @@ func nodeAlone(sc *scene) {
 	sc.restart(down, sc.node)
 	lags := sc.Logs.Lacks(missed, sc.node)
 	sc.Registers.OfferUpdates(sc.node)
-	// There are so many requests that some reuse numbers from before the crash.
+	// Send so many requests that a node which numbers them from its start reuses numbers from before the crash. The
+	// late answers of the leader must not be taken for answers to these.
 	sc.Clients.Offer(slices.Repeat(only(sc.node), 4)...)
 	sc.Clients.Ask(sc.node)
 	sc.interrupt(lags, sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"))
@@ -76,6 +78,7 @@ func nodeCatchingUp(sc *scene) {
 	sc.release()
 	sc.addHold(delay)
 	sc.Clients.Ask(sc.node)
-	sc.Watch(sc.Delays(pick(sc, 0.1, 0.1, 2)), func() bool { return sc.Snapshots.HasCaughtUp(catchUp).IsSeen() })
+	// Usually interrupt almost at once, and in a third of the tests after a round trip.
+	sc.awaitCatchUp(catchUp, pick(sc, 0.1, 0.1, 2))
 	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Snapshots.Lags(catchUp))
 }

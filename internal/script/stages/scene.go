@@ -2,6 +2,7 @@ package stages
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/script/moves"
@@ -88,7 +89,7 @@ func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 		sc.proposals = s.Members.PrepareProposals()
 	}
 	if s.HasOption(slowGoroutines.Name) {
-		// A request of the script times out after three elections.
+		// The delays stay below three elections, after which a request of the script may time out.
 		s.Faults.DelayGoroutines(pick(sc, 0.5, 1, 2))
 	}
 	return sc
@@ -165,8 +166,8 @@ func (sc *scene) voters() []string { return schedule.Without(sc.Nodes.All(), sc.
 // votersExcept returns the nodes that vote, without the given ones.
 func (sc *scene) votersExcept(nodes ...string) []string { return schedule.Without(sc.voters(), nodes) }
 
-// proceedWithout lets the other voters commit a write, and then some changes. A node that is absent gets a read at the
-// moment at which its answer would be stale.
+// proceedWithout lets the voters other than absent commit a write, and then some changes. The absent node gets a read
+// right after that write, when an answer from its own state would be stale.
 func (sc *scene) proceedWithout(absent string) {
 	others := sc.votersExcept(absent)
 	var leader string
@@ -178,6 +179,7 @@ func (sc *scene) proceedWithout(absent string) {
 	sc.Clients.Ask(absent)
 	switch {
 	case leader == "":
+		// The others could not serve, so there is nobody to send changes to.
 	case sc.loss == replacedBySnapshot:
 		sc.Registers.Change(leader, backlog)
 	default:
@@ -192,13 +194,46 @@ func (sc *scene) awaitAnswers(open moves.Writes) {
 	sc.Watch(requestLife, func() bool { return sc.Clients.Open(open).Count() == 0 })
 }
 
-// currentLeader returns the leader of some nodes that may be unable to serve, or else the first leader.
+// currentLeader returns the leader of the given nodes, or the leader of the procedure if they commit nothing.
 func (sc *scene) currentLeader(nodes ...string) string {
 	return cmp.Or(sc.Leaders.TryServe(serveLimit, nodes...), sc.leader)
 }
 
+// oneIn returns true with a probability of 1/n.
 func (sc *scene) oneIn(n int) bool { return sc.Random.IntN(n) == 0 }
 
+// pick returns one of the choices at random. A choice that is listed twice is twice as likely.
 func pick[T any](sc *scene, choices ...T) T { return choices[sc.Random.IntN(len(choices))] }
 
+// only returns a list with a single node.
 func only(node string) []string { return []string{node} }
+
+// bystander returns a node that is neither side of the procedure.
+func (sc *scene) bystander() string { return sc.Nodes.Others(sc.leader, sc.node)[0] }
+
+// lastBystander returns another node than [scene.bystander], in a cluster of four nodes or more.
+func lastBystander(sc *scene) string {
+	others := sc.Nodes.Others(sc.leader, sc.node)
+	return others[len(others)-1]
+}
+
+// reunite connects all nodes again. With the option bareQuorum, it first ends the pause, and lets the struck node meet
+// only a bare quorum without the leader. That quorum must elect a leader although its nodes have different terms. A
+// leader that reached the struck node would tell it the term, and so hide that the nodes cannot agree on one by
+// themselves.
+func (sc *scene) reunite(pause *moves.Fault) {
+	struck := sc.struck()
+	quorumMustServe := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.holds) == 0
+	if sc.HasOption(bareQuorum.Name) && quorumMustServe && !sc.hasMetBareQuorum {
+		sc.hasMetBareQuorum = true
+		// Fill the quorum with followers first, so that it has no leader if that is possible.
+		voters := sc.votersExcept(struck)
+		followers := slices.DeleteFunc(slices.Clone(voters), sc.Nodes.Leads)
+		quorum := sc.quorumOf(struck, append(followers, voters...))
+		sc.Links.ConnectAndReset(quorum...)
+		sc.Faults.End(pause)
+		sc.Leaders.Need(struck, quorum...)
+		sc.successor = ""
+	}
+	sc.Links.Connect(sc.nodes...)
+}

@@ -50,53 +50,13 @@ var sendSnapshot = procedure{
 	},
 }
 
-// takeSnapshot is the procedure in which a node takes a snapshot of its own, and compacts its log.
-var takeSnapshot = procedure{
-	name:      "take-snapshot",
-	minNodes:  3,
-	snapshots: true,
-	options:   []Option{Removals},
-	overlaps:  overlapsOfOthers,
-	stages: []stage{
-		{
-			name:   "written",
-			when:   "while a node writes a snapshot of its own",
-			reach:  ownSnapshotAt(moves.FileWritten),
-			faults: []moves.Kind{moves.SlowSync},
-			likely: []string{nodeRestart},
-		},
-		{
-			name:   "synced",
-			when:   "between a node's own snapshot and its compaction",
-			reach:  ownSnapshotAt(moves.FileSynced),
-			faults: []moves.Kind{moves.SlowSync},
-			likely: []string{leaderRestart, nodePower},
-		},
-		{
-			name:     "compacted",
-			when:     "just after a node has compacted its log",
-			reach:    ownSnapshotAt(moves.FileReplaces),
-			faults:   []moves.Kind{moves.Delay},
-			likely:   []string{newLeaders},
-			repeats:  6,
-			reachFor: map[string]func(*scene){newLeaders: compactedAfterLeader},
-		},
-		{
-			name:     "overtaken",
-			when:     "after a snapshot of the leader has overtaken a node's own",
-			reach:    ownSnapshotOvertaken,
-			faults:   []moves.Kind{moves.SlowSync},
-			likely:   []string{nodeRestart},
-			keepsLog: true,
-		},
-	},
-}
-
-// fallBehind lets the node miss more changes than the leader keeps, and leaves it running but isolated. It may be a
-// former leader with a tail, and it may have been down, because each leaves it with another state to replace.
+// fallBehind lets the node miss more changes than the leader keeps, leaves it running but isolated, and returns the
+// writes that it has missed. In some tests the node is a former leader with a tail, in which case the two sides of the
+// scene change. In some it has been down. Each variant leaves another state for the snapshot to replace.
 func (sc *scene) fallBehind() moves.Writes {
 	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
 	if sc.oneIn(3) {
+		// The leader takes the part of the node, and is isolated with a tail.
 		sc.node = sc.leader
 		sc.exposed = sc.node
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
@@ -106,10 +66,14 @@ func (sc *scene) fallBehind() moves.Writes {
 		sc.Wait(0.15) // Wait for the node to apply them.
 		isolateWithRequests(sc)
 	}
+
+	// A link that is only cut would deliver the entries later, so the node must be down unless connections are reset.
 	down := new(moves.Fault)
-	// A cut alone would deliver the entries later.
-	if sc.May(moves.Kill) && (!sc.Links.ResetsConnections() || sc.oneIn(4)) {
-		down = sc.Faults.Inject(moves.Kill, sc.node)
+	if sc.May(moves.Kill) {
+		mustBeDown := !sc.Links.ResetsConnections()
+		if mustBeDown || sc.oneIn(4) {
+			down = sc.Faults.Inject(moves.Kill, sc.node)
+		}
 	}
 	sc.loseMember(sc.leader)
 	sc.missDemotion()
@@ -173,9 +137,9 @@ func snapshotOnItsWay(sc *scene) {
 // that a cut falls just after one part and before its answer.
 const betweenMessages = 0.2
 
-// interruptTransfer interrupts the transfer of a snapshot once. A leader may log its beginning several round trips
-// before the first part arrives, and many systems show no transfer until it has ended. A node that has caught up too
-// soon falls behind again, and the second transfer is interrupted after most of the time that the first one took.
+// interruptTransfer interrupts the transfer of a snapshot once. The moment is hard to find, because a leader may log
+// the beginning several round trips before the first part arrives, and many systems show no transfer until it has
+// ended. So it waits for a number of link delays after isOnItsWay has seen the beginning.
 func interruptTransfer(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
 	sc.mustServe = false
 	began := sc.Elapsed()
@@ -186,6 +150,8 @@ func interruptTransfer(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp
 		delays = pick(sc, 7.0, 9.0)
 	}
 	if changeDuring(sc, c, sc.Delays(delays+betweenMessages)) {
+		// The node has caught up too soon. Let it fall behind again, and interrupt the second transfer after most of
+		// the time that the first one took.
 		took := sc.Elapsed() - began
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 		c = sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
@@ -248,6 +214,7 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 		if turn > 0 && sc.Snapshots.HasCaughtUp(c).IsSeen() {
 			break
 		}
+		// Confirm the stage at the first turn that shows it.
 		if !stage.IsSeen() {
 			stage = moves.All(beginning, sc.Snapshots.Lags(c))
 			if stage.IsSeen() {
@@ -256,6 +223,8 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 		}
 		sc.strike()
 	}
+
+	// If no turn has shown the stage, record what was missing.
 	if !stage.IsSeen() {
 		sc.Confirm(stage)
 	}
@@ -272,7 +241,8 @@ func snapshotBeingStored(sc *scene) {
 	sc.followLeader()
 	// Only the snapshot has the answer to this read.
 	sc.Clients.AskSoon(sc.node)
-	// A timeout does not wait, because it needs a further fsync that it can stall.
+	// Strike during the first, second or third fsync. An election timeout strikes at once, because it needs a further
+	// fsync that it can stall.
 	if sc.by.kind != timesOut {
 		sc.Disks.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}
@@ -322,116 +292,15 @@ func snapshotStored(sc *scene) {
 	sc.interrupt(sc.AwaitSeen(0.2, gotSnapshot))
 }
 
-// ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
-// that crashes, or else the follower. It is slow, so that it takes its snapshots at other entries than the others do.
-func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
-	return func(sc *scene) {
-		sc.loseMember(sc.leader)
-		sc.exposed = sc.struck()
-		sc.restartsFirst = sc.by.kind != electsOften && sc.May(moves.Kill) && sc.oneIn(2)
-		taker := sc.node
-		if sc.by.crashesLeader() {
-			taker = sc.leader
-		}
-		if stage == moves.FileReplaces {
-			sc.addHold(sc.Links.DelayLinks(taker, shortDelay))
-		} else {
-			sc.slowDisk = sc.Disks.SlowDownSoon(taker)
-		}
-		leaveBareQuorum(sc)
-		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
-		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.StoresOwn(taker, stage))
-		// Without this write the log of the node may be empty, which half of the tests are to cover.
-		if stage == moves.FileReplaces && sc.oneIn(2) {
-			sc.Clients.Write(sc.leader, 1)
-		}
-		sc.interrupt(reached)
-	}
-}
-
-// shortDelay is the share of the usual delay with which a round trip is shorter than a heartbeat.
-const shortDelay = 0.3
-
-// compactedAfterLeader leaves all voters connected, because several elections need them.
-func compactedAfterLeader(sc *scene) {
-	sc.loseMember(sc.leader)
-	sc.exposed = sc.struck()
-	sc.addHold(sc.Links.DelayLinks(sc.node, shortDelay))
-	sc.Wait(0.15) // Wait for the node to apply the earlier writes.
-	sc.interrupt(compactAfterLeader(sc))
-}
-
-// compactAfterLeader lets the node compact its log at a later entry than the leader has, and commits one more write. If
-// the node leads next, its snapshot is newer than that of the former leader, but older than that one's state.
-//
-// The node learns of the commits of two quick writes at once, which shifts its snapshots against those of the leader.
-func compactAfterLeader(sc *scene) moves.Observation {
-	compacts := func(node string) func() moves.Observation { return sc.Snapshots.StoresOwn(node, moves.FileReplaces) }
-	sc.Registers.Change(sc.leader, fewChanges)
-	sc.Wait(0.15) // Wait for the node to apply them.
-	for steps, quiet := 0, 0; steps < someChanges && quiet < fewChanges; steps++ {
-		nodeCompacts, leaderCompacts := compacts(sc.node), compacts(sc.leader)
-		for range pick(sc, 1, 2) {
-			sc.Clients.Write(sc.leader, 1)
-		}
-		// This is long enough for a heartbeat with the commit, and for the snapshot.
-		reached := sc.AwaitSeen(0.45, nodeCompacts)
-		if !reached.IsSeen() {
-			quiet++
-			continue
-		}
-		quiet = 0
-		sc.Clients.Write(sc.leader, 1)
-		if !leaderCompacts().IsSeen() {
-			return reached
-		}
-	}
-	// The snapshots may be rare, or always aligned.
-	reached := sc.Registers.ChangeUntil(sc.leader, sc.node, backlog, compacts(sc.node))
-	sc.Clients.Write(sc.leader, 1)
-	return reached
-}
-
-// ownSnapshotOvertaken stalls the node's own snapshot while the node falls behind and catches up again. Its disk is
-// slow afterwards, so that its next snapshot does not replace an outdated one at once.
-func ownSnapshotOvertaken(sc *scene) {
-	stall, isWriting := stallOwnSnapshot(sc)
-	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
-	catchUp := sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
-	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
+// snapshotStalled lets the leader send later entries, or a newer snapshot, while the node still syncs the first one.
+func snapshotStalled(sc *scene) {
+	missed := sc.fallBehind()
+	stall := sc.Disks.SetTrap(moves.StalledSync, sc.node, catchUpLimit)
+	catchUp := sc.beginCatchUp(missed)
+	isStalled := sc.awaitTrap(stall, catchUpLimit)
 	sc.followLeader()
-	sc.Wait(0.1) // Wait for the node to complete the snapshot of the leader.
-	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
-	sc.finish(stall)
-	sc.Disks.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
-	sc.interrupt(isWriting, isOvertaken)
-}
-
-// stallOwnSnapshot lets the node get several committed entries at once. Its first fsync is then that of its log, and
-// one of the next few is that of its snapshot.
-func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observation) {
-	const mostPassing = 3
-	for passing := 1; ; passing++ {
-		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
-		sc.Registers.Change(sc.leader, someChanges/2)
-		stall = sc.Disks.StallOnce(sc.node, passing)
-		stores := sc.Snapshots.StoresOwn(sc.node, moves.FileWritten)
-		sc.Links.Connect(sc.nodes...)
-		sc.AwaitSeen(connectLimit, stores)
-		sc.Wait(0.05) // Wait for an fsync that does not stall to end.
-		isWriting = stores()
-		sc.followLeader()
-		if isWriting.IsSeen() || passing == mostPassing {
-			return stall, isWriting
-		}
-		sc.finish(stall)
-	}
-}
-
-// leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
-// slow node, and the others lack the entries of its snapshot.
-func leaveBareQuorum(sc *scene) {
-	for _, spare := range sc.votersExcept(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
-		sc.holdLinks(spare)
-	}
+	sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
+	sc.Wait(0.25) // Wait for the leader to send them.
+	interruptStalled(sc, sc.node, stall, isStalled)
+	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }))
 }

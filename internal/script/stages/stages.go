@@ -43,7 +43,8 @@ type Cell struct {
 	Forwards bool
 	// IsLikely is true if bugs were reported in this cell, so a short search plays it first.
 	IsLikely bool
-	// Habit is a setting of the nodes on libraries, as NAME=VALUE, that makes the stage last. It may be empty.
+	// Habit is a setting, as NAME=VALUE, with which the nodes that are built on Raft libraries stay at the stage for
+	// long enough to be interrupted. It may be empty.
 	Habit string
 	// IsLikelyWithHabit replaces IsLikely for a system that has the habit.
 	IsLikelyWithHabit bool
@@ -113,6 +114,7 @@ type stage struct {
 	repeats int
 }
 
+// procedures lists all procedures in the order of the table.
 var procedures = []procedure{
 	sendSnapshot, takeSnapshot, addMember, promoteMember, removeMember, transfer, replay, forward, demoteMember,
 	syncEntries,
@@ -130,6 +132,7 @@ func Table() (cells []Cell) {
 	return cells
 }
 
+// newCell returns the cell in which the interruption by strikes at the stage st of the procedure p.
 func newCell(p procedure, st stage, by interruption) Cell {
 	isLikely := slices.Contains(st.likely, by.name)
 	c := Cell{

@@ -11,8 +11,12 @@ import (
 func TestTheTableHasEachCombinationOnce(t *testing.T) {
 	names := slices.Sorted(slices.Values(lists.Map(Table(), Cell.Name)))
 	const stageCount, interruptionCount = 35, 12
-	if want := stageCount * interruptionCount; len(slices.Compact(names)) != want || len(Table()) != want {
-		t.Errorf("got %d cells, want %d with different names: %q", len(Table()), want, names)
+	const want = stageCount * interruptionCount
+	if got := len(names); got != want {
+		t.Errorf("the table has %d cells, want %d", got, want)
+	}
+	if got := len(slices.Compact(names)); got != want {
+		t.Errorf("the cells have %d different names, want %d", got, want)
 	}
 }
 
@@ -27,9 +31,11 @@ func TestEachProcedureHasALikelyCell(t *testing.T) {
 func TestAQuorumHasTheFormerLeaderOnlyIfThatStillVotes(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3", "n4"}
 	for removed, want := range map[string][]string{"n4": {"n3", "n1"}, "n2": {"n3", "n4"}} {
-		sc := &scene{Player: moves.New(moves.Cluster{Nodes: nodes}), nonvoters: only(removed)}
-		if got := sc.quorumOf("n3", append(only("n4"), sc.voters()...)); !slices.Equal(got, want) {
-			t.Errorf("without %s the quorum is %q, want %q", removed, got, want)
-		}
+		t.Run("without "+removed, func(t *testing.T) {
+			sc := &scene{Player: moves.New(moves.Cluster{Nodes: nodes}), nonvoters: only(removed)}
+			if got := sc.quorumOf("n3", append(only("n4"), sc.voters()...)); !slices.Equal(got, want) {
+				t.Errorf("without %s the quorum is %q, want %q", removed, got, want)
+			}
+		})
 	}
 }

@@ -2,7 +2,7 @@ package stages
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
-// asyncWrites is the habit of a node that writes in the background.
+// asyncWrites is the [Cell].Habit with which a node writes its log in the background.
 const asyncWrites = "async-storage-writes=true"
 
 // syncEntries is the procedure in which a node syncs entries. A node that does so in the background goes on handling
@@ -32,7 +32,8 @@ var syncEntries = procedure{
 	},
 }
 
-// stallEntries stalls the fsync of an entry that the other nodes can commit, so a new leader replaces only later ones.
+// stallEntries stalls the fsync of one entry on the given node, and interrupts. The other nodes can commit that entry,
+// so a new leader replaces only later ones.
 func stallEntries(sc *scene, node string) {
 	sc.Wait(0.15) // Wait for the earlier writes to be stored.
 	stall := sc.Disks.SetTrap(moves.StalledSync, node, 1)
@@ -40,26 +41,14 @@ func stallEntries(sc *scene, node string) {
 	interruptStalled(sc, node, stall, sc.awaitTrap(stall, 0.25))
 }
 
-// snapshotStalled lets the leader send later entries, or a newer snapshot, while the node still syncs the first one.
-func snapshotStalled(sc *scene) {
-	missed := sc.fallBehind()
-	stall := sc.Disks.SetTrap(moves.StalledSync, sc.node, catchUpLimit)
-	catchUp := sc.beginCatchUp(missed)
-	isStalled := sc.awaitTrap(stall, catchUpLimit)
-	sc.followLeader()
-	sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
-	sc.Wait(0.25) // Wait for the leader to send them.
-	interruptStalled(sc, sc.node, stall, isStalled)
-	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }))
-}
-
 // awaitTrap waits for at most the given number of elections until a trap has caught an operation.
 func (sc *scene) awaitTrap(trap moves.Trap, elections float64) moves.Observation {
 	return sc.AwaitSeen(elections, func() moves.Observation { return sc.Disks.Affected(trap) })
 }
 
-// interruptStalled ends the stall of a node only when the messages after the interruption have reached it. No quorum
-// has to serve until then, because it may need that node.
+// interruptStalled interrupts while an fsync of the node stalls, with observed as the evidence of the stage. It ends
+// the stall only when the messages that follow the interruption have reached the node. No quorum has to serve until
+// then, because it may need that node.
 func interruptStalled(sc *scene, node string, stall moves.Trap, observed moves.Observation) {
 	sc.exposed = node
 	sc.mustServe = false

@@ -35,10 +35,10 @@ var transfer = procedure{
 	},
 }
 
-// requestTransfer asks for a transfer to the node, and observes that the leader has not refused it.
+// requestTransfer calls before, asks for a transfer to the node, and observes that the leader has not refused it.
 func requestTransfer(sc *scene, before func()) moves.Observation {
 	accepted := beginTransfer(sc, before)
-	sc.Wait(0.1)
+	sc.Wait(0.1) // Wait for a refusal, if there is one.
 	return accepted()
 }
 
@@ -54,8 +54,8 @@ func beginTransfer(sc *scene, before func()) (accepted func() moves.Observation)
 	return accepted
 }
 
-// transferWaiting may cut off the leader some time before it gets the request, so that it steps down during the
-// transfer.
+// transferWaiting interrupts while the transfer waits for a node that lacks some writes. If the leader is to be elected
+// again, it is cut off some time before it gets the request, so that it steps down during the transfer.
 func transferWaiting(sc *scene) {
 	sc.holdLinks(sc.node)
 	lags := sc.Logs.Lacks(sc.Registers.Change(sc.leader, fewChanges), sc.node)
@@ -77,7 +77,7 @@ func transferRequested(sc *scene) {
 // transferCampaigning interrupts while the node's requests for votes are on their way.
 func transferCampaigning(sc *scene) {
 	sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
-	sc.Wait(0.05)
+	sc.Wait(0.05) // Wait for its acknowledgement to arrive.
 	term := sc.Nodes.Term(sc.node)
 	requestTransfer(sc, func() { sc.hold(only(sc.node), sc.Nodes.Others(sc.node)) })
 	campaigns := sc.AwaitSeen(0.3, func() moves.Observation {
@@ -90,7 +90,7 @@ func transferCampaigning(sc *scene) {
 // committed a write. A lease is short, so the script does not wait for the proof of the cut between the two reads.
 func transferUnheard(sc *scene) {
 	sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
-	sc.Wait(0.05)
+	sc.Wait(0.05) // Wait for its acknowledgement to arrive.
 	beginTransfer(sc, func() {
 		sc.hold(only(sc.node), only(sc.leader))
 		sc.Clients.Ask(sc.leader)

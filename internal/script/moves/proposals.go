@@ -1,0 +1,63 @@
+package moves
+
+import (
+	"context"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// Proposals are requests for removals that a script sends directly to the leader, so that they can overlap. The nemesis
+// cannot do that, because it completes one change before it begins the next.
+type Proposals struct {
+	remove func(ctx context.Context, node string)
+	nodes  []string
+}
+
+// PrepareProposals lists the members for later proposals, so it must be called while all nodes are connected.
+func (s *Members) PrepareProposals() *Proposals {
+	s.core.require(s.core.cluster.PrepareRemovals != nil, "`members` in the system file")
+	if !s.core.isActive() {
+		return new(Proposals)
+	}
+	return &Proposals{remove: s.core.cluster.PrepareRemovals(s.core.ctx, s.nodes.All())}
+}
+
+// proposalTime is how long a proposal is repeated, in elections. It is so short that no later leader can get the
+// request.
+const proposalTime = 0.2
+
+// Propose asks the latest leader to remove a node, and does not wait for the answer, which may be a refusal. It adds
+// the node to p, so that [Members.CompleteProposals] can complete the removal.
+func (s *Members) Propose(p *Proposals, node string) {
+	if !s.core.isActive() {
+		return
+	}
+	s.core.tell("the leader is asked to remove %s", node)
+	s.core.cluster.Record(evidence.Request(evidence.RemovalRequested, node))
+	p.nodes = append(p.nodes, node)
+	s.core.work.Go(func(ctx context.Context) error {
+		ctx, cancel := s.core.cluster.Clock.WithTimeout(ctx, s.core.timeOf(proposalTime))
+		defer cancel()
+		p.remove(ctx, node)
+		return nil
+	})
+	s.core.Wait(proposalTime / 2) // Wait for the request to arrive.
+}
+
+// CompleteProposals connects all nodes, and lets the nemesis make the proposed removals, so that the members are known
+// again whether or not a proposal has taken effect. A script should defer it, because it must run even if the attempt
+// has missed its situation.
+func (s *Members) CompleteProposals(p *Proposals) {
+	// patience is how long each removal is requested, in elections.
+	const patience = 20
+	s.core.evenIfMissed(func() {
+		removals := lists.Map(p.nodes, func(node string) *Fault {
+			return s.Request(RemoveRunning.With("voters", 2), node, patience)
+		})
+		s.links.Connect(s.core.cluster.Nodes...)
+		for _, removal := range removals {
+			s.core.Expect(s.Settle(removal), "%s could not be removed", removal.nodes[0])
+		}
+	})
+}

@@ -1,0 +1,76 @@
+package moves
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/run/follow"
+)
+
+// SnapshotFile is the stage that a snapshot has reached on the disk of a node. The format of the files is unknown, so a
+// snapshot is recognized as a new file that has keys which the node had stored before.
+type SnapshotFile int
+
+// A snapshot passes through these stages in this order.
+const (
+	noFile       SnapshotFile = iota
+	FileWritten               // FileWritten means that the file is not yet synced.
+	FileSynced                // FileSynced means that it is synced, but no other file has lost keys yet.
+	FileReplaces              // FileReplaces means that another file has lost keys, as a compacted log does.
+)
+
+// fileTexts describes each stage, with a formatting verb for the node.
+var fileTexts = map[SnapshotFile]string{
+	FileWritten:  "%s has written its earlier keys to a new file, which is not yet synced",
+	FileSynced:   "%s has synced a new file with its earlier keys, and has not yet removed them from another one",
+	FileReplaces: "%s has a new file with its earlier keys, and has removed them from another one",
+}
+
+// Stores returns a function that observes whether the latest snapshot that the node has stored since this call is at
+// the given stage. The node may have taken the snapshot itself or received it.
+func (s *Snapshots) Stores(node string, stage SnapshotFile) func() Observation {
+	return s.watchFiles(node, stage, false)
+}
+
+// StoresOwn is like [Snapshots.Stores], but only for a snapshot that the node has taken itself.
+func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observation {
+	return s.watchFiles(node, stage, true)
+}
+
+// watchFiles implements [Snapshots.Stores], and with isOwn [Snapshots.StoresOwn].
+func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func() Observation {
+	earlier := len(s.core.scanFiles().Copies(node))
+	return func() Observation {
+		record := s.core.scanFiles()
+		if !record.Visible(node) {
+			return Hidden("no key is visible in the files of %s, so its snapshots are not either", node)
+		}
+		copies := record.Copies(node)
+		copies = copies[min(earlier, len(copies)):]
+		if len(copies) == 0 {
+			return Saw(false, fileTexts[stage], node)
+		}
+		last := copies[len(copies)-1]
+		// A file that brings keys which the node did not have before must have come from the leader.
+		isFromLeader := isOwn && slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
+		return Saw(!isFromLeader && stageOf(last, record.Nodes[node].Changes) == stage, fileTexts[stage], node)
+	}
+}
+
+// hasFreshKeys reports whether a new file has keys that its node did not have before.
+func hasFreshKeys(c follow.Copy) bool { return len(c.Fresh) > 0 }
+
+// stageOf returns how far the snapshot file c has come, given all changes in the files of its node.
+func stageOf(c follow.Copy, changes []follow.Change) SnapshotFile {
+	stage := FileWritten
+	for _, change := range changes {
+		switch {
+		case change.By < c.By:
+			// The change happened before the file appeared.
+		case change.Kind == follow.Gone && change.File != c.File && change.After >= c.After:
+			return FileReplaces
+		case change.Kind == follow.Synced && change.File == c.File:
+			stage = FileSynced
+		}
+	}
+	return stage
+}

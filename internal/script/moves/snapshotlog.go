@@ -1,0 +1,52 @@
+package moves
+
+import (
+	"strings"
+	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
+)
+
+// SnapshotLog collects the log lines about snapshots that go from one node to another. The zero value is empty. It is
+// safe for concurrent use.
+type SnapshotLog struct {
+	mu    sync.Mutex
+	lines []snapshotLine
+}
+
+// snapshotLine is a line about a snapshot from the log of a node.
+type snapshotLine struct {
+	node  string
+	text  loglines.SnapshotLine
+	isOld bool // isOld is true if the line was logged before the script began.
+}
+
+// maxSnapshotLines bounds a [SnapshotLog], which ignores further lines.
+const maxSnapshotLines = 1 << 14
+
+// Add notes a line of a node's log. An old line was logged before the script began.
+func (l *SnapshotLog) Add(node, line string, isOld bool) {
+	if !loglines.SnapshotLine(line).IsAboutTransfer() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.lines) < maxSnapshotLines {
+		l.lines = append(l.lines, snapshotLine{node, loglines.SnapshotLine(answers.Shorten(secrets.Hide(line))), isOld})
+	}
+}
+
+// all returns the lines so far. The caller must not change them.
+func (l *SnapshotLog) all() []snapshotLine {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lines
+}
+
+// kind returns the words of the line, by which repetitions of the same message are recognized.
+func (l snapshotLine) kind() string { return strings.Join(loglines.Words(string(l.text)), " ") }
+
+// quote returns the line as evidence for a report.
+func (l snapshotLine) quote() string { return l.node + ` logged "` + string(l.text) + `"` }

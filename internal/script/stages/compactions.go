@@ -1,0 +1,164 @@
+package stages
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+// takeSnapshot is the procedure in which a node takes a snapshot of its own, and compacts its log.
+var takeSnapshot = procedure{
+	name:      "take-snapshot",
+	minNodes:  3,
+	snapshots: true,
+	options:   []Option{Removals},
+	overlaps:  overlapsOfOthers,
+	stages: []stage{
+		{
+			name:   "written",
+			when:   "while a node writes a snapshot of its own",
+			reach:  ownSnapshotAt(moves.FileWritten),
+			faults: []moves.Kind{moves.SlowSync},
+			likely: []string{nodeRestart},
+		},
+		{
+			name:   "synced",
+			when:   "between a node's own snapshot and its compaction",
+			reach:  ownSnapshotAt(moves.FileSynced),
+			faults: []moves.Kind{moves.SlowSync},
+			likely: []string{leaderRestart, nodePower},
+		},
+		{
+			name:     "compacted",
+			when:     "just after a node has compacted its log",
+			reach:    ownSnapshotAt(moves.FileReplaces),
+			faults:   []moves.Kind{moves.Delay},
+			likely:   []string{newLeaders},
+			repeats:  6,
+			reachFor: map[string]func(*scene){newLeaders: compactedAfterLeader},
+		},
+		{
+			name:     "overtaken",
+			when:     "after a snapshot of the leader has overtaken a node's own",
+			reach:    ownSnapshotOvertaken,
+			faults:   []moves.Kind{moves.SlowSync},
+			likely:   []string{nodeRestart},
+			keepsLog: true,
+		},
+	},
+}
+
+// ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
+// that crashes, or else the follower. It is slow, so that it takes its snapshots at other entries than the others do.
+func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
+	return func(sc *scene) {
+		sc.loseMember(sc.leader)
+		sc.exposed = sc.struck()
+		sc.restartsFirst = sc.by.kind != electsOften && sc.May(moves.Kill) && sc.oneIn(2)
+		taker := sc.node
+		if sc.by.crashesLeader() {
+			taker = sc.leader
+		}
+		if stage == moves.FileReplaces {
+			sc.addHold(sc.Links.DelayLinks(taker, shortDelay))
+		} else {
+			sc.slowDisk = sc.Disks.SlowDownSoon(taker)
+		}
+		leaveBareQuorum(sc)
+		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
+		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.StoresOwn(taker, stage))
+		// Without this write the log of the node may be empty, which half of the tests are to cover.
+		if stage == moves.FileReplaces && sc.oneIn(2) {
+			sc.Clients.Write(sc.leader, 1)
+		}
+		sc.interrupt(reached)
+	}
+}
+
+// shortDelay is the share of the usual delay with which a round trip is shorter than a heartbeat.
+const shortDelay = 0.3
+
+// compactedAfterLeader replaces [ownSnapshotAt] for the interruption by several elections. It leaves all voters
+// connected, because those elections need them.
+func compactedAfterLeader(sc *scene) {
+	sc.loseMember(sc.leader)
+	sc.exposed = sc.struck()
+	sc.addHold(sc.Links.DelayLinks(sc.node, shortDelay))
+	sc.Wait(0.15) // Wait for the node to apply the earlier writes.
+	sc.interrupt(compactAfterLeader(sc))
+}
+
+// compactAfterLeader lets the node compact its log at a later entry than the leader has, and commits one more write. If
+// the node leads next, its snapshot is newer than the former leader's snapshot, but older than the former leader's
+// state.
+//
+// It sends one or two writes at a time. The node learns of the commits of two quick writes at once, which shifts its
+// snapshots against the leader's.
+func compactAfterLeader(sc *scene) moves.Observation {
+	compacts := func(node string) func() moves.Observation { return sc.Snapshots.StoresOwn(node, moves.FileReplaces) }
+	sc.Registers.Change(sc.leader, fewChanges)
+	sc.Wait(0.15) // Wait for the node to apply them.
+	// quiet counts the steps since the node last compacted its log.
+	for steps, quiet := 0, 0; steps < someChanges && quiet < fewChanges; steps++ {
+		nodeCompacts, leaderCompacts := compacts(sc.node), compacts(sc.leader)
+		for range pick(sc, 1, 2) {
+			sc.Clients.Write(sc.leader, 1)
+		}
+		// This is long enough for a heartbeat with the commit, and for the snapshot.
+		reached := sc.AwaitSeen(0.45, nodeCompacts)
+		if !reached.IsSeen() {
+			quiet++
+			continue
+		}
+		quiet = 0
+		sc.Clients.Write(sc.leader, 1)
+		if !leaderCompacts().IsSeen() {
+			return reached
+		}
+	}
+	// The snapshots are rare, or always at the same entries on both nodes, so settle for any compaction of the node.
+	reached := sc.Registers.ChangeUntil(sc.leader, sc.node, backlog, compacts(sc.node))
+	sc.Clients.Write(sc.leader, 1)
+	return reached
+}
+
+// ownSnapshotOvertaken stalls the node's own snapshot while the node falls behind and catches up again. Its disk is
+// slow afterwards, so that its next snapshot does not replace an outdated one at once.
+func ownSnapshotOvertaken(sc *scene) {
+	stall, isWriting := stallOwnSnapshot(sc)
+	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
+	catchUp := sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
+	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
+	sc.followLeader()
+	sc.Wait(0.1) // Wait for the node to complete the snapshot of the leader.
+	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
+	sc.finish(stall)
+	sc.Disks.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
+	sc.interrupt(isWriting, isOvertaken)
+}
+
+// stallOwnSnapshot stalls the fsync of a snapshot that the node takes. It returns the stall, and the observation that
+// the snapshot is written but not synced. The node gets several committed entries at once, so its first fsync is for
+// its log, and one of the next few is for its snapshot. Each try lets one more fsync pass before the stall.
+func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observation) {
+	const mostPassing = 3
+	for passing := 1; ; passing++ {
+		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
+		sc.Registers.Change(sc.leader, someChanges/2)
+		stall = sc.Disks.StallOnce(sc.node, passing)
+		stores := sc.Snapshots.StoresOwn(sc.node, moves.FileWritten)
+		sc.Links.Connect(sc.nodes...)
+		sc.AwaitSeen(connectLimit, stores)
+		sc.Wait(0.05) // Wait for an fsync that does not stall to end.
+		isWriting = stores()
+		sc.followLeader()
+		if isWriting.IsSeen() || passing == mostPassing {
+			return stall, isWriting
+		}
+		sc.finish(stall)
+	}
+}
+
+// leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
+// slow node, and the others lack the entries of its snapshot.
+func leaveBareQuorum(sc *scene) {
+	for _, spare := range sc.votersExcept(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
+		sc.holdLinks(spare)
+	}
+}
