@@ -18,63 +18,103 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// advice returns what the user could add to search deeper.
+// advice returns what the user could add to search deeper. Each entry is a phrase, and the report lists them in this
+// order.
 func (c *conclusion) advice() (advice []string) {
-	add := func(applies bool, text string) {
-		if applies {
-			advice = append(advice, text)
+	if c.wasTooShort() {
+		advice = append(advice, "a longer --budget, because the last tests still reached new states")
+	}
+	if c.subject.Plan.SystemFile != "" {
+		advice = slices.Concat(advice, c.abilityAdvice(), c.variationAdvice(), c.checkAdvice())
+	} else if !c.subject.Described.Durable {
+		advice = append(advice, "--nemesis with kill, if the nodes keep their data: no process was killed")
+	}
+	return append(advice, c.machineAdvice()...)
+}
+
+// wasTooShort reports whether more time would have helped: no test has passed, a fault that the user has named has not
+// taken effect, or the last tests still reached new states.
+func (c *conclusion) wasTooShort() bool {
+	result := &c.ledger.result
+	lacksNamedFault := slices.Contains(slices.Collect(maps.Values(result.Named)), false)
+	return c.ledger.tally.Count(tally.Passed) == 0 || lacksNamedFault || result.StillGrows()
+}
+
+// abilityAdvice returns the keys with which a system file could describe more of what its system can do and promises.
+func (c *conclusion) abilityAdvice() (advice []string) {
+	judgesIndexes := !c.ignoresIndexes && !c.subject.Plan.IgnoreIndexes
+	isMostlyWithoutIndexes := 2*c.ledger.coverage.needs[checkers.NeedIndexes] > c.ledger.result.Tests
+	if judgesIndexes && isMostlyWithoutIndexes {
+		advice = append(advice, "`last` and `commit` in `status`, which reveal "+
+			"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
+	}
+	if missing := missingAbility(c.subject.Described.Works, c.performs); missing != "" {
+		advice = append(advice, missing)
+	}
+	advice = append(advice, c.lifecycleAdvice()...)
+	if unpromised := c.missingPromises(); unpromised != "" {
+		advice = append(advice, unpromised)
+	}
+	return advice
+}
+
+// variationAdvice returns the keys with which a system file could give the tests more sizes, faults, settings and
+// workloads.
+func (c *conclusion) variationAdvice() (advice []string) {
+	system := &c.subject.System
+	hasLeftOutSizes := system.MinNodes+system.MaxNodes > 0 && c.subject.Plan.Cluster != "ssh"
+	if hasLeftOutSizes && len(system.Sizes) == 0 {
+		advice = append(advice,
+			"`cluster-sizes` in the system file, so that the search fails if one of these sizes does not start")
+	}
+	if !c.subject.Described.Durable {
+		advice = append(advice, "`data` in the system file, if the nodes keep their data: without it no "+
+			"process is killed and no disk fails")
+	}
+	if len(system.Settings) == 0 {
+		advice = append(advice,
+			"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
+	} else if c.ledger.result.Coverage.Snapshots == 0 {
+		advice = append(advice, "a lower snapshot threshold in `vary`, because no node logged a snapshot")
+	}
+	hasOnlyRegisters := !slices.ContainsFunc(system.Workloads, needsOperations)
+	if hasOnlyRegisters && !c.subject.Set[plankey.Workload] {
+		advice = append(advice, "`operations`, or `workloads` for a client program, to test lists, queues and transactions")
+	}
+	return advice
+}
+
+// checkAdvice returns the inputs that some check has lacked in every test.
+func (c *conclusion) checkAdvice() (advice []string) {
+	needs := c.ledger.coverage.needs
+	for _, need := range slices.Sorted(maps.Keys(needs)) {
+		switch need {
+		case "":
+			// These checks have lacked nothing.
+		case checkers.NeedAssertions:
+			// A search does not ask for assertions.
+		case checkers.NeedLongerFaults:
+			// A search itself lets a fault last for as long as the system does not serve.
+		case checkers.NeedIndexes:
+			// [conclusion.abilityAdvice] asks for the indexes.
+		default:
+			if needs[need] == c.ledger.result.Tests {
+				advice = append(advice, "for further checks, "+need.Advice())
+			}
 		}
 	}
-	result := &c.ledger.result
-	hasSystemFile := c.subject.Plan.SystemFile != ""
-	system := &c.subject.System
-	isDurable := c.subject.Described.Durable
-	lacksNamedFault := slices.Contains(slices.Collect(maps.Values(result.Named)), false)
-	wasTooShort := c.ledger.tally.Count(tally.Passed) == 0 || lacksNamedFault || result.StillGrows()
-	add(wasTooShort, "a longer --budget, because the last tests still reached new states")
+	return advice
+}
 
-	judgesIndexes := !c.ignoresIndexes && !c.subject.Plan.IgnoreIndexes
-	isMostlyWithoutIndexes := 2*c.ledger.coverage.needs[checkers.NeedIndexes] > result.Tests
-	lacksIndexes := judgesIndexes && isMostlyWithoutIndexes
-	add(hasSystemFile && lacksIndexes, "`last` and `commit` in `status`, which reveal "+
-		"a wrong commit or a dropped entry before Raft repairs it; checker conform proposes them")
-
-	missing := missingAbility(c.subject.Described.Works, c.performs)
-	add(hasSystemFile && missing != "", missing)
-	for _, text := range c.lifecycleAdvice() {
-		add(hasSystemFile, text)
-	}
-	unpromised := c.missingPromises()
-	add(hasSystemFile && unpromised != "", unpromised)
-
-	hasLeftOutSizes := system.MinNodes+system.MaxNodes > 0 && c.subject.Plan.Cluster != "ssh"
-	add(hasSystemFile && len(system.Sizes) == 0 && hasLeftOutSizes,
-		"`cluster-sizes` in the system file, so that the search fails if one of these sizes does not start")
-	add(!isDurable && hasSystemFile, "`data` in the system file, if the nodes keep their data: without it no "+
-		"process is killed and no disk fails")
-	add(!isDurable && !hasSystemFile, "--nemesis with kill, if the nodes keep their data: no process was killed")
-	add(len(system.Settings) == 0 && hasSystemFile,
-		"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
-	add(len(system.Settings) > 0 && result.Coverage.Snapshots == 0 && hasSystemFile,
-		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
-	hasOnlyRegisters := !slices.ContainsFunc(system.Workloads, needsOperations)
-	add(hasSystemFile && !c.subject.Set[plankey.Workload] && hasOnlyRegisters,
-		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
-
-	for _, need := range slices.Sorted(maps.Keys(c.ledger.coverage.needs)) {
-		// A search itself lets a fault last for as long as the system does not serve.
-		isUseful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults &&
-			need != checkers.NeedIndexes
-		isAlwaysMissing := c.ledger.coverage.needs[need] == result.Tests
-		add(hasSystemFile && isUseful && isAlwaysMissing, "for further checks, "+need.Advice())
-	}
-
+// machineAdvice returns the faults that another machine would make possible.
+func (c *conclusion) machineAdvice() (advice []string) {
 	// The other faults work on every cluster, or depend on the system.
-	for _, group := range []string{"clock", "disk"} {
-		fault, _ := schedule.Named(group)
-		support := c.subject.Described.Survey.Support(fault.About(), fault.About().WithDefaults(nil))
-		add(support.Lack == faultspec.MachineLacks,
-			fmt.Sprintf("a cluster with %s faults (checker doctor): %s", group, support.Why))
+	for _, name := range []string{"clock", "disk"} {
+		fault, params := subject.WithDefaults(name)
+		support := c.subject.Described.Survey.Support(fault.About(), params)
+		if support.Lack == faultspec.MachineLacks {
+			advice = append(advice, fmt.Sprintf("a cluster with %s faults (checker doctor): %s", name, support.Why))
+		}
 	}
 	return advice
 }
@@ -86,12 +126,14 @@ func needsOperations(workload string) bool {
 
 // missingPromises names the promises that a system file could add. It returns "" if there are none.
 func (c *conclusion) missingPromises() string {
+	// The fault is a built-in one, so the lookup cannot fail.
 	dns, _ := schedule.Named(faultspec.DNS)
 	hasNames := c.subject.Support(dns, nil).Lack != faultspec.SystemLacks
 	missing := lists.Filter(traits.Survivable, func(value string) bool {
 		needsData := value == traits.EarlyCrash || value == traits.EmptyNode
-		isPossible := (c.subject.Described.Durable || !needsData) && (hasNames || value != traits.UnresolvedNames)
-		return isPossible && !slices.Contains(c.subject.System.Survives, value)
+		lacksData := needsData && !c.subject.Described.Durable
+		lacksNames := value == traits.UnresolvedNames && !hasNames
+		return !lacksData && !lacksNames && !slices.Contains(c.subject.System.Survives, value)
 	})
 	if len(missing) == 0 {
 		return ""
@@ -124,7 +166,8 @@ var abilities = []struct {
 func missingAbility(works func(schedule.Fault, schedule.Params) bool, performs func(workload string) bool) string {
 	hasFault := func(name string) bool { return works(subject.WithDefaults(name)) }
 	for _, a := range abilities {
-		if !slices.ContainsFunc(a.faults, hasFault) && (a.workload == "" || !performs(a.workload)) {
+		hasWorkload := a.workload != "" && performs(a.workload)
+		if !hasWorkload && !slices.ContainsFunc(a.faults, hasFault) {
 			return a.advice
 		}
 	}

@@ -34,58 +34,52 @@ type calibrator struct {
 // minMeasured is the number of successful operations that suffice to measure latency and throughput.
 const minMeasured = 20
 
-// apply passes the measurements to the subject and the result.
-func (c *calibrator) apply(measured reports.Calibration) {
-	c.ledger.mu.Lock()
-	defer c.ledger.mu.Unlock()
-	c.subject.ApplyCalibration(measured, c.parallel)
-	c.ledger.result.Calibration = c.subject.Calibration
-	c.ledger.say("calibrated: %s", measured)
-}
-
-// The calibration waits between minPause and maxPause for an election.
-const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
+// These constants shape the tests that measure an election by pausing a node.
+const (
+	// A pause lasts from minPause to maxPause. If no other node has served during it, the next one is pauseGrowth times
+	// as long.
+	minPause    = 1500 * time.Millisecond
+	maxPause    = 30 * time.Second
+	pauseGrowth = 3
+	// The clients run without a fault for timeBeforePause at first, and for timeAfterPause after each pause.
+	timeBeforePause = 500 * time.Millisecond
+	timeAfterPause  = 300 * time.Millisecond
+)
 
 // calibrate measures the system, and derives the timeouts of the tests from the measurements. It stops the search if
-// the system cannot be tested, or already fails. Otherwise it calls serves after its first test, with the time that the
-// cluster took to start.
-func (c *calibrator) calibrate(ctx context.Context, serves func(start time.Duration)) error {
+// the system cannot be tested, or already fails. Otherwise it calls onServing before it measures an election, with the
+// time that the cluster took to start.
+func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Duration)) error {
 	calm, err := c.runCalm(ctx)
 	if err != nil {
 		return err
 	}
 	c.ledger.record(calm)
-	decided := calm.Decided() || calm.HasFailed()
+	hasVerdict := calm.Decided() || calm.HasFailed()
 	cannotWork := calm.Operations().OK == 0 || len(calm.Judgement.Failures) > 0 || calm.Judgement.Mistake != ""
-	if !decided && cannotWork && ctx.Err() == nil {
+	if !hasVerdict && cannotWork && ctx.Err() == nil {
 		c.ledger.tally.Obstruct(max(calm.Judgement.Status, harness.StatusUnknown), calm.Judgement.Headline)
 		c.ledger.stop()
 	}
 	if ctx.Err() != nil {
 		return nil
 	}
-	defer time.AfterFunc(c.subject.Left(), c.ledger.stop).Stop()
+
+	// The first test may outlast the budget, but the rest of the calibration ends with it.
+	budgetTimer := time.AfterFunc(c.subject.Left(), c.ledger.stop)
+	defer budgetTimer.Stop()
 	c.subject.HasMachines.Store(calm.Facts.Program != nil && calm.Facts.Program.HasMachines)
 	plan := calm.Plan
 	// This size works, even if the run was too short for a verdict.
 	count(c.ledger.reach.sizes, plan.Nodes, true)
-	operations := calm.Operations()
-	measured := reports.Calibration{
-		Latency:    operations.P50,
-		LatencyP99: operations.P99,
-		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(),
-		Durable:    c.subject.Described.Durable,
-	}
-	if c.subject.Timing.WallClock {
-		// The real time of a simulation says nothing about its timers.
-		measured.Start = max(0, calm.Took-lengthOf(calm.Run.History))
-	}
+	measured := c.measurementsOf(calm)
 	if err := c.findPairs(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	serves(measured.Start)
+	onServing(measured.Start)
+
 	// With a short timeout, the clients soon turn from a paused node to the others.
-	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
+	plan.OpTimeout = min(max(5*measured.LatencyP99, 200*time.Millisecond), plan.OpTimeout)
 	if !c.subject.Set[plankey.Rate] {
 		plan.Rate = max(1, min(measured.Throughput/2, subject.ModestRate))
 	}
@@ -117,6 +111,65 @@ func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 	return c.runner.runWithRetry(ctx, t)
 }
 
+// measurementsOf returns what a test without faults shows about the system, which is everything but its election time.
+func (c *calibrator) measurementsOf(calm *trial.Outcome) reports.Calibration {
+	operations := calm.Operations()
+	measured := reports.Calibration{
+		Latency:    operations.P50,
+		LatencyP99: operations.P99,
+		Throughput: float64(operations.OK) / calm.Plan.TimeLimit.Seconds(),
+		Durable:    c.subject.Described.Durable,
+	}
+	// The start is measured only in real time, because the real time of a simulation says nothing about its timers.
+	if c.subject.Timing.WallClock {
+		measured.Start = max(0, calm.Took-lengthOf(calm.Run.History))
+	}
+	return measured
+}
+
+// findPairs runs a short test without faults, which shows whether an application has a pair: a request that changes
+// something, and a read that shows the change. If it has none, the search leaves out the workload and the scripts that
+// need one.
+func (c *calibrator) findPairs(ctx context.Context) error {
+	if !slices.Contains(c.subject.System.Workloads, requests.Pairs) || c.subject.Set[plankey.Workload] {
+		return nil
+	}
+	plan := c.subject.CalibrationPlan()
+	plan.Workload = requests.Pairs
+	plan.TimeLimit /= 5
+	t := trial.Test{
+		Plan: plan,
+		Role: trial.Calibration,
+		// The test has the same seed as the first one, so it is named after the number below the seeds of the rules.
+		Number: plan.Seed + subject.FirstRuleSeed - 1,
+		// A failover quickly reveals a system that answers before it commits. A search of rules leaves that to the rule
+		// which forbids it.
+		HasFailovers: c.subject.OnlyRules == nil,
+	}
+	o, err := c.runner.runWithRetry(ctx, t)
+	if err != nil {
+		return err
+	}
+	for _, e := range pairs.Events(o.Run.History, pairs.NoneFound) {
+		c.ledger.warn(requests.Pairs, e.Error)
+		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{requests.Pairs})
+	}
+	for _, e := range pairs.Events(o.Run.History, pairs.Found) {
+		c.ledger.say("%s", e.Error)
+	}
+	c.ledger.use(o, sources.CountIfTested(o))
+	return nil
+}
+
+// apply passes the measurements to the subject and the result.
+func (c *calibrator) apply(measured reports.Calibration) {
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
+	c.subject.ApplyCalibration(measured, c.parallel)
+	c.ledger.result.Calibration = c.subject.Calibration
+	c.ledger.say("calibrated: %s", measured)
+}
+
 // measureElection pauses the leader, or each node in turn if the leader is not known, and returns the longest time
 // until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node. The
 // length of the first pause is derived from start, which includes an election, and each further pause is three times as
@@ -134,17 +187,17 @@ func (c *calibrator) measureElection(
 	}
 	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
 	var waited time.Duration
-	for pause := first; pause <= maxPause; pause *= 3 {
+	for pause := first; pause <= maxPause; pause *= pauseGrowth {
 		var faults schedule.Schedule
 		plan.Seed++
-		plan.TimeLimit = 500 * time.Millisecond
+		plan.TimeLimit = timeBeforePause
 		for _, target := range targets {
 			step := schedule.Step{At: plan.TimeLimit, Duration: pause, Fault: "pause", Target: target}
 			faults.Steps = append(faults.Steps, step)
-			plan.TimeLimit += pause + 300*time.Millisecond
+			plan.TimeLimit += pause + timeAfterPause
 		}
 		if pause > first && plan.TimeLimit > c.subject.Left()/2 && c.subject.Timing.WallClock {
-			c.ledger.note("no other node served within %s of a pause, and the budget was too short to wait longer", pause/3)
+			c.ledger.note("no other node served within %s of a pause, and the budget was too short to wait longer", waited)
 			return 0, nil
 		}
 		paused, err := c.runner.runWithRetry(ctx, trial.Test{Plan: plan, Faults: faults, Role: trial.Calibration})
@@ -188,15 +241,16 @@ func slowElection(measured reports.Calibration, settings []explore.Setting) stri
 func longestOutage(history []histories.Event) (longest time.Duration, recovered bool) {
 	// fault is the active fault, as long as the cluster has not recovered from it.
 	var fault *histories.Event
-	var pairs histories.Pairing
+	var pairing histories.Pairing
 	for i := range history {
 		e := &history[i]
-		invoke := pairs.Add(e)
+		invoke := pairing.Add(e)
 		served := false
 		switch {
 		case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
 			fault = e
 		case fault == nil:
+			// There is no outage that this event could end.
 		case e.Fault != nil && e.Fault.Phase == histories.Heal:
 			return 0, false
 		case e.Status != nil:
@@ -211,37 +265,4 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 		}
 	}
 	return longest, fault == nil
-}
-
-// findPairs runs a short test without faults, which shows whether an application has a pair: a request that changes
-// something, and a read that shows the change. If it has none, the search leaves out the workload and the scripts that
-// need one.
-func (c *calibrator) findPairs(ctx context.Context) error {
-	if !slices.Contains(c.subject.System.Workloads, requests.Pairs) || c.subject.Set[plankey.Workload] {
-		return nil
-	}
-	plan := c.subject.CalibrationPlan()
-	plan.Workload = requests.Pairs
-	plan.TimeLimit /= 5
-	t := trial.Test{
-		Plan:   plan,
-		Role:   trial.Calibration,
-		Number: plan.Seed + subject.FirstRuleSeed - 1,
-		// A failover quickly reveals a system that answers before it commits. A search of rules leaves that to the rule
-		// which forbids it.
-		HasFailovers: c.subject.OnlyRules == nil,
-	}
-	o, err := c.runner.runWithRetry(ctx, t)
-	if err != nil {
-		return err
-	}
-	for _, e := range pairs.Events(o.Run.History, pairs.NoneFound) {
-		c.ledger.warn(requests.Pairs, e.Error)
-		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{requests.Pairs})
-	}
-	for _, e := range pairs.Events(o.Run.History, pairs.Found) {
-		c.ledger.say("%s", e.Error)
-	}
-	c.ledger.use(o, sources.CountIfTested(o))
-	return nil
 }

@@ -14,16 +14,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
-// memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
+// memoryPerTest estimates the bytes that seven nodes, their agents and the history of a short test need.
 const memoryPerTest = 1 << 30
 
-// checkMemory returns the memory limit for the checkers of a number of concurrent tests. It is at least the usual
+// checkMemoryLimit returns the value of --check-memory for a number of concurrent tests. It is at least the usual
 // limit, unless the container has little memory. In that case half of the free memory is left to the nodes.
-func checkMemory(usual harness.Bytes, tests int) harness.Bytes {
-	const least = 256 << 20
+func checkMemoryLimit(usual harness.Bytes, tests int) harness.Bytes {
+	const minLimit = 256 << 20
 	limit := max(usual, harness.Bytes(tests)*memoryPerTest/2)
 	if free := memory.InCgroup(); free > 0 {
-		limit = min(limit, harness.Bytes(max(least, free/2)))
+		limit = min(limit, harness.Bytes(max(minLimit, free/2)))
 	}
 	return limit
 }
@@ -32,6 +32,7 @@ func checkMemory(usual harness.Bytes, tests int) harness.Bytes {
 func concurrentTests(perProcessor int) int {
 	available := memory.Available()
 	if available == 0 {
+		// The free memory is unknown.
 		return runtime.GOMAXPROCS(0)
 	}
 	return max(1, min(perProcessor*runtime.GOMAXPROCS(0), int(available/memoryPerTest)))
@@ -65,6 +66,9 @@ func cgroupBusy(root fs.FS) (time.Duration, error) {
 	return time.ParseDuration(strings.TrimSpace(string(usage)) + "ns")
 }
 
+// processStart is the arbitrary origin from which [machineBusy] counts the time of the processors.
+var processStart = time.Now()
+
 // machineBusy returns all time in which a processor was not idle. That includes the work of other programs, and the
 // time that a hypervisor has taken away. It does not use the kernel's own counts of work, which are too low on an
 // overloaded virtual machine because the kernel misses timer ticks. Only the difference between two results is
@@ -75,8 +79,9 @@ func machineBusy() (time.Duration, error) {
 		return 0, err
 	}
 	stat, err := proc.Stat()
+	if err != nil {
+		return 0, err
+	}
 	idle := time.Duration((stat.CPUTotal.Idle + stat.CPUTotal.Iowait) * float64(time.Second))
-	return time.Duration(len(stat.CPU))*time.Since(processStart) - idle, err
+	return time.Duration(len(stat.CPU))*time.Since(processStart) - idle, nil
 }
-
-var processStart = time.Now()

@@ -1,18 +1,11 @@
 package search
 
 import (
-	"context"
-	"time"
-
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"
-	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A conclusion is the step that gives a search its verdict, its checklist and its advice after the last test.
@@ -27,70 +20,8 @@ type conclusion struct {
 	hasPreloaded bool
 }
 
-// confirmations is how often a violation on an overloaded machine is repeated.
-const confirmations = 2
-
-// confirm repeats each suspect while no other test runs. A suspect is a test whose violation the load of the machine
-// may explain. It becomes a failure if the violation happens again without overload. Otherwise the test is undecided,
-// and so is the search unless a repetition has passed.
-func (r *runner) confirm(ctx context.Context) error {
-	for _, suspect := range r.ledger.suspects {
-		again, err := r.repeatAlone(ctx, suspect)
-		if err != nil {
-			return err
-		}
-		if again == tally.Violation {
-			discard(suspect.Run.Dir)
-			continue
-		}
-		r.ledger.tally.Add(tally.Undecided, 1)
-		tally.CollectUndecided(&r.ledger.result, reports.Undecided{
-			Reason:  "overloaded machine",
-			Tests:   1,
-			Example: suspect.Title(),
-			Report:  suspect.Report(),
-		})
-		if again != tally.Passed {
-			r.ledger.tally.Obstruct(harness.StatusUnknown,
-				"The system did not answer in time, but the machine was overloaded, which may be the cause")
-		}
-	}
-	return nil
-}
-
-// repeatAlone repeats a suspect, and records its violation if that happens again.
-func (r *runner) repeatAlone(ctx context.Context, suspect *trial.Outcome) (tally.Outcome, error) {
-	result := tally.Undecided
-	for range confirmations {
-		if r.ledger.hasFoundEnough() {
-			break
-		}
-		overloaded := r.stalls.Watch()
-		if !wait.Sleep(ctx, time.Second) || overloaded() {
-			// A repetition would prove nothing if the machine is overloaded even without a test.
-			continue
-		}
-		r.ledger.say("repeating alone: %s", suspect.Title())
-		again, err := r.run(ctx, suspect.Test)
-		if err != nil {
-			return result, err
-		}
-		if again.HasFailed() {
-			first := r.ledger.addFailure(again, again.CountedViolation())
-			if !first {
-				discard(again.Run.Dir)
-			}
-			return tally.Violation, nil
-		}
-		if again.Decided() {
-			result = tally.Passed
-		}
-		discard(again.Run.Dir)
-	}
-	return result, nil
-}
-
-// conclude completes the result.
+// conclude adds the coverage, the verdict and the advice to the result. interrupted is true if the caller has cancelled
+// the search.
 func (c *conclusion) conclude(interrupted bool) {
 	if problem := c.ledger.storage.problem(); problem != "" {
 		c.ledger.tally.Obstruct(harness.StatusUnknown, problem)
@@ -122,6 +53,7 @@ func (c *conclusion) save() error {
 	}
 	for i, listed := range result.Coverage.Listed {
 		if !files.Exists(listed.Report) {
+			// The run was not kept, so the page must not link to it.
 			result.Coverage.Listed[i].Report = ""
 		}
 	}

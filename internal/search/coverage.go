@@ -1,13 +1,11 @@
 package search
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -27,6 +25,14 @@ type eventCounter struct {
 	triggers map[schedule.Trigger]*frequency
 	// needs counts, for each input, the tests in which a check has lacked it.
 	needs map[checkers.Need]int
+}
+
+func newEventCounter() *eventCounter {
+	return &eventCounter{
+		Counter:  coverage.New(),
+		triggers: make(map[schedule.Trigger]*frequency),
+		needs:    make(map[checkers.Need]int),
+	}
 }
 
 // frequency says how often an event happens, and how well it serves as a trigger.
@@ -50,6 +56,7 @@ const (
 // addCause records the faults and settings of a test in which a line was logged count times. Steps wait for lines only
 // after the cluster has started, so the line is ignored unless it was logged more often than a start explains.
 func (f *frequency) addCause(cause []string, count, nodes int) {
+	// The test without faults shows how often each node logs the line anyway. The division rounds up.
 	perNode := (f.calm + subject.CalibrationNodes - 1) / subject.CalibrationNodes
 	atStart := min(perNode, maxStartLines) * max(nodes, subject.CalibrationNodes)
 	contains := func(all, some []string) bool { return len(schedule.Without(some, all)) == 0 }
@@ -61,74 +68,8 @@ func (f *frequency) addCause(cause []string, count, nodes int) {
 	f.causes = causes[:min(len(causes), maxCauses)]
 }
 
-func newEventCounter() *eventCounter {
-	return &eventCounter{
-		Counter:  coverage.New(),
-		triggers: make(map[schedule.Trigger]*frequency),
-		needs:    make(map[checkers.Need]int),
-	}
-}
-
-// An observation has the states and events of one test.
-type observation struct {
-	length time.Duration
-	// causes has the faults and settings that may have led to the events. See [explore.Event].
-	causes []string
-	states map[string]bool
-	events map[schedule.Trigger]int
-	// began says for each step that was due, by its number, whether its event happened.
-	began map[int]bool
-
-	// templates counts the log lines of each node by their templates.
-	templates map[string]map[string]int
-}
-
-func lengthOf(history []histories.Event) time.Duration {
-	if len(history) == 0 {
-		return 0
-	}
-	return history[len(history)-1].Time
-}
-
-func (l *ledger) lowSettingsOf(o *trial.Outcome) []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.subject.System.LowSettings(o.Plan.Settings)
-}
-
-// observe reads the history and the logs of a test.
-func observe(o *trial.Outcome, lowSettings []string) observation {
-	history := coverage.AimedAt(o.Run.History)
-	seen := observation{
-		length: lengthOf(o.Run.History),
-		states: coverage.States(o.Run.Nodes, history),
-		events: make(map[schedule.Trigger]int),
-		began:  make(map[int]bool),
-		causes: append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
-	}
-	leaders := make(schedule.Leaders)
-	for i := range history {
-		switch e := &history[i]; {
-		case e.Status != nil:
-			for _, event := range leaders.Report(e.Node, e.Status.Up && e.Status.Role == "leader", e.Status.Term) {
-				seen.events[schedule.Trigger{State: event.State}]++
-			}
-		case e.Fault != nil:
-			began := e.Fault.Phase == histories.Inject || e.Fault.Phase == histories.TookEffect
-			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || began
-		}
-	}
-	seen.templates = make(map[string]map[string]int)
-	for node, path := range o.Run.Logs {
-		seen.templates[node] = countTemplates(path)
-		for template, count := range seen.templates[node] {
-			seen.events[schedule.Trigger{Log: template}] += count
-		}
-	}
-	return seen
-}
-
-// add adds a test that ended at a time of the search.
+// add counts the coverage and the events of a test. at is the time since the search began. If the logs show elections
+// that the statuses do not, add corrects their number in seen.events.
 func (c *eventCounter) add(o *trial.Outcome, seen observation, at time.Duration) {
 	elected := schedule.Trigger{State: schedule.Elected}
 	t := coverage.Test{
@@ -169,14 +110,16 @@ func (c *eventCounter) add(o *trial.Outcome, seen observation, at time.Duration)
 	for need := range needs {
 		c.needs[need]++
 	}
-	c.addEvents(o, seen, o.Role != trial.Drawn && len(o.Faults.Steps) == 0)
+	isCalm := o.Role != trial.Drawn && len(o.Faults.Steps) == 0
+	c.addEvents(o, seen, isCalm)
 }
 
-// addEvents counts the events of a test, and whether its steps have waited for them with success. routine is true for a
-// test without faults.
-func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, routine bool) {
+// addEvents counts the events of a test, and whether its steps have waited for them with success. isCalm is true for a
+// test without faults that does not look for bugs, such as the first one of the calibration.
+func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, isCalm bool) {
 	for trigger, count := range seen.events {
-		if c.triggers[trigger] == nil && (trigger.Log == "" || c.Templates < maxTemplates) {
+		hasRoom := trigger.Log == "" || c.Templates < maxTemplates
+		if c.triggers[trigger] == nil && hasRoom {
 			c.triggers[trigger] = new(frequency)
 			if trigger.Log != "" {
 				c.Templates++
@@ -184,7 +127,7 @@ func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, routine boo
 		}
 		if known := c.triggers[trigger]; known != nil {
 			known.count += count
-			if routine {
+			if isCalm {
 				known.calm = max(known.calm, count)
 			}
 			known.addCause(seen.causes, count, o.Plan.Nodes)
@@ -194,6 +137,7 @@ func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, routine boo
 		}
 	}
 	for i, step := range o.Faults.Steps {
+		// The history numbers the steps from 1.
 		began, due := seen.began[i+1]
 		if step.When == nil || !due || c.triggers[*step.When] == nil {
 			continue

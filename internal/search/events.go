@@ -20,6 +20,7 @@ import (
 
 // This file reads the events by which tests are compared.
 
+// timelineOf returns the timeline of the history and the faults of a run.
 func timelineOf(run *reports.Run) *timeline.Timeline {
 	return timeline.New(run.History, run.Nodes, run.Faults, run.Keys)
 }
@@ -59,7 +60,11 @@ func failedTest(run *reports.Run, family string) contrast.Test {
 func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.Event, found bool) {
 	for _, node := range run.Nodes {
 		lines := timedLines(run, node, until)
-		if at := forbiddenAt(lines, run.Results); at >= 0 && (!found || lines[at].At < first.At) {
+		at := forbiddenAt(lines, run.Results)
+		if at < 0 {
+			continue
+		}
+		if !found || lines[at].At < first.At {
 			first = lines[at]
 			found = true
 		}
@@ -96,6 +101,7 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 	if at := forbiddenAt(lines, run.Results); at >= 0 {
 		lines = lines[:at]
 	}
+	// The empty template counts as seen, so that lines which are too short for a template are omitted.
 	seen := map[string]bool{"": true}
 	for _, e := range slices.Backward(lines) {
 		e.Kind = templateOf(e.Line)

@@ -81,7 +81,7 @@ func newLedger(s *subject.Subject, o Options) *ledger {
 	}
 }
 
-// ask answers a question about the ledger, the subject or a source under the lock.
+// ask calls question while it holds the lock, so that question can read the ledger, the subject and the sources.
 func (l *ledger) ask(question func() bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,6 +131,7 @@ func (l *ledger) Faults() map[string]int { return l.coverage.Faults }
 // LeaveOut implements [drawn.Progress].
 func (l *ledger) LeaveOut(what string) { l.tally.LeaveOut(what) }
 
+// warn prints a warning and adds it to the tally. It takes the lock.
 func (l *ledger) warn(kind, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -155,13 +156,14 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 // hasFoundEnough reports whether the search has a failure, and was not asked to collect more.
 func (l *ledger) hasFoundEnough() bool { return !l.collects && len(l.result.Failures) > 0 }
 
+// reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set.
 func (l *ledger) reportProgress() {
 	if l.progress != nil {
 		l.progress(l.tally.Tests(), len(l.result.Failures))
 	}
 }
 
-// note adds a remark to the result, once.
+// note adds a remark to the result, unless the result already has it. It does not take the lock.
 func (l *ledger) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(l.result.Notes, text) {
 		l.result.Notes = append(l.result.Notes, text)

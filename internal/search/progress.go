@@ -14,15 +14,22 @@ import (
 
 // When the output is a log, the interval between two lines of progress grows, so that they do not push the result off
 // the screen. The lines never stop, because some CI systems end a job that is silent for ten minutes.
-const minLogInterval, maxLogInterval = 10 * time.Second, 9 * time.Minute
+const (
+	minLogInterval    = 10 * time.Second
+	maxLogInterval    = 9 * time.Minute
+	logIntervalGrowth = 3
+)
 
-// showProgress prints the state until stop is called.
+// showProgress starts a goroutine that prints the progress line from time to time. stop ends the goroutine, and returns
+// after it has erased the line.
 func (l *ledger) showProgress() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var showing sync.WaitGroup
 	showing.Go(func() {
-		for pause := minLogInterval; wait.Sleep(ctx, l.line.Interval(pause)); pause = min(3*pause, maxLogInterval) {
-			l.line.Show(l.state())
+		pause := minLogInterval
+		for wait.Sleep(ctx, l.line.Interval(pause)) {
+			l.line.Show(l.progressLine())
+			pause = min(logIntervalGrowth*pause, maxLogInterval)
 		}
 		l.line.Erase()
 	})
@@ -32,25 +39,10 @@ func (l *ledger) showProgress() (stop func()) {
 	}
 }
 
-// say prints a permanent line.
-func (l *ledger) say(format string, args ...any) {
-	l.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), l.line.Width()))
-}
-
-// indented prints the permanent lines of another package.
-type indented struct{ line *progress.Line }
-
-func (i indented) Write(text []byte) (int, error) {
-	i.line.Say("  " + strings.TrimSuffix(string(text), "\n"))
-	return len(text), nil
-}
-
-// state returns the line of progress.
-func (l *ledger) state() string {
+// progressLine returns the elapsed time and what the search has done so far. It takes the lock of the ledger.
+func (l *ledger) progressLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := &l.result
-	c := l.coverage
 	elapsed := inSeconds(time.Since(l.subject.Started))
 	line := fmt.Sprintf("%s of %s  ", elapsed, inSeconds(l.subject.Budget))
 	if l.subject.OnlyRules != nil || l.subject.Tests > 0 {
@@ -60,22 +52,37 @@ func (l *ledger) state() string {
 	if l.subject.Left() < 0 {
 		return line + "waiting for the last tests"
 	}
-	if r.Calibration == nil && l.hasCalibration {
+	if l.result.Calibration == nil && l.hasCalibration {
 		return line + "calibrating"
 	}
 	return line + strings.Join([]string{
 		reports.Plural(l.tally.Tests(), "test"),
-		reports.Plural(c.FaultCount(), "fault"),
-		reports.Plural(c.Elections, "election"),
-		reports.Plural(c.States, "state"),
-		reports.Plural(len(r.Failures), "failure"),
+		reports.Plural(l.coverage.FaultCount(), "fault"),
+		reports.Plural(l.coverage.Elections, "election"),
+		reports.Plural(l.coverage.States, "state"),
+		reports.Plural(len(l.result.Failures), "failure"),
 	}, ", ")
 }
 
-// inSeconds is [reports.Duration] without the parts of a second.
+// inSeconds formats a duration for a message. Below two minutes it gives whole seconds, and from there on it is like
+// [reports.Duration].
 func inSeconds(d time.Duration) string {
 	if d < 2*time.Minute {
 		return fmt.Sprintf("%d s", d/time.Second)
 	}
 	return strings.TrimSuffix(reports.Duration(d), " 0 s")
+}
+
+// say prints a message that stays on the screen, unlike the progress line. It does not take the lock of the ledger.
+func (l *ledger) say(format string, args ...any) {
+	l.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), l.line.Width()))
+}
+
+// indented is an [io.Writer] that prints each write as an indented message, without disturbing the progress line.
+type indented struct{ line *progress.Line }
+
+// Write implements [io.Writer]. It never fails.
+func (i indented) Write(text []byte) (int, error) {
+	i.line.Say("  " + strings.TrimSuffix(string(text), "\n"))
+	return len(text), nil
 }

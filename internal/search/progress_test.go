@@ -12,7 +12,7 @@ func TestOnlyASearchWithACalibrationSaysThatItCalibrates(t *testing.T) {
 	for isNear, want := range map[bool]string{false: "calibrating", true: "0 tests"} {
 		s := newSearch(Options{Plan: harness.DefaultPlan(), Budget: time.Hour, Near: isNear})
 		s.subject.Started = time.Now()
-		if got := s.ledger.state(); !strings.Contains(got, want) {
+		if got := s.ledger.progressLine(); !strings.Contains(got, want) {
 			t.Errorf("the progress is %q, want %q", got, want)
 		}
 	}

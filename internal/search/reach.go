@@ -66,6 +66,7 @@ func (r *reach) add(o *trial.Outcome) {
 	}
 }
 
+// worksWith reports whether a test with that many nodes was decided.
 func (r *reach) worksWith(nodes int) bool { return r.sizes[nodes] != nil && r.sizes[nodes].decided > 0 }
 
 // narrow keeps later tests from using a value that the system does not promise, and with which this undecided test did
@@ -74,7 +75,8 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 	if o.LacksPreload() {
 		return l.leaveOutPreload(o.Plan.Preload)
 	}
-	blamesHarness := o.HarnessFailed() && (o.Began() || !l.subject.Timing.WallClock)
+	failedToStartInRealTime := !o.Began() && l.subject.Timing.WallClock
+	blamesHarness := o.HarnessFailed() && !failedToStartInRealTime
 	if o.WasOverloaded || o.Role != trial.Drawn || blamesHarness || o.Lost() {
 		return false
 	}
@@ -95,7 +97,11 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 		return false
 	case mayAvoidSize && plan.Nodes < subject.CalibrationNodes:
 		l.subject.System.MinNodes = max(l.subject.System.MinNodes, plan.Nodes+1)
-		l.tally.LeaveOut(trial.ClustersOf(plan.Nodes) + strings.Repeat(" or fewer", plan.Nodes-1) + ", which did not start")
+		sizes := trial.ClustersOf(plan.Nodes)
+		if plan.Nodes > 1 {
+			sizes += " or fewer"
+		}
+		l.tally.LeaveOut(sizes + ", which did not start")
 	case mayAvoidSize && !slices.ContainsFunc(l.sizesAbove(plan.Nodes), l.reach.worksWith):
 		l.subject.System.MaxNodes = min(cmp.Or(l.subject.System.MaxNodes, plan.Nodes), plan.Nodes-1)
 		l.tally.LeaveOut(trial.ClustersOf(plan.Nodes) + " or more, which did not start")
@@ -109,11 +115,14 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 	return true
 }
 
+// sizesAbove returns the cluster sizes above nodes with which tests have run.
 func (l *ledger) sizesAbove(nodes int) []int {
 	return lists.Filter(slices.Collect(maps.Keys(l.reach.sizes)), func(size int) bool { return size > nodes })
 }
 
-// narrowValueSize lowers the size of values after an undecided test that had larger ones than any decided test.
+// narrowValueSize lowers the size of values for later tests, after an undecided test that had larger ones than any
+// decided test. The new limit is a quarter of size, or the largest size that has worked. It reports whether size was to
+// blame.
 func (l *ledger) narrowValueSize(size harness.Bytes) bool {
 	if size <= l.reach.valueSize || l.subject.Set[plankey.ValueSize] {
 		return false
@@ -133,6 +142,7 @@ func (l *ledger) nameUndecidedValues() {
 	name := func(value string, a *attempts, promised bool) {
 		switch {
 		case a.decided > 0 || a.tests == 0:
+			// The value has worked, or no test counts against it.
 		case promised && a.tests >= maxUndecided:
 			l.tally.Obstruct(harness.StatusUnknown, fmt.Sprintf("None of the %d tests with %s was decided", a.tests, value))
 		default:

@@ -93,7 +93,8 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 	return true, hasReports
 }
 
-// noteFirstWarning names the report of a test that has the first warning of its kind, and reports whether it has.
+// noteFirstWarning adds a note with the report of the test for each warning whose kind the tally has not seen yet. It
+// reports whether there was such a warning.
 func (l *ledger) noteFirstWarning(o *trial.Outcome, warnings []rundir.Warning) (isFirst bool) {
 	for _, warning := range warnings {
 		if !l.tally.HasWarning(warning.Kind) {
@@ -126,6 +127,7 @@ func (l *ledger) keep(o *trial.Outcome) {
 	l.noteUnwritten(o.Redraw())
 }
 
+// noteUnwritten adds a note to the result if err, the result of writing a report, is not nil.
 func (l *ledger) noteUnwritten(err error) {
 	if err != nil {
 		l.note("a report was not written: %v", err)
@@ -145,21 +147,24 @@ const maxKept = 20
 // addPassed counts a valid test, and reports whether its run is kept as an example. The examples are the very first
 // run, and the first drawn test in which a fault took effect.
 func (l *ledger) addPassed(o *trial.Outcome) bool {
-	counts := o.Role == trial.Drawn && o.Classify().Outcome == tally.Passed
-	if counts && (len(o.EffectiveFaults()) > 0 || l.subject.Plan.Faultless()) {
+	isPassedDrawnTest := o.Role == trial.Drawn && o.Classify().Outcome == tally.Passed
+	hadFault := len(o.EffectiveFaults()) > 0
+	hadWantedFaults := hadFault || l.subject.Plan.Faultless()
+	if isPassedDrawnTest && hadWantedFaults {
 		l.tally.Add(tally.Passed, 1)
 	} else {
 		l.tally.Add(tally.Calm, 1)
 	}
 	for _, entry := range l.subject.NamedFaults() {
-		l.tally.AddNamed(entry, counts && o.HadEffectOf(entry))
+		l.tally.AddNamed(entry, isPassedDrawnTest && o.HadEffectOf(entry))
 	}
-	isExample := counts && len(o.EffectiveFaults()) > 0 && o.Rule() == "" && !l.hasExample
+	isExample := isPassedDrawnTest && hadFault && o.Rule() == "" && !l.hasExample
 	l.hasExample = l.hasExample || isExample
 	return l.lastRun == "" || isExample
 }
 
-// addFailure counts a violation, and reports whether it is the first with its kind and cause.
+// addFailure counts a violation, and reports whether it is the first with its kind and cause. In that case it also
+// keeps the run, and stops the search unless that collects further failures.
 func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 	l.tally.Add(tally.Violation, 1)
 	l.timedCheckers[violation.Checker] = violation.Timed

@@ -12,7 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// replayAll says of each failure in virtual time whether its test gives the same history in a new process.
+// replayAll runs the test of each failure again in a new process, and records in the failure whether the history was
+// the same. It does nothing in real time.
 func (s *shrinker) replayAll(ctx context.Context) {
 	if s.subject.Timing.WallClock {
 		return
@@ -44,6 +45,7 @@ func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, 
 	if err != nil {
 		return replay.Comparison{}, err
 	}
+	// The simulators of earlier tests are ended, so that this run gets a new process.
 	virtual.EndSimulators()
 	result, err := trial.RunOptions.Run(ctx, saved.Plan)
 	if err != nil {

@@ -20,6 +20,9 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+// noBudget is the budget of the rules if the user has set none. No checklist takes that long.
+const noBudget = 24 * time.Hour
+
 // Rules is like [Run], but runs only the scripts of some rules of Raft, each once and within RulesBudget. A name
 // selects a rule or a topic, and without names all rules run. The scripts choose the faults, the workload and the
 // number of nodes, whatever the plan has.
@@ -43,6 +46,8 @@ func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration
 	return Run(ctx, o)
 }
 
+// selectRules returns the rules that have one of the names as their name or topic, or all rules if there are no names.
+// An unknown name is a usage error.
 func selectRules(names []string) ([]rules.Rule, error) {
 	var valid []string
 	for _, rule := range rules.All {
@@ -90,11 +95,13 @@ func (c *conclusion) concludeRules() {
 // isOnlySetAside reports whether a rule would have held if its valid run had not set something aside. A rule about
 // reads does not count, because the system may not promise it at all.
 func isOnlySetAside(line reports.Rule) bool {
+	// Each line of the checklist was made from a rule, so the lookup cannot fail.
 	rule, _ := rules.Named(line.Name)
 	return line.Result == reports.RuleNotApplicable && strings.HasPrefix(line.Why, aside.Prefix) && !rule.Reads
 }
 
-// summarizeRules lets the headline count the results of the rules. The advice of a search is about its drawn tests.
+// summarizeRules adds the results of the rules to the headline. If the search has tested only rules, it also removes
+// the budget, the advice and the list of untested things from the result, because these concern drawn tests.
 func (c *conclusion) summarizeRules() {
 	result := &c.ledger.result
 	if c.subject.OnlyRules == nil {
@@ -114,9 +121,6 @@ func (c *conclusion) summarizeRules() {
 	}
 	result.Headline += result.Rules.Omissions(faultspec.MachineLacks, faultspec.ClusterLacks, faultspec.SystemLacks)
 }
-
-// noBudget is the budget of the rules if the user has set none. No checklist takes that long.
-const noBudget = 24 * time.Hour
 
 // estimateRules says how long the rules that have not begun will take, and whether the budget is too short for that.
 func (s *search) estimateRules() {
@@ -142,7 +146,7 @@ func (s *search) estimateRules() {
 	s.ledger.say("%s", text)
 }
 
-// noteRulesLeft lists the rules for which the budget was too short, in the form in which checker rules takes them.
+// noteRulesLeft lists the rules for which the budget was too short, so that they can be passed to "checker rules".
 func (c *conclusion) noteRulesLeft() {
 	left := lists.Filter(c.ledger.result.Rules, func(line reports.Rule) bool { return line.NotTried })
 	if len(left) > 0 {

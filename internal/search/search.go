@@ -201,7 +201,7 @@ func (s *search) search(ctx context.Context) error {
 // finish concludes and saves a search. ended is the error that has ended its tests, or nil.
 func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration, error) {
 	if err := s.ledger.tally.Absorb(&s.ledger.result, ended); err != nil {
-		// The directory has no result.
+		// The directory has no result, so it is removed. If that fails, err is still the error that matters.
 		_ = os.RemoveAll(s.ledger.result.Dir)
 		return nil, err
 	}
@@ -212,8 +212,8 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	if s.options.RulesBudget > 0 && s.subject.OnlyRules != nil && ctx.Err() == nil {
 		c.noteRulesLeft()
 	}
+	// The result is saved before shrinking too, because a CI job may not wait for that.
 	if err := s.ledger.tally.Absorb(&s.ledger.result, c.save()); err != nil {
-		// The result is saved before shrinking too, because a CI job may not wait for that.
 		return nil, err
 	}
 	failures := s.shrinker()
@@ -259,7 +259,7 @@ func newSearchOf(o Options, of *subject.Subject) *search {
 	}
 	if !of.Set[plankey.CheckMemory] {
 		// The limit applies to the whole process, so it must suffice for all concurrent tests.
-		of.Plan.CheckMemory = checkMemory(of.Plan.CheckMemory, judged)
+		of.Plan.CheckMemory = checkMemoryLimit(of.Plan.CheckMemory, judged)
 	}
 	s.runner = &runner{
 		subject: of,
@@ -321,6 +321,14 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	s.ledger.tally.LeaveOut(s.subject.Described.LeftOut...)
 	s.subject.Plan.Name = cmp.Or(s.subject.Plan.Name, "explore-"+s.subject.Described.Name)
 	s.subject.Started = time.Now()
+	if err := s.beginResult(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// beginResult fills in the part of the result that is known before the first test, and creates its directory.
+func (s *search) beginResult() (err error) {
 	s.ledger.result = reports.Exploration{
 		Name:        s.subject.Plan.Name,
 		System:      s.subject.Described.Name,
@@ -342,9 +350,9 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	}
 	s.ledger.result.Dir, err = harness.NewTimeDirectory(s.subject.Plan.Runs, rundir.SearchesName, s.subject.Started)
 	if err != nil {
-		return nil, fmt.Errorf("create the directory of the search: %w", err)
+		return fmt.Errorf("create the directory of the search: %w", err)
 	}
-	return s, nil
+	return nil
 }
 
 // ChangedKeys returns the keys of a plan that have another value than by default.
@@ -369,6 +377,7 @@ func (s *search) limit() string {
 	return inSeconds(s.subject.Budget)
 }
 
+// releaseComparison returns the step that compares the working copy with its release.
 func (s *search) releaseComparison() *releaseComparison {
 	return &releaseComparison{
 		subject:  s.subject,
@@ -379,6 +388,7 @@ func (s *search) releaseComparison() *releaseComparison {
 	}
 }
 
+// conclusion returns the step that completes the result. It must be called after the last test.
 func (s *search) conclusion() *conclusion {
 	return &conclusion{
 		subject:        s.subject,
@@ -389,6 +399,7 @@ func (s *search) conclusion() *conclusion {
 	}
 }
 
+// shrinker returns the step that repeats and shrinks the failures.
 func (s *search) shrinker() *shrinker {
 	return &shrinker{
 		subject:  s.subject,

@@ -32,7 +32,7 @@ type shrinker struct {
 	parallel int
 }
 
-// shrinkConfidence is lower than in checker shrink, since a search has little time for many cases.
+// shrinkConfidence is lower than the default of "checker shrink", since a search has little time for many cases.
 const shrinkConfidence = 0.75
 
 // At least one part in variantsShare of the time for a failure remains for its variants.
@@ -89,6 +89,7 @@ func (s *shrinker) runsBeside(first string) (dirs []string) {
 		dir := filepath.Join(filepath.Dir(first), other.Name())
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
 		isKept := dir == first || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
+		// A name that is not a time gives the zero time, so its directory counts as older than the search.
 		made, _ := harness.DirectoryTime(other.Name())
 		isFromThisSearch := !made.Before(s.subject.Started.Truncate(time.Second))
 		if isFromThisSearch && !isKept {

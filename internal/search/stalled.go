@@ -58,6 +58,7 @@ func (r *runner) watchStall(ctx context.Context) (running context.Context, done 
 				cancel(trial.ErrStuck)
 			}
 			if ctx.Err() != nil {
+				// Only a stalled test may go on, and only if ctx has ended with the budget and not because the search stops.
 				if !stalled || r.subject.Left() > 0 || wait.Closed(r.stopped) {
 					return
 				}

@@ -15,8 +15,8 @@ import (
 // maxLogBytes is how much of the log of one node is read in one test.
 const maxLogBytes = 4 << 20
 
-// templateOf returns a regular expression for the lines with the same words as this one, or "" if it has fewer than
-// two.
+// templateOf returns a regular expression for the log lines that have the same words as line. It returns "" if line has
+// fewer than two words.
 func templateOf(line string) string {
 	if words := loglines.Words(line); len(words) > 1 {
 		return lists.Join(words, ".+", regexp.QuoteMeta)
@@ -42,7 +42,8 @@ func countTemplates(path string) map[string]int {
 	return counts
 }
 
-// eachLine calls do with the first lines of a log, and with the offsets at which they begin.
+// eachLine calls do with each line in the first maxLogBytes of a log, and with the offset at which the line begins. It
+// stops silently at an error, so a log that cannot be opened has no lines.
 func eachLine(path string, do func(line string, offset int64)) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -82,6 +82,7 @@ func (d *driver) phases() []phase {
 	return []phase{withRules, afterRules}
 }
 
+// always makes a turn due in every round.
 func always(int, int) bool { return true }
 
 // oneIn makes a turn due in the last of each n rounds.
@@ -115,7 +116,7 @@ func (d *driver) isDrawnTestDue(round, begun int) bool {
 	return round >= dueIn
 }
 
-// testsPerLifecycle is the most rounds between two tests of the promises under the key survives of a system file.
+// testsPerLifecycle is the most rounds between two tests of the promises under the key "survives" of a system file.
 const testsPerLifecycle = 24
 
 // lifecycleDistance returns the number of rounds between two tests of promises. A pass is one test of each kind. The

@@ -20,23 +20,26 @@ type Evidence struct {
 }
 
 const (
-	// farMore is how many times as often the working copy must fail.
-	farMore = 4
+	// A finding is new only if the working copy fails at least minFailureRatio times as often as the release.
+	minFailureRatio = 4
 	// significance is the highest p-value at which a finding is new. It is low because a search checks several findings
 	// after each variant. It takes seven failures in seven variants, or about ten in many.
 	significance = 0.001
-	// variantsPerFailure is how rare a failure of the working copy may be, and still be worth further variants.
+	// variantsPerFailure is the number of further variants that each failure of the working copy earns.
 	variantsPerFailure = 10
-	// minOwnFailures is the number of failures that suffices at the end, if the release has had none.
+	// minOwnFailures is the number of failures of the working copy that make a finding new when the comparison ends, if
+	// the release has had none.
 	minOwnFailures = 5
 )
 
 // IsNew reports whether the working copy fails far more often, beyond chance.
-func (e Evidence) IsNew() bool { return e.InCopy >= farMore*e.InRelease && e.chance() <= significance }
+func (e Evidence) IsNew() bool {
+	return e.InCopy >= minFailureRatio*e.InRelease && e.chance() <= significance
+}
 
 // IsSuspicious reports whether further variants may soon show that the finding is new.
 func (e Evidence) IsSuspicious() bool {
-	isFarMore := e.InCopy+e.Repeated >= farMore*(e.InRelease+e.Shared)
+	isFarMore := e.InCopy+e.Repeated >= minFailureRatio*(e.InRelease+e.Shared)
 	// Each failure of the working copy earns further variants, beyond the few that every finding gets.
 	allowedVariants := variantsPerFailure*e.InCopy + min(1+e.Repeated, variantsPerFailure)
 	return isFarMore && e.Variants < allowedVariants

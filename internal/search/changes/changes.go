@@ -53,6 +53,7 @@ func Read(ctx context.Context, sources []statements.Source, base string) (*Set, 
 		module = moduleOf(dir)
 		s.modules[module] = true
 	}
+	// module is now the module of the last file, which is in the main checkout.
 	var err error
 	s.root = workcopy.CheckoutOf(ctx, module)
 	s.start, err = s.addCheckout(ctx, s.root, base)
@@ -62,32 +63,8 @@ func Read(ctx context.Context, sources []statements.Source, base string) (*Set, 
 	if err != nil {
 		return &Set{problems: []string{unknownIn(module, err).Error()}}, nil
 	}
-	isRead := map[string]bool{s.root: true}
-	for _, other := range slices.Sorted(maps.Keys(s.modules)) {
-		checkout := workcopy.CheckoutOf(ctx, other)
-		if isRead[checkout] {
-			continue
-		}
-		isRead[checkout] = true
-		if _, err := s.addCheckout(ctx, checkout, ""); err != nil {
-			s.problems = append(s.problems, unknownIn(other, err).Error())
-		}
-	}
+	s.addOtherCheckouts(ctx)
 	return s, nil
-}
-
-func unknownIn(dir string, cause error) error {
-	return fmt.Errorf("the changed lines of %s are unknown: %w", dir, cause)
-}
-
-// moduleOf returns the nearest directory with a go.mod, or dir itself if there is none.
-func moduleOf(dir string) string {
-	for root := dir; root != filepath.Dir(root); root = filepath.Dir(root) {
-		if files.Exists(filepath.Join(root, "go.mod")) {
-			return root
-		}
-	}
-	return dir
 }
 
 // Report replaces the marks in the coverage of a search by what they say about the changed lines. A nil set leaves
@@ -101,6 +78,23 @@ func (s *Set) Report(coverage *reports.Coverage) {
 		f.addTo(coverage.Changed, coverage.Marks)
 	}
 	coverage.Marks = nil
+}
+
+// addOtherCheckouts adds the changed files of the modules outside the main checkout, each compared with its own merge
+// base. A checkout that cannot be read is recorded in s.problems.
+func (s *Set) addOtherCheckouts(ctx context.Context) {
+	isRead := map[string]bool{s.root: true}
+	for _, module := range slices.Sorted(maps.Keys(s.modules)) {
+		checkout := workcopy.CheckoutOf(ctx, module)
+		if isRead[checkout] {
+			continue
+		}
+		isRead[checkout] = true
+		// The result names only the commit of the main checkout.
+		if _, err := s.addCheckout(ctx, checkout, ""); err != nil {
+			s.problems = append(s.problems, unknownIn(module, err).Error())
+		}
+	}
 }
 
 // addCheckout adds the changed files of a checkout, and returns the commit that they were compared with.
@@ -175,4 +169,19 @@ func isIgnoredByBuild(name string) bool {
 	isHidden := strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
 	isForTests := name == "testdata" || strings.HasSuffix(name, "_test.go")
 	return isHidden || isForTests || name == "vendor"
+}
+
+// unknownIn returns the error for a module whose changes cannot be read.
+func unknownIn(dir string, cause error) error {
+	return fmt.Errorf("the changed lines of %s are unknown: %w", dir, cause)
+}
+
+// moduleOf returns the nearest directory with a go.mod, or dir itself if there is none.
+func moduleOf(dir string) string {
+	for root := dir; root != filepath.Dir(root); root = filepath.Dir(root) {
+		if files.Exists(filepath.Join(root, "go.mod")) {
+			return root
+		}
+	}
+	return dir
 }

@@ -79,6 +79,7 @@ func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
 		state := m.stateOf(line)
 		switch state {
 		case "":
+			// All of the line has run.
 			result.Ran++
 		case previous:
 			last := &result.Places[len(result.Places)-1]
@@ -91,10 +92,11 @@ func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
 	}
 }
 
-// stateOf returns what a line lacks, or "" if all of it has run.
+// stateOf says in which way a line has not run completely. It returns "" if all of the line has run.
 func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	var spans []statements.Span
 	for _, at := range line.words {
+		// The span of the enclosing function matters only for removed code.
 		if span, _, found := m.layout.SpansAt(at); found {
 			spans = append(spans, span)
 		}
@@ -131,8 +133,9 @@ func (m *measuredFile) whyUnmarked() reports.LineState {
 // branchStart matches the first line of a branch, which is not reached through the code above it.
 var branchStart = lazy.Compile(`^\s*(case|default|} else) `)
 
-// addRemoval adds the place of removed code by the line that follows it now. A test that comes there need not have run
-// that code, which may have had a condition, so the place is listed in any case.
+// addRemoval lists the place from which code was removed, under the line that follows it now. The place is listed even
+// if a test has reached it, because the removed code may have had a condition that the test does not meet. hunk.From
+// must be positive.
 func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hunk) {
 	gap := m.lines[hunk.From-1].end
 	if len(hunk.Removed) == 0 || m.isInHead(gap) {
@@ -154,6 +157,7 @@ func (m *measuredFile) isSet(mark int) bool {
 	return m.FirstMark+mark < len(m.marks) && m.marks[m.FirstMark+mark] != 0
 }
 
+// placeOf returns the entry of the result for a single line in the given state.
 func (m *measuredFile) placeOf(line codeLine, state reports.LineState) reports.ChangedPlace {
 	return reports.ChangedPlace{
 		File:     m.name,

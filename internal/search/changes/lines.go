@@ -17,7 +17,8 @@ type codeLine struct {
 	text string
 	// words has the positions of the tokens other than punctuation.
 	words []token.Pos
-	end   token.Pos
+	// end is the position after the last token.
+	end token.Pos
 }
 
 // punctuation has the tokens that do nothing by themselves.
@@ -26,7 +27,8 @@ var punctuation = lists.Set([]token.Token{
 	token.SEMICOLON, token.ELSE,
 })
 
-// codeLines returns the lines of a file, which need not be valid Go. A string of several lines counts as its first one.
+// codeLines returns the lines of a file that have code. The file need not be valid Go. A string literal that spans
+// several lines belongs to the line on which it begins.
 func codeLines(text string) (lines []codeLine) {
 	file := token.NewFileSet().AddFile("", -1, len(text))
 	var tokens scanner.Scanner
@@ -39,6 +41,7 @@ func codeLines(text string) (lines []codeLine) {
 		case kind == token.EOF:
 			return lines
 		case kind == token.SEMICOLON && literal == "\n":
+			// The scanner has inserted this semicolon at the end of a line.
 			continue
 		case kind == token.RBRACE:
 			depth = max(0, depth-1)
@@ -52,6 +55,7 @@ func codeLines(text string) (lines []codeLine) {
 			spelled.WriteString(strings.Repeat("\t", depth))
 		}
 		word := cmp.Or(literal, kind.String())
+		// The line breaks in a raw string are replaced, so that text stays a single line.
 		spelled.WriteString(strings.ReplaceAll(word, "\n", "\x00") + " ")
 		line := &lines[len(lines)-1]
 		line.text = spelled.String()
@@ -65,6 +69,7 @@ func codeLines(text string) (lines []codeLine) {
 	}
 }
 
+// joinLines returns the normalized text of a file, which is what the diff compares.
 func joinLines(lines []codeLine) string {
 	return lists.Join(lines, "", func(line codeLine) string { return line.text + "\n" })
 }

@@ -47,6 +47,53 @@ const (
 	minOverlap  = 0.8
 )
 
+// Shared returns the events of a failed test that best separate the failed tests from the passed ones, with the best
+// event first. It returns none if there are too few tests.
+func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
+	if failed.count < minFailed || passed.count < minPassed {
+		return nil
+	}
+	var candidates []candidate
+	for _, e := range lastOfEachKind(test.Events, test.Affected) {
+		candidates = append(candidates, candidatesOf(e, test.Affected, failed, passed)...)
+	}
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score(), a.score()) })
+	candidates = append(lists.Filter(candidates, candidate.separates),
+		lists.Filter(candidates, candidate.separatesPartly)...)
+	var shared []evidence.SharedEvent
+	for len(candidates) > 0 {
+		best := candidates[0]
+		isSame := func(c candidate) bool { return best.isSameAs(c, failed, passed) }
+		shared = append(shared, merge(lists.Filter(candidates, isSame)))
+		candidates = slices.DeleteFunc(candidates, isSame)
+	}
+	// An event that is much more common in the passed tests than the best event is dropped.
+	shared = lists.Filter(shared, func(e evidence.SharedEvent) bool {
+		return e.Passed.Fraction() <= shared[0].Passed.Fraction()+maxExcess
+	})
+	// A procedure logs many lines, which must leave room for the event that says in plain words what it is.
+	if named := slices.IndexFunc(shared, func(e evidence.SharedEvent) bool { return e.Kind != "" }); named >= maxShown {
+		shared[maxShown-1] = shared[named]
+	}
+	return shared[:min(len(shared), maxShown)]
+}
+
+// lastOfEachKind returns one event of each kind: the last one on the given node, or the last one on any node if that
+// node has none. The kinds that occurred last come first.
+func lastOfEachKind(events []Event, node string) (last []Event) {
+	positions := make(map[string]int)
+	for _, e := range slices.Backward(events) {
+		switch at, has := positions[e.Kind]; {
+		case !has:
+			positions[e.Kind] = len(last)
+			last = append(last, e)
+		case e.Node == node && last[at].Node != node:
+			last[at] = e
+		}
+	}
+	return last
+}
+
 // candidate is an event of the failed run, with the counts of its kind.
 type candidate struct {
 	Event
@@ -95,75 +142,13 @@ func (c candidate) separatesPartly() bool {
 	return !c.separates() && share >= minPartialShare && share >= minRatio*c.passed.Fraction() && c.chance() <= maxChance
 }
 
-// Shared returns the events of a failed test that tell most, the best one first. It returns none if there are too few
-// tests.
-func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
-	if failed.count < minFailed || passed.count < minPassed {
-		return nil
-	}
-	var candidates []candidate
-	for _, e := range lastOfEachKind(test.Events, test.Affected) {
-		candidates = append(candidates, candidatesOf(e, test.Affected, failed, passed)...)
-	}
-	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score(), a.score()) })
-	candidates = append(lists.Filter(candidates, candidate.separates),
-		lists.Filter(candidates, candidate.separatesPartly)...)
-	var shared []evidence.SharedEvent
-	for len(candidates) > 0 {
-		best := candidates[0]
-		isSame := func(c candidate) bool { return best.isSameAs(c, failed, passed) }
-		shared = append(shared, merge(lists.Filter(candidates, isSame)))
-		candidates = slices.DeleteFunc(candidates, isSame)
-	}
-	shared = lists.Filter(shared, func(e evidence.SharedEvent) bool {
-		return e.Passed.Fraction() <= shared[0].Passed.Fraction()+maxExcess
-	})
-	// A procedure logs many lines, which must leave room for the event that says in plain words what it is.
-	if named := slices.IndexFunc(shared, func(e evidence.SharedEvent) bool { return e.Kind != "" }); named >= maxShown {
-		shared[maxShown-1] = shared[named]
-	}
-	return shared[:min(len(shared), maxShown)]
-}
-
-// lastOfEachKind returns the last event of each kind on a node, or else on any, the latest first.
-func lastOfEachKind(events []Event, node string) (last []Event) {
-	positions := make(map[string]int)
-	for _, e := range slices.Backward(events) {
-		switch at, has := positions[e.Kind]; {
-		case !has:
-			positions[e.Kind] = len(last)
-			last = append(last, e)
-		case e.Node == node && last[at].Node != node:
-			last[at] = e
-		}
-	}
-	return last
-}
-
 // score returns the Ochiai coefficient. Both sets of tests weigh the same in it, however many a search has of each.
 func (c candidate) score() float64 {
 	return c.weighted / math.Sqrt(c.weighted+c.passed.Fraction())
 }
 
+// chance returns the probability that the event is so much more frequent in the failed tests by accident.
 func (c candidate) chance() float64 { return Fisher(c.failed, c.passed) }
-
-// Fisher returns the one-sided p-value of Fisher's exact test. That is the probability that the first group of tests
-// would have at least its share by accident, if the groups did not differ.
-func Fisher(first, second evidence.Share) (p float64) {
-	all, with := first.Of+second.Of, first.With+second.With
-	for k := first.With; k <= min(with, first.Of); k++ {
-		p += math.Exp(logChoose(first.Of, k) + logChoose(second.Of, with-k) - logChoose(all, with))
-	}
-	return p
-}
-
-func logChoose(n, k int) float64 { return logFactorial(n) - logFactorial(k) - logFactorial(n-k) }
-
-func logFactorial(n int) float64 {
-	// The sign is ignored, because a factorial is positive.
-	value, _ := math.Lgamma(float64(n + 1))
-	return value
-}
 
 // isSameAs reports whether two candidates tell of the same thing, as the lines of one procedure do.
 func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
@@ -177,8 +162,10 @@ func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
 	return (c.At-other.At).Abs() <= maxDistance && float64(both) >= minOverlap*float64(either)
 }
 
-// merge returns the best event of the timeline among some candidates, with the best line. Either may be missing.
+// merge combines candidates that describe the same thing, and are sorted with the best one first. The result has the
+// best event of the timeline and the best log line among them, of which one may be missing. same must not be empty.
 func merge(same []candidate) evidence.SharedEvent {
+	// If all candidates are log lines, the best line supplies the counts.
 	c := same[max(0, slices.IndexFunc(same, func(c candidate) bool { return c.Line == "" }))]
 	e := evidence.SharedEvent{
 		Node:       c.Node,

@@ -19,7 +19,8 @@ type Test struct {
 	Family string
 }
 
-// Tests are tests with the same result. The zero value has none. It is not safe for concurrent use.
+// Tests is a set of tests with the same result, such as all passed ones. The zero value is an empty set. It is not safe
+// for concurrent use.
 type Tests struct {
 	count int
 	// with has the set of tests for each feature, with one bit for each test.
@@ -40,7 +41,7 @@ const (
 	maxFeatures = 200_000
 )
 
-// Add adds a test.
+// Add adds a test. It does nothing once [Tests.IsFull] is true.
 func (t *Tests) Add(test Test) {
 	if t.IsFull() {
 		return
@@ -60,25 +61,18 @@ func (t *Tests) Add(test Test) {
 	t.count++
 }
 
-// include adds a test, by its number, to the set of a key.
-func include[K comparable](sets map[K]*big.Int, key K, test int) {
-	if sets[key] == nil {
-		sets[key] = new(big.Int)
-	}
-	sets[key].SetBit(sets[key], test, 1)
-}
-
 // Len returns the number of tests.
 func (t *Tests) Len() int { return t.count }
 
-// Families returns the number of their families.
+// Families returns the number of families among the tests. See [Test].Family.
 func (t *Tests) Families() int { return len(t.families) }
 
 // IsFull reports whether further tests are left out.
 func (t *Tests) IsFull() bool { return t.count >= maxTests || len(t.with) >= maxFeatures }
 
+// share returns how many of the tests have a feature.
 func (t *Tests) share(f feature) evidence.Share {
-	return evidence.Share{With: inBoth(t.with[f], t.with[f]), Of: t.count}
+	return evidence.Share{With: sizeOf(t.with[f]), Of: t.count}
 }
 
 // withBoth counts the tests that have two kinds of events, which may be the same.
@@ -93,13 +87,16 @@ func (t *Tests) weightedShare(f feature, weigh func(size float64) float64) float
 	// The fixed order makes equal shares have equal rounding errors.
 	for _, name := range slices.Sorted(maps.Keys(t.families)) {
 		family := t.families[name]
-		size := float64(inBoth(family, family))
+		size := float64(sizeOf(family))
 		weight := weigh(size)
 		with += weight * float64(inBoth(family, t.with[f])) / size
 		all += weight
 	}
 	return with / all
 }
+
+// sizeOf counts the tests in a set, which may be nil.
+func sizeOf(set *big.Int) int { return inBoth(set, set) }
 
 // inBoth counts the tests that are in two sets, which may be nil.
 func inBoth(a, b *big.Int) (count int) {
@@ -110,4 +107,12 @@ func inBoth(a, b *big.Int) (count int) {
 		count += bits.OnesCount(uint(word))
 	}
 	return count
+}
+
+// include adds a test, by its number, to the set of a key.
+func include[K comparable](sets map[K]*big.Int, key K, test int) {
+	if sets[key] == nil {
+		sets[key] = new(big.Int)
+	}
+	sets[key].SetBit(sets[key], test, 1)
 }

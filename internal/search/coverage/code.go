@@ -9,8 +9,9 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// packagesOf returns the coverage of each package of a program, sorted by path. It leaves out the code for tests,
-// unless such code of the same file has run, which shows that it is a part of the program after all.
+// packagesOf returns the coverage of each package of a program, sorted by path. It leaves out the functions that are
+// meant for tests. If one of them has run, however, it keeps all of them in that file, because they are evidently a
+// part of the program.
 func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage) {
 	type file struct{ pkg, name string }
 	isUsed := make(map[file]bool)
@@ -19,7 +20,7 @@ func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage
 			isUsed[file{f.Package, f.File}] = true
 		}
 	})
-	profile.Each(func(f statements.Function, statements, ran int) {
+	profile.Each(func(f statements.Function, total, ran int) {
 		if f.ForTests && !isUsed[file{f.Package, f.File}] {
 			return
 		}
@@ -27,10 +28,10 @@ func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage
 			packages = append(packages, reports.PackageCoverage{Path: f.Package})
 		}
 		p := &packages[len(packages)-1]
-		p.Statements += statements
+		p.Statements += total
 		p.Ran += ran
 		if ran == 0 {
-			unused := reports.UnusedFunction{Name: f.Name, File: f.File, Line: f.Line, Statements: statements}
+			unused := reports.UnusedFunction{Name: f.Name, File: f.File, Line: f.Line, Statements: total}
 			p.NeverRan = append(p.NeverRan, unused)
 		}
 	})
@@ -38,6 +39,7 @@ func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage
 	return packages
 }
 
+// byPath orders packages by their import paths.
 func byPath(a, b reports.PackageCoverage) int { return strings.Compare(a.Path, b.Path) }
 
 // mergeCode combines the coverage of one program from two parts of a search. A function counts as unused only if

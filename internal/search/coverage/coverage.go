@@ -19,8 +19,8 @@ const (
 	// resolution bounds the points in the curve of states. A point replaces the previous one if the last two intervals
 	// together are shorter than the elapsed time divided by resolution.
 	resolution = 500
-	// maxListed is the length of the list of tests from which only tests that are not valid are added, up to twice that
-	// length.
+	// The list of tests takes any test until it has maxListed entries. After that it takes only tests that are not
+	// valid, until it is twice as long.
 	maxListed = 500
 )
 
@@ -58,7 +58,7 @@ type Test struct {
 	Code statements.Profile
 }
 
-// Add counts a test that ended at a time of the search.
+// Add counts a test. at is the time from the beginning of the search to the end of the test.
 func (c *Counter) Add(t Test, at time.Duration) {
 	if t.Workload != "" {
 		c.Workloads[t.Workload]++
@@ -86,7 +86,8 @@ func (c *Counter) Add(t Test, at time.Duration) {
 	c.addStates(t.States, at.Round(time.Millisecond))
 }
 
-// withListed adds a test to a list that has room for it.
+// withListed returns the list with the test appended, or unchanged if it has no room. See maxListed. A valid test is
+// listed without its title.
 func withListed(listed []reports.ListedTest, t reports.ListedTest) []reports.ListedTest {
 	room := 2 * maxListed
 	if t.Verdict == string(checkers.Valid) {
@@ -142,15 +143,19 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 		if i == 0 {
 			sum.Untested = part.Untested
 		}
-		sum.Untested = lists.Filter(sum.Untested, func(u reports.Untested) bool {
-			return slices.ContainsFunc(part.Untested, func(v reports.Untested) bool {
-				return u.Kind == v.Kind && u.Name == v.Name
-			})
-		})
+		sum.Untested = untestedInBoth(sum.Untested, part.Untested)
 	}
 	return sum
 }
 
+// untestedInBoth returns the entries of a that b has too, whatever reason b gives for them.
+func untestedInBoth(a, b []reports.Untested) []reports.Untested {
+	return lists.Filter(a, func(u reports.Untested) bool {
+		return slices.ContainsFunc(b, func(v reports.Untested) bool { return u.Kind == v.Kind && u.Name == v.Name })
+	})
+}
+
+// addCounts adds each of the counts to the entry of sum with the same name.
 func addCounts(sum, counts map[string]int) {
 	for name, count := range counts {
 		sum[name] += count

@@ -8,7 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// States returns the distinct abstract states through which the cluster of a history has gone.
+// States returns the distinct abstract states through which the cluster of a history has gone. Two states are the same
+// if they differ only in the names of the nodes and in absolute numbers. See [cluster.abstract].
 func States(nodes []string, history []histories.Event) map[string]bool {
 	states := make(map[string]bool)
 	state := cluster{nodes: nodes, status: make(map[string]histories.Status), faults: make(map[int]*histories.Fault)}
@@ -29,16 +30,6 @@ func States(nodes []string, history []histories.Event) map[string]bool {
 		}
 	}
 	return states
-}
-
-// AimedAt returns the history of the Raft group at whose leader the first fault was aimed, because the other groups may
-// serve without an election.
-func AimedAt(history []histories.Event) []histories.Event {
-	at := slices.IndexFunc(history, func(e histories.Event) bool { return e.Fault != nil && e.Fault.Group != "" })
-	if at >= 0 {
-		return histories.SplitGroups(history).Events(history[at].Fault.Group)
-	}
-	return history
 }
 
 // cluster is the state of a cluster as the history shows it.
@@ -72,4 +63,14 @@ func (c cluster) abstract() string {
 	}
 	slices.Sort(nodes)
 	return strings.Join(nodes, " ")
+}
+
+// AimedAt returns the history of the first Raft group at which a fault was aimed, because the other groups may serve
+// without an election. If no fault names a group, it returns the whole history.
+func AimedAt(history []histories.Event) []histories.Event {
+	at := slices.IndexFunc(history, func(e histories.Event) bool { return e.Fault != nil && e.Fault.Group != "" })
+	if at >= 0 {
+		return histories.SplitGroups(history).Events(history[at].Fault.Group)
+	}
+	return history
 }

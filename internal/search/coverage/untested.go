@@ -21,7 +21,7 @@ type Scope struct {
 	Nemesis []string
 	// Scheduled is true if all tests take their faults from a schedule of the user.
 	Scheduled bool
-	// Survives has the promises under the key survives of the system file.
+	// Survives has the promises under the key "survives" of the system file.
 	Survives []string
 	// Obstacle returns why no test can have a fault with these parameters, or "" if one can.
 	Obstacle func(schedule.Fault, schedule.Params) string
@@ -43,6 +43,7 @@ func (c *Counter) Result(scope Scope) reports.Coverage {
 	for _, name := range scope.Workloads {
 		switch {
 		case c.Workloads[name] > 0:
+			// Some test has had this workload.
 		case scope.Workload != "" && scope.Workload != name:
 			add("workload", name, "all tests have the workload that you chose")
 		default:

@@ -15,10 +15,10 @@ const keysPerOperation, maxKeysOfAbsences = 2, 64
 // round has much to catch up on. Independent draws seldom combine all of these. It returns false if the cluster would
 // be too small to lose a node.
 func (f *faults) drawAbsences(t *Test, fixed Test, seed uint64) bool {
-	sizes := weights.nodesOfAbsences
+	sizes := nodesOfAbsences
 	needsFourthNode := func(c template) bool { return c.Least > 3 && c.about.ChangesMembers() }
 	if slices.ContainsFunc(f.templates, needsFourthNode) {
-		sizes = weights.nodesOfChanges
+		sizes = nodesOfChanges
 	}
 	nodes := f.pickNodes(sizes)
 	fixed.Nodes = cmp.Or(fixed.Nodes, nodes)
@@ -30,11 +30,11 @@ func (f *faults) drawAbsences(t *Test, fixed Test, seed uint64) bool {
 			t.Settings[i] = setting.lowEntry()
 		}
 	}
-	if slices.Contains(f.system.Workloads, "register") && t.Groups == 0 && f.chance(weights.registersInAbsences) {
+	if slices.Contains(f.system.Workloads, "register") && t.Groups == 0 && f.chance(registersInAbsencesOdds) {
 		t.Workload = cmp.Or(fixed.Workload, "register")
 	}
 	t.Deletes = f.system.Deletes
-	operations := pick(f.dice, weights.operationsPerElection)
+	operations := pick(f.dice, operationsPerElection)
 	t.Keys = cmp.Or(fixed.Keys, min(keysPerOperation*operations, maxKeysOfAbsences))
 	t.KeyDistribution = cmp.Or(fixed.KeyDistribution, "uniform")
 	t.Idle = fixed.Idle

@@ -29,18 +29,19 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 	nodes := cmp.Or(fixed.Nodes, max(3, f.system.MinNodes))
 	hasFixedLoad := fixed.Rate != 0 || fixed.TimeLimit != 0
 	isPossible := f.system.BacklogRate != 0 && !hasFixedLoad && nodes >= 3
-	if !isPossible || !d.chance(weights.backlog) {
+	if !isPossible || !d.chance(backlogOdds) {
 		return false
 	}
 	// A snapshot changes the state below the open watches of a node, which no other workload has.
 	workload := t.Workload
-	if slices.Contains(f.system.Workloads, "watch") && d.chance(weights.watchesInBacklog) {
+	if slices.Contains(f.system.Workloads, "watch") && d.chance(watchesInBacklogOdds) {
 		workload = cmp.Or(fixed.Workload, "watch")
 	}
 	operations := float64(backlogOperations)
 	if workload == "watch" {
 		operations = watchBacklogOperations
 	}
+	// The absence is cut to whole milliseconds.
 	absence := time.Duration(operations/f.system.BacklogRate*1000) * time.Millisecond
 	templates := lists.Filter(f.templates, func(c template) bool {
 		endsWatches := workload == "watch" && c.endsProcess()
@@ -50,6 +51,7 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 		return false
 	}
 	step := pick(d, templates).step()
+	// The node leaves after one election time, stays away two longer than the backlog needs, and gets four to catch up.
 	step.At = f.election
 	step.Duration = absence + 2*f.election
 	step.Entry = f.entry

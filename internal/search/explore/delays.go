@@ -34,9 +34,8 @@ func (f *faults) addDelays(t *Test, seed uint64) {
 	}
 	hasEmergency := slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
 	isPossible := f.system.HidesRaces && !hasEmergency && f.permits(step)
-	if isPossible && f.chance(weights.delays) {
+	if isPossible && f.chance(delaysOdds) {
 		t.Schedule.Steps = slices.Insert(t.Schedule.Steps, 0, step)
-		// Expand limits the number of steps.
-		t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
+		t.normalizeSchedule()
 	}
 }

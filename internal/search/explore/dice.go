@@ -18,7 +18,9 @@ const (
 	extraClientsStream = 0x6578747261
 	groupsStream       = 0x67726f757073
 	habitsStream       = 0x686162697473
+	joinsStream        = 0x6a6f696e73
 	lifecycleStream    = 0x6c696665
+	membersStream      = 0x6d656d62657273
 	probesStream       = 0x6c6174656e74
 )
 
@@ -55,7 +57,7 @@ func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
 func some[T any](d dice, choices []T) (chosen []T) {
 	certain := d.IntN(len(choices))
 	for i, choice := range choices {
-		if d.chance(weights.halfOfAGroup) || i == certain {
+		if d.chance(halfOfAGroupOdds) || i == certain {
 			chosen = append(chosen, choice)
 		}
 	}

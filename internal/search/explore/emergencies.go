@@ -25,7 +25,7 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 	if len(templates) == 0 || f.corrupts {
 		return
 	}
-	if !isNamed && !f.chance(weights.emergency) {
+	if !isNamed && !f.chance(emergencyOdds) {
 		return
 	}
 	c := pick(f.dice, templates)
@@ -42,8 +42,7 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 	}
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 	f.addRestart(t, step.At+step.Duration+f.duration(f.election/4, 2*f.election))
-	// Expand sorts the steps.
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
+	t.normalizeSchedule()
 }
 
 // addRestart restarts the whole cluster in some tests, because only then do the nodes read what an emergency has
@@ -52,7 +51,7 @@ func (f *faults) addRestart(t *Test, at time.Duration) {
 	i := slices.IndexFunc(f.templates, func(c template) bool {
 		return c.about.Crashes && c.about.LosesUnsynced == nil && c.Target == schedule.All
 	})
-	if i < 0 || at >= f.timeLimit || !f.chance(weights.restartAfterEmergency) {
+	if i < 0 || at >= f.timeLimit || !f.chance(restartAfterEmergencyOdds) {
 		return
 	}
 	step := f.templates[i].step()

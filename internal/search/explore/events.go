@@ -50,7 +50,7 @@ func (f *faults) event(events []Event) *schedule.Trigger {
 	for {
 		event := pick(f.dice, events)
 		digits := bits.Len(uint(max(event.Count, 1))) + 1
-		if f.chance(odds{weights.rarestEvent, digits * digits}) {
+		if f.chance(odds{rarestEventCases, digits * digits}) {
 			return &event.Trigger
 		}
 	}

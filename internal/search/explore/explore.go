@@ -199,26 +199,28 @@ func draw(seed uint64, system System, fixed Test) Test {
 	t.Workload = cmp.Or(t.Workload, inTurn(seed, system.Workloads), "register")
 	// A delay must stay far below an election, or the system could not keep a leader.
 	longestDelay := min(system.MaxLinkDelay, election/25)
-	if d.chance(weights.linkDelay) && longestDelay >= time.Millisecond {
+	if d.chance(linkDelayOdds) && longestDelay >= time.Millisecond {
 		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, longestDelay))
 	}
 	t.drawClients(d, &system, election)
-	t.Deletes = system.Deletes && newDice(seed, deletesStream).chance(weights.deletes)
-	t.ExtraClients = system.ExtraClients && newDice(seed, extraClientsStream).chance(weights.extraClients)
-	forGroups := newDice(seed, groupsStream)
-	groups := t.drawGroups(forGroups, &system)
+	t.Deletes = system.Deletes && newDice(seed, deletesStream).chance(deletesOdds)
+	t.ExtraClients = system.ExtraClients && newDice(seed, extraClientsStream).chance(extraClientsOdds)
+	groupDice := newDice(seed, groupsStream)
+	groups := t.drawGroups(groupDice, &system)
 	if len(groups.Names) > 1 {
 		// A system can confuse its groups only if several of them are busy.
 		t.Keys = cmp.Or(fixed.Keys, max(t.Keys, 2))
 	}
 
 	faults := newFaults(d, &system, election, &t)
-	isFree := len(t.Nemesis) == 0 && !faults.corrupts
+	mayChooseFaults := len(t.Nemesis) == 0 && !faults.corrupts
 	switch {
-	case isFree && faults.drawBacklog(&t, fixed, seed):
+	case mayChooseFaults && faults.drawBacklog(&t, fixed, seed):
+		// The absence of one node is the only fault of such a test.
 		return t
-	case isFree && system.WantsAbsences && faults.drawAbsences(&t, fixed, seed):
-	case isFree && system.AwaitsRecovery && inTurn(seed, []bool{false, true}):
+	case mayChooseFaults && system.WantsAbsences && faults.drawAbsences(&t, fixed, seed):
+		// drawAbsences has drawn the rounds of the test.
+	case mayChooseFaults && system.AwaitsRecovery && inTurn(seed, []bool{false, true}):
 		faults.drawRounds(&t, fixed, seed)
 	default:
 		faults.drawLanes(&t, fixed, seed)
@@ -233,7 +235,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 		t.ProbeFaults = faults.drawProbeFaults(seed)
 	}
 	if len(groups.Names) > 1 && !system.Leaderless {
-		aim(forGroups, t.Schedule.Steps, groups)
+		aim(groupDice, t.Schedule.Steps, groups)
 	}
 	return t
 }
@@ -266,12 +268,12 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes))
 	f.lowSettings = f.system.LowSettings(t.Settings)
 	t.Schedule = f.schedule(seed, NodeNames(t.Nodes))
-	t.ProbeEachNode = t.ProbeEachNode || f.chance(weights.probeEachNode)
+	t.ProbeEachNode = t.ProbeEachNode || f.chance(probeEachNodeOdds)
 	f.dice = newDice(seed, endingStream)
-	switch kind := f.IntN(weights.endings); {
-	case kind < weights.waiting:
+	switch kind := f.IntN(endingCases); {
+	case kind < waitingCases:
 		f.letClientsWait(t, fixed)
-	case kind < weights.waiting+weights.lasting && f.system.ServeWithin > 0:
+	case kind < waitingCases+lastingCases && f.system.ServeWithin > 0:
 		f.addLasting(t, f.overtime(t))
 	}
 }
@@ -279,30 +281,33 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 // drawProbeFaults gives some tests most of the faults that the probes can use, and that the schedule could have had.
 func (f *faults) drawProbeFaults(seed uint64) []string {
 	d := newDice(seed, probesStream)
-	if f.corrupts || !d.chance(weights.probeFaults) {
+	if f.corrupts || !d.chance(probeFaultsOdds) {
 		return nil
 	}
 	return lists.Filter(faultspec.ProbeFaults(), func(name string) bool {
-		works := slices.ContainsFunc(f.templates, func(c template) bool { return c.about.Name == name })
-		works = works || name == faultspec.ProbeLimits && len(f.named) == 0
-		return d.chance(weights.eachProbeFault) && works
+		hasTemplate := slices.ContainsFunc(f.templates, func(c template) bool { return c.about.Name == name })
+		// The probe of the limits has no template, so it is possible unless the user has named the faults.
+		probesLimits := name == faultspec.ProbeLimits && len(f.named) == 0
+		isDrawn := d.chance(eachProbeFaultOdds)
+		return isDrawn && (hasTemplate || probesLimits)
 	})
 }
 
 // drawClients draws the number of clients, their keys and values, and their pace.
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {
-	t.Clients = cmp.Or(t.Clients, pick(d, weights.clients))
+	t.Clients = cmp.Or(t.Clients, pick(d, clientChoices))
 	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/clientsPerKey), maxKeys)))
 	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
-	if d.chance(weights.largeValues) && system.MaxValueSize > 0 {
-		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, weights.valueHalvings)))
+	if d.chance(largeValuesOdds) && system.MaxValueSize > 0 {
+		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, valueHalvings)))
 	}
-	if d.chance(weights.idleClients) {
+	if d.chance(idleClientsOdds) {
 		t.Idle = cmp.Or(t.Idle, d.duration(election, 8*election))
 	}
-	least := max(election/2, 10*(system.Latency+2*t.LinkDelay))
-	t.OpTimeout = cmp.Or(t.OpTimeout, min(d.duration(least, max(least, 4*election)), time.Minute))
-	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, weights.rateHalvings)))
+	// A client waits for at least half an election, and for ten times as long as an operation takes without faults.
+	minTimeout := max(election/2, 10*(system.Latency+2*t.LinkDelay))
+	t.OpTimeout = cmp.Or(t.OpTimeout, min(d.duration(minTimeout, max(minTimeout, 4*election)), time.Minute))
+	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, rateHalvings)))
 }
 
 // rate returns the throughput of a system after a number of halvings, but enough for its least number of operations.
@@ -314,6 +319,11 @@ func (t *Test) rate(system *System, halvings int) float64 {
 	// Only half of the operations write.
 	diskLimit := 2 * maxBytesPerSecond / max(1, t.ValueSize)
 	return float64(max(1, min(rate, diskLimit)))
+}
+
+// normalizeSchedule sorts the steps of the test and limits their number. It must be called after steps were added.
+func (t *Test) normalizeSchedule() {
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
 }
 
 // inTurn returns each choice once for as many consecutive seeds, so that a short search misses none. The order changes

@@ -19,8 +19,8 @@ type Groups struct {
 	Keyless []string
 }
 
-// drawGroups gives some tests several Raft groups, removes the faults that the system does not have then, and returns
-// the groups.
+// drawGroups gives some tests several Raft groups, and returns the groups of the test. It changes system, so that
+// system.Works rejects the faults that are impossible with these groups.
 func (t *Test) drawGroups(d dice, system *System) Groups {
 	if system.Groups == nil {
 		system.MaxGroups = 0
@@ -30,14 +30,14 @@ func (t *Test) drawGroups(d dice, system *System) Groups {
 	if works == nil {
 		works = func(schedule.Fault, schedule.Params) bool { return true }
 	}
-	move, _ := schedule.Named("move-group")
+	move := builtIn("move-group")
 	changesOneGroup := works(move, move.About().WithDefaults(nil))
 	conflicts := asksForMembers
 	if changesOneGroup {
 		conflicts = AsksForNodes
 	}
-	count := min(pick(d, weights.groups), system.MaxGroups)
-	wantsGroups := d.chance(weights.severalGroups) || slices.ContainsFunc(t.Nemesis, asksForGroups)
+	count := min(pick(d, raftGroupChoices), system.MaxGroups)
+	wantsGroups := d.chance(severalGroupsOdds) || slices.ContainsFunc(t.Nemesis, asksForGroups)
 	if wantsGroups && count > 1 {
 		g := system.Groups(count, t.Workload)
 		preventsNamedFault := g.FixedMembers && slices.ContainsFunc(t.Nemesis, conflicts)
@@ -47,15 +47,22 @@ func (t *Test) drawGroups(d dice, system *System) Groups {
 	}
 	g := system.Groups(t.Groups, t.Workload)
 	system.Works = func(fault schedule.Fault, params schedule.Params) bool {
-		switch about := fault.About(); {
-		case about.ChangesGroup() && len(g.Names) <= 1:
-			return false
-		case g.FixedMembers && about.ChangesMembers() && !(changesOneGroup && suitsOneGroup(about.Name)):
-			return false
-		}
-		return works(fault, params)
+		return g.allows(fault, changesOneGroup) && works(fault, params)
 	}
 	return g
+}
+
+// allows reports whether a fault is possible with these groups. changesOneGroup is true if the system can change the
+// members of a single group.
+func (g Groups) allows(fault schedule.Fault, changesOneGroup bool) bool {
+	about := fault.About()
+	if about.ChangesGroup() && len(g.Names) <= 1 {
+		return false
+	}
+	if g.FixedMembers && about.ChangesMembers() {
+		return changesOneGroup && suitsOneGroup(about.Name)
+	}
+	return true
 }
 
 // asksForGroups reports whether an entry of Test.Nemesis is a fault that needs several Raft groups.
@@ -78,8 +85,7 @@ func AsksForNodes(entry string) bool {
 // asksForMembers reports whether an entry of Test.Nemesis names a fault that needs to change the members.
 func asksForMembers(entry string) bool {
 	return entry != schedule.AllGroups && slices.ContainsFunc(schedule.FaultsIn(entry), func(name string) bool {
-		fault, _ := schedule.Named(name)
-		return fault.About().ChangesMembers()
+		return builtIn(name).About().ChangesMembers()
 	})
 }
 
@@ -99,7 +105,7 @@ func aim(d dice, steps []schedule.Step, groups Groups) {
 			}
 			continue
 		}
-		if step.Lane != 0 && step.Target == schedule.Leader && d.chance(weights.atBusiest) {
+		if step.Lane != 0 && step.Target == schedule.Leader && d.chance(atBusiestOdds) {
 			step.Target = schedule.Busiest
 		}
 	}

@@ -52,7 +52,7 @@ type lifecycle struct {
 // promisedKinds returns the kinds of test that the system promises to survive, and whose faults the cluster has.
 func (s *System) promisedKinds() []lifecycleKind {
 	return lists.Filter(lifecycleKinds, func(kind lifecycleKind) bool {
-		fault, _ := schedule.Named(kind.fault)
+		fault := builtIn(kind.fault)
 		isPromised := slices.Contains(s.Survives, kind.promise)
 		return isPromised && (s.Works == nil || s.Works(fault, fault.About().WithDefaults(nil)))
 	})
@@ -112,7 +112,7 @@ func (l lifecycle) earlyPartition() []schedule.Step {
 		step.Params = schedule.Params{
 			"kind": "links", "pairs": strings.Join(schedule.PairNames(schedule.AllPairs(l.nodes)), ","),
 		}
-	} else if l.chance(weights.partitionAfterContact) {
+	} else if l.chance(partitionAfterContactOdds) {
 		step.At = l.duration(l.election/16, 2*l.election)
 	}
 	return duringStart(step)
@@ -132,6 +132,7 @@ func (l lifecycle) lateNodes() []schedule.Step {
 func (l lifecycle) crashAtFirstWrites() []schedule.Step {
 	// points is the number of writes or fsyncs at which the crash is tried.
 	const points = 8
+	// Even rounds crash at a write and odd rounds at an fsync, so each number serves for two rounds.
 	number := strconv.Itoa(1 + l.round/2%points)
 	params := schedule.Params{"fsyncs": "0", "writes": number, "lost": "none"}
 	if l.round%2 == 1 {

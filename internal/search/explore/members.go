@@ -1,7 +1,6 @@
 package explore
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -13,20 +12,25 @@ import (
 // voters tolerate no further fault. So this step runs alone: it waits until the cluster has recovered from the steps
 // before it, and the later ones wait for it in the same way.
 func (f *faults) changeOneOfThree(t *Test, fixed Test, seed uint64) {
-	f.dice = dice{rand.New(rand.NewPCG(seed, 0x6d656d62657273))} // the rest of the test does not depend on it
+	f.dice = newDice(seed, membersStream)
 	templates := lists.Filter(f.templates, func(c template) bool {
 		return c.Least == t.Nodes+1 && c.about.ChangesMembers()
 	})
-	isAlone := !slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
-	if t.Nodes != 3 || !f.system.AwaitsRecovery || len(templates) == 0 || !isAlone || !f.chance(weights.changeOfThree) {
+	hasEmergency := slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
+	canRunAlone := f.system.AwaitsRecovery && !hasEmergency
+	isPossible := t.Nodes == 3 && len(templates) > 0 && canRunAlone
+	if !isPossible || !f.chance(changeOfThreeOdds) {
 		return
 	}
 	step := pick(f.dice, templates).step()
+	// The step may leave the cluster with two voters.
 	step.Params = schedule.Params{"voters": "2"}
 	step.Entry = f.entry
 	step.At = min(f.election, f.timeLimit/10)
+
+	// The step takes the place of a round in the first half of the test, which then has to wait for it.
 	steps := t.Schedule.Steps
-	position := pick(f.dice, pauses(steps, f.timeLimit/2))
+	position := pick(f.dice, roundStarts(steps, f.timeLimit/2))
 	if position < len(steps) {
 		step.At = steps[position].At
 		step.AfterRecovery = position > 0
@@ -37,11 +41,12 @@ func (f *faults) changeOneOfThree(t *Test, fixed Test, seed uint64) {
 		t.extend(step.Duration + joinElections*f.election)
 	}
 	t.Schedule.Steps = slices.Insert(steps, position, step)
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+	t.normalizeSchedule()
 }
 
-// pauses returns the positions of the steps before which no fault is active, up to a time. The first is 0.
-func pauses(steps []schedule.Step, until time.Duration) []int {
+// roundStarts returns the positions of the steps before which no fault is active: position 0, and the position of each
+// step that waits for a recovery and begins no later than until.
+func roundStarts(steps []schedule.Step, until time.Duration) []int {
 	positions := []int{0}
 	for i, step := range steps {
 		if step.AfterRecovery && step.At <= until {
@@ -51,36 +56,48 @@ func pauses(steps []schedule.Step, until time.Duration) []int {
 	return positions
 }
 
-// addJoins gives some removals a step that adds the node, and some learners one that promotes it. These faults have no
-// templates, because they need the step before them.
+// addJoins follows some removals of a node with a step that adds it again, and some additions of a learner with a step
+// that promotes it. These faults have no templates, because they need the step before them.
 func (f *faults) addJoins(t *Test, seed uint64) {
-	if !f.system.AwaitsRecovery { // only a nemesis that waits for its steps knows when a node has been removed
+	if !f.system.AwaitsRecovery {
+		// Only a nemesis that waits for its steps knows when a node has been removed.
 		return
 	}
-	f.dice = dice{rand.New(rand.NewPCG(seed, 0x6a6f696e73))} // the rest of the test does not depend on it
+	f.dice = newDice(seed, joinsStream)
 	steps := t.Schedule.Steps
-	for i := 0; i < len(steps); i++ { // it also visits the steps that it inserts
+	// The loop also visits the steps that it inserts, so that a node which joins as a learner can be promoted.
+	for i := 0; i < len(steps); i++ {
 		before := steps[i]
 		step, follows := f.sequelOf(before)
-		if !follows || before.When != nil || before.Duration < f.election/4 {
+		waitsForEvent := before.When != nil
+		isTooShort := before.Duration < f.election/4
+		if !follows || waitsForEvent || isTooShort {
 			continue
 		}
+		// The new step begins in the first half of the step before it, and outlasts that step.
 		step.At = before.At + f.duration(before.Duration/8, before.Duration/2)
-		next := i + 1
-		for next < len(steps) && steps[next].At <= step.At && !steps[next].AfterRecovery {
-			next++
-		}
-		if next < len(steps) {
-			step.At = min(step.At, steps[next].At)
+		position := positionInRound(steps, i, step.At)
+		if position < len(steps) {
+			step.At = min(step.At, steps[position].At)
 		}
 		step.Duration = min(before.Duration+f.duration(f.election/4, 2*f.election), t.TimeLimit-step.At)
 		step.Entry = before.Entry
 		if step.Duration > 0 {
-			steps = slices.Insert(steps, next, step)
+			steps = slices.Insert(steps, position, step)
 		}
 	}
 	t.Schedule.Steps = steps
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+	t.normalizeSchedule()
+}
+
+// positionInRound returns where to insert a step that begins at the given time and follows steps[after]. The position
+// keeps the steps sorted by time, but is never beyond the end of the round of steps[after].
+func positionInRound(steps []schedule.Step, after int, at time.Duration) int {
+	position := after + 1
+	for position < len(steps) && steps[position].At <= at && !steps[position].AfterRecovery {
+		position++
+	}
+	return position
 }
 
 // sequelOf draws the step that continues a change of the members, without its time, and reports whether there is one.
@@ -90,14 +107,15 @@ func (f *faults) sequelOf(before schedule.Step) (step schedule.Step, follows boo
 		return step, false
 	}
 	target := offersTarget(before.Params)
+	// The choices are in the order of preference, and the first one that is permitted is taken.
 	var choices []schedule.Step
 	switch {
-	case target == schedule.Removed && f.chance(weights.join):
-		if f.chance(weights.joinAsLearner) {
+	case target == schedule.Removed && f.chance(joinOdds):
+		if f.chance(joinAsLearnerOdds) {
 			choices = append(choices, schedule.Step{Fault: "add", Params: schedule.Params{"as": "learner"}})
 		}
 		choices = append(choices, schedule.Step{Fault: "add", Params: schedule.Params{"as": "voter"}})
-	case target == schedule.Learner && f.chance(weights.promotion):
+	case target == schedule.Learner && f.chance(promotionOdds):
 		choices = append(choices, schedule.Step{Fault: "promote", Params: schedule.Params{}})
 	}
 	choices = lists.Filter(choices, f.permits)

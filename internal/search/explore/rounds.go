@@ -5,67 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
-
-// drawRounds gives a test rounds of a few overlapping faults. Each round begins when the cluster has recovered from the
-// one before.
-//
-// Lanes only repeat a few faults, and their next election or restart repairs a node that they have left stuck. Rounds
-// try many combinations instead, and the faults end with the first round from which a node does not recover.
-func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
-	sizes := weights.nodesOfRounds
-	if !slices.ContainsFunc(f.templates, template.endsProcess) {
-		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
-	}
-	t.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes))
-	t.ProbeEachNode = true
-	halvings := pick(f.dice, weights.halvingsOfRounds)
-	if t.Nodes == 1 {
-		// A single node gets the full rate, because a crash loses a write only if one is under way.
-		halvings = 0
-	}
-	t.Rate = cmp.Or(fixed.Rate, t.rate(f.system, halvings))
-	if f.chance(weights.waitingInRounds) {
-		f.letClientsWait(t, fixed)
-	}
-	f.nodes = NodeNames(t.Nodes)
-	f.groups = weighted(f.groupsFor(t.Nodes))
-
-	races := f.system.HidesRaces && f.chance(weights.races)
-	if f.system.ServeWithin > 0 && t.Nodes >= 3 {
-		t.Overtime = f.overtime(t)
-	}
-
-	t.Schedule = schedule.Schedule{Seed: seed}
-	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
-		round := f.round()
-		if races {
-			round = f.withRaces(round)
-		}
-		round = f.withCrash(round)
-		slices.SortStableFunc(round, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
-		round[0].AfterRecovery = len(t.Schedule.Steps) > 0
-		end := at
-		for _, step := range round {
-			step.At += at
-			end = max(end, step.At+step.Duration)
-			step.Duration = min(step.Duration, f.timeLimit-step.At)
-			if step.Duration > 0 {
-				t.Schedule.Steps = append(t.Schedule.Steps, step)
-			}
-		}
-		if t.Overtime > 0 && f.chance(weights.absentMinority) {
-			f.addAbsentMinority(t, round, at, end)
-		}
-		at = end + f.duration(f.election/8, f.election/2)
-	}
-	// Expand limits the number of steps.
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
-}
 
 // The drawn steps of a round have the lanes 1 to 3. The steps that accompany them have these.
 const (
@@ -74,6 +16,69 @@ const (
 	minorityLane = 6
 )
 
+// drawRounds gives a test rounds of a few overlapping faults. Each round begins when the cluster has recovered from the
+// one before.
+//
+// Lanes only repeat a few faults, and their next election or restart repairs a node that they have left stuck. Rounds
+// try many combinations instead, and the faults end with the first round from which a node does not recover.
+func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
+	sizes := nodesOfRounds
+	if !slices.ContainsFunc(f.templates, template.endsProcess) {
+		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
+	}
+	t.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes))
+	t.ProbeEachNode = true
+	halvings := pick(f.dice, halvingsOfRounds)
+	if t.Nodes == 1 {
+		// A single node gets the full rate, because a crash loses a write only if one is under way.
+		halvings = 0
+	}
+	t.Rate = cmp.Or(fixed.Rate, t.rate(f.system, halvings))
+	if f.chance(waitingInRoundsOdds) {
+		f.letClientsWait(t, fixed)
+	}
+	f.nodes = NodeNames(t.Nodes)
+	f.groups = weighted(f.groupsFor(t.Nodes))
+
+	hasRaces := f.system.HidesRaces && f.chance(racesOdds)
+	if f.system.ServeWithin > 0 && t.Nodes >= 3 {
+		t.Overtime = f.overtime(t)
+	}
+
+	t.Schedule = schedule.Schedule{Seed: seed}
+	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
+		round := f.round()
+		if hasRaces {
+			round = f.withRaces(round)
+		}
+		round = f.withCrash(round)
+		end := f.appendRound(t, round, at)
+		if t.Overtime > 0 && f.chance(absentMinorityOdds) {
+			f.addAbsentMinority(t, round, at, end)
+		}
+		at = end + f.duration(f.election/8, f.election/2)
+	}
+	t.normalizeSchedule()
+}
+
+// appendRound sorts the steps of a round in place, and adds them to the test with their times counted from start. It
+// cuts them off at the time limit, and returns when the round would end without that limit.
+func (f *faults) appendRound(t *Test, round []schedule.Step, start time.Duration) (end time.Duration) {
+	slices.SortStableFunc(round, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+	round[0].AfterRecovery = len(t.Schedule.Steps) > 0
+	end = start
+	for _, step := range round {
+		step.At += start
+		end = max(end, step.At+step.Duration)
+		step.Duration = min(step.Duration, f.timeLimit-step.At)
+		if step.Duration > 0 {
+			t.Schedule.Steps = append(t.Schedule.Steps, step)
+		}
+	}
+	return end
+}
+
 // addAbsentMinority takes a minority away towards the end of a round, until an update succeeds. The quorum then needs
 // the nodes that return from the round, so the next snapshot or election of the others cannot repair one that is stuck.
 func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until time.Duration) {
@@ -81,7 +86,7 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 		return c.Target == schedule.Minority && f.leavesQuorum(c)
 	})
 	healsByQuorum := slices.ContainsFunc(round, func(s schedule.Step) bool {
-		fault, _ := schedule.Named(s.Fault)
+		fault := builtIn(s.Fault)
 		about := fault.About()
 		return about.ChangesMembers() || about.Upgrades() || about.Effect.Rejoins
 	})
@@ -89,6 +94,7 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 		return
 	}
 	step := pick(f.dice, templates).step()
+	// The minority leaves during the last two thirds of the round.
 	step.At = until - f.duration(min(f.election/8, until-from), (until-from)*2/3)
 	step.Duration = t.Overtime
 	step.Until = &schedule.Trigger{State: schedule.Acknowledged}
@@ -112,23 +118,17 @@ func weighted(groups []group) []group {
 	return more
 }
 
-// isRequest reports whether the steps of a group are requests of an operator.
-func (g group) isRequest() bool {
-	about := g.about()
-	return about.ChangesMembers() || about.Upgrades() || slices.Contains(about.Abilities(), schedule.Maintenance)
-}
-
 // templateAt returns the template for a position in a round.
 func (f *faults) templateAt(position int) template {
 	groups := f.groups
-	if position == 0 && f.chance(weights.anyTemplate) {
+	if position == 0 && f.chance(anyTemplateOdds) {
 		return pick(f.dice, lists.Filter(f.templates, func(c template) bool { return c.Least <= len(f.nodes) }))
 	}
-	if f.system.Covered != nil && f.chance(weights.neglectedInRound) {
+	if f.system.Covered != nil && f.chance(neglectedInRoundOdds) {
 		return pick(f.dice, f.neglected(slices.Concat(f.groupsFor(len(f.nodes))...)))
 	}
 	requests := lists.Filter(groups, group.isRequest)
-	if position > 0 && len(requests) > 0 && f.chance(weights.asOperator) {
+	if position > 0 && len(requests) > 0 && f.chance(asOperatorOdds) {
 		groups = requests
 	}
 	return pick(f.dice, pick(f.dice, pick(f.dice, groups)))
@@ -137,7 +137,7 @@ func (f *faults) templateAt(position int) template {
 // round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
 // each begins during the one before or just after it. They often hit the same node.
 func (f *faults) round() (steps []schedule.Step) {
-	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(weights.scenarioAsRound) {
+	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(scenarioAsRoundOdds) {
 		s := pick(f.dice, f.scenarios)
 		own, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
 		if !s.Last && len(own) > 0 && f.takes(s.Name, own) {
@@ -148,9 +148,9 @@ func (f *faults) round() (steps []schedule.Step) {
 		}
 	}
 	node := pick(f.dice, f.nodes)
-	sameNode := f.chance(weights.sameNode)
+	sameNode := f.chance(sameNodeOdds)
 	var at time.Duration
-	for lane := range pick(f.dice, weights.faultsOfRound) {
+	for lane := range pick(f.dice, faultsOfRound) {
 		c := f.vary(f.templateAt(lane), nil)
 		canAim := c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3
 		if sameNode && canAim {
@@ -165,7 +165,7 @@ func (f *faults) round() (steps []schedule.Step) {
 		step.Duration = f.adapt(c, f.duration(f.election/3, 3*f.election))
 		step.Entry = f.entry
 		step.Lane = lane + 1
-		if c.about.Crashes && f.chance(weights.crashAtAcknowledgement) {
+		if c.about.Crashes && f.chance(crashAtAcknowledgementOdds) {
 			step.When = &schedule.Trigger{State: schedule.Acknowledged}
 		}
 		steps = append(steps, step)
@@ -182,13 +182,13 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 	limit := schedule.Step{
 		Fault:  "cpu",
 		Target: schedule.All,
-		Params: schedule.Params{"cores": pick(f.dice, weights.coresInRaces)},
+		Params: schedule.Params{"cores": pick(f.dice, coresInRaces)},
 		Entry:  f.entry,
 		Lane:   racesLane,
 	}
-	if !f.system.Leaderless && len(f.nodes) >= 3 && f.chance(weights.racesOnLeader) {
+	if !f.system.Leaderless && len(f.nodes) >= 3 && f.chance(racesOnLeaderOdds) {
 		limit.Target = schedule.Leader
-		limit.Params["cores"] = pick(f.dice, weights.coresOfLeader)
+		limit.Params["cores"] = pick(f.dice, coresOfLeader)
 	}
 	lead := f.duration(f.election/4, f.election)
 	for i := range round {
@@ -205,7 +205,7 @@ func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 		return schedule.Planned{Fault: s.Fault}.About().LeavesWorkUnfinished
 	})
 	templates := lists.Filter(f.templates, func(c template) bool { return c.about.Crashes && c.Least <= len(f.nodes) })
-	if i < 0 || len(templates) == 0 || !f.chance(weights.crashInWork) {
+	if i < 0 || len(templates) == 0 || !f.chance(crashInWorkOdds) {
 		return round
 	}
 	crash := pick(f.dice, templates).step()
@@ -215,5 +215,3 @@ func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 	crash.Lane = crashLane
 	return append(round, crash)
 }
-
-func (c template) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }

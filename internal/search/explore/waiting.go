@@ -22,6 +22,7 @@ func (f *faults) letClientsWait(t *Test, fixed Test) {
 }
 
 // overtime returns for how long a fault must be able to last, so that it shows whether the remaining quorum is stuck.
+// That is the time in which the quorum must serve, with a margin of a quarter and of two timeouts of an operation.
 func (f *faults) overtime(t *Test) time.Duration {
 	return cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout)
 }
@@ -33,10 +34,10 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	templates := lists.Filter(f.templates, f.leavesQuorum)
 	// With fewer voters a partition may leave no quorum.
 	changesMembers := slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool {
-		fault, _ := schedule.Named(s.Fault)
+		fault := builtIn(s.Fault)
 		return fault.About().ChangesMembers()
 	})
-	if changesMembers || f.chance(weights.lastingWithoutPartition) {
+	if changesMembers || f.chance(lastingWithoutPartitionOdds) {
 		templates = lists.Filter(templates, func(c template) bool { return !c.about.Effect.CutsLinks })
 	}
 	if len(templates) == 0 || f.corrupts {
@@ -49,8 +50,7 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	step.Lane = maxTimedLanes + f.triggeredLanes + 1
 	t.Overtime = overtime
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
-	// Expand sorts the steps.
-	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
+	t.normalizeSchedule()
 }
 
 // lastingFaults are the faults during which it is certain what the nodes can do.
@@ -66,6 +66,7 @@ func (f *faults) leavesQuorum(c template) bool {
 		return false
 	}
 	step := c.step()
+	// Plan the step on its own, to see which nodes and links it hits. Any duration, seed and leader will do for that.
 	step.Duration = time.Second
 	view := schedule.View{Nodes: f.nodes, Leader: f.nodes[0]}
 	planned, err := schedule.Schedule{Steps: []schedule.Step{step}}.Plan(1, view)
@@ -73,10 +74,21 @@ func (f *faults) leavesQuorum(c template) bool {
 	if err != nil || flaps || !schedule.MajorityWorks(f.nodes, []schedule.Planned{planned}) {
 		return false
 	}
-	isCut := func(from, to string) bool { return slices.Contains(planned.Pairs, faultspec.Pair{From: from, To: to}) }
-	return !slices.ContainsFunc(planned.Pairs, func(p faultspec.Pair) bool {
-		cutsClients := p.From == clusters.Client || p.To == clusters.Client
+	return f.quorumMustServeDespite(planned.Pairs)
+}
+
+// quorumMustServeDespite reports whether a quorum is still expected to serve while the given links are cut. It is not
+// if clients are cut off, or if some node still reaches both sides of a cut and the system does not promise AnyQuorum.
+func (f *faults) quorumMustServeDespite(cuts []faultspec.Pair) bool {
+	isCut := func(from, to string) bool { return slices.Contains(cuts, faultspec.Pair{From: from, To: to}) }
+	for _, p := range cuts {
+		if p.From == clusters.Client || p.To == clusters.Client {
+			return false
+		}
 		isPartial := slices.ContainsFunc(f.nodes, func(via string) bool { return !isCut(p.To, via) && !isCut(via, p.From) })
-		return cutsClients || isPartial && !f.system.AnyQuorum
-	})
+		if isPartial && !f.system.AnyQuorum {
+			return false
+		}
+	}
+	return true
 }

@@ -37,7 +37,7 @@ const (
 	minDeviation, maxDeviation = 0.01, 0.5
 )
 
-// Variant returns the variant of a seed. It does not change the test.
+// Variant returns the variant of the test that seed selects. It does not modify t.
 func (t Test) Variant(seed uint64) Test {
 	random := rand.New(rand.NewPCG(seed, 0))
 	t.Faults.Seed = seed
@@ -77,6 +77,8 @@ func (t Test) Similar(seed uint64) Test {
 	return variant
 }
 
+// withOtherElection returns the test with another election time for its script, which it must have. A script derives
+// its times from that one.
 func (t Test) withOtherElection(random *rand.Rand) Test {
 	script := *t.Faults.Script
 	script.Election = scale(script.Election, between(random, minElectionFactor, maxElectionFactor))
@@ -84,6 +86,7 @@ func (t Test) withOtherElection(random *rand.Rand) Test {
 	return t
 }
 
+// withoutSteps returns the test without steps and with a time limit of 0, so that rounds can be added to it.
 func (t Test) withoutSteps() Test {
 	t.Faults.Steps = nil
 	t.Faults.Coverage = nil
@@ -98,8 +101,6 @@ func (t Test) hasOvertime() bool {
 		return !step.DuringStart && endOf(step) > t.TimeLimit
 	})
 }
-
-func endOf(step schedule.Step) time.Duration { return step.At + step.Duration }
 
 // addRound appends the steps of a test. Each time between two of their beginnings and ends gets a factor of its own, so
 // the steps keep their order, and the same ones overlap. The times after the time limit stay as long as they are.
@@ -146,14 +147,15 @@ func (t *Test) addLastMargin(original Test, random *rand.Rand) {
 	}
 }
 
-// margin returns a time before or after a round, in which the clients only work.
+// margin draws a time before or after a round, during which the clients work without faults. It is at most a quarter of
+// the original test, or a second if that is longer.
 func margin(original Test, random *rand.Rand) time.Duration {
 	const minMargin = time.Second
 	return scale(max(original.TimeLimit/4, minMargin), random.Float64())
 }
 
-// hasLastingEffect reports whether the cluster is another one after a step, so that a repetition would be another test,
-// or one that a correct system need not survive.
+// hasLastingEffect reports whether a step changes the cluster for good. Repeating such a step would give a different
+// test, or one that a correct system need not survive.
 func hasLastingEffect(step schedule.Step) bool {
 	fault, known := schedule.Named(step.Fault)
 	if !known || step.DuringStart {
@@ -167,15 +169,18 @@ func hasLastingEffect(step schedule.Step) bool {
 		breaks(about.BeyondOnLoss)
 }
 
-// between returns a factor whose logarithm is uniform.
+// between draws a factor from least to most, whose logarithm is uniformly distributed.
 func between(random *rand.Rand, least, most float64) float64 {
 	return least * math.Pow(most/least, random.Float64())
 }
 
-// scale multiplies a time. Unless that is 0, the result is a millisecond at least.
+// scale multiplies d by factor, and rounds the result to whole milliseconds. The result is 0 only if d is.
 func scale(d time.Duration, factor float64) time.Duration {
 	if d == 0 {
 		return 0
 	}
 	return max(time.Millisecond, time.Duration(float64(d)*factor).Round(time.Millisecond))
 }
+
+// endOf returns the time at which a step ends.
+func endOf(step schedule.Step) time.Duration { return step.At + step.Duration }

@@ -51,9 +51,9 @@ func Compare(first, again Record, failedAgain bool) Comparison {
 	if failedAgain {
 		outcome = "failed too"
 	}
-	before, after := around(first.line(at), again.line(at))
+	firstLine, againLine := excerptsAtDifference(first.line(at), again.line(at))
 	return Comparison{Text: fmt.Sprintf("a new process gave another history and %s, so the command may need several "+
-		"tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, before, after)}
+		"tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, firstLine, againLine)}
 }
 
 // firstDifference returns the index of the first event in which two records differ, or -1 if they are equal.
@@ -66,6 +66,7 @@ func firstDifference(a, b Record) int {
 	return -1
 }
 
+// line returns the line of the event at index i, or a placeholder if the history is shorter.
 func (r Record) line(i int) string {
 	if i >= len(r) {
 		return "(the history has ended)"
@@ -76,8 +77,9 @@ func (r Record) line(i int) string {
 // maxShown is the number of characters that are shown of an event.
 const maxShown = 300
 
-// around shortens two lines so that their first difference remains.
-func around(a, b string) (string, string) {
+// excerptsAtDifference shortens two lines to about maxShown characters each, in a way that keeps their first
+// difference.
+func excerptsAtDifference(a, b string) (string, string) {
 	x, y := []rune(a), []rune(b)
 	common := 0
 	for common < min(len(x), len(y)) && x[common] == y[common] {
@@ -91,8 +93,8 @@ func around(a, b string) (string, string) {
 	return words.Printable(words.Short(a, maxShown)), words.Printable(words.Short(b, maxShown))
 }
 
-// VersionWarning returns the warning about a test that another version of Capsize has written, or nothing. An empty
-// version is one that did not name itself.
+// VersionWarning returns a warning if a test was written by another version of Capsize than the running one, and ""
+// otherwise. written is empty for a test from a version that did not record itself.
 func VersionWarning(written, own string) string {
 	const consequence = "so its history may differ, and a failure may need another seed"
 	switch written {

@@ -40,16 +40,18 @@ const (
 	Discard
 )
 
-// CountIfTested counts the run of a script, unless it has neither a verdict nor a finding.
+// CountIfTested returns Count for a test that is decided or otherwise affects the result of the search, and Discard for
+// any other.
 func CountIfTested(o *trial.Outcome) Use {
-	if o.Decided() || o.HasFindings() {
+	if o.Decided() || o.AffectsResult() {
 		return Count
 	}
 	return Discard
 }
 
-// InterruptionOf returns what the test of a script adds to its line in the table of stages. A test that was interrupted
-// counts only if it has a finding, because the table must show what is still untested.
+// InterruptionOf returns what the test of a script adds to its line in the table of stages. A test that the search has
+// ended early counts only if it has failed in its stage or was decided, because the table must show what is still
+// untested.
 func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
 	failed := o.HasFailed()
 	reach := script.ReachIn(o.Run.History)

@@ -36,12 +36,6 @@ func (s *Subject) CheckFaults() error {
 	return plan.CheckFaults(s.Works, s.survey())
 }
 
-// WithDefaults returns a built-in fault and its default parameters.
-func WithDefaults(name string) (schedule.Fault, schedule.Params) {
-	fault, _ := schedule.Named(name)
-	return fault, fault.About().WithDefaults(nil)
-}
-
 // survey returns what the cluster supports in drawn tests.
 func (s *Subject) survey() schedule.Survey {
 	survey := s.Described.Survey
@@ -56,7 +50,7 @@ func (s *Subject) Works(fault schedule.Fault, params schedule.Params) bool {
 	return s.Support(fault, params).Works
 }
 
-// Support is like [Subject.Works], with the reason.
+// Support is like [Subject.Works], but also says why a fault does not work.
 func (s *Subject) Support(fault schedule.Fault, params schedule.Params) schedule.Support {
 	about := fault.About()
 	support := s.survey().Support(about, params)
@@ -70,7 +64,8 @@ func (s *Subject) Support(fault schedule.Fault, params schedule.Params) schedule
 	return support
 }
 
-// Scope returns what the tests could have tested.
+// Scope returns the workloads and faults that the search was able to use, so that its report can name the untested
+// ones.
 func (s *Subject) Scope() coverage.Scope {
 	scope := coverage.Scope{Workloads: s.System.Workloads, Scheduled: s.Plan.Schedule != "", Survives: s.System.Survives}
 	scope.Obstacle = func(fault schedule.Fault, params schedule.Params) string { return s.Support(fault, params).Why }
@@ -85,11 +80,11 @@ func (s *Subject) Scope() coverage.Scope {
 
 // worksCached caches the results of [Subject.Works], because each draw asks about hundreds of steps.
 func (s *Subject) worksCached(fault schedule.Fault, params schedule.Params) bool {
-	question := fmt.Sprint(fault.About().Name, params)
-	answer, known := s.supportCache.Load(question)
+	key := fmt.Sprint(fault.About().Name, params)
+	answer, known := s.supportCache.Load(key)
 	if !known {
 		answer = s.Works(fault, params)
-		s.supportCache.Store(question, answer)
+		s.supportCache.Store(key, answer)
 	}
 	return answer.(bool)
 }
@@ -116,9 +111,8 @@ func (s *Subject) Survivable(entries []string) []string {
 		others := schedule.Without(schedule.Groups(), entries)
 		entries = slices.Concat(named, others)
 	}
-	unclaimed := func(name string) bool {
-		fault, _ := schedule.Named(name)
-		about := fault.About()
+	isUnclaimed := func(name string) bool {
+		about := builtIn(name).About()
 		return slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 			return !s.claims(&about, about.WithDefaults(c.Params))
 		})
@@ -126,8 +120,21 @@ func (s *Subject) Survivable(entries []string) []string {
 	return lists.Filter(entries, func(entry string) bool {
 		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
 		circumstances := schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.Described.Works}
-		lacking := alone.CheckNamed(circumstances)
+		isSupported := alone.CheckNamed(circumstances) == nil
 		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
-		return lacking == nil && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
+		return isSupported && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), isUnclaimed)
 	})
+}
+
+// WithDefaults returns the fault with the given name, which must be a built-in one, and its default parameters.
+func WithDefaults(name string) (schedule.Fault, schedule.Params) {
+	fault := builtIn(name)
+	return fault, fault.About().WithDefaults(nil)
+}
+
+// builtIn returns the fault with the given name. The name must come from Capsize itself and not from the user, so the
+// lookup cannot fail.
+func builtIn(name string) schedule.Fault {
+	fault, _ := schedule.Named(name)
+	return fault
 }

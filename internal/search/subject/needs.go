@@ -24,13 +24,19 @@ func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 	if rule.Reads && !s.Described.LatestReads {
 		return schedule.Support{Lack: faultspec.SystemLacks, Why: "the system does not promise linearizable reads"}
 	}
-	// What the system lacks comes first, because another machine or cluster would not help then.
+	return s.supportOfFaults(rule)
+}
+
+// supportOfFaults says whether all faults in the script of a rule work. If several do not, it prefers to name one that
+// the system lacks, because another machine or cluster would not help then.
+func (s *Subject) supportOfFaults(rule rules.Rule) schedule.Support {
 	first := schedule.Support{Works: true}
 	for _, step := range rule.Faults() {
-		fault, _ := schedule.Named(step.Fault)
+		fault := builtIn(step.Fault)
 		support := s.Support(fault, fault.About().WithDefaults(step.Params))
 		switch {
 		case support.Works:
+			continue
 		case support.Lack == faultspec.SystemLacks:
 			return support
 		case first.Works:
@@ -41,7 +47,8 @@ func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 	return first
 }
 
-// sizeFor returns the best size for the script of a rule that this search can have, or else the best of all.
+// sizeFor returns the first of the rule's cluster sizes that this search can start. If it can start none, sizeFor
+// returns the first size of the rule, for which [Subject.supportOfSize] then gives the reason.
 func (s *Subject) sizeFor(rule rules.Rule) int {
 	sizes := rule.Sizes()
 	possible := slices.IndexFunc(sizes, func(size int) bool { return s.supportOfSize(rule, size).Works })
@@ -65,8 +72,8 @@ func (s *Subject) supportOfSize(rule rules.Rule, size int) schedule.Support {
 	return schedule.Support{Works: true}
 }
 
-// lackingKind names a fault that does not work with some parameters. If it works with others, the name has the
-// parameter that makes the difference.
+// lackingKind describes a fault that does not work with the given parameters. If the fault works with its defaults, the
+// description includes the parameter that it cannot take, in the form "FAULT with NAME=VALUE".
 func (s *Subject) lackingKind(fault schedule.Fault, params map[string]string) string {
 	about := fault.About()
 	if !s.Works(fault, about.WithDefaults(nil)) {

@@ -12,22 +12,27 @@ import (
 const (
 	// CalibrationNodes is the size of the smallest cluster that can lose a node.
 	CalibrationNodes = 3
-	// calibrationClients gives each of these nodes three clients.
+	// calibrationClients gives each of the CalibrationNodes three clients.
 	calibrationClients = 9
-	// MinQuietRate is the lowest rate of a test in real time that leaves the processors to the faults of other tests.
-	MinQuietRate = 40
+	// calibrationLength is how long the clients of the calibration run.
+	calibrationLength = 1500 * time.Millisecond
 )
+
+// MinQuietRate is the lowest rate, in operations per second, to which a search slows a test down so that its requests
+// leave processor time to the concurrent tests.
+const MinQuietRate = 40
 
 // BasicEvery says that one in this many drawn tests is a basic one, beginning with the first. See [Subject.Basic].
 const BasicEvery = 8
 
-// CalibrationPlan returns a short run without faults, as fast as the system can unless the user has set a rate.
+// CalibrationPlan returns the plan of a short run without faults, with which a search measures the system. Unless the
+// user has set a rate, the clients of a run in real time send as many requests as the system can serve.
 func (s *Subject) CalibrationPlan() harness.Plan {
 	plan := s.Plan
 	plan.Nemesis = []string{"none"}
 	plan.Schedule = ""
 	plan.UpgradeTo = ""
-	plan.TimeLimit = 1500 * time.Millisecond
+	plan.TimeLimit = calibrationLength
 	plan.Load = harness.DefaultPlan().Load
 	plan.Idle = 0
 	plan.Preload = 0
@@ -38,24 +43,42 @@ func (s *Subject) CalibrationPlan() harness.Plan {
 	if !s.Set[plankey.Concurrency] {
 		plan.Concurrency = calibrationClients
 	}
-	small := plan
-	small.Nodes = CalibrationNodes
-	// Take the smallest size that can lose a node, or else the largest.
+	if s.Set[plankey.Nodes] || plan.Cluster == "ssh" {
+		// The user has chosen the nodes, by their number or by their hosts.
+		return plan
+	}
+	resized := plan
+	resized.Nodes = s.calibrationSize()
+	if resized.Validate() != nil {
+		return plan
+	}
+	return resized
+}
+
+// WithNodes returns the plan of the calibration for a number of nodes.
+func (s *Subject) WithNodes(nodes int) *harness.Plan {
+	plan := s.CalibrationPlan()
+	plan.Nodes = nodes
+	return &plan
+}
+
+// calibrationSize returns the smallest size of the system that can lose a node. If the system declares only smaller
+// sizes, it returns the largest of them.
+func (s *Subject) calibrationSize() int {
+	nodes := CalibrationNodes
 	for _, size := range s.System.Sizes {
-		small.Nodes = size
+		nodes = size
 		if size >= CalibrationNodes {
 			break
 		}
 	}
-	if !s.Set[plankey.Nodes] && plan.Cluster != "ssh" && small.Validate() == nil {
-		return small
-	}
-	return plan
+	return nodes
 }
 
-// Basic returns the test that checker run performs without flags, at the pace of the system. Most bugs need no more
-// than that, and a short search has too few tests to leave it to chance whether one of them isolates a leader that has
-// clients.
+// Basic returns the test that the command "checker run" performs without flags, with its times scaled to the elections
+// of the system. rate is in operations per second, and length is how long the clients run. Values that the user has set
+// take precedence. Most bugs need no more than this test, and a short search has too few tests to leave it to chance
+// whether one of them isolates a leader that has clients.
 func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	election := s.System.ElectionOf(seed).Round(time.Millisecond)
 	plan := s.Plan
@@ -74,25 +97,22 @@ func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harnes
 		plan.ExtraClients = !s.Set[plankey.Concurrency]
 	}
 	if !s.Set[plankey.OpTimeout] {
-		// Clients must not wait for a deposed leader until it has noticed.
+		// The timeout is a fraction of an election, so that a client turns to another node before a deposed leader has
+		// noticed that it is deposed. It still leaves an operation ten times its usual latency.
 		plan.OpTimeout = min(max(election/4, 10*s.System.Latency), plan.OpTimeout).Round(time.Millisecond)
 	}
+	// Marking every key as set makes Draw keep the values above. MinOK is exempt unless the user has set it, so that
+	// Draw lowers the required number of successful operations, as it does for every other drawn test.
 	fixed := s.Set.With(plankey.All...)
 	fixed[plankey.MinOK] = s.Set[plankey.MinOK]
 	return plan.Draw(seed, s.System, fixed.HasNamed)
 }
 
-// LowerSnapshots sets --library-snapshots for a user's program whose Raft library has hooks for it. The built-in nodes
-// have settings of their own instead.
+// LowerSnapshots sets --library-snapshots in plan to the given number of log entries, if the system is a user's program
+// whose Raft library has hooks for that, and the user has not set the flag. The built-in nodes have settings of their
+// own instead.
 func (s *Subject) LowerSnapshots(plan *harness.Plan, entries int) {
 	if s.HasMachines.Load() && s.Plan.SystemFile != "" && !s.Set[plankey.LibrarySnapshots] {
 		plan.LibrarySnapshots = entries
 	}
-}
-
-// WithNodes returns the plan of the calibration for a number of nodes.
-func (s *Subject) WithNodes(nodes int) *harness.Plan {
-	plan := s.CalibrationPlan()
-	plan.Nodes = nodes
-	return &plan
 }

@@ -25,19 +25,23 @@ const (
 	// the shortest one in which a real fault fits between two messages.
 	minScriptElection = 250 * time.Millisecond
 	minTimedElection  = 500 * time.Millisecond
-	// MinThreshold keeps a node from taking a snapshot for nearly every entry, which would hide its log.
+	// MinThreshold is the number of entries at which a script aims when it lowers a threshold. With fewer, a node would
+	// take a snapshot for nearly every entry, and would hardly use its log.
 	MinThreshold = 5
 )
 
-// Only the names of settings say what they do. A wrong guess costs nothing, because the system supports each value.
+// A search can only guess from the name of a setting what it does. A wrong guess is harmless, because the system
+// supports each value that it lists.
 var (
+	// batchSetting matches the settings that limit the number of entries in a message.
 	batchSetting = lazy.Compile(`(?i)batch|message|append`)
-	// Small files let a truncation or a crash meet the end of one.
+	// segmentSetting matches the settings for the size of a log file. Scripts always lower them, so that a truncation or
+	// a crash can meet the end of a file.
 	segmentSetting = lazy.Compile(`(?i)segment`)
 )
 
-// These offsets separate the seeds of the calibration, of the rules and of the other scripts, because they name the
-// runs.
+// A run is named after its seed. These offsets from the seed of the search keep the seeds of the calibration, of the
+// rules and of the other scripts apart, so that their runs have different names.
 const (
 	FirstRuleSeed   = 100
 	FirstScriptSeed = 1000
@@ -58,7 +62,8 @@ func (s *Subject) SupportsOption(rule rules.Rule) func(stages.Option) bool {
 	}
 }
 
-// SizeOfAtLeast returns the smallest cluster with a number of nodes or more on which the search can play a cell, or 0.
+// SizeOfAtLeast returns the first of the rule's cluster sizes that has at least the given number of nodes, and that
+// this search can start. It returns 0 if there is none.
 func (s *Subject) SizeOfAtLeast(rule rules.Rule, least int) int {
 	for _, size := range rule.Sizes() {
 		if size >= least && s.supportOfSize(rule, size).Works {
@@ -79,7 +84,7 @@ func (s *Subject) scriptWorkload() string {
 	return ""
 }
 
-// AllowsScripts reports whether the options leave it to a search to run scripts beside its drawn tests.
+// AllowsScripts reports whether the options of the user allow the search to run scripts beside its drawn tests.
 func (s *Subject) AllowsScripts() bool {
 	return s.Tests == 0 && !s.Set.HasAny(plankey.ExcludesScripts)
 }
@@ -90,7 +95,9 @@ func (s *Subject) HasScripts() bool {
 	return elects && s.AllowsScripts()
 }
 
-// ScriptTest returns the test of a rule, or else who lacks what for it.
+// ScriptTest returns the test that plays the script of a rule or a cell. The test is usable only if support.Works is
+// true. Otherwise support says what is missing. The fields Snapshots, Batches and Timed of the rule choose the settings
+// of the test: frequent snapshots, small messages, and elections that are long enough to time a fault.
 func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, support schedule.Support) {
 	support = s.SupportOfRule(rule)
 	if !support.Works {
@@ -111,7 +118,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	// The script injects its own faults, so this list only informs a reader of the plan.
 	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
 	reset := moves.Reset.Step()
-	partition, _ := schedule.Named(reset.Fault)
+	partition := builtIn(reset.Fault)
 	resets := s.Works(partition, partition.About().WithDefaults(reset.Params))
 	t = trial.Test{Role: trial.Drawn}
 	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, resets)
@@ -134,7 +141,7 @@ func (s *Subject) sequelsOf(rule rules.Rule) (names []string) {
 	return names
 }
 
-// NextScriptSeed returns the seed for the test of a cell or of a repeated rule.
+// NextScriptSeed returns a new seed for the test of a script at each call. No other shard gets the same seed.
 func (s *Subject) NextScriptSeed() uint64 {
 	s.scriptSeeds++
 	return s.Plan.Seed + FirstScriptSeed + s.scriptSeeds*uint64(s.Shards) + uint64(s.Shard)
@@ -148,12 +155,13 @@ func scriptSettings(rule rules.Rule, system explore.System) (settings []string, 
 		shortest = minTimedElection
 	}
 	for _, setting := range system.Settings {
+		isWantedSnapshot := rule.Snapshots && trial.SnapshotSetting.MatchString(setting.Name)
+		isWantedBatch := rule.Batches && batchSetting.MatchString(setting.Name)
 		value := ""
 		switch {
 		case setting.Pace != nil:
 			value, election = fastestPace(setting, election, shortest)
-		case rule.Snapshots && trial.SnapshotSetting.MatchString(setting.Name),
-			rule.Batches && batchSetting.MatchString(setting.Name), segmentSetting.MatchString(setting.Name):
+		case isWantedSnapshot || isWantedBatch || segmentSetting.MatchString(setting.Name):
 			value = LowThreshold(setting.Values)
 		}
 		if value != "" {
@@ -163,7 +171,8 @@ func scriptSettings(rule rules.Rule, system explore.System) (settings []string, 
 	return settings, election.Round(time.Millisecond)
 }
 
-// fastestPace returns the value with the shortest election that a script can follow, or "" for the default.
+// fastestPace returns the value of a setting that gives the shortest election time which is not below shortest, and
+// that time. If no such value shortens the usual election time, it returns "" and the usual time.
 func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value string, election time.Duration) {
 	election = usual
 	for i, pace := range setting.Pace {
@@ -178,7 +187,7 @@ func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value 
 // LowThreshold returns the positive number among the values that is nearest to [MinThreshold], or else the shortest
 // duration, or "" if there is neither.
 func LowThreshold(values []string) (best string) {
-	var least int64
+	var bestDistance int64
 	for _, value := range values {
 		// Both functions return 0 for another kind of value.
 		number, _ := strconv.ParseInt(value, 10, 64)
@@ -186,9 +195,9 @@ func LowThreshold(values []string) (best string) {
 		size := cmp.Or(number, int64(duration))
 		// A value below MinThreshold counts as twice as far away, because it hides the log.
 		distance := max(size-MinThreshold, 2*(MinThreshold-size))
-		if size > 0 && (best == "" || distance < least) {
+		if size > 0 && (best == "" || distance < bestDistance) {
 			best = value
-			least = distance
+			bestDistance = distance
 		}
 	}
 	return best

@@ -23,13 +23,35 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+const (
+	// minElection is the shortest election time that a search assumes. A shorter one cannot be measured, because the
+	// status of a node is polled no more often.
+	minElection = 100 * time.Millisecond
+	// assumedElection applies if no election can be measured.
+	assumedElection = time.Second
+
+	// ModestRate is the number of operations per second that each test gets at least, if the system has served that many.
+	// Concurrent tests need not share so low a rate, because a slow system is limited by its timers and not by the
+	// processors.
+	ModestRate = 200
+	// maxRate is the highest number of operations per second, because a longer history takes too long to check.
+	maxRate = 5000
+)
+
+// MinLimit is the least time that a node has to start or to recover.
+const MinLimit = 10 * time.Second
+
+// MinBudgetForProbes is the budget from which a search in real time probes for latent damage, which can take a minute.
+const MinBudgetForProbes = 5 * time.Minute
+
 // Subject is what a search knows about its system, and what the user has asked of it. The calibration completes it,
 // and tests that do not start narrow System. It has no lock, so the search holds its own while tests run.
 type Subject struct {
 	// Plan has the values that all tests share.
 	Plan harness.Plan
 	// Set has the keys whose values the user has fixed for every test.
-	Set       plankey.Set
+	Set plankey.Set
+	// Described says what the system promises, and which faults its cluster supports.
 	Described harness.Description
 	// System is the space from which tests are drawn.
 	System explore.System
@@ -57,45 +79,23 @@ type Subject struct {
 	supportCache sync.Map
 }
 
-// ApplyCalibration derives the description of the system and the limits of the tests from the measurements, for a
-// number of concurrent tests. The limits are generous, because they only cost time when a system fails.
-func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
-	s.Calibration = &measured
-	election := cmp.Or(measured.Election, max(assumedElection, measured.Start))
-	election = max(election, minElection).Round(time.Millisecond)
-	s.System.Election = election
-	s.System.Latency = measured.Latency
-	// All concurrent tests together get half of the measured throughput.
-	share := measured.Throughput / float64(2*parallel)
-	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
-	limit := max(MinLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
-	limit *= s.Timing.patience
-	if !s.Set[plankey.RecoveryLimit] {
-		s.Plan.RecoveryLimit = limit
+// UseDeclaredSizes applies the key "cluster-sizes" of a system file. It returns an error if one of the sizes cannot be
+// run, and changes s.Plan.Nodes to the largest size unless it is among them. If the user has set the number of nodes or
+// given a schedule, it discards the declared sizes instead.
+func (s *Subject) UseDeclaredSizes() error {
+	if s.Set[plankey.Nodes] || s.Plan.Schedule != "" {
+		s.System.Sizes = nil
 	}
-	if !s.Set[plankey.ReadyLimit] {
-		s.Plan.ReadyLimit = limit
+	for _, size := range s.System.Sizes {
+		if err := s.WithNodes(size).Validate(); err != nil {
+			return fmt.Errorf("cluster-sizes has %d: %w", size, err)
+		}
 	}
+	if len(s.System.Sizes) > 0 && !slices.Contains(s.System.Sizes, s.Plan.Nodes) {
+		s.Plan.Nodes = slices.Max(s.System.Sizes)
+	}
+	return nil
 }
-
-const (
-	// A shorter election cannot be measured, because the status of a node is polled no more often.
-	minElection = 100 * time.Millisecond
-	// assumedElection applies if no election can be measured.
-	assumedElection = time.Second
-
-	// ModestRate is the rate that each test gets if the system can serve it. Otherwise tests share the throughput that
-	// was measured, but a slow system is limited by its timers and not by the processors.
-	ModestRate = 200
-	// Above maxRate judging takes too long.
-	maxRate = 5000
-)
-
-// MinLimit is the least time that a node has to start or to recover.
-const MinLimit = 10 * time.Second
-
-// MinBudgetForProbes is the budget from which a search in real time probes for latent damage, which can take a minute.
-const MinBudgetForProbes = 5 * time.Minute
 
 // DescribeSystem completes the description of the system with everything that needs no measurement.
 func (s *Subject) DescribeSystem() {
@@ -115,6 +115,28 @@ func (s *Subject) DescribeSystem() {
 	}
 }
 
+// ApplyCalibration derives the description of the system and the limits of the tests from the measurements, for a
+// number of concurrent tests. The limits are generous, because they only cost time when a system fails.
+func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
+	s.Calibration = &measured
+	election := cmp.Or(measured.Election, max(assumedElection, measured.Start))
+	election = max(election, minElection).Round(time.Millisecond)
+	s.System.Election = election
+	s.System.Latency = measured.Latency
+	// All concurrent tests together get half of the measured throughput.
+	share := measured.Throughput / float64(2*parallel)
+	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
+	// A start or a recovery may take many times as long as an election, a slow operation or the measured start.
+	limit := max(MinLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	limit *= s.Timing.patience
+	if !s.Set[plankey.RecoveryLimit] {
+		s.Plan.RecoveryLimit = limit
+	}
+	if !s.Set[plankey.ReadyLimit] {
+		s.Plan.ReadyLimit = limit
+	}
+}
+
 // NextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
 // random number so that searches with similar seeds share no tests.
 func (s *Subject) NextSeed() uint64 {
@@ -123,22 +145,8 @@ func (s *Subject) NextSeed() uint64 {
 	return first + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
 }
 
-// UseDeclaredSizes rejects a declared size that cannot be run. A number of nodes that the user has set, or for which
-// the user has chosen the faults, replaces the declared ones.
-func (s *Subject) UseDeclaredSizes() error {
-	if s.Set[plankey.Nodes] || s.Plan.Schedule != "" {
-		s.System.Sizes = nil
-	}
-	for _, size := range s.System.Sizes {
-		if err := s.WithNodes(size).Validate(); err != nil {
-			return fmt.Errorf("cluster-sizes has %d: %w", size, err)
-		}
-	}
-	if len(s.System.Sizes) > 0 && !slices.Contains(s.System.Sizes, s.Plan.Nodes) {
-		s.Plan.Nodes = slices.Max(s.System.Sizes)
-	}
-	return nil
-}
+// Left returns the rest of the budget, which is negative while the last tests end.
+func (s *Subject) Left() time.Duration { return s.Budget - time.Since(s.Started) }
 
 // ChangedKeys returns the keys of a plan that have another value than by default.
 func ChangedKeys(plan harness.Plan) plankey.Set {
@@ -150,6 +158,3 @@ func ChangedKeys(plan harness.Plan) plankey.Set {
 	changed[plankey.Workload] = plan.Workload != plan.DefaultWorkload()
 	return changed
 }
-
-// Left returns the rest of the budget, which is negative while the last tests end.
-func (s *Subject) Left() time.Duration { return s.Budget - time.Since(s.Started) }

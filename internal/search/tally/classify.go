@@ -97,8 +97,8 @@ func obstacleOf(j *rundir.Judgement) Verdict {
 	return Verdict{}
 }
 
-// doubtOf returns why other tests cannot make up for a result. Either it may be a violation, or it shows that the
-// passed tests mean less than they should. It returns "" for any other result.
+// doubtOf returns why a result keeps its search from being valid, however many other tests pass: it may be a violation,
+// or it shows that the faults of the passed tests have missed the system. It returns "" for any other result.
 func doubtOf(result checkers.Result) string {
 	faults := checkers.MeasurementsOf(result).Faults
 	switch {
@@ -130,7 +130,8 @@ var routineExcuses = []string{
 	"keyless-group", "unasked-node",
 }
 
-// describeUnproven quotes a finding if its excuse tells the user how to decide it.
+// describeUnproven returns the reason of a verdict for a result that may be a violation. It quotes a finding if the
+// excuse of that finding tells the user how to decide it.
 func describeUnproven(result checkers.Result) string {
 	advising := []string{doubts.UncheckedIndexes, doubts.UnknownVoters, doubts.UnknownQuorum, doubts.UnprovenObservation}
 	for _, f := range result.Findings() {
@@ -153,47 +154,3 @@ func mayBeViolation(result checkers.Result) bool {
 	isUnusual := func(f checkers.Finding) bool { return !slices.Contains(routineExcuses, f.Excuse.Rule) }
 	return slices.ContainsFunc(undecided, isUnusual)
 }
-
-// Heed records the obstacle, the caveats, the warnings and the features of a test. Its outcome is added separately,
-// because a search may first repeat the test.
-func (t *Tally) Heed(test Test) {
-	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
-	t.caveats = lists.Union(t.caveats, test.Caveats)
-	t.setAside = lists.Union(t.setAside, test.SetAside)
-	t.Warn(test.Warnings...)
-	t.addFeatures(test.Features)
-}
-
-// warningsPerKind bounds the warnings of a search, in which one bug may stall many tests.
-const warningsPerKind = 3
-
-// Warn records warnings.
-func (t *Tally) Warn(warnings ...rundir.Warning) {
-	for _, w := range warnings {
-		similar := lists.Filter(t.warnings, func(other rundir.Warning) bool { return other.Kind == w.Kind })
-		if len(similar) < warningsPerKind && !slices.Contains(similar, w) && hasNewField(w, similar) {
-			t.warnings = append(t.warnings, w)
-		}
-	}
-}
-
-// HasWarning reports whether a warning of a kind was recorded.
-func (t *Tally) HasWarning(kind string) bool {
-	return slices.ContainsFunc(t.warnings, func(w rundir.Warning) bool { return w.Kind == kind })
-}
-
-// hasNewField reports whether a warning names a field that no earlier warning has named, or names none. Otherwise it is
-// only a further example.
-func hasNewField(w rundir.Warning, earlier []rundir.Warning) bool {
-	named := strings.Split(lists.Join(earlier, "\n", func(other rundir.Warning) string { return other.Fields }), "\n")
-	isNew := func(field string) bool { return !slices.Contains(named, field) }
-	return w.Fields == "" || slices.ContainsFunc(strings.Split(w.Fields, "\n"), isNew)
-}
-
-// Warnings returns the texts of the warnings.
-func (t *Tally) Warnings() []string {
-	return lists.Map(t.warnings, func(w rundir.Warning) string { return w.Text })
-}
-
-// Caveats returns the caveats of all tests, without duplicates.
-func (t *Tally) Caveats() []string { return t.caveats }

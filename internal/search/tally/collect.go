@@ -49,6 +49,8 @@ func UndecidedOf(j *rundir.Judgement, waived ...string) reports.Undecided {
 	return group
 }
 
+// groupByReason returns the group of one undecided test, which is named after its first failure, or else after its
+// first undecided checker, or else after its verdict.
 func groupByReason(j *rundir.Judgement, waived []string) reports.Undecided {
 	if len(j.Failures) > 0 {
 		first := j.Failures[0]

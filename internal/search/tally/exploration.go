@@ -10,7 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Conclude writes the numbers and the verdict to an exploration, which has its failures and its coverage already.
+// Conclude writes the numbers and the verdict to an exploration. The failures and the coverage of e must be complete,
+// because the headline counts them.
 func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Tests = t.Tests()
 	e.Decided = t.decided()
@@ -23,6 +24,22 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Known = t.known
 	e.KnownTests = t.knownTests
 	e.CutOffTests = t.cutOffTests
+	t.writeRemarks(e)
+
+	verdict := t.decide()
+	switch verdict.Status {
+	case rundir.StatusInvalid:
+		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
+	case rundir.StatusValid:
+		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
+	}
+	e.Status = int(verdict.Status)
+	e.Verdict = verdict.Status.String()
+	e.Headline = reports.Lines(t.qualified(verdict).Reason)
+}
+
+// writeRemarks writes the caveats, the observations that were set aside, and the warnings to an exploration.
+func (t *Tally) writeRemarks(e *reports.Exploration) {
 	e.Caveats = lists.Map(t.caveats, reports.Lines)
 	e.SetAside = lists.Map(t.setAside, reports.Lines)
 	isNew := func(caveat string) bool { return !slices.Contains(e.Notes, caveat) }
@@ -38,21 +55,10 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 		}
 	}
 	e.Warnings = lists.Union(e.Warnings, lists.Map(t.Warnings(), reports.Lines))
-
-	verdict := t.decide()
-	switch verdict.Status {
-	case rundir.StatusInvalid:
-		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
-	case rundir.StatusValid:
-		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
-	}
-	e.Status = int(verdict.Status)
-	e.Verdict = verdict.Status.String()
-	e.Headline = reports.Lines(t.qualified(verdict).Reason)
 }
 
-// Absorb returns an error as it is, unless a test has found a violation. The error then becomes a note of the
-// exploration, because the violation counts in spite of it.
+// Absorb returns err unless a test has found a violation. In that case it adds err to the notes of e and returns nil,
+// because the violation counts in spite of the error.
 func (t *Tally) Absorb(e *reports.Exploration, err error) error {
 	if err == nil || t.counts[Violation] == 0 {
 		return err

@@ -1,5 +1,6 @@
-// Package tally counts the tests of a search, and has the one rule for its verdict. checker explore, checker simulate,
-// simulation.Test and nightly runs add their tests to a [Tally], and the tallies of workers are merged.
+// Package tally counts the tests of a search, and has the one rule for its verdict. The commands "checker explore" and
+// "checker simulate", simulation.Test and nightly runs add their tests to a [Tally], and the tallies of workers are
+// merged.
 //
 // A violation makes a search invalid, whatever else has happened. Without one, a search is valid only if more than half
 // of its tests were decided, the harness has failed in none of them, and nothing else stands in the way. The verdict
@@ -35,7 +36,8 @@ const (
 	Undecided
 	// Failed means that the harness failed or lost a node, which may have hidden a violation.
 	Failed
-	outcomes
+	// outcomeCount is the number of outcomes.
+	outcomeCount
 )
 
 // OutcomeOf returns the outcome of a run with a status.
@@ -59,8 +61,9 @@ type Verdict struct {
 
 // Tally is what the verdict of a search depends on. The zero value has no tests. It is not safe for concurrent use.
 type Tally struct {
-	counts [outcomes]int
-	// obstacle is the first one with the worst status. Its status is valid if there is none.
+	counts [outcomeCount]int
+	// obstacle is the first reason with the worst status that was passed to Obstruct.
+	// Its status is valid if there is none.
 	obstacle Verdict
 	// leftOut, caveats and setAside are sorted, and have no duplicates.
 	leftOut  []string
@@ -82,7 +85,18 @@ type Tally struct {
 // Add counts tests with an outcome.
 func (t *Tally) Add(outcome Outcome, tests int) { t.counts[outcome] += tests }
 
-// Obstruct records why the search cannot be valid, however many tests pass. The status is unknown or failed.
+// Heed records the obstacle, the caveats, the warnings and the features of a test. Its outcome is added separately,
+// because a search may first repeat the test.
+func (t *Tally) Heed(test Test) {
+	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
+	t.caveats = lists.Union(t.caveats, test.Caveats)
+	t.setAside = lists.Union(t.setAside, test.SetAside)
+	t.Warn(test.Warnings...)
+	t.addFeatures(test.Features)
+}
+
+// Obstruct records why the search cannot be valid, however many tests pass. It replaces an earlier reason only if
+// status is worse, so a valid status has no effect.
 func (t *Tally) Obstruct(status rundir.Status, reason string) {
 	if t.obstacle.Status.Worse(status) != t.obstacle.Status {
 		t.obstacle = Verdict{status, reason}
@@ -130,12 +144,16 @@ func (t *Tally) Merge(other Tally) {
 	}
 }
 
+// Caveats returns the caveats of all tests, without duplicates.
+func (t *Tally) Caveats() []string { return t.caveats }
+
 // Count returns the number of tests with an outcome.
 func (t *Tally) Count(outcome Outcome) int { return t.counts[outcome] }
 
 // Tests returns the number of all tests.
 func (t *Tally) Tests() int { return t.decided() + t.counts[Undecided] + t.counts[Failed] }
 
+// decided returns the number of tests that have passed or have found a violation.
 func (t *Tally) decided() int { return t.counts[Passed] + t.counts[Calm] + t.counts[Violation] }
 
 // Verdict decides the search.

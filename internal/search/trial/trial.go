@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Test is a plan, with faults that replace its own if there are any.
+// Test is a run that a search has chosen. If Faults is not empty, it replaces the faults of Plan.
 type Test struct {
 	Plan   harness.Plan
 	Faults schedule.Schedule
@@ -46,25 +46,8 @@ const (
 // runs must not repeat it. Reports are omitted, because the search writes them only for the runs that it keeps.
 var RunOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
-// Options returns the options with which the test runs.
-func (t *Test) Options() harness.RunOptions {
-	options := RunOptions
-	options.OmitFailovers = t.Role == Calibration && !t.HasFailovers
-	if t.Faults.HasFaults() {
-		options.Faults = &t.Faults
-	}
-	return options
-}
-
-// ClustersOf describes the clusters of a size.
-func ClustersOf(nodes int) string { return "clusters of " + reports.Plural(nodes, "node") }
-
-// ValuesOf describes the size and the settings of a plan.
-func ValuesOf(plan *harness.Plan) string {
-	return strings.Join(append([]string{reports.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
-}
-
-// LoadTest returns the test of a run directory.
+// LoadTest returns the test that is saved in a run directory. Its plan refers to the copies of the system file and the
+// schedule in that directory.
 func LoadTest(dir harness.Directory) (t Test, err error) {
 	t.Plan, err = harness.LoadPlan(dir.Plan())
 	if err != nil {
@@ -77,6 +60,19 @@ func LoadTest(dir harness.Directory) (t Test, err error) {
 	t.Faults, err = schedule.Load(t.Plan.Schedule)
 	return t, err
 }
+
+// Options returns the options with which the test runs.
+func (t *Test) Options() harness.RunOptions {
+	options := RunOptions
+	options.OmitFailovers = t.Role == Calibration && !t.HasFailovers
+	if t.Faults.HasFaults() {
+		options.Faults = &t.Faults
+	}
+	return options
+}
+
+// SnapshotSetting matches the names of the settings that decide how often a system takes snapshots.
+var SnapshotSetting = lazy.Compile(`(?i)snap|compact|keep|retain|trail`)
 
 // LowersSnapshots reports whether the test has a setting that makes snapshots frequent.
 func (t *Test) LowersSnapshots() bool {
@@ -91,5 +87,10 @@ func (t *Test) Rule() string {
 	return t.Faults.Script.Rule
 }
 
-// SnapshotSetting matches the names of the settings that decide how often a system takes snapshots.
-var SnapshotSetting = lazy.Compile(`(?i)snap|compact|keep|retain|trail`)
+// ClustersOf returns a phrase such as "clusters of 3 nodes".
+func ClustersOf(nodes int) string { return "clusters of " + reports.Plural(nodes, "node") }
+
+// ValuesOf lists the size and the settings of a plan, as in "3 nodes, batch=1".
+func ValuesOf(plan *harness.Plan) string {
+	return strings.Join(append([]string{reports.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
+}

@@ -16,6 +16,14 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+const (
+	// A cell in which public bugs were found gets likelyCellWeight tests for each test of another cell.
+	likelyCellWeight = 2
+	// A stage that unobservedTests tests have not observed is probably invisible in the system, or does not occur. Its
+	// cells then get fewer tests.
+	unobservedTests = 3
+)
+
 // Source chooses the cells, and draws their tests.
 type Source struct {
 	subject *subject.Subject
@@ -76,6 +84,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	c := s.byName[o.Rule()]
 	reach := c.ReachIn(o.Run.History)
 	if reach.Unfit && c.Cell.Forwards && !o.HasFailed() {
+		// The followers of this system do not forward writes, so no cell that needs that can be reached.
 		s.leaveOutForwarding(reach.Why)
 	} else {
 		c.line.Add(sources.InterruptionOf(c.Rule, o))
@@ -90,6 +99,27 @@ func (s *Source) Report(result *reports.Exploration) { result.Stages = s.table }
 func (s *Source) HasUntriedLikelyCell() bool {
 	next := s.nextCell()
 	return next != nil && next.Cell.IsLikely && next.begun == 0
+}
+
+// NeighbourOf returns the test of a cell that shares either the stage or the interruption with the named script, but
+// not both. It returns false if there is no such cell, or if the script is not a cell.
+func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
+	// An unknown name gives a rule without a cell.
+	own, _ := rules.Named(script)
+	neighbours := lists.Filter(s.cells, func(c *cell) bool {
+		if own.Cell == nil {
+			return false
+		}
+		sharesStage := c.Cell.Procedure == own.Cell.Procedure && c.Cell.Stage == own.Cell.Stage
+		sharesInterruption := c.Cell.Interruption == own.Cell.Interruption
+		return sharesStage != sharesInterruption
+	})
+	if len(neighbours) == 0 {
+		return t, false
+	}
+	seed := s.subject.NextScriptSeed()
+	random := rand.New(rand.NewPCG(seed, 0))
+	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
 }
 
 // A cell is one entry in the table of stages and interruptions, such as a restart while a snapshot is being sent.
@@ -142,7 +172,8 @@ func (s *Source) nextCell() *cell {
 	})
 }
 
-// leaveOutForwarding ends the tests of the cells whose followers must forward writes.
+// leaveOutForwarding gives up the cells that need a follower to forward writes. why becomes the reason in the lines of
+// those that have had no test.
 func (s *Source) leaveOutForwarding(why string) {
 	for i, rule := range rules.Cells() {
 		if line := &s.table[i]; rule.Cell.Forwards && line.Tests == 0 {
@@ -150,22 +181,4 @@ func (s *Source) leaveOutForwarding(why string) {
 		}
 	}
 	s.cells = slices.DeleteFunc(s.cells, func(c *cell) bool { return c.Cell.Forwards })
-}
-
-// NeighbourOf returns the test of a cell that has either the stage or the interruption of a script.
-func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
-	own, _ := rules.Named(script)
-	neighbours := lists.Filter(s.cells, func(c *cell) bool {
-		if own.Cell == nil {
-			return false
-		}
-		sharesStage := c.Cell.Procedure == own.Cell.Procedure && c.Cell.Stage == own.Cell.Stage
-		return sharesStage != (c.Cell.Interruption == own.Cell.Interruption)
-	})
-	if len(neighbours) == 0 {
-		return t, false
-	}
-	seed := s.subject.NextScriptSeed()
-	random := rand.New(rand.NewPCG(seed, 0))
-	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
 }

@@ -70,7 +70,7 @@ func (s *Source) Next() (*trial.Test, error) {
 		return nil, nil
 	}
 	rule := series.Scripts[series.next]
-	// This field makes the test choose low thresholds.
+	// ScriptTest makes snapshots frequent if the rule says that it needs them.
 	rule.Snapshots = series.HasSnapshots
 	seed := s.subject.NextScriptSeed()
 	t, support := s.subject.ScriptTest(rule, seed)

@@ -25,6 +25,16 @@ const (
 	maxRejected = 100
 )
 
+// In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after
+// the first ones, and only while they have had less than one part in manyGroupsShare of the search.
+const (
+	fewGroups       = 8
+	manyGroupsShare = 5
+)
+
+// These faults get tests in which there is no other fault.
+const powerFailure, orderlyStop = "power-failure", "term"
+
 // drawSeed returns the test of a seed. Its position in the sequence decides which kind of test it is. overhead is how
 // long it takes to start, stop and judge a test.
 func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
@@ -36,11 +46,7 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 	}
 	s.adaptToPosition(&system, seed)
 
-	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
-	// The last ones end with the budget.
-	left := max(s.subject.Left()-overhead, minLength)
-	shortest := min(max(7*overhead/2, minLength), left)
-	longest := min(max(shortest, s.subject.Budget/4, 6*system.Election), left)
+	shortest, longest := s.lengthBounds(overhead)
 	plan, faults := s.drawPlan(seed, system)
 	// A basic test lasts about 20 elections, which leaves time for several faults.
 	basicLength := min(max(20*system.ElectionOf(seed), shortest), longest)
@@ -53,6 +59,8 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 		system.Length = basicLength
 		plan, faults = s.drawWithPreload(seed, system, preload)
 	case plan.TimeLimit < shortest || plan.TimeLimit > longest:
+		// Draw the test again with a suitable length. A time limit can be drawn as 3/2 of system.Length, so that must not
+		// exceed 2/3 of the longest one.
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 		plan, faults = s.drawPlan(seed, system)
 	}
@@ -68,6 +76,18 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 		plan.Nemesis = s.subject.Survivable(plan.Nemesis)
 	}
 	return trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
+}
+
+// lengthBounds returns the shortest and the longest time for which the clients of the next test should run. overhead is
+// how long it takes to start, stop and judge a test.
+func (s *Source) lengthBounds(overhead time.Duration) (shortest, longest time.Duration) {
+	// The last tests end with the budget.
+	left := max(s.subject.Left()-overhead, minLength)
+	// Many short tests find more than a few long ones, but the overhead must stay below a quarter of the time.
+	shortest = min(max(7*overhead/2, minLength), left)
+	// A test gets at most a quarter of the budget, unless that is too short for six elections.
+	longest = min(max(shortest, s.subject.Budget/4, 6*s.subject.System.Election), left)
+	return shortest, longest
 }
 
 // adaptToPosition changes the description of the system for the next test: it adds what earlier tests have seen, and
@@ -108,52 +128,6 @@ func withMoreWatches(workloads []string) []string {
 	return slices.Concat(workloads, slices.Repeat([]string{"watch"}, len(workloads)/workloadsPerCopy))
 }
 
-// In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after
-// the first ones, and only while they have had less than one part in manyGroupsShare of the search.
-const (
-	fewGroups       = 8
-	manyGroupsShare = 5
-)
-
-// These are the positions of the tests with fixed faults among each [subject.BasicEvery] tests.
-const (
-	basicAt         = 1
-	powerFailuresAt = 2
-	groupsAt        = 3
-)
-
-// hasAbsences reports whether an absent node is to miss many changes in the next test. Without snapshots or changes of
-// the members it would only get entries, which the other tests cover.
-func (s *Source) hasAbsences() bool {
-	hasSnapshots := slices.ContainsFunc(s.subject.System.Settings, func(own explore.Setting) bool { return own.Low != "" })
-	isUseful := hasSnapshots || s.subject.System.Works(subject.WithDefaults("remove"))
-	return isUseful && slices.ContainsFunc(s.subject.Timing.AbsencesAt, s.isDue)
-}
-
-// isDue reports whether the next test has a position, and the user has left its faults to the search.
-func (s *Source) isDue(position uint64) bool {
-	return s.subject.DrawnTests%subject.BasicEvery == position && !s.subject.Set.HasAny(plankey.ChoosesFaults)
-}
-
-const powerFailure, orderlyStop = "power-failure", "term"
-
-// hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
-func (s *Source) hasOnlyPowerFailures() bool {
-	isDue := s.subject.Timing.TestsPowerAlone && s.isDue(powerFailuresAt)
-	return isDue && s.subject.System.Works(subject.WithDefaults(powerFailure))
-}
-
-// hasOnlyStops reports whether the next test has only orderly stops. In real time a minute has too few faults to leave
-// it to chance whether the code for a shutdown runs, so the first test whose faults are not fixed is such a test.
-func (s *Source) hasOnlyStops() bool {
-	position := uint64(groupsAt)
-	if s.subject.System.MaxGroups > 1 {
-		position = busyAt
-	}
-	isDue := s.subject.DrawnTests == position && s.isDue(position)
-	return isDue && s.subject.Timing.WallClock && s.subject.System.Works(subject.WithDefaults(orderlyStop))
-}
-
 // drawOnly draws a test that has a single kind of fault.
 func (s *Source) drawOnly(fault string, seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
 	plan := s.subject.Plan
@@ -191,7 +165,8 @@ func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration
 	return plan, faults
 }
 
-// lowerSnapshotSettings gives a drawn plan the values that make snapshots frequent.
+// lowerSnapshotSettings gives a plan the values that make snapshots frequent. The plan must be a drawn one, which has
+// an entry for each setting of the system.
 func (s *Source) lowerSnapshotSettings(plan *harness.Plan) {
 	for _, setting := range s.subject.System.Settings {
 		if setting.Low != "" {
@@ -208,9 +183,6 @@ func (s *Source) lowerSnapshotSettings(plan *harness.Plan) {
 // values has no common divisor with [subject.BasicEvery], so each kind of test gets all of them.
 var librarySnapshots = []int{0, 20, 50, 10, 0, 100, 1000}
 
-// randomMovesAt is the position of a test with random moves among each [subject.BasicEvery] drawn tests.
-const randomMovesAt = 4
-
 // randomMoves returns a test whose script draws its moves, if one is due.
 func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
 	every := s.subject.Timing.MovesEvery
@@ -219,9 +191,10 @@ func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
 	}
 	turn := s.subject.DrawnTests / every
 	kinds := uint64(len(rules.Random))
-	// Crashes can hide what partitions cause.
+	// Each script in rules.Random has more kinds of crashes than the one before. They take turns, because crashes can
+	// hide what partitions cause. If the system does not support a script, the one before it is tried.
 	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) {
-		// This field makes the test choose a low threshold.
+		// ScriptTest makes snapshots frequent if the rule says that it needs them, which it does in every second turn.
 		rule.Snapshots = turn%2 == 1
 		if t, support := s.subject.ScriptTest(rule, seed); support.Works {
 			t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)

@@ -70,11 +70,3 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 
 // HasPreloaded reports whether a test has begun with a large state.
 func (s *Source) HasPreloaded() bool { return s.preloads.drawn > 0 }
-
-// In real time the requests of one test take processor time from the other tests. Most tests therefore have only
-// quietOperations per election time. Among each [subject.BasicEvery] tests, only the one at the position busyAt has the
-// full rate.
-const (
-	quietOperations = 20
-	busyAt          = 7
-)

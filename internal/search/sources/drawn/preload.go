@@ -49,8 +49,9 @@ const (
 	compactionSeconds = 15
 )
 
-// nextPreload returns the amount with which the next test begins, which is 0 for most tests. In virtual time a large
-// state takes no longer to recover than a small one.
+// nextPreload returns the amount with which the next test begins, which is 0 for most tests. Before the first test with
+// a preload, it also sets s.preloads.amount. Tests in virtual time get none, because there a large state takes no
+// longer to recover than a small one.
 func (s *Source) nextPreload() harness.Bytes {
 	p := &s.preloads
 	isPossible := s.subject.Timing.WallClock && !s.subject.Set[plankey.Preload] && s.subject.System.PreloadEntrySize > 0
@@ -70,8 +71,9 @@ func (s *Source) nextPreload() harness.Bytes {
 	return p.amount
 }
 
-// drawWithPreload returns a test whose faults make nodes recover their state, and whose probes restart all of them. It
-// takes too long to leave that to chance. Every second one has frequent snapshots instead of a long log.
+// drawWithPreload draws a test with a preload, and counts it in s.preloads. Such a test takes too long to leave its
+// faults to chance, so they always make nodes recover their state, and its probes restart all nodes. Every second one
+// has frequent snapshots instead of a long log.
 func (s *Source) drawWithPreload(
 	seed uint64, system explore.System, amount harness.Bytes,
 ) (harness.Plan, schedule.Schedule) {
@@ -111,6 +113,7 @@ func (s *Source) measurePreload(o *trial.Outcome) {
 		return
 	}
 	p.took += o.Took
+	// A test is quick if one with twice the amount would still fit into the share of the budget for these tests.
 	isQuick := o.Took < s.subject.Budget/(2*preloadShare)
 	switch {
 	case o.Decided() && isQuick && !p.wasRefused:

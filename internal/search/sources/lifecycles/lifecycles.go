@@ -1,5 +1,5 @@
-// Package lifecycles is the source of the tests for the promises in the key survives of a system file, such as a node
-// that starts late or without its data.
+// Package lifecycles is the source of the tests for the promises in the key "survives" of a system file, such as a
+// node that starts late or without its data.
 package lifecycles
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// firstSeed separates the seeds of these tests from the seeds of the scripts, because they name the runs.
+// firstSeed keeps the seeds of these tests apart from the seeds of the scripts, because a run is named after its seed.
 const firstSeed = 1 << 24
 
 // Source lets the kinds of promised faults take turns.
@@ -37,6 +37,7 @@ func (s *Source) Next() (*trial.Test, error) {
 	if s.NextPass() == 0 {
 		return nil, nil
 	}
+	// The shards take the turns in rotation.
 	turn := s.turns*s.subject.Shards + s.subject.Shard - 1
 	s.turns++
 	t, fits := s.lifecycleTest(turn)
@@ -57,12 +58,14 @@ func (s *Source) lifecycleTest(turn int) (t trial.Test, fits bool) {
 	}
 	seed := s.subject.Plan.Seed + firstSeed + uint64(turn)
 	faults, length := s.subject.System.DrawLifecycle(seed, turn, nodes)
+	// The faults of the basic test are dropped, because this test must have no others than its own.
 	plan, _ := s.subject.Basic(seed, min(s.subject.System.Throughput, subject.MinQuietRate), length)
 	first := faults.Steps[0]
 	if first.DuringStart {
+		// The fault delays the start, so the test takes that much longer.
 		length += first.At + first.Duration
 	} else if !s.subject.Set[plankey.RecoveryLimit] {
-		// A node that doubles its pauses may wait as long again.
+		// A node that doubles the pauses between its retries may stay silent for as long again as the fault has lasted.
 		plan.RecoveryLimit += first.Duration
 	}
 	t = trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}

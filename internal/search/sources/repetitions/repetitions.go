@@ -24,7 +24,7 @@ type Source struct {
 // New returns a source that has no rule yet.
 func New(s *subject.Subject) *Source { return &Source{subject: s} }
 
-// AddIfHeld notes the result of a rule in the checklist.
+// AddIfHeld adds a rule to the ones that are repeated, if its result in the checklist says that it has held.
 func (s *Source) AddIfHeld(rule rules.Rule, result reports.RuleResult) {
 	if result == reports.RuleHeld {
 		s.held = append(s.held, rule)
@@ -41,7 +41,8 @@ func (s *Source) Next() (*trial.Test, error) {
 
 	seed := s.subject.NextScriptSeed()
 	random := rand.New(rand.NewPCG(seed, subject.FirstRuleSeed))
-	// These fields make the test choose low thresholds.
+	// ScriptTest makes snapshots frequent and messages small if the rule says that it needs that. This copy of the rule
+	// asks for each of the two in half of the tests, even if the original does not.
 	rule.Snapshots = rule.Snapshots || random.IntN(2) == 0
 	rule.Batches = rule.Batches || random.IntN(2) == 0
 	t, support := s.subject.ScriptTest(rule, seed)

@@ -15,12 +15,13 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// withUnjudgedPairs makes a rule not applicable if it has held only because its run has set an observation aside
-// instead of judging it.
+// withUnjudgedPairs returns the line of a rule, or a line that says "not applicable" if the rule has held only because
+// its run has set an observation aside instead of judging it.
 func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
 	if line.Result != checklist.Held {
 		return line
 	}
+	// This source has made the test from a rule, so the lookup cannot fail.
 	rule, _ := rules.Named(o.Rule())
 	for _, seen := range pairs.SetAsideIn(o.Run.History, o.Facts.Controls) {
 		switch {
@@ -45,10 +46,10 @@ func (s *Source) learnFrom(o *trial.Outcome, reach rules.Reach) {
 	if measured == nil || measured.KeysVisible {
 		return
 	}
-	var pairs histories.Pairing
+	var pairing histories.Pairing
 	for i := range o.Run.History {
 		e := &o.Run.History[i]
-		if invoke := pairs.Add(e); invoke != nil && e.Type == histories.OK {
+		if invoke := pairing.Add(e); invoke != nil && e.Type == histories.OK {
 			key, _ := follow.KeyOf(histories.Operation{Key: invoke.Key, Input: invoke.Value})
 			measured.KeysLag, measured.KeysVisible = o.Run.Keys.Lag(key, e.Time)
 			return
@@ -56,7 +57,8 @@ func (s *Source) learnFrom(o *trial.Outcome, reach rules.Reach) {
 	}
 }
 
-// ObserveSituation says in a line what its script has observed.
+// ObserveSituation records in a line of the checklist whether the script has reached the situation of its rule, and the
+// evidence for that.
 func ObserveSituation(line *reports.Rule, reach rules.Reach) {
 	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
 	switch {

@@ -68,14 +68,15 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 	type priority struct{ group, rounds, turn int }
 	const firstGroup, earlyGroup, lateGroup = 0, 1, 2
 	var priorities []priority
-	seen := make(map[string]int)
-	// Each of these rules costs its topic a turn.
+	turnsOfTopic := make(map[string]int)
+	// A rule in firstLateRules runs before its turn, so the other rules of its topic wait one turn longer.
 	for _, name := range firstLateRules {
+		// firstLateRules has only names of built-in rules, so the lookup cannot fail.
 		rule, _ := rules.Named(name)
-		seen[rule.Topic]++
+		turnsOfTopic[rule.Topic]++
 	}
 	for i, rule := range all {
-		p := priority{group: firstGroup, turn: seen[rule.Topic]}
+		p := priority{group: firstGroup, turn: turnsOfTopic[rule.Topic]}
 		switch {
 		case slices.Contains(firstRules, rule.Name):
 			p.turn = slices.Index(firstRules, rule.Name)
@@ -91,7 +92,7 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 		}
 		order = append(order, i)
 		priorities = append(priorities, p)
-		seen[rule.Topic]++
+		turnsOfTopic[rule.Topic]++
 	}
 	slices.SortStableFunc(order, func(i, j int) int {
 		a, b := priorities[i], priorities[j]

@@ -69,7 +69,8 @@ func (s *Source) EndCalibration(isListed, hasServed bool) {
 // IsListed reports whether the result of a calibrated search has a checklist.
 func (s *Source) IsListed() bool { return s.isListed }
 
-// WaitingRounds returns the number of rounds in the scripts that apply to the system and have not begun.
+// WaitingRounds returns the number of rounds in the scripts that apply to the system and have not begun. Like
+// [Source.TestOf], it marks the lines of the waiting rules that do not apply.
 func (s *Source) WaitingRounds() (rounds int) {
 	for _, it := range s.waiting {
 		if t := s.TestOf(it.Name); t != nil {
@@ -111,7 +112,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	reach := it.With(o.Faults.Script.May).ReachIn(o.Run.History)
 	line.Took = o.Took
 	line.Result, line.Why = s.resultOf(o, reach)
-	line.NotTried = o.Interrupted && line.Result == reports.RuleNotReached && !o.HasFindings()
+	line.NotTried = o.Interrupted && line.Result == reports.RuleNotReached && !o.AffectsResult()
 	if line.Result != reports.RuleNotApplicable {
 		ObserveSituation(line, reach)
 	}
@@ -124,7 +125,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	s.learnFrom(o, reach)
 	s.tested(it.Rule, line.Result)
 	switch {
-	case reach.Why == "" || o.HasFindings():
+	case reach.Why == "" || o.AffectsResult():
 		return sources.Count
 	case s.subject.OnlyRules != nil && line.Result == reports.RuleNotReached:
 		line.Report = o.Report()
@@ -141,6 +142,7 @@ func (s *Source) Report(result *reports.Exploration) {
 		return
 	}
 	for _, it := range s.waiting {
+		// The test is not needed. TestOf marks the line of a rule that does not apply.
 		s.TestOf(it.Name)
 	}
 	result.Rules = s.lines

@@ -37,7 +37,7 @@ func New(s *subject.Subject) (*Source, error) {
 func (s *Source) Next() (*trial.Test, error) {
 	s.begun++
 	next := Of(s.subject, s.original, s.begun%SimilarShare == 0)
-	// An interrupted simulation has no result, and a search needs one.
+	// The first simulation may finish after the budget, because an interrupted one has no result and a search needs one.
 	next.OutlastsBudget = s.begun == 1 && !s.subject.Timing.WallClock
 	return &next, nil
 }

@@ -1,0 +1,27 @@
+package contrast
+
+import (
+	"math"
+
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// Fisher returns the one-sided p-value of Fisher's exact test. That is the probability that the first group of tests
+// would have at least its share by accident, if the groups did not differ.
+func Fisher(first, second evidence.Share) (p float64) {
+	all, with := first.Of+second.Of, first.With+second.With
+	for k := first.With; k <= min(with, first.Of); k++ {
+		p += math.Exp(logChoose(first.Of, k) + logChoose(second.Of, with-k) - logChoose(all, with))
+	}
+	return p
+}
+
+// logChoose returns the natural logarithm of the binomial coefficient "n choose k".
+func logChoose(n, k int) float64 { return logFactorial(n) - logFactorial(k) - logFactorial(n-k) }
+
+// logFactorial returns the natural logarithm of n!.
+func logFactorial(n int) float64 {
+	// The sign is ignored, because a factorial is positive.
+	value, _ := math.Lgamma(float64(n + 1))
+	return value
+}

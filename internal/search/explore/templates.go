@@ -1,0 +1,126 @@
+package explore
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// template is a step without its time.
+type template struct {
+	schedule.StepTemplate
+	fault schedule.Fault
+	about *schedule.About
+}
+
+// step returns a step with the fault, the target and a copy of the parameters of the template. The caller sets its
+// times.
+func (c template) step() schedule.Step {
+	return schedule.Step{Fault: c.about.Name, Target: c.Target, Params: maps.Clone(c.Params)}
+}
+
+// templateOf returns the template of a step, whose fault must be a built-in one.
+func templateOf(step schedule.Step) template {
+	fault := builtIn(step.Fault)
+	about := fault.About()
+	return template{schedule.StepTemplate{Target: step.Target, Params: step.Params}, fault, &about}
+}
+
+// endsProcess reports whether the fault of the template ends the process of its target.
+func (c template) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }
+
+// builtIn returns the fault with the given name. The name must come from package schedule or from a table of this
+// package, so the lookup cannot fail.
+func builtIn(name string) schedule.Fault {
+	fault, _ := schedule.Named(name)
+	return fault
+}
+
+// corruptions are the steps that checksums must detect, by fault. They excuse a node that crashes or does not serve,
+// which would hide what other faults cause, so a test has either these or the others.
+var corruptions = map[string][]schedule.StepTemplate{
+	"file": {{Target: schedule.One, Params: map[string]string{"kind": "flip"}, Least: 3}},
+	"packet": {
+		{Target: schedule.One, Params: map[string]string{"kind": "garble", "share": "0.05"}, Least: 3},
+		{Target: schedule.All, Params: map[string]string{"kind": "garble", "share": "0.005"}, Least: 3},
+	},
+}
+
+// templatesOf returns the templates of the named faults that the system can take. stepsOf lists the candidates of a
+// fault.
+func (f *faults) templatesOf(names []string, stepsOf func(*schedule.About) []schedule.StepTemplate) []template {
+	var templates []template
+	for _, fault := range schedule.Faults() {
+		about := fault.About()
+		for _, step := range stepsOf(&about) {
+			c := template{StepTemplate: step, fault: fault, about: &about}
+			if slices.Contains(names, about.Name) && f.works(c) {
+				templates = append(templates, c)
+			}
+		}
+	}
+	return templates
+}
+
+// works reports whether the system can take the step of a template.
+func (f *faults) works(c template) bool {
+	params := c.about.WithDefaults(c.Params)
+	target := cmp.Or(c.Target, c.about.Target(params))
+	if f.system.Leaderless && (target == schedule.Leader || target == schedule.Follower) {
+		return false
+	}
+	return f.system.Works == nil || f.system.Works(c.fault, params)
+}
+
+// freeParams are the parameters of faults with which a correct system is correct whatever their values are.
+var freeParams = []string{"direction", "clients", "lost", "up", "down"}
+
+// vary returns the template with some other parameters, and possibly another target: the node at which the event when
+// happens, or a minority instead of one node. when is nil for a step that begins at a fixed time. Changes that the
+// fault or the system rejects are omitted.
+func (f *faults) vary(c template, when *schedule.Trigger) template {
+	try := func(changed template) {
+		if f.allows(changed, when) {
+			c = changed
+		}
+	}
+	for _, param := range c.about.Params {
+		if !slices.Contains(freeParams, param.Name) || !f.chance(otherParameterOdds) {
+			continue
+		}
+		changed := c
+		changed.Params = map[string]string{}
+		maps.Copy(changed.Params, c.Params)
+		changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String()
+		if param.Kind == schedule.Choice {
+			changed.Params[param.Name] = pick(f.dice, param.Allowed)
+		}
+		try(changed)
+	}
+
+	changed := c
+	singleNodeTargets := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}
+	switch {
+	case c.about.Effect.Rejoins || f.corrupts:
+		// The target stays, because several nodes that lose their data may have had the only copies.
+	case when != nil && c.Target != schedule.All && f.chance(atOriginOdds):
+		changed.Target = schedule.Origin
+	case slices.Contains(singleNodeTargets, c.Target) && f.chance(atMinorityOdds):
+		changed.Target = schedule.Minority
+	}
+	try(changed)
+	return c
+}
+
+// allows reports whether the fault and the system accept the step of a template.
+func (f *faults) allows(c template, when *schedule.Trigger) bool {
+	step := c.step()
+	// Validate needs a duration, but its value does not matter here.
+	step.Duration = time.Second
+	step.When = when
+	return f.works(c) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil
+}

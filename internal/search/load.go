@@ -1,0 +1,93 @@
+package search
+
+import (
+	"runtime"
+	"time"
+)
+
+const (
+	// Each measurement of the load admits at most one further test, so that the next measurements show its effect. The
+	// interval between them is the start time of a cluster divided by intervalsPerStart, and at least minLoadInterval.
+	minLoadInterval   = 125 * time.Millisecond
+	intervalsPerStart = 16
+	// averagedIntervals is about how far back the average load looks. Tests wait for elections without using a processor.
+	averagedIntervals = 5
+	// spareShare is the share of the processors below which they have time for a further test.
+	spareShare = 0.9
+	// Even overloaded processors are idle for a moment when several tests wait. A test that began in each such moment
+	// would keep them overloaded. A further test therefore begins only if timers are late for at most maxLateShare of the
+	// time, averaged over latePeriod.
+	maxLateShare = 0.2
+	latePeriod   = 5 * time.Second
+)
+
+// load measures how much of the machine is in use.
+type load struct {
+	// busy returns the time for which all processors have worked so far.
+	busy func() (time.Duration, error)
+	// late returns the time by which timers have been late so far.
+	late func() time.Duration
+	// available returns the bytes of free memory.
+	available func() int64
+	// reserve is the memory that must stay free for the checkers of the running tests.
+	reserve int64
+	// interval is the time between two measurements.
+	interval time.Duration
+
+	measured time.Time
+	// worked is the result of busy at the last measurement.
+	worked time.Duration
+	// average is the moving average of the share of the time in which the processors were busy.
+	average float64
+	// lateBefore is the result of late at the last measurement.
+	lateBefore time.Duration
+	// lateShare is the moving average of the share of the time in which timers were late.
+	lateShare float64
+}
+
+// newLoad begins to measure the load. start is the time that a cluster takes to start, and the other arguments become
+// the fields of the same names. Two thirds of the memory that is free now are reserved.
+func newLoad(
+	busy func() (time.Duration, error), late func() time.Duration, available func() int64, start time.Duration,
+) *load {
+	// [load.hasRoom] gets the same error, and handles it.
+	worked, _ := busy()
+	return &load{
+		busy:       busy,
+		late:       late,
+		available:  available,
+		reserve:    max(memoryPerTest, 2*available()/3),
+		interval:   max(minLoadInterval, start/intervalsPerStart),
+		measured:   time.Now(),
+		worked:     worked,
+		lateBefore: late(),
+	}
+}
+
+// untilDue returns the time until the next measurement.
+func (l *load) untilDue() time.Duration { return l.interval - time.Since(l.measured) }
+
+// hasRoom takes a measurement, updates the averages, and reports whether the load allows a further test. It returns
+// false if the load cannot be measured.
+func (l *load) hasRoom() bool {
+	worked, err := l.busy()
+	if err != nil {
+		l.measured = time.Now()
+		return false
+	}
+	elapsed := time.Since(l.measured)
+	share := float64(worked-l.worked) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
+	l.average = movingAverage(l.average, share, elapsed, averagedIntervals*l.interval)
+	late := l.late()
+	l.lateShare = movingAverage(l.lateShare, float64(late-l.lateBefore)/float64(elapsed), elapsed, latePeriod)
+	l.measured = time.Now()
+	l.worked = worked
+	l.lateBefore = late
+	return max(share, l.average) < spareShare && l.lateShare <= maxLateShare && l.available() > l.reserve
+}
+
+// movingAverage updates an average with a sample that covers the elapsed time. The average looks back about one period.
+func movingAverage(average, sample float64, elapsed, period time.Duration) float64 {
+	weight := min(1, float64(elapsed)/float64(period))
+	return average + weight*(sample-average)
+}

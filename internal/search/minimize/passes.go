@@ -1,0 +1,147 @@
+package minimize
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// These are the lower bounds of a case. With less time or load a run tests nothing.
+const (
+	minTime = 100 * time.Millisecond
+	minStep = 10 * time.Millisecond
+	minRate = 1
+)
+
+// A pass returns the candidates that are smaller than a case in one respect.
+type pass func(Case) []Case
+
+// laterPasses follow the passes that remove steps and time.
+var laterPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
+
+// shorter returns the case with less time.
+func shorter(c Case) (cases []Case) {
+	for _, part := range []float64{0.25, 0.5, 0.75, 0.9} {
+		limit := time.Duration(part * float64(c.TimeLimit)).Round(time.Millisecond)
+		if limit >= minTime {
+			cases = append(cases, Until(c, limit))
+		}
+	}
+	return cases
+}
+
+// Until returns the case with an earlier time limit. Steps that would begin after it are removed, and the others end by
+// then. A step that outlasted the old limit moves with the limit, and outlasts the new one by as much.
+func Until(c Case, limit time.Duration) Case {
+	smaller := c
+	smaller.TimeLimit = limit
+	smaller.Steps = nil
+	for _, step := range c.Steps {
+		if step.DuringStart {
+			// The time limit does not apply to such a step.
+			smaller.Steps = append(smaller.Steps, step)
+			continue
+		}
+		if over := step.At + step.Duration - c.TimeLimit; over > 0 {
+			step.At = max(0, step.At-(c.TimeLimit-limit))
+			step.Duration = limit + over - step.At
+			smaller.Steps = append(smaller.Steps, step)
+			continue
+		}
+		// A step that was always shorter than minStep stays.
+		kept := min(step.Duration, minStep)
+		step.Duration = min(step.Duration, limit-step.At)
+		if step.Duration >= kept {
+			smaller.Steps = append(smaller.Steps, step)
+		}
+	}
+	slices.SortStableFunc(smaller.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+	return smaller
+}
+
+// withoutSteps returns the case without half of the steps, without a quarter, and so on, down to single steps.
+func withoutSteps(c Case) (cases []Case) {
+	for size := (len(c.Steps) + 1) / 2; size > 0; size /= 2 {
+		for from := 0; from < len(c.Steps); from += size {
+			smaller := c
+			smaller.Steps = slices.Delete(slices.Clone(c.Steps), from, min(from+size, len(c.Steps)))
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove.
+//
+// The step never moves before minTime. Otherwise each client would have time for only one operation before it, and the
+// case could keep several clients just because one of them begins with a write.
+func earlier(c Case) (cases []Case) {
+	if len(c.Steps) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(c.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+	for _, part := range []float64{0.75, 0.5} {
+		removed := time.Duration(part * float64(first.At)).Round(time.Millisecond)
+		if removed < minStep || min(first.At, c.TimeLimit)-removed < minTime {
+			continue
+		}
+		smaller := c
+		smaller.TimeLimit -= removed
+		smaller.Steps = slices.Clone(c.Steps)
+		for i := range smaller.Steps {
+			smaller.Steps[i].At -= removed
+		}
+		cases = append(cases, smaller)
+	}
+	return cases
+}
+
+// shorterSteps returns the case with one fault that is active for half of the time.
+func shorterSteps(c Case) (cases []Case) {
+	for i, step := range c.Steps {
+		if half := (step.Duration / 2).Round(time.Millisecond); half >= minStep {
+			smaller := c
+			smaller.Steps = slices.Clone(c.Steps)
+			smaller.Steps[i].Duration = half
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+// fewerClients returns the case with fewer clients.
+func fewerClients(c Case) []Case {
+	return fewer(c, c.Concurrency, func(smaller *Case, n int) { smaller.Concurrency = n })
+}
+
+// fewerKeys returns the case with fewer keys.
+func fewerKeys(c Case) []Case {
+	return fewer(c, c.Keys, func(smaller *Case, n int) { smaller.Keys = n })
+}
+
+// fewer returns copies of the case in which set has replaced the number present by a smaller one.
+func fewer(c Case, present int, set func(smaller *Case, n int)) (cases []Case) {
+	for _, n := range []int{1, 2, present / 2, present - 1} {
+		if n >= 1 && n < present {
+			smaller := c
+			set(&smaller, n)
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+// slower returns the case with lower rates, the lowest first. A case without a limit on its rate has no such
+// candidates.
+func slower(c Case) (cases []Case) {
+	for _, part := range []float64{0.1, 0.5, 0.8} {
+		if rate := part * c.Rate; rate >= minRate {
+			smaller := c
+			smaller.Rate = rate
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}

@@ -1,0 +1,59 @@
+package drawn
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+)
+
+// The drawn tests run in cycles of [subject.BasicEvery] tests. These are the positions in a cycle that are reserved for
+// a certain kind of test.
+const (
+	// basicAt is the position of the test of [subject.Subject.Basic].
+	basicAt = 1
+	// powerFailuresAt is the position of a test that has only power failures.
+	powerFailuresAt = 2
+	// groupsAt is the position of a basic test with several Raft groups.
+	groupsAt = 3
+	// randomMovesAt is the position of a test whose script draws its moves.
+	randomMovesAt = 4
+	// busyAt is the position of the test that has the full rate in real time. See quietOperations.
+	busyAt = 7
+)
+
+// quietOperations is the number of operations per election time in most tests in real time. It is low, because the
+// requests of one test take processor time from the other tests.
+const quietOperations = 20
+
+// isDue reports whether the next test is at the given position of its cycle, and the user has left the faults to the
+// search.
+func (s *Source) isDue(position uint64) bool {
+	return s.subject.DrawnTests%subject.BasicEvery == position && !s.subject.Set.HasAny(plankey.ChoosesFaults)
+}
+
+// hasAbsences reports whether an absent node is to miss many changes in the next test. Without snapshots or changes of
+// the members it would only get entries, which the other tests cover.
+func (s *Source) hasAbsences() bool {
+	hasSnapshots := slices.ContainsFunc(s.subject.System.Settings, func(own explore.Setting) bool { return own.Low != "" })
+	isUseful := hasSnapshots || s.subject.System.Works(subject.WithDefaults("remove"))
+	return isUseful && slices.ContainsFunc(s.subject.Timing.AbsencesAt, s.isDue)
+}
+
+// hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
+func (s *Source) hasOnlyPowerFailures() bool {
+	isDue := s.subject.Timing.TestsPowerAlone && s.isDue(powerFailuresAt)
+	return isDue && s.subject.System.Works(subject.WithDefaults(powerFailure))
+}
+
+// hasOnlyStops reports whether the next test has only orderly stops. In real time a minute has too few faults to leave
+// it to chance whether the code for a shutdown runs, so the first test whose faults are not fixed is such a test.
+func (s *Source) hasOnlyStops() bool {
+	position := uint64(groupsAt)
+	if s.subject.System.MaxGroups > 1 {
+		position = busyAt
+	}
+	isDue := s.subject.DrawnTests == position && s.isDue(position)
+	return isDue && s.subject.Timing.WallClock && s.subject.System.Works(subject.WithDefaults(orderlyStop))
+}

@@ -1,0 +1,95 @@
+package trial
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+)
+
+// This file says what an outcome means for the verdict of its search.
+
+// Classify returns what the test adds to the verdict of a search.
+func (o *Outcome) Classify() tally.Test { return tally.Classify(o.Judgement, o.Waived()...) }
+
+// Waived returns the conditions for a valid run that this test need not meet. Its faults need not all take effect,
+// because many steps wait for events that may not happen, and the search counts the faults of all tests together.
+// Nothing is waived if the disk faults have missed the data of the nodes.
+func (o *Outcome) Waived() []string {
+	if o.MissesData() {
+		return nil
+	}
+	return []string{rundir.NeedFaults}
+}
+
+// Decided reports whether the test has shown the absence of a violation.
+func (o *Outcome) Decided() bool {
+	outcome := o.Classify().Outcome
+	return outcome == tally.Passed || outcome == tally.Calm
+}
+
+// AffectsResult reports whether the test changes the result of its search, even if its script has not reached its
+// situation. That is true for a test that has passed, has a violation or was spoiled by the harness. It is also true
+// for an undecided test that was stuck, has a warning or a known finding, or keeps the search from being valid.
+func (o *Outcome) AffectsResult() bool {
+	test := tally.Classify(o.Judgement)
+	// The warnings of an interrupted test do not count.
+	hasWarning := len(test.Warnings) > 0 && !o.Interrupted
+	isUndecided := test.Outcome == tally.Undecided
+	obstructsSearch := test.Obstacle.Status != harness.StatusValid
+	return !isUndecided || o.Stuck || hasWarning || o.HasKnown() || obstructsSearch
+}
+
+// Violation returns a violation that one of the checkers named in by has found, or nil. If by is empty, all checkers
+// count.
+func (o *Outcome) Violation(by []string) *checkers.Result { return tally.ViolationOf(o.Judgement, by) }
+
+// CountedViolation returns a violation of the test that counts in its search, or nil.
+func (o *Outcome) CountedViolation() *checkers.Result {
+	if o.Ignored {
+		return nil
+	}
+	return o.Violation(o.By)
+}
+
+// HasFailed reports whether the test has a violation that counts, and that the load of the machine does not explain.
+func (o *Outcome) HasFailed() bool {
+	violation := o.CountedViolation()
+	return violation != nil && !o.IsSuspect(violation)
+}
+
+// IsSuspect reports whether the load of the machine may explain a violation of the test. It returns false if violation
+// is nil.
+func (o *Outcome) IsSuspect(violation *checkers.Result) bool {
+	return violation != nil && violation.Timed && o.WasOverloaded
+}
+
+// FailsLike reports whether a test has a violation of the same kind and cause as another one.
+func (o *Outcome) FailsLike(other *harness.Judgement) bool {
+	return o.Violation(nil) != nil && o.Judgement.Kind == other.Kind &&
+		tally.ExitCause(o.Judgement.Results) == tally.ExitCause(other.Results)
+}
+
+// ViolationTime returns the time of the first violation of a test, or the latest possible one if that is unknown.
+func ViolationTime(o *Outcome) time.Duration {
+	at := time.Duration(math.MaxInt64)
+	for _, v := range checkers.Conflicts(o.Judgement.Results...) {
+		// A time of zero means that the checker does not know the time.
+		at = min(at, cmp.Or(v.At, at))
+	}
+	return at
+}
+
+// HasKnown reports whether a known finding has occurred.
+func (o *Outcome) HasKnown() bool { return len(known.Occurred(o.Judgement.Known)) > 0 }
+
+// HasMet reports whether the given entry of the known findings has excused a finding of the test.
+func (o *Outcome) HasMet(entry known.Entry) bool {
+	return slices.ContainsFunc(o.Judgement.Known, func(c known.Count) bool { return c.Entry == entry && c.Count > 0 })
+}
