@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,11 +13,13 @@ import (
 
 func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
 	for promise, wantsAdvice := range map[string]bool{traits.LateNode: false, traits.EmptyNode: true} {
-		s := calibrated(t, harness.DefaultPlan())
-		s.subject.System.Survives = []string{promise}
-		if advice := s.conclusion().missingPromises(); strings.Contains(advice, traits.LateNode) != wantsAdvice {
-			t.Errorf("with %s the advice is %q, want %s in it: %t", promise, advice, traits.LateNode, wantsAdvice)
-		}
+		t.Run(promise, func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			s.subject.System.Survives = []string{promise}
+			if advice := s.conclusion().missingPromises(); strings.Contains(advice, traits.LateNode) != wantsAdvice {
+				t.Errorf("with %s the advice is %q, want %s in it: %t", promise, advice, traits.LateNode, wantsAdvice)
+			}
+		})
 	}
 }
 
@@ -30,12 +33,14 @@ func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 		"remove watch restore maintain":          "`transfer`",
 		"remove watch restore maintain transfer": "",
 	} {
-		has := strings.Fields(parts)
-		performs := func(name string) bool { return slices.Contains(has, name) }
-		works := func(fault schedule.Fault, _ schedule.Params) bool { return performs(fault.About().Name) }
-		if got, _, _ := strings.Cut(missingAbility(works, performs), " "); got != want {
-			t.Errorf("with %q the advice begins with %q, want %q", has, got, want)
-		}
+		t.Run(fmt.Sprintf("parts=%v", parts), func(t *testing.T) {
+			has := strings.Fields(parts)
+			performs := func(name string) bool { return slices.Contains(has, name) }
+			works := func(fault schedule.Fault, _ schedule.Params) bool { return performs(fault.About().Name) }
+			if got, _, _ := strings.Cut(missingAbility(works, performs), " "); got != want {
+				t.Errorf("with %q the advice begins with %q, want %q", has, got, want)
+			}
+		})
 	}
 }
 

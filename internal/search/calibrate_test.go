@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -22,10 +23,12 @@ func TestAnElectionIsSlowOnlyIfItFarExceedsTheTimeoutsOfItsSystem(t *testing.T) 
 		{election: 20 * time.Second, timeout: "300ms", isSlow: true},
 		{election: 2 * time.Second, start: 100 * time.Millisecond},
 	} {
-		settings := []explore.Setting{{Name: "election-timeout", Values: []string{c.timeout}}}
-		got := slowElection(reports.Calibration{Election: c.election, Start: c.start}, settings)
-		if (got != "") != c.isSlow {
-			t.Errorf("%+v: the warning is %q, want one: %t", c, got, c.isSlow)
-		}
+		t.Run(fmt.Sprintf("election=%v,start=%v,timeout=%v", c.election, c.start, c.timeout), func(t *testing.T) {
+			settings := []explore.Setting{{Name: "election-timeout", Values: []string{c.timeout}}}
+			got := slowElection(reports.Calibration{Election: c.election, Start: c.start}, settings)
+			if (got != "") != c.isSlow {
+				t.Errorf("the warning is %q, want one: %t", got, c.isSlow)
+			}
+		})
 	}
 }

@@ -8,9 +8,9 @@ import (
 
 func TestTheLoadOfAPodIsTheUsageOfItsCgroup(t *testing.T) {
 	for name, c := range map[string]struct {
-		root fstest.MapFS
-		// want is 0 if an error is expected.
-		want time.Duration
+		root       fstest.MapFS
+		want       time.Duration
+		wantsError bool
 	}{
 		"version 2": {
 			root: fstest.MapFS{"cpu.stat": {Data: []byte("usage_usec 2500000\nuser_usec 7\n")}},
@@ -20,11 +20,16 @@ func TestTheLoadOfAPodIsTheUsageOfItsCgroup(t *testing.T) {
 			root: fstest.MapFS{"cpuacct/cpuacct.usage": {Data: []byte("3000000000\n")}},
 			want: 3 * time.Second,
 		},
-		"none": {root: fstest.MapFS{}},
+		"none": {root: fstest.MapFS{}, wantsError: true},
 	} {
-		got, err := cgroupBusy(c.root)
-		if got != c.want || (err != nil) != (c.want == 0) {
-			t.Errorf("%s: got %s and the error %v, want %s", name, got, err, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			got, err := cgroupBusy(c.root)
+			if (err != nil) != c.wantsError {
+				t.Fatalf("cgroupBusy returned the error %v, want an error: %t", err, c.wantsError)
+			}
+			if got != c.want {
+				t.Errorf("the processors have worked for %s, want %s", got, c.want)
+			}
+		})
 	}
 }

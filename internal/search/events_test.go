@@ -2,6 +2,7 @@ package search
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -57,31 +58,37 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 		time.Second:     "transferring to n2",
 		9 * time.Second: "transferring to n3; compacted the log",
 	} {
-		got := lists.Join(eventsBefore(run, until), "; ", func(e contrast.Event) string { return e.Line })
-		if got != want {
-			t.Errorf("until %s the lines are %q, want %q", until, got, want)
-		}
+		t.Run(fmt.Sprintf("until=%v", until), func(t *testing.T) {
+			got := lists.Join(eventsBefore(run, until), "; ", func(e contrast.Event) string { return e.Line })
+			if got != want {
+				t.Errorf("until %s the lines are %q, want %q", until, got, want)
+			}
+		})
 	}
 }
 
 func TestTheLastLinesOfANodeAreOmittedUnlessItWasKilled(t *testing.T) {
 	run := runWithLog(t)
 	for signal, want := range map[string]string{"": "transferring to n3", "SIGKILL": "goroutine 1 [running]:"} {
-		exit := &histories.Exit{Code: 1, Signal: signal, Tail: []string{"an earlier error", "compacted the log"}}
-		run.Results = exitedAt(4*time.Second, exit)
-		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
-			t.Errorf("after an exit with the signal %q the events are %v, want %q last", signal, events, want)
-		}
+		t.Run(fmt.Sprintf("signal=%v", signal), func(t *testing.T) {
+			exit := &histories.Exit{Code: 1, Signal: signal, Tail: []string{"an earlier error", "compacted the log"}}
+			run.Results = exitedAt(4*time.Second, exit)
+			if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
+				t.Errorf("after an exit with the signal %q the events are %v, want %q last", signal, events, want)
+			}
+		})
 	}
 }
 
 func TestTheEventsEndBeforeAForbiddenLineUnlessItIsExcused(t *testing.T) {
 	run := runWithLog(t)
 	for excuse, want := range map[string]string{"": "compacted the log", "known": "goroutine 1 [running]:"} {
-		found := []checkers.LogLine{{Node: "n1", Text: "PANIC index is missing", Excused: excuse}}
-		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LogsEvidence{Found: found}}}
-		if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
-			t.Errorf("with the excuse %q the events are %v, want %q last", excuse, events, want)
-		}
+		t.Run(fmt.Sprintf("excuse=%v", excuse), func(t *testing.T) {
+			found := []checkers.LogLine{{Node: "n1", Text: "PANIC index is missing", Excused: excuse}}
+			run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LogsEvidence{Found: found}}}
+			if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
+				t.Errorf("with the excuse %q the events are %v, want %q last", excuse, events, want)
+			}
+		})
 	}
 }

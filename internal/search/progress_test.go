@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -10,10 +11,12 @@ import (
 
 func TestOnlyASearchWithACalibrationSaysThatItCalibrates(t *testing.T) {
 	for isNear, want := range map[bool]string{false: "calibrating", true: "0 tests"} {
-		s := newSearch(Options{Plan: harness.DefaultPlan(), Budget: time.Hour, Near: isNear})
-		s.subject.Started = time.Now()
-		if got := s.ledger.progressLine(); !strings.Contains(got, want) {
-			t.Errorf("the progress is %q, want %q", got, want)
-		}
+		t.Run(fmt.Sprintf("isNear=%v", isNear), func(t *testing.T) {
+			s := newSearch(Options{Plan: harness.DefaultPlan(), Budget: time.Hour, Near: isNear})
+			s.subject.Started = time.Now()
+			if got := s.ledger.progressLine(); !strings.Contains(got, want) {
+				t.Errorf("the progress is %q, want %q", got, want)
+			}
+		})
 	}
 }

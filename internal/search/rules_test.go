@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -64,25 +65,29 @@ func TestAnEarlyScriptRunsAgainIfItsLimitsMayExplainItsResult(t *testing.T) {
 		{checkers.Result{Verdict: checkers.Invalid, Timed: true}, false},
 		{checkers.Result{Verdict: checkers.Unknown}, false},
 	} {
-		if got := standsWithAnyLimits(subjecttest.Ran(t, "", c.result)); got != c.stands {
-			t.Errorf("%+v stands: %t, want %t", c.result, got, c.stands)
-		}
+		t.Run(fmt.Sprintf("Verdict=%v,Timed=%v", c.result.Verdict, c.result.Timed), func(t *testing.T) {
+			if got := standsWithAnyLimits(subjecttest.Ran(t, "", c.result)); got != c.stands {
+				t.Errorf("%+v stands: %t, want %t", c.result, got, c.stands)
+			}
+		})
 	}
 }
 
 func TestFewReachedRulesAreUnknown(t *testing.T) {
 	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
-		s := calibrated(t, harness.DefaultPlan())
-		s.subject.OnlyRules = rules.All
-		s.ledger.result.OnlyRules = true
-		s.ledger.tally.Add(tally.Passed, held)
-		s.ledger.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),
-			reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable},
-			reports.Rule{Result: reports.RuleNotReached, Lack: faultspec.SystemLacks})
-		s.conclusion().concludeRules()
-		if got := s.ledger.tally.Verdict(); got.Status != want {
-			t.Errorf("with %d held the verdict is %+v, want %s", held, got, want)
-		}
+		t.Run(fmt.Sprintf("held=%v", held), func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			s.subject.OnlyRules = rules.All
+			s.ledger.result.OnlyRules = true
+			s.ledger.tally.Add(tally.Passed, held)
+			s.ledger.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),
+				reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable},
+				reports.Rule{Result: reports.RuleNotReached, Lack: faultspec.SystemLacks})
+			s.conclusion().concludeRules()
+			if got := s.ledger.tally.Verdict(); got.Status != want {
+				t.Errorf("with %d held the verdict is %+v, want %s", held, got, want)
+			}
+		})
 	}
 }
 
@@ -91,23 +96,25 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 	for why, want := range map[string]harness.Status{
 		aside.Prefix + habit: harness.StatusValid, "it needs `data`": harness.StatusUnknown,
 	} {
-		s := calibrated(t, harness.DefaultPlan())
-		s.subject.OnlyRules = rules.All
-		s.ledger.tally.Add(tally.Passed, 1)
-		s.ledger.tally.Heed(tally.Test{SetAside: []string{habit}})
-		s.ledger.result.Rules = reports.Checklist{{
-			Name:   "log-is-repaired",
-			Result: reports.RuleNotApplicable,
-			Why:    why,
-			Lack:   faultspec.SystemLacks,
-		}}
-		s.conclusion().concludeRules()
-		s.ledger.tally.Conclude(&s.ledger.result)
-		s.conclusion().summarizeRules()
-		isNamed := strings.Contains(s.ledger.result.Headline, habit)
-		if s.ledger.result.Status != int(want) || isNamed != (want == harness.StatusValid) {
-			t.Errorf("%s: got the status %d and %q, want %s, and the habit named only if valid",
-				why, s.ledger.result.Status, s.ledger.result.Headline, want)
-		}
+		t.Run(why, func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			s.subject.OnlyRules = rules.All
+			s.ledger.tally.Add(tally.Passed, 1)
+			s.ledger.tally.Heed(tally.Test{SetAside: []string{habit}})
+			s.ledger.result.Rules = reports.Checklist{{
+				Name:   "log-is-repaired",
+				Result: reports.RuleNotApplicable,
+				Why:    why,
+				Lack:   faultspec.SystemLacks,
+			}}
+			s.conclusion().concludeRules()
+			s.ledger.tally.Conclude(&s.ledger.result)
+			s.conclusion().summarizeRules()
+			isNamed := strings.Contains(s.ledger.result.Headline, habit)
+			if s.ledger.result.Status != int(want) || isNamed != (want == harness.StatusValid) {
+				t.Errorf("got the status %d and %q, want %s, and the habit named only if valid",
+					s.ledger.result.Status, s.ledger.result.Headline, want)
+			}
+		})
 	}
 }

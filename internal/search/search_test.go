@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -93,14 +94,16 @@ func TestTheVerdictOfASearch(t *testing.T) {
 			tests{overloaded("crash", invalid("liveness"), invalid("exits"))}, harness.StatusInvalid,
 		},
 	} {
-		s := calibrated(t, harness.DefaultPlan())
-		for _, o := range c.tests {
-			s.ledger.record(o)
-		}
-		s.conclusion().conclude(false)
-		if s.ledger.result.Status != int(c.want) {
-			t.Errorf("%s: got %s (%s), want %s", name, s.ledger.result.Verdict, s.ledger.result.Headline, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			for _, o := range c.tests {
+				s.ledger.record(o)
+			}
+			s.conclusion().conclude(false)
+			if s.ledger.result.Status != int(c.want) {
+				t.Errorf("the verdict is %s (%s), want %s", s.ledger.result.Verdict, s.ledger.result.Headline, c.want)
+			}
+		})
 	}
 }
 
@@ -134,46 +137,52 @@ func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 
 func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 	for _, ended := range []error{nil, errors.New("the disk is full")} {
-		s := calibrated(t, harness.DefaultPlan())
-		s.subject.Plan.Runs = t.TempDir()
-		// The directory does not exist, so the result cannot be saved either.
-		s.ledger.result.Dir = filepath.Join(s.subject.Plan.Runs, "gone", "away")
-		s.ledger.record(subjecttest.Ran(t, ""))
-		if result, err := s.finish(t.Context(), ended); err == nil {
-			t.Errorf("without a violation the result is %+v, want an error", result)
-		}
-		s.ledger.record(subjecttest.Ran(t, "crash", invalid("exits")))
-		result, err := s.finish(t.Context(), ended)
-		if err != nil || result.Status != int(harness.StatusInvalid) || len(result.Notes) == 0 {
-			t.Errorf("after %v: got %+v and the error %v, want invalid with a note", ended, result, err)
-		}
+		t.Run(fmt.Sprintf("ended=%v", ended), func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			s.subject.Plan.Runs = t.TempDir()
+			// The directory does not exist, so the result cannot be saved either.
+			s.ledger.result.Dir = filepath.Join(s.subject.Plan.Runs, "gone", "away")
+			s.ledger.record(subjecttest.Ran(t, ""))
+			if result, err := s.finish(t.Context(), ended); err == nil {
+				t.Errorf("without a violation the result is %+v, want an error", result)
+			}
+			s.ledger.record(subjecttest.Ran(t, "crash", invalid("exits")))
+			result, err := s.finish(t.Context(), ended)
+			if err != nil || result.Status != int(harness.StatusInvalid) || len(result.Notes) == 0 {
+				t.Errorf("after %v: got %+v and the error %v, want invalid with a note", ended, result, err)
+			}
+		})
 	}
 }
 
 func TestANodeThatASimulationHasLostCountsInAnInterruptedTest(t *testing.T) {
 	for cluster, want := range map[string]harness.Status{"local": harness.StatusValid, "virtual": harness.StatusFailed} {
-		plan := harness.DefaultPlan()
-		plan.Cluster = cluster
-		s := calibrated(t, plan)
-		last := subjecttest.Ran(t, "")
-		last.Interrupted = true
-		last.Judgement.Failures = []rundir.Problem{{Kind: rundir.HostLost}}
-		if status, headline := concluded(t, s, last); status != want {
-			t.Errorf("%s: got %q, want %s", cluster, headline, want)
-		}
+		t.Run(cluster, func(t *testing.T) {
+			plan := harness.DefaultPlan()
+			plan.Cluster = cluster
+			s := calibrated(t, plan)
+			last := subjecttest.Ran(t, "")
+			last.Interrupted = true
+			last.Judgement.Failures = []rundir.Problem{{Kind: rundir.HostLost}}
+			if status, headline := concluded(t, s, last); status != want {
+				t.Errorf("the headline is %q, want the status %s", headline, want)
+			}
+		})
 	}
 }
 
 func TestANamedFaultMustTakeEffect(t *testing.T) {
 	for named, want := range map[string]harness.Status{"kill": harness.StatusValid, "kill,clock": harness.StatusUnknown} {
-		plan := harness.DefaultPlan()
-		plan.Nemesis = strings.Split(named, ",")
-		s := calibrated(t, plan)
-		s.ledger.record(subjecttest.Ran(t, ""))
-		s.conclusion().conclude(false)
-		if s.ledger.result.Status != int(want) {
-			t.Errorf("%s: got %q, want %s", named, s.ledger.result.Headline, want)
-		}
+		t.Run(named, func(t *testing.T) {
+			plan := harness.DefaultPlan()
+			plan.Nemesis = strings.Split(named, ",")
+			s := calibrated(t, plan)
+			s.ledger.record(subjecttest.Ran(t, ""))
+			s.conclusion().conclude(false)
+			if s.ledger.result.Status != int(want) {
+				t.Errorf("the headline is %q, want the status %s", s.ledger.result.Headline, want)
+			}
+		})
 	}
 }
 
@@ -270,11 +279,13 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 		"an earlier write": {op("write", 50*ms, 110*ms), 0},
 		"the old leader":   {leads("n1"), 0},
 	} {
-		got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.TookEffect)}, c.during,
-			[]histories.Event{fault(time.Second, histories.Heal)}))
-		if got != c.want || recovered != (c.want > 0) {
-			t.Errorf("%s: got %s and recovered %t, want %s", name, got, recovered, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.TookEffect)}, c.during,
+				[]histories.Event{fault(time.Second, histories.Heal)}))
+			if got != c.want || recovered != (c.want > 0) {
+				t.Errorf("the longest outage is %s, and it has ended: %t, want %s", got, recovered, c.want)
+			}
+		})
 	}
 }
 

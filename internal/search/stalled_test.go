@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,88 +33,96 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 		"the search ends":     {budget / 2, never, budget + 9*time.Second, budget + 9*time.Second},
 		"it ends before then": {budget / 2, never, budget - 9*time.Second, budget - 9*time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			searching, stop := context.WithTimeout(t.Context(), c.stopped)
-			defer stop()
-			ctx, expire := context.WithTimeout(searching, budget)
-			defer expire()
-			s := startedSearch("local", budget)
-			s.runner.stopped = searching.Done()
-			running, done := s.runner.watchStall(ctx)
-			var counted int64
-			for ; running.Err() == nil; time.Sleep(100 * time.Millisecond) {
-				if now := time.Since(s.subject.Started); now < c.stalls || now >= c.recovers {
-					activity.Of(running).Note()
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				searching, stop := context.WithTimeout(t.Context(), c.stopped)
+				defer stop()
+				ctx, expire := context.WithTimeout(searching, budget)
+				defer expire()
+				s := startedSearch("local", budget)
+				s.runner.stopped = searching.Done()
+				running, done := s.runner.watchStall(ctx)
+				var counted int64
+				for ; running.Err() == nil; time.Sleep(100 * time.Millisecond) {
+					if now := time.Since(s.subject.Started); now < c.stalls || now >= c.recovers {
+						activity.Of(running).Note()
+					}
+					counted = max(counted, s.runner.testers.stalled.Load())
 				}
-				counted = max(counted, s.runner.testers.stalled.Load())
-			}
-			done()
-			if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != (name == "it stays stuck") {
-				t.Errorf("%s: stuck is %t, want %t", name, stuck, !stuck)
-			}
-			if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
-				t.Errorf("%s: the test ended after %s, want %s", name, took, c.want)
-			}
-			if wantsStall := c.stalls == budget/2; (counted == 1) != wantsStall {
-				t.Errorf("%s: %d tests were counted as stalled, want one: %t", name, counted, wantsStall)
-			}
-			if remaining := s.runner.testers.stalled.Load(); remaining != 0 {
-				t.Errorf("%s: %d tests count as stalled after the end, want 0", name, remaining)
-			}
+				done()
+				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != (name == "it stays stuck") {
+					t.Errorf("stuck is %t, want %t", stuck, !stuck)
+				}
+				if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
+					t.Errorf("the test ended after %s, want %s", took, c.want)
+				}
+				if wantsStall := c.stalls == budget/2; (counted == 1) != wantsStall {
+					t.Errorf("%d tests were counted as stalled, want one: %t", counted, wantsStall)
+				}
+				if remaining := s.runner.testers.stalled.Load(); remaining != 0 {
+					t.Errorf("%d tests count as stalled after the end, want 0", remaining)
+				}
+			})
 		})
 	}
 }
 
 func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) {
 	for longest, want := range map[time.Duration]bool{0: false, time.Second: true, 40 * time.Second: false} {
-		synctest.Test(t, func(t *testing.T) {
-			s := startedSearch("virtual", time.Minute)
-			s.ledger.longestTest = longest
-			ctx, expire := context.WithTimeout(t.Context(), s.subject.Budget)
-			defer expire()
-			running, done := s.runner.watchStall(ctx)
-			<-running.Done()
-			done()
-			if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != want || (s.subject.Left() < 0) != want {
-				t.Errorf("after tests of up to %s: stuck is %t with %s left, want %t", longest, stuck, s.subject.Left(), want)
-			}
+		t.Run(fmt.Sprintf("longest=%v", longest), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startedSearch("virtual", time.Minute)
+				s.ledger.longestTest = longest
+				ctx, expire := context.WithTimeout(t.Context(), s.subject.Budget)
+				defer expire()
+				running, done := s.runner.watchStall(ctx)
+				<-running.Done()
+				done()
+				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != want || (s.subject.Left() < 0) != want {
+					t.Errorf("after tests of up to %s: stuck is %t with %s left, want %t", longest, stuck, s.subject.Left(), want)
+				}
+			})
 		})
 	}
 }
 
 func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 	for longest, want := range map[time.Duration]time.Duration{time.Second: maxVirtualStall, time.Hour: 2 * time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
-			s := startedSearch("virtual", 1000*time.Hour)
-			s.ledger.longestTest = longest
-			running, done := s.runner.watchStall(t.Context())
-			<-running.Done()
-			done()
-			took := time.Since(s.subject.Started)
-			if !errors.Is(context.Cause(running), trial.ErrStuck) || took.Round(time.Second) != want {
-				t.Errorf("after tests of up to %s: got %v after %s, want it stuck after %s",
-					longest, context.Cause(running), took, want)
-			}
+		t.Run(fmt.Sprintf("longest=%v", longest), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startedSearch("virtual", 1000*time.Hour)
+				s.ledger.longestTest = longest
+				running, done := s.runner.watchStall(t.Context())
+				<-running.Done()
+				done()
+				took := time.Since(s.subject.Started)
+				if !errors.Is(context.Cause(running), trial.ErrStuck) || took.Round(time.Second) != want {
+					t.Errorf("after tests of up to %s: got %v after %s, want it stuck after %s",
+						longest, context.Cause(running), took, want)
+				}
+			})
 		})
 	}
 }
 
 func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 	for stuck, want := range map[bool]harness.Status{false: harness.StatusValid, true: harness.StatusUnknown} {
-		s := calibrated(t, harness.DefaultPlan())
-		for range 5 {
-			s.ledger.record(subjecttest.Ran(t, ""))
-		}
-		last := subjecttest.Ran(t, "")
-		last.Interrupted = true
-		last.Stuck = stuck
-		const command = "checker run --config last.yaml"
-		last.Run.Command = command
-		s.ledger.record(last)
-		isNamed := strings.Contains(strings.Join(s.ledger.tally.Warnings(), ""), command)
-		if got := s.ledger.tally.Verdict(); got.Status != want || isNamed != stuck {
-			t.Errorf("stuck is %t: got %v and the warnings %q, want %s, and the command only if stuck",
-				stuck, got, s.ledger.tally.Warnings(), want)
-		}
+		t.Run(fmt.Sprintf("stuck=%v", stuck), func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			for range 5 {
+				s.ledger.record(subjecttest.Ran(t, ""))
+			}
+			last := subjecttest.Ran(t, "")
+			last.Interrupted = true
+			last.Stuck = stuck
+			const command = "checker run --config last.yaml"
+			last.Run.Command = command
+			s.ledger.record(last)
+			isNamed := strings.Contains(strings.Join(s.ledger.tally.Warnings(), ""), command)
+			if got := s.ledger.tally.Verdict(); got.Status != want || isNamed != stuck {
+				t.Errorf("stuck is %t: got %v and the warnings %q, want %s, and the command only if stuck",
+					stuck, got, s.ledger.tally.Warnings(), want)
+			}
+		})
 	}
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -56,20 +57,22 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		"tests that compute":      {machine{share: 0.9}, 0, 2, 1},
 		"tests that need memory":  {machine{memory: memoryPerTest}, 0, 4, 4},
 	} {
-		for _, calibrating := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
-				m := c.machine
-				m.testers = newTesters(2)
-				m.testers.load = newLoad(m.busy, neverLate, m.available, c.start)
-				await, want := m.testers.await, c.want
-				if calibrating {
-					await, want = m.testers.awaitRoom, c.besideCalibration
-				}
-				if got := fill(t.Context(), m.testers, await); got != want {
-					t.Errorf("%s, calibrating %t: %d at a time, want %d", name, calibrating, got, want)
-				}
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			for _, calibrating := range []bool{false, true} {
+				synctest.Test(t, func(t *testing.T) {
+					m := c.machine
+					m.testers = newTesters(2)
+					m.testers.load = newLoad(m.busy, neverLate, m.available, c.start)
+					await, want := m.testers.await, c.want
+					if calibrating {
+						await, want = m.testers.awaitRoom, c.besideCalibration
+					}
+					if got := fill(t.Context(), m.testers, await); got != want {
+						t.Errorf("calibrating %t: %d at a time, want %d", calibrating, got, want)
+					}
+				})
+			}
+		})
 	}
 }
 
@@ -100,17 +103,19 @@ func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
 		{stalled: 5, want: 4},
 		{stalled: 1, want: 2, isFixed: true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			m := machine{share: 0.9, testers: newTesters(2)}
-			if !c.isFixed {
-				m.testers.load = newLoad(m.busy, neverLate, m.available, 0)
-			}
-			for range c.stalled {
-				m.testers.noteStall(false, true)
-			}
-			if got := fill(t.Context(), m.testers, m.testers.await); got != c.want {
-				t.Errorf("%+v: %d tests run at a time, want %d", c, got, c.want)
-			}
+		t.Run(fmt.Sprintf("stalled=%v,isFixed=%v", c.stalled, c.isFixed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := machine{share: 0.9, testers: newTesters(2)}
+				if !c.isFixed {
+					m.testers.load = newLoad(m.busy, neverLate, m.available, 0)
+				}
+				for range c.stalled {
+					m.testers.noteStall(false, true)
+				}
+				if got := fill(t.Context(), m.testers, m.testers.await); got != c.want {
+					t.Errorf("%d tests run at a time, want %d", got, c.want)
+				}
+			})
 		})
 	}
 }
@@ -125,17 +130,19 @@ func TestAnIdleMomentOfAnOverloadedMachineAdmitsNoTest(t *testing.T) {
 		{late: busyTime / 2, idle: time.Second, want: false},
 		{late: busyTime / 2, idle: latePeriod, want: true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			var late time.Duration
-			m := machine{testers: newTesters(2)}
-			load := newLoad(m.busy, func() time.Duration { return late }, m.available, 0)
-			time.Sleep(busyTime)
-			late = c.late
-			load.hasRoom()
-			time.Sleep(c.idle)
-			if got := load.hasRoom(); got != c.want {
-				t.Errorf("%+v: a test is admitted: %t, want %t", c, got, c.want)
-			}
+		t.Run(fmt.Sprintf("late=%v,idle=%v", c.late, c.idle), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var late time.Duration
+				m := machine{testers: newTesters(2)}
+				load := newLoad(m.busy, func() time.Duration { return late }, m.available, 0)
+				time.Sleep(busyTime)
+				late = c.late
+				load.hasRoom()
+				time.Sleep(c.idle)
+				if got := load.hasRoom(); got != c.want {
+					t.Errorf("a test is admitted: %t, want %t", got, c.want)
+				}
+			})
 		})
 	}
 }

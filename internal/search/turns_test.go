@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -78,22 +79,24 @@ func TestAFollowerGetsItsShareAndALeaderTakesOverFromAnEmptyOne(t *testing.T) {
 
 func TestNoScriptBeginsThatTheBudgetWouldEnd(t *testing.T) {
 	for cluster, wantsTests := range map[string]bool{"local": false, "virtual": true} {
-		plan := harness.DefaultPlan()
-		plan.Cluster = cluster
-		s := calibrated(t, plan)
-		s.subject.System.Election = s.subject.Budget
-		var order []string
-		source := &fakeSource{left: 1, order: &order}
-		p := phase{
-			continues: func(int) bool { return true },
-			leaders:   []turn{{source: source, isDue: always, elections: ruleElections}},
-		}
-		if err := withoutCluster(t, s).run(t.Context(), t.Context(), p); err != nil {
-			t.Fatal(err)
-		}
-		if hasTests := len(order) > 0; hasTests != wantsTests {
-			t.Errorf("on the cluster %s a test has begun: %t, want %t", cluster, hasTests, wantsTests)
-		}
+		t.Run(cluster, func(t *testing.T) {
+			plan := harness.DefaultPlan()
+			plan.Cluster = cluster
+			s := calibrated(t, plan)
+			s.subject.System.Election = s.subject.Budget
+			var order []string
+			source := &fakeSource{left: 1, order: &order}
+			p := phase{
+				continues: func(int) bool { return true },
+				leaders:   []turn{{source: source, isDue: always, elections: ruleElections}},
+			}
+			if err := withoutCluster(t, s).run(t.Context(), t.Context(), p); err != nil {
+				t.Fatal(err)
+			}
+			if hasTests := len(order) > 0; hasTests != wantsTests {
+				t.Errorf("on the cluster %s a test has begun: %t, want %t", cluster, hasTests, wantsTests)
+			}
+		})
 	}
 }
 
@@ -112,32 +115,34 @@ func TestTheDrawnTestsBetweenTheRulesBecomeRarer(t *testing.T) {
 
 func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 	for isOver, want := range map[bool]string{true: "the budget was too short for 2 rules: ", false: ""} {
-		of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-		of.OnlyRules = rules.All[:2]
-		var out strings.Builder
-		s := newSearchOf(Options{Parallel: 1, Out: &out}, of)
-		budget, expire := context.WithCancel(t.Context())
-		if isOver {
-			of.Budget = 0
+		t.Run(fmt.Sprintf("isOver=%v", isOver), func(t *testing.T) {
+			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+			of.OnlyRules = rules.All[:2]
+			var out strings.Builder
+			s := newSearchOf(Options{Parallel: 1, Out: &out}, of)
+			budget, expire := context.WithCancel(t.Context())
+			if isOver {
+				of.Budget = 0
+				expire()
+				want += rules.All[0].Name + " " + rules.All[1].Name
+			}
+			s.driver.rules.EndCalibration(true, true)
+			s.estimateRules()
+			d := withoutCluster(t, s)
+			err := d.run(t.Context(), budget, d.phases()...)
 			expire()
-			want += rules.All[0].Name + " " + rules.All[1].Name
-		}
-		s.driver.rules.EndCalibration(true, true)
-		s.estimateRules()
-		d := withoutCluster(t, s)
-		err := d.run(t.Context(), budget, d.phases()...)
-		expire()
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.conclusion().noteRulesLeft()
-		if got := strings.Join(s.ledger.result.Notes, ""); got != want {
-			t.Errorf("the notes are %q, want %q", got, want)
-		}
-		estimate := strings.Join(strings.Fields(out.String()), " ")
-		if !strings.Contains(estimate, "will take about") || strings.Contains(estimate, "the budget may end") != isOver {
-			t.Errorf("the estimate is %q, want a time, and a warning only without enough budget", estimate)
-		}
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.conclusion().noteRulesLeft()
+			if got := strings.Join(s.ledger.result.Notes, ""); got != want {
+				t.Errorf("the notes are %q, want %q", got, want)
+			}
+			estimate := strings.Join(strings.Fields(out.String()), " ")
+			if !strings.Contains(estimate, "will take about") || strings.Contains(estimate, "the budget may end") != isOver {
+				t.Errorf("the estimate is %q, want a time, and a warning only without enough budget", estimate)
+			}
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package baseline
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 )
@@ -31,15 +32,19 @@ func shareOfNew(inCopy, inRelease float64) float64 {
 
 func TestOnlyAWorkingCopyThatFailsFarMoreOftenIsAccused(t *testing.T) {
 	for _, both := range []float64{0, 0.02, 0.1, 0.3, 0.6, 1} {
-		if share := shareOfNew(both, both); share > 0.005 {
-			t.Errorf("equal programs that fail with the probability %v differ in %v of the comparisons, want at most 0.005",
-				both, share)
-		}
+		t.Run(fmt.Sprintf("probability=%v", both), func(t *testing.T) {
+			if share := shareOfNew(both, both); share > 0.005 {
+				t.Errorf("equal programs that fail with the probability %v differ in %v of the comparisons, want at most 0.005",
+					both, share)
+			}
+		})
 	}
 	for _, c := range []struct{ inCopy, inRelease float64 }{{1, 0}, {0.3, 0}, {0.8, 0.05}} {
-		if share := shareOfNew(c.inCopy, c.inRelease); share < 0.9 {
-			t.Errorf("the probabilities %+v are told apart in %v of the comparisons, want at least 0.9", c, share)
-		}
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			if share := shareOfNew(c.inCopy, c.inRelease); share < 0.9 {
+				t.Errorf("the probabilities %+v are told apart in %v of the comparisons, want at least 0.9", c, share)
+			}
+		})
 	}
 }
 
@@ -49,8 +54,10 @@ func TestAFewFailuresSufficeAtTheEndOnlyIfTheReleaseNeverFailed(t *testing.T) {
 		{Repeated: 1, Variants: 5, InCopy: 1}:               false,
 		{Repeated: 1, Variants: 5, InCopy: 5, InRelease: 1}: false,
 	} {
-		if got := e.IsOnlyInCopy(); got != want {
-			t.Errorf("%+v is new: %t, want %t", e, got, want)
-		}
+		t.Run(fmt.Sprintf("%+v", e), func(t *testing.T) {
+			if got := e.IsOnlyInCopy(); got != want {
+				t.Errorf("%+v is new: %t, want %t", e, got, want)
+			}
+		})
 	}
 }

@@ -106,9 +106,11 @@ func TestTheChangedLinesAreThoseOfTheBranchAndTheWorkingTree(t *testing.T) {
 		"not compiled":     {script: "mkdir p; cp a.go p", want: "m/p/a.go:3-8 not-compiled"},
 		"not meant to run": {script: "mkdir p testdata; cp a.go p/a_test.go; cp a.go testdata; cp a.go .."},
 	} {
-		if got := changesAfter(t, c.script, c.base, nil); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := changesAfter(t, c.script, c.base, nil); got != c.want {
+				t.Errorf("the changed lines are %q, want %q", got, c.want)
+			}
+		})
 	}
 }
 
@@ -131,11 +133,13 @@ func TestAMissingHistoryIsNamedAndOnlyAWrongBaseIsAnError(t *testing.T) {
 		{base: "--all", want: `no commit "--all"`},
 		{script: "rm a.go", base: "main", want: "a release has no changed lines"},
 	} {
-		got := changesAfter(t, c.script, c.base, nil)
-		wantsError := c.base != ""
-		if !strings.Contains(got, c.want) || strings.HasPrefix(got, "error") != wantsError {
-			t.Errorf("after %q: got %q, want %q, as an error: %t", c.script, got, c.want, wantsError)
-		}
+		t.Run(c.want, func(t *testing.T) {
+			got := changesAfter(t, c.script, c.base, nil)
+			wantsError := c.base != ""
+			if !strings.Contains(got, c.want) || strings.HasPrefix(got, "error") != wantsError {
+				t.Errorf("after %q: got %q, want %q, as an error: %t", c.script, got, c.want, wantsError)
+			}
+		})
 	}
 }
 

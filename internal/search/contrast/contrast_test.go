@@ -48,11 +48,13 @@ func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
 		"most others have it too":        {42, 42, 80, 106, false},
 		"chance explains the counts":     {4, 4, 4, 10, false},
 	} {
-		failed := tests(c.failed, map[string]int{"x": c.failedWith})
-		passed := tests(c.passed, map[string]int{"x": c.passedWith})
-		if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {
-			t.Errorf("%s: got %v, want the event shown: %t", name, got, c.isShown)
-		}
+		t.Run(name, func(t *testing.T) {
+			failed := tests(c.failed, map[string]int{"x": c.failedWith})
+			passed := tests(c.passed, map[string]int{"x": c.passedWith})
+			if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {
+				t.Errorf("the shared events are %v, want the event shown: %t", got, c.isShown)
+			}
+		})
 	}
 }
 
@@ -90,34 +92,38 @@ func TestACommonEventIsShownOnlyIfItIsAlwaysOnTheAffectedNode(t *testing.T) {
 		true:  "[the affected node restarted: 30 of 30 failed tests, 10 of 30 others]",
 		false: "[]",
 	} {
-		var failed, passed Tests
-		var last Test
-		for i := range 30 {
-			restart := event("a node restarted", fmt.Sprint("n", 1+i%3), 1)
-			restart.Did = "restarted"
-			passed.Add(Test{Events: []Event{restart}})
-			last = Test{Events: []Event{restart}, Affected: "n3"}
-			if isAlways {
-				last.Affected = restart.Node
+		t.Run(fmt.Sprintf("isAlways=%v", isAlways), func(t *testing.T) {
+			var failed, passed Tests
+			var last Test
+			for i := range 30 {
+				restart := event("a node restarted", fmt.Sprint("n", 1+i%3), 1)
+				restart.Did = "restarted"
+				passed.Add(Test{Events: []Event{restart}})
+				last = Test{Events: []Event{restart}, Affected: "n3"}
+				if isAlways {
+					last.Affected = restart.Node
+				}
+				failed.Add(last)
 			}
-			failed.Add(last)
-		}
-		if got := fmt.Sprint(Shared(last, &failed, &passed)); got != want {
-			t.Errorf("%s, want %s", got, want)
-		}
+			if got := fmt.Sprint(Shared(last, &failed, &passed)); got != want {
+				t.Errorf("the shared events are %s, want %s", got, want)
+			}
+		})
 	}
 }
 
 func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T) {
 	for families, isShown := range map[[3]string]bool{{}: true, {"a", "b", "c"}: false} {
-		failed := tests(25, map[string]int{"pause": 25})
-		for _, family := range families {
-			failed.Add(Test{Family: family})
-		}
-		got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, tests(50, nil))
-		if (len(got) > 0) != isShown {
-			t.Errorf("with the families %q: got %v, want the event shown: %t", families, got, isShown)
-		}
+		t.Run(fmt.Sprintf("families=%q", families), func(t *testing.T) {
+			failed := tests(25, map[string]int{"pause": 25})
+			for _, family := range families {
+				failed.Add(Test{Family: family})
+			}
+			got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, tests(50, nil))
+			if (len(got) > 0) != isShown {
+				t.Errorf("with the families %q: got %v, want the event shown: %t", families, got, isShown)
+			}
+		})
 	}
 }
 
@@ -131,11 +137,13 @@ func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) 
 	for passed, want := range map[[2]int]result{
 		{5, 50}: {1, true}, {5, 6}: {2, true}, {30, 50}: {2, true}, {35, 40}: {2, false},
 	} {
-		shared := Shared(test, failed, tests(100, map[string]int{"a": passed[0], "b": passed[1]}))
-		_, isDecisive := evidence.DecisiveEvent(shared)
-		if got := (result{len(shared), isDecisive}); got != want {
-			t.Errorf("if %v passed tests have the events: got %+v, want %+v", passed, got, want)
-		}
+		t.Run(fmt.Sprintf("passed=%v", passed), func(t *testing.T) {
+			shared := Shared(test, failed, tests(100, map[string]int{"a": passed[0], "b": passed[1]}))
+			_, isDecisive := evidence.DecisiveEvent(shared)
+			if got := (result{len(shared), isDecisive}); got != want {
+				t.Errorf("if %v passed tests have the events: got %+v, want %+v", passed, got, want)
+			}
+		})
 	}
 }
 

@@ -72,7 +72,7 @@ func TestWhatNoTestHasHadIsNamedWithItsReason(t *testing.T) {
 		"traces":    "needs " + checkers.NeedTraces.Advice(),
 	} {
 		if got := whyUntested(c, name); got != want {
-			t.Errorf("%s: %q, want %q", name, got, want)
+			t.Errorf("the reason why %s is untested is %q, want %q", name, got, want)
 		}
 	}
 }

@@ -18,30 +18,32 @@ func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
 		"a single node":      {1000, Test{Nodes: 1}, false},
 		"named faults":       {1000, Test{Nemesis: []string{"kill"}}, false},
 	} {
-		found := 0
-		for seed := range uint64(200) {
-			test := Draw(seed, System{BacklogRate: c.rate}, c.fixed)
-			if test.Rate*test.TimeLimit.Seconds() < backlogOperations {
-				continue
+		t.Run(name, func(t *testing.T) {
+			found := 0
+			for seed := range uint64(200) {
+				test := Draw(seed, System{BacklogRate: c.rate}, c.fixed)
+				if test.Rate*test.TimeLimit.Seconds() < backlogOperations {
+					continue
+				}
+				found++
+				steps := test.Schedule.Steps
+				if len(steps) != 1 {
+					t.Fatalf("seed %d: the steps are %+v, want one", seed, steps)
+				}
+				if absence := steps[0]; absence.Duration < 24*time.Second || absence.At+absence.Duration >= test.TimeLimit {
+					t.Errorf("seed %d: the step is %+v, want at least 24 s that end before %s",
+						seed, absence, test.TimeLimit)
+				}
+				if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+					t.Errorf("seed %d: %v", seed, err)
+				}
 			}
-			found++
-			steps := test.Schedule.Steps
-			if len(steps) != 1 {
-				t.Fatalf("%s, seed %d: the steps are %+v, want one", name, seed, steps)
+			if (found > 0) != c.wantsBacklog {
+				t.Errorf("%d of 200 tests have a backlog, want any: %t", found, c.wantsBacklog)
 			}
-			if absence := steps[0]; absence.Duration < 24*time.Second || absence.At+absence.Duration >= test.TimeLimit {
-				t.Errorf("%s, seed %d: the step is %+v, want at least 24 s that end before %s",
-					name, seed, absence, test.TimeLimit)
+			if found > 15 {
+				t.Errorf("%d of 200 tests have a backlog, want at most 15", found)
 			}
-			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
-				t.Errorf("%s, seed %d: %v", name, seed, err)
-			}
-		}
-		if (found > 0) != c.wantsBacklog {
-			t.Errorf("%s: %d of 200 tests have a backlog, want any: %t", name, found, c.wantsBacklog)
-		}
-		if found > 15 {
-			t.Errorf("%s: %d of 200 tests have a backlog, want at most 15", name, found)
-		}
+		})
 	}
 }

@@ -33,6 +33,9 @@ func TestSomeTestsHaveAnEarlyEmergencyAndMoreTime(t *testing.T) {
 	if seen["restore"] == 0 || seen["rebuild"] == 0 || seen["restore"]+seen["rebuild"] > 20 {
 		t.Errorf("60 tests have the emergencies %v, want both kinds and at most 20 in all", seen)
 	}
+}
+
+func TestEveryTestHasTheEmergencyThatTheUserHasNamed(t *testing.T) {
 	for seed := range uint64(10) {
 		steps := Draw(seed, described, Test{Nemesis: []string{"rebuild"}}).Schedule.Steps
 		if len(steps) != 1 || steps[0].Fault != "rebuild" {

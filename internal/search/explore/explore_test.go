@@ -84,17 +84,19 @@ func TestASeedDeterminesItsTest(t *testing.T) {
 
 func TestAnyTimeLimitGivesAValidSchedule(t *testing.T) {
 	for _, limit := range []time.Duration{time.Millisecond, 50 * time.Millisecond, 2 * time.Minute, time.Hour} {
-		for seed := range uint64(3) {
-			test := Draw(seed, described, Test{TimeLimit: limit})
-			steps := test.Schedule.Steps
-			if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
-				t.Errorf("%s, seed %d: %v", limit, seed, err)
+		t.Run(limit.String(), func(t *testing.T) {
+			for seed := range uint64(3) {
+				test := Draw(seed, described, Test{TimeLimit: limit})
+				steps := test.Schedule.Steps
+				if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
+					t.Errorf("%s, seed %d: %v", limit, seed, err)
+				}
+				if limit == 2*time.Minute && steps[len(steps)-1].At < limit*2/3 {
+					t.Errorf("seed %d: the last fault begins at %s, want it in the last third of %s",
+						seed, steps[len(steps)-1].At, limit)
+				}
 			}
-			if limit == 2*time.Minute && steps[len(steps)-1].At < limit*2/3 {
-				t.Errorf("seed %d: the last fault begins at %s, want it in the last third of %s",
-					seed, steps[len(steps)-1].At, limit)
-			}
-		}
+		})
 	}
 }
 
@@ -164,36 +166,38 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 
 func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.T) {
 	for _, anyQuorum := range []bool{false, true} {
-		system := described
-		system.ServeWithin = 30 * time.Second
-		system.AnyQuorum = anyQuorum
-		seen := make(map[string]bool)
-		for _, test := range drawn(system, Test{}) {
-			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
-				t.Fatal(err)
+		t.Run(fmt.Sprintf("anyQuorum=%v", anyQuorum), func(t *testing.T) {
+			system := described
+			system.ServeWithin = 30 * time.Second
+			system.AnyQuorum = anyQuorum
+			seen := make(map[string]bool)
+			for _, test := range drawn(system, Test{}) {
+				if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
+					t.Fatal(err)
+				}
+				at := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
+				if (at >= 0) != (test.Overtime > system.ServeWithin) {
+					t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it, want both or neither",
+						test.Schedule.Seed, test.Overtime, at+1)
+				}
+				if at < 0 {
+					continue
+				}
+				nodes := NodeNames(test.Nodes)
+				planned, err := test.Schedule.Plan(at+1, schedule.View{Nodes: nodes, Leader: "n2"})
+				if err != nil || !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
+					t.Fatalf("seed %d: %s leaves no quorum: %v", test.Schedule.Seed, planned, err)
+				}
+				seen[planned.Fault] = true
+				seen[planned.Params["kind"]] = true
 			}
-			at := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
-			if (at >= 0) != (test.Overtime > system.ServeWithin) {
-				t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it, want both or neither",
-					test.Schedule.Seed, test.Overtime, at+1)
+			if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] {
+				t.Errorf("the lasting faults are %v, want kill, pause and isolate-leader among them", seen)
 			}
-			if at < 0 {
-				continue
+			if hasPartial := seen["bridge"] || seen["one-way"]; hasPartial != anyQuorum {
+				t.Errorf("the lasting faults are %v, want a partial partition among them: %t", seen, anyQuorum)
 			}
-			nodes := NodeNames(test.Nodes)
-			planned, err := test.Schedule.Plan(at+1, schedule.View{Nodes: nodes, Leader: "n2"})
-			if err != nil || !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
-				t.Fatalf("seed %d: %s leaves no quorum: %v", test.Schedule.Seed, planned, err)
-			}
-			seen[planned.Fault] = true
-			seen[planned.Params["kind"]] = true
-		}
-		if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] {
-			t.Errorf("the lasting faults are %v, want kill, pause and isolate-leader among them", seen)
-		}
-		if hasPartial := seen["bridge"] || seen["one-way"]; hasPartial != anyQuorum {
-			t.Errorf("the lasting faults are %v, want a partial partition among them: %t", seen, anyQuorum)
-		}
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -45,27 +46,33 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 
 func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 	for _, hasLearners := range []bool{true, false} {
-		system := withAbsences()
-		system.Works = func(f schedule.Fault, p schedule.Params) bool {
-			name := f.About().Name
-			return name != "demote" && (hasLearners || name != "promote" && p["as"] != "learner")
-		}
-		seen := make(map[string]bool)
-		for _, test := range drawn(system, Test{}) {
-			steps := test.Schedule.Steps
-			for i, step := range steps {
-				needed := map[string]string{"add": "remove", "promote": "add"}[step.Fault]
-				isActive := func(s schedule.Step) bool { return s.Fault == needed && s.At+s.Duration > step.At }
-				if needed != "" && (step.AfterRecovery || !slices.ContainsFunc(steps[:i], isActive)) {
-					t.Fatalf("seed %d: step %d is %s, want it during a step of %s", test.Schedule.Seed, i+1, step.Fault, needed)
+		t.Run(fmt.Sprintf("hasLearners=%v", hasLearners), func(t *testing.T) {
+			system := withAbsences()
+			system.Works = func(f schedule.Fault, p schedule.Params) bool {
+				name := f.About().Name
+				needsLearners := name == "promote" || p["as"] == "learner"
+				if needsLearners && !hasLearners {
+					return false
 				}
-				seen[step.Fault+step.Params["as"]] = true
+				return name != "demote"
 			}
-		}
-		if !seen["addvoter"] || seen["addlearner"] != hasLearners || seen["promote"] != hasLearners {
-			t.Errorf("the tests have %v, want an added voter, and learners that are added and promoted: %t",
-				seen, hasLearners)
-		}
+			seen := make(map[string]bool)
+			for _, test := range drawn(system, Test{}) {
+				steps := test.Schedule.Steps
+				for i, step := range steps {
+					needed := map[string]string{"add": "remove", "promote": "add"}[step.Fault]
+					isActive := func(s schedule.Step) bool { return s.Fault == needed && s.At+s.Duration > step.At }
+					if needed != "" && (step.AfterRecovery || !slices.ContainsFunc(steps[:i], isActive)) {
+						t.Fatalf("seed %d: step %d is %s, want it during a step of %s", test.Schedule.Seed, i+1, step.Fault, needed)
+					}
+					seen[step.Fault+step.Params["as"]] = true
+				}
+			}
+			if !seen["addvoter"] || seen["addlearner"] != hasLearners || seen["promote"] != hasLearners {
+				t.Errorf("the tests have %v, want an added voter, and learners that are added and promoted: %t",
+					seen, hasLearners)
+			}
+		})
 	}
 	system := described
 	system.AwaitsRecovery = true

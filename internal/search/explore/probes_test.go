@@ -8,27 +8,47 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-func TestSomeTestsProbeWithTheFaultsThatTheyMayHave(t *testing.T) {
+// probedSeeds is the number of tests that each check of the probes draws.
+const probedSeeds uint64 = 60
+
+// withoutKills returns a system that cannot be killed. probes says whether its tests have the time for probes.
+func withoutKills(probes bool) System {
 	system := described
 	system.Works = func(fault schedule.Fault, _ schedule.Params) bool { return fault.About().Name != "kill" }
-	probing := system
-	probing.Probes = true
+	system.Probes = probes
+	return system
+}
+
+func TestSomeTestsProbeWithTheFaultsThatTheyMayHave(t *testing.T) {
 	seen := make(map[string]int)
-	for seed := range uint64(60) {
-		test := Draw(seed, probing, Test{})
-		for _, fault := range test.ProbeFaults {
+	for seed := range probedSeeds {
+		for _, fault := range Draw(seed, withoutKills(true), Test{}).ProbeFaults {
 			seen[fault]++
 		}
-		test.ProbeFaults = nil
-		if !reflect.DeepEqual(test, Draw(seed, system, Test{})) {
-			t.Fatalf("seed %d: the probes have changed the rest of the test, or were drawn without being asked for", seed)
-		}
-		named := Draw(seed, probing, Test{Nemesis: []string{"pause"}}).ProbeFaults
-		if slices.ContainsFunc(named, func(fault string) bool { return fault != "pause" }) {
-			t.Errorf("seed %d probes with %v, although the user has named only pause", seed, named)
+	}
+	if len(seen) != 5 || seen["kill"] > 0 {
+		t.Errorf("the tests probe with %v, want 5 faults and no kill", seen)
+	}
+	if seen["pause"] > 20 {
+		t.Errorf("%d of %d tests probe with a pause, want at most 20", seen["pause"], probedSeeds)
+	}
+}
+
+func TestProbesDoNotChangeTheRestOfATest(t *testing.T) {
+	for seed := range probedSeeds {
+		got := Draw(seed, withoutKills(true), Test{})
+		got.ProbeFaults = nil
+		if want := Draw(seed, withoutKills(false), Test{}); !reflect.DeepEqual(got, want) {
+			t.Fatalf("seed %d: apart from its probes the test is %+v, want %+v", seed, got, want)
 		}
 	}
-	if len(seen) != 5 || seen["kill"] > 0 || seen["pause"] > 20 {
-		t.Errorf("60 tests probe with %v, want 5 faults, no kill and at most 20 pauses", seen)
+}
+
+func TestProbesUseOnlyTheFaultsThatTheUserHasNamed(t *testing.T) {
+	for seed := range probedSeeds {
+		faults := Draw(seed, withoutKills(true), Test{Nemesis: []string{"pause"}}).ProbeFaults
+		if slices.ContainsFunc(faults, func(fault string) bool { return fault != "pause" }) {
+			t.Errorf("seed %d probes with %v, want only the named pause", seed, faults)
+		}
 	}
 }

@@ -149,19 +149,21 @@ func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 		"the second set": {[][]schedule.Step{steps[30:31], steps[29:31]}, 2},
 		"wrong ones":     {[][]schedule.Step{steps[:1], steps[3:5]}, 40},
 	} {
-		trials := 0
-		got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
-			trials++
-			if trials > 2 {
-				return false, context.DeadlineExceeded
+		t.Run(name, func(t *testing.T) {
+			trials := 0
+			got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
+				trials++
+				if trials > 2 {
+					return false, context.DeadlineExceeded
+				}
+				return simulatedBug(ctx, c)
+			})
+			if len(got.Steps) != c.want {
+				t.Errorf("got %s after two trials, want %d faults", got, c.want)
 			}
-			return simulatedBug(ctx, c)
+			if got, err := WithSuspects(t.Context(), large(), c.suspects, simulatedBug); err != nil || len(got.Steps) != 2 {
+				t.Errorf("got %s and the error %v, want 2 faults in the end", got, err)
+			}
 		})
-		if len(got.Steps) != c.want {
-			t.Errorf("%s: got %s after two trials, want %d faults", name, got, c.want)
-		}
-		if got, err := WithSuspects(t.Context(), large(), c.suspects, simulatedBug); err != nil || len(got.Steps) != 2 {
-			t.Errorf("%s: got %s and the error %v, want 2 faults in the end", name, got, err)
-		}
 	}
 }

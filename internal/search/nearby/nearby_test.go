@@ -71,12 +71,14 @@ func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 
 func TestAFaultWithALastingEffectIsNotRepeated(t *testing.T) {
 	for _, fault := range []string{"amnesia", "remove", "upgrade", "restore"} {
-		original := saved(schedule.Step{At: 100 * ms, Duration: 500 * ms, Fault: fault, Target: "n2"})
-		for seed := range uint64(50) {
-			if steps := original.Variant(seed).Faults.Steps; len(steps) != 1 {
-				t.Fatalf("%s has become %+v, want a single step", fault, steps)
+		t.Run(fault, func(t *testing.T) {
+			original := saved(schedule.Step{At: 100 * ms, Duration: 500 * ms, Fault: fault, Target: "n2"})
+			for seed := range uint64(50) {
+				if steps := original.Variant(seed).Faults.Steps; len(steps) != 1 {
+					t.Fatalf("%s has become %+v, want a single step", fault, steps)
+				}
 			}
-		}
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -32,22 +33,26 @@ func TestOnlyTheSameHistoryWithTheSameFailureIsExact(t *testing.T) {
 		"two crashes":     {nil, nil, true, true, []string{"crashed too"}},
 		"one crash":       {nil, recordOn("n1"), false, false, []string{"did not crash"}},
 	} {
-		got := Compare(c.first, c.again, c.failed)
-		if got.Exact != c.exact {
-			t.Errorf("%s: exact is %t, want %t", name, got.Exact, c.exact)
-		}
-		for _, part := range c.says {
-			if !strings.Contains(got.Text, part) {
-				t.Errorf("%s: the text is %q, want %q in it", name, got.Text, part)
+		t.Run(name, func(t *testing.T) {
+			got := Compare(c.first, c.again, c.failed)
+			if got.Exact != c.exact {
+				t.Errorf("exact is %t, want %t", got.Exact, c.exact)
 			}
-		}
+			for _, part := range c.says {
+				if !strings.Contains(got.Text, part) {
+					t.Errorf("the text is %q, want %q in it", got.Text, part)
+				}
+			}
+		})
 	}
 }
 
 func TestOnlyAnotherVersionIsWarnedAbout(t *testing.T) {
 	for written, want := range map[string]string{"v2": "", "v1": "Capsize v1 and not from v2", "": "an earlier version"} {
-		if got := VersionWarning(written, "v2"); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("the warning for the version %q is %q, want %q", written, got, want)
-		}
+		t.Run(fmt.Sprintf("written=%v", written), func(t *testing.T) {
+			if got := VersionWarning(written, "v2"); (got == "") != (want == "") || !strings.Contains(got, want) {
+				t.Errorf("the warning for the version %q is %q, want %q", written, got, want)
+			}
+		})
 	}
 }

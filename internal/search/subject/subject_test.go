@@ -1,6 +1,7 @@
 package subject_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -47,13 +48,15 @@ func TestARuleSaysWhoLacksWhatForIt(t *testing.T) {
 		{"new-member-catches-up", nil, false, faultspec.SystemLacks, "`data`"},
 		{"failed-transfer-ends", plain, true, faultspec.SystemLacks, "`transfer`"},
 	} {
-		s := subjecttest.Calibrated(harness.DefaultPlan(), c.durable)
-		s.Described.Survey["n1"] = slices.Concat(c.missing, s.Described.Survey["n1"])
-		rule, _ := rules.Named(c.rule)
-		got := s.SupportOfRule(rule)
-		if got.Lack != c.lack || !strings.Contains(got.Why, c.says) || got.Works != (c.lack == "") {
-			t.Errorf("%s: got %+v, want the lack %q and a reason with %q", c.rule, got, c.lack, c.says)
-		}
+		t.Run(c.rule, func(t *testing.T) {
+			s := subjecttest.Calibrated(harness.DefaultPlan(), c.durable)
+			s.Described.Survey["n1"] = slices.Concat(c.missing, s.Described.Survey["n1"])
+			rule, _ := rules.Named(c.rule)
+			got := s.SupportOfRule(rule)
+			if got.Lack != c.lack || !strings.Contains(got.Why, c.says) || got.Works != (c.lack == "") {
+				t.Errorf("the support of the rule is %+v, want the lack %q and a reason with %q", got, c.lack, c.says)
+			}
+		})
 	}
 }
 
@@ -64,10 +67,12 @@ func TestVirtualTimeNamesTheMissingKeyOrKindOfFault(t *testing.T) {
 		"snapshot-is-sent-again": "cluster: it needs the fault packet with kind=reset",
 		"new-member-catches-up":  "system: example has no interface for membership changes (`members`",
 	} {
-		rule, _ := rules.Named(name)
-		if got := s.SupportOfRule(rule); !strings.HasPrefix(string(got.Lack)+": "+got.Why, want) {
-			t.Errorf("%s: got %+v, want %q", name, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			rule, _ := rules.Named(name)
+			if got := s.SupportOfRule(rule); !strings.HasPrefix(string(got.Lack)+": "+got.Why, want) {
+				t.Errorf("the support of the rule is %+v, want a lack and a reason that begin with %q", got, want)
+			}
+		})
 	}
 }
 
@@ -80,10 +85,12 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 		"half-commits-nothing": "4 or 6 nodes",
 		"follower-read":        "linearizable reads",
 	} {
-		rule, _ := rules.Named(name)
-		if _, lack := s.ScriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
-			t.Errorf("%s: got %+v, want the reason %q", name, lack, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			rule, _ := rules.Named(name)
+			if _, lack := s.ScriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
+				t.Errorf("the support of the rule is %+v, want the reason %q", lack, want)
+			}
+		})
 	}
 }
 
@@ -91,10 +98,12 @@ func TestAScriptOfThreeNodesRunsOnTheSmallestClusterThatItCanDivide(t *testing.T
 	s := subjecttest.Calibrated(harness.DefaultPlan(), true)
 	rule, _ := rules.Named("log-survives-restart")
 	for want, sizes := range map[int][]int{3: {3, 5}, 5: {4, 5, 7}, 7: {7}, 4: {2, 4}, 0: {2, 8}} {
-		s.System.Sizes = sizes
-		if test, _ := s.ScriptTest(rule, 1); test.Plan.Nodes != want {
-			t.Errorf("of %v it gets %d nodes, want %d", sizes, test.Plan.Nodes, want)
-		}
+		t.Run(fmt.Sprintf("sizes=%v", sizes), func(t *testing.T) {
+			s.System.Sizes = sizes
+			if test, _ := s.ScriptTest(rule, 1); test.Plan.Nodes != want {
+				t.Errorf("of %v it gets %d nodes, want %d", sizes, test.Plan.Nodes, want)
+			}
+		})
 	}
 }
 
@@ -108,15 +117,17 @@ func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T
 		{isDurable: true, want: "idle-restart"},
 		{isDurable: true, survives: "empty-node", want: "idle-restart idle-wipe"},
 	} {
-		s := subjecttest.Calibrated(harness.DefaultPlan(), c.isDurable)
-		s.System.Survives = strings.Fields(c.survives)
-		scripted, support := s.ScriptTest(rule, 1)
-		if !support.Works {
-			t.Fatalf("the rule does not apply: %s", support.Why)
-		}
-		may := scripted.Faults.Script.May
-		if rounds := rule.With(may).Rounds; strings.Join(may, " ") != c.want || rounds != 1+len(may) {
-			t.Errorf("%+v: got %d rounds with %q, want the first round and %q", c, rounds, may, c.want)
-		}
+		t.Run(fmt.Sprintf("isDurable=%v,survives=%v", c.isDurable, c.survives), func(t *testing.T) {
+			s := subjecttest.Calibrated(harness.DefaultPlan(), c.isDurable)
+			s.System.Survives = strings.Fields(c.survives)
+			scripted, support := s.ScriptTest(rule, 1)
+			if !support.Works {
+				t.Fatalf("the rule does not apply: %s", support.Why)
+			}
+			may := scripted.Faults.Script.May
+			if rounds := rule.With(may).Rounds; strings.Join(may, " ") != c.want || rounds != 1+len(may) {
+				t.Errorf("got %d rounds with %q, want the first round and %q", rounds, may, c.want)
+			}
+		})
 	}
 }

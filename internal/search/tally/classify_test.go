@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -50,17 +51,19 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		"a node that did not start":  {failed(rundir.NodeFailed), Undecided, rundir.StatusValid},
 		"a bug of a checker":         {failed(rundir.CheckerBug), Failed, rundir.StatusFailed},
 	} {
-		var all Tally
-		all.Add(Passed, 100)
-		test := Classify(&c.Judgement, rundir.NeedFaults)
-		all.Heed(test)
-		all.Add(test.Outcome, 1)
-		if test.Outcome != c.outcome {
-			t.Errorf("%s: the outcome is %d, want %d", name, test.Outcome, c.outcome)
-		}
-		if got := all.Verdict(); got.Status != c.search {
-			t.Errorf("%s: the search is %+v, want %s", name, got, c.search)
-		}
+		t.Run(name, func(t *testing.T) {
+			var all Tally
+			all.Add(Passed, 100)
+			test := Classify(&c.Judgement, rundir.NeedFaults)
+			all.Heed(test)
+			all.Add(test.Outcome, 1)
+			if test.Outcome != c.outcome {
+				t.Errorf("the outcome is %d, want %d", test.Outcome, c.outcome)
+			}
+			if got := all.Verdict(); got.Status != c.search {
+				t.Errorf("the search is %+v, want %s", got, c.search)
+			}
+		})
 	}
 }
 
@@ -88,22 +91,24 @@ func TestADoubtAboutTheSystemFileIsJudgedOnTheWholeSearch(t *testing.T) {
 		{rundir.NeedAnswerRules, 1000, 1, rundir.StatusValid},
 		{rundir.NeedAnswerRules, 1000, 20, rundir.StatusUnknown},
 	} {
-		var working, doubting Tally
-		working.Add(Passed, 1000)
-		for range c.worked {
-			working.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Worked: 1}}}))
-		}
-		for range c.doubted {
-			doubting.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Doubted: 1, Doubt: "why"}}}))
-			doubting.Add(Undecided, 1)
-		}
-		// The doubts come from a worker that has seen nothing else.
-		all := throughJSON(t, doubting)
-		all.Merge(throughJSON(t, working))
-		got := all.Verdict()
-		namesDoubt := strings.HasSuffix(got.Reason, "why")
-		if got.Status != c.want || namesDoubt != (c.want != rundir.StatusValid) {
-			t.Errorf("%+v: got %+v, want %s, with the doubt named unless it is valid", c, got, c.want)
-		}
+		t.Run(fmt.Sprintf("feature=%v,worked=%v,doubted=%v", c.feature, c.worked, c.doubted), func(t *testing.T) {
+			var working, doubting Tally
+			working.Add(Passed, 1000)
+			for range c.worked {
+				working.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Worked: 1}}}))
+			}
+			for range c.doubted {
+				doubting.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Doubted: 1, Doubt: "why"}}}))
+				doubting.Add(Undecided, 1)
+			}
+			// The doubts come from a worker that has seen nothing else.
+			all := throughJSON(t, doubting)
+			all.Merge(throughJSON(t, working))
+			got := all.Verdict()
+			namesDoubt := strings.HasSuffix(got.Reason, "why")
+			if got.Status != c.want || namesDoubt != (c.want != rundir.StatusValid) {
+				t.Errorf("the verdict is %+v, want %s, with the doubt named unless it is valid", got, c.want)
+			}
+		})
 	}
 }

@@ -17,8 +17,8 @@ const (
 	testsPerRule = 4
 )
 
-// depthOf returns the clause that keeps a reader from trusting a valid search which has tested few rules. It returns ""
-// if the search has tested most of them.
+// depthOf returns a clause for the headline of a valid search, which warns that the search has tested only a few of the
+// rules. It returns "" if the search has tested most of them.
 func depthOf(e *reports.Exploration) string {
 	if e.RulesLeftOut > 0 {
 		return fmt.Sprintf(", but 0 of %s were tested; checker rules tries them",
@@ -38,7 +38,8 @@ func depthOf(e *reports.Exploration) string {
 	return ""
 }
 
-// budgetFor estimates the budget with which a search at the same pace would also try some further rules.
+// budgetFor estimates the budget with which a search at the same pace would also try the given number of further rules.
+// It is at least twice the time of this search.
 func budgetFor(e *reports.Exploration, rules int) time.Duration {
 	spent := max(e.Budget, e.Spent)
 	perTest := spent / time.Duration(max(1, e.Tests))

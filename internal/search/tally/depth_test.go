@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -16,19 +17,21 @@ func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {
 		", but only 3 of 20 applicable rules were tested; checker rules says why":          {held: 3, missed: 17},
 		", but 0 of 20 applicable rules were tested; checker rules tries them":             {leftOut: 20},
 	} {
-		e := reports.Exploration{Budget: 30 * time.Second, RulesLeftOut: c.leftOut, Rules: slices.Concat(
-			reports.Checklist{{Result: reports.RuleNotApplicable}},
-			slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, c.held),
-			slices.Repeat(reports.Checklist{{Result: reports.RuleNotReached}}, c.missed),
-			slices.Repeat(reports.Checklist{{Result: reports.RuleNotReached, NotTried: true}}, c.untried),
-		)}
-		var counted Tally
-		counted.Add(Passed, 10)
-		counted.Conclude(&e)
-		if e.Status != 0 || e.Headline != "No violation in 10 tests with 0 faults"+want {
-			t.Errorf("%+v: got the status %d and %q, want a valid search whose headline ends with %q",
-				c, e.Status, e.Headline, want)
-		}
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			e := reports.Exploration{Budget: 30 * time.Second, RulesLeftOut: c.leftOut, Rules: slices.Concat(
+				reports.Checklist{{Result: reports.RuleNotApplicable}},
+				slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, c.held),
+				slices.Repeat(reports.Checklist{{Result: reports.RuleNotReached}}, c.missed),
+				slices.Repeat(reports.Checklist{{Result: reports.RuleNotReached, NotTried: true}}, c.untried),
+			)}
+			var counted Tally
+			counted.Add(Passed, 10)
+			counted.Conclude(&e)
+			if e.Status != 0 || e.Headline != "No violation in 10 tests with 0 faults"+want {
+				t.Errorf("got the status %d and %q, want a valid search whose headline ends with %q",
+					e.Status, e.Headline, want)
+			}
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
@@ -46,22 +47,24 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 		{known.Any, 6, rundir.StatusUnknown},
 		{"stale-read", 10, rundir.StatusValid},
 	} {
-		var worker, sum Tally
-		worker.Add(Passed, 10)
-		for i := range c.tests {
-			isKept := worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
-			if isKept != (i == 0) {
-				t.Errorf("test %d is kept: %t, want only the first one kept", i, isKept)
+		t.Run(fmt.Sprintf("kind=%v,tests=%v", c.kind, c.tests), func(t *testing.T) {
+			var worker, sum Tally
+			worker.Add(Passed, 10)
+			for i := range c.tests {
+				isKept := worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
+				if isKept != (i == 0) {
+					t.Errorf("test %d is kept: %t, want only the first one kept", i, isKept)
+				}
 			}
-		}
-		var part reports.Exploration
-		worker.Conclude(&part)
-		sum.Merge(Of(&part))
-		if got := sum.Verdict(); got.Status != c.want {
-			t.Errorf("%+v: the verdict is %+v, want %s", c, got, c.want)
-		}
-		if got := part.Known[0].Report; got != "0" {
-			t.Errorf("%+v: the finding has the report of test %s, want test 0", c, got)
-		}
+			var part reports.Exploration
+			worker.Conclude(&part)
+			sum.Merge(Of(&part))
+			if got := sum.Verdict(); got.Status != c.want {
+				t.Errorf("the verdict is %+v, want %s", got, c.want)
+			}
+			if got := part.Known[0].Report; got != "0" {
+				t.Errorf("the finding has the report of test %s, want test 0", got)
+			}
+		})
 	}
 }

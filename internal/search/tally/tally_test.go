@@ -31,14 +31,16 @@ func TestTheVerdictOfATally(t *testing.T) {
 		"a violation and an error":          {counts: counts{Violation: 1}, obstacle: failed, want: invalid},
 		"a violation among undecided tests": {counts: counts{Violation: 1, Undecided: 99, Failed: 9}, want: invalid},
 	} {
-		var tally Tally
-		for outcome, tests := range c.counts {
-			tally.Add(outcome, tests)
-		}
-		tally.Obstruct(c.obstacle, "something")
-		if got := tally.Verdict(); got.Status != c.want || got.Reason == "" {
-			t.Errorf("%s: %+v, want %s", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			var tally Tally
+			for outcome, tests := range c.counts {
+				tally.Add(outcome, tests)
+			}
+			tally.Obstruct(c.obstacle, "something")
+			if got := tally.Verdict(); got.Status != c.want || got.Reason == "" {
+				t.Errorf("the verdict is %+v, want %s with a reason", got, c.want)
+			}
+		})
 	}
 }
 
@@ -96,9 +98,9 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		parts := make([]Tally, 1+random.IntN(4))
 		for range random.IntN(8) {
 			// An event is the outcome of a test, or one of the five other cases below.
-			event := random.IntN(int(outcomes) + 5)
+			event := random.IntN(int(outcomeCount) + 5)
 			for _, tally := range []*Tally{&whole, &parts[random.IntN(len(parts))]} {
-				switch event - int(outcomes) {
+				switch event - int(outcomeCount) {
 				case 0:
 					tally.Obstruct(rundir.StatusUnknown, "a doubt")
 				case 1:

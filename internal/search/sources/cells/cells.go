@@ -61,7 +61,7 @@ func New(of *subject.Subject) *Source {
 			s.byName[rule.Name] = c
 		}
 	}
-	order := rand.New(rand.NewPCG(of.Plan.Seed, subject.FirstScriptSeed))
+	order := rand.New(rand.NewPCG(of.Plan.Seed, randomStream))
 	order.Shuffle(len(s.cells), func(i, j int) { s.cells[i], s.cells[j] = s.cells[j], s.cells[i] })
 	return s
 }

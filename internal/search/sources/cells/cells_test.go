@@ -1,6 +1,7 @@
 package cells
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -79,14 +80,16 @@ func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
 
 func TestAStageThatNoTestObservesGetsFewerTests(t *testing.T) {
 	for reached, wantsFirst := range map[int]bool{0: false, 1: true} {
-		s := withCells(true)
-		i := slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "replay.alone.late-to-node" })
-		s.cells[i].line.Add(reports.Interruption{Tests: unobservedTests, Reached: reached})
-		likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
-		if slices.Contains(playCells(s, likely-1+reached), s.cells[i]) != wantsFirst {
-			t.Errorf("after %d tests that reached it, it had %d, want an early one: %t",
-				reached, s.cells[i].begun, wantsFirst)
-		}
+		t.Run(fmt.Sprintf("reached=%v", reached), func(t *testing.T) {
+			s := withCells(true)
+			i := slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "replay.alone.late-to-node" })
+			s.cells[i].line.Add(reports.Interruption{Tests: unobservedTests, Reached: reached})
+			likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
+			if slices.Contains(playCells(s, likely-1+reached), s.cells[i]) != wantsFirst {
+				t.Errorf("after %d tests that reached it, it had %d, want an early one: %t",
+					reached, s.cells[i].begun, wantsFirst)
+			}
+		})
 	}
 }
 
@@ -228,28 +231,32 @@ func TestACellDrawsTheEntriesThatACompactionKeepsToSuitItsStage(t *testing.T) {
 		"take-snapshot.compacted.new-leader": {"0", "2"},
 		"remove-member.appended.new-leader":  {"1000"},
 	} {
-		rule, _ := rules.Named(name)
-		rule.Snapshots = true
-		if got := thresholdsFor(rule, keep); !slices.Equal(got, want) {
-			t.Errorf("%s: the values are %q, want %q", name, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			rule, _ := rules.Named(name)
+			rule.Snapshots = true
+			if got := thresholdsFor(rule, keep); !slices.Equal(got, want) {
+				t.Errorf("the values are %q, want %q", got, want)
+			}
+		})
 	}
 }
 
 func TestACellGetsItsHabitAndComesEarlyOnlyIfTheSystemHasThat(t *testing.T) {
 	for _, hasHabit := range []bool{false, true} {
-		of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-		if hasHabit {
-			of.System.Habits = []explore.Setting{{Name: "joint", Values: []string{"auto", "explicit", "lasting"}}}
-		}
-		s := New(of)
-		c := s.cells[slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "demote-member.committed.new-leader" })]
-		for seed := range uint64(10) {
-			habits := s.habitsOf(c.Cell, seed, true)
-			if c.Cell.IsLikely != hasHabit || slices.Equal(habits, []string{"joint=lasting"}) != hasHabit {
-				t.Errorf("with the habit %t, it is likely: %t, and has %q, want both only with the habit",
-					hasHabit, c.Cell.IsLikely, habits)
+		t.Run(fmt.Sprintf("hasHabit=%v", hasHabit), func(t *testing.T) {
+			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+			if hasHabit {
+				of.System.Habits = []explore.Setting{{Name: "joint", Values: []string{"auto", "explicit", "lasting"}}}
 			}
-		}
+			s := New(of)
+			c := s.cells[slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "demote-member.committed.new-leader" })]
+			for seed := range uint64(10) {
+				habits := s.habitsOf(c.Cell, seed, true)
+				if c.Cell.IsLikely != hasHabit || slices.Equal(habits, []string{"joint=lasting"}) != hasHabit {
+					t.Errorf("with the habit %t, it is likely: %t, and has %q, want both only with the habit",
+						hasHabit, c.Cell.IsLikely, habits)
+				}
+			}
+		})
 	}
 }

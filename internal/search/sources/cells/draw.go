@@ -34,6 +34,9 @@ const (
 )
 
 const (
+	// randomStream is the second half of the seeds of this source. Its value is arbitrary, but changing it gives every
+	// seed another test.
+	randomStream = 1000
 	// largeValueSize is the size of a large value in bytes.
 	largeValueSize = 1 << 10
 	// nodesForRemoval is the smallest cluster that can still lose a node after a member has left.
@@ -43,7 +46,7 @@ const (
 // cellTest draws the test of a cell that the search is able to play. A varied test may also have a second procedure
 // that overlaps the first, and some of [stages.Hardships].
 func (s *Source) cellTest(original rules.Rule, seed uint64, isVaried bool) trial.Test {
-	random := rand.New(rand.NewPCG(seed, subject.FirstScriptSeed))
+	random := rand.New(rand.NewPCG(seed, randomStream))
 	var drawnOptions []stages.Option
 	if isVaried {
 		drawnOptions = s.drawOptions(original, random)

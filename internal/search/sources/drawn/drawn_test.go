@@ -1,6 +1,7 @@
 package drawn
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -53,17 +54,19 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 		"accepted":       {afterTest(), 2 * firstPreload},
 		"refused":        {afterTest(rundir.Problem{Kind: rundir.PreloadFailed}), firstPreload / 4},
 	} {
-		s := newSource(harness.DefaultPlan(), true)
-		s.subject.System.PreloadEntrySize = 32 << 10
-		s.subject.DrawnTests = preloadAt - 1
-		c.change(s)
-		plan := s.drawSeed(s.subject.NextSeed(), 0).Plan
-		if c.want > 0 && !slices.Contains(plan.ProbeFaults, faultspec.ProbeKill) {
-			t.Errorf("%s: the probes are %q, want one that restarts all nodes", name, plan.ProbeFaults)
-		}
-		if got := plan.Preload; got != c.want {
-			t.Errorf("%s: the preload is %s, want %s", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := newSource(harness.DefaultPlan(), true)
+			s.subject.System.PreloadEntrySize = 32 << 10
+			s.subject.DrawnTests = preloadAt - 1
+			c.change(s)
+			plan := s.drawSeed(s.subject.NextSeed(), 0).Plan
+			if c.want > 0 && !slices.Contains(plan.ProbeFaults, faultspec.ProbeKill) {
+				t.Errorf("the probes are %q, want one that restarts all nodes", plan.ProbeFaults)
+			}
+			if got := plan.Preload; got != c.want {
+				t.Errorf("the preload is %s, want %s", got, c.want)
+			}
+		})
 	}
 }
 
@@ -127,10 +130,12 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 		}
 	}
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
-		plan.Nemesis = []string{entry}
-		if got := drawnFaults(t, newSource(plan, false))["kill"]; got != want {
-			t.Errorf("--nemesis %s has kills: %t, want %t", entry, got, want)
-		}
+		t.Run(entry, func(t *testing.T) {
+			plan.Nemesis = []string{entry}
+			if got := drawnFaults(t, newSource(plan, false))["kill"]; got != want {
+				t.Errorf("--nemesis %s has kills: %t, want %t", entry, got, want)
+			}
+		})
 	}
 }
 
@@ -153,18 +158,20 @@ func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
 
 func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *testing.T) {
 	for _, isDurable := range []bool{true, false} {
-		s := newSource(harness.DefaultPlan(), isDurable)
-		s.subject.DrawnTests = 2
-		third, err := s.Next()
-		if err != nil || len(third.Faults.Steps) == 0 {
-			t.Fatalf("got %+v and the error %v, want a test with steps", third, err)
-		}
-		for _, step := range third.Faults.Steps {
-			if (step.Fault == "term") != isDurable {
-				t.Errorf("with durable data %t, it has the fault %s, want term only and always with data",
-					isDurable, step.Fault)
+		t.Run(fmt.Sprintf("isDurable=%v", isDurable), func(t *testing.T) {
+			s := newSource(harness.DefaultPlan(), isDurable)
+			s.subject.DrawnTests = 2
+			third, err := s.Next()
+			if err != nil || len(third.Faults.Steps) == 0 {
+				t.Fatalf("got %+v and the error %v, want a test with steps", third, err)
 			}
-		}
+			for _, step := range third.Faults.Steps {
+				if (step.Fault == "term") != isDurable {
+					t.Errorf("with durable data %t, it has the fault %s, want term only and always with data",
+						isDurable, step.Fault)
+				}
+			}
+		})
 	}
 }
 
@@ -249,49 +256,55 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 		{low: "5", want: 2},
 		{members: true, want: 2},
 	} {
-		s := newSource(harness.DefaultPlan(), true)
-		s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
-		s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool {
-			return c.members || !f.About().ChangesMembers()
-		}
-		tests := 0
-		for s.subject.DrawnTests = range uint64(subject.BasicEvery) {
-			if s.hasAbsences() {
-				tests++
+		t.Run(fmt.Sprintf("low=%v,members=%v", c.low, c.members), func(t *testing.T) {
+			s := newSource(harness.DefaultPlan(), true)
+			s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
+			s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool {
+				return c.members || !f.About().ChangesMembers()
 			}
-		}
-		if tests != c.want {
-			t.Errorf("%+v: %d tests have absences, want %d", c, tests, c.want)
-		}
+			tests := 0
+			for s.subject.DrawnTests = range uint64(subject.BasicEvery) {
+				if s.hasAbsences() {
+					tests++
+				}
+			}
+			if tests != c.want {
+				t.Errorf("%d tests have absences, want %d", tests, c.want)
+			}
+		})
 	}
 }
 
 func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
-		plan := harness.DefaultPlan()
-		// A limit that the user has set must stay.
-		plan.ReadyLimit = time.Second
-		s := newSource(plan, true)
-		s.subject.System.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
-		plan.RecoveryLimit = time.Minute
-		s.scaleLimits(&plan, 1)
-		if plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
-			t.Errorf("at a pace of %g the limits are %s and %s, want %s and 1s",
-				pace, plan.RecoveryLimit, plan.ReadyLimit, want)
-		}
+		t.Run(fmt.Sprintf("pace=%v", pace), func(t *testing.T) {
+			plan := harness.DefaultPlan()
+			// A limit that the user has set must stay.
+			plan.ReadyLimit = time.Second
+			s := newSource(plan, true)
+			s.subject.System.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
+			plan.RecoveryLimit = time.Minute
+			s.scaleLimits(&plan, 1)
+			if plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
+				t.Errorf("at a pace of %g the limits are %s and %s, want %s and 1s",
+					pace, plan.RecoveryLimit, plan.ReadyLimit, want)
+			}
+		})
 	}
 }
 
 func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemHas(t *testing.T) {
 	for _, workloads := range [][]string{{"watch", "register", "set"}, {"register"}} {
-		s := newSource(harness.DefaultPlan(), true)
-		s.subject.System.Workloads = workloads
-		s.subject.System.Works = s.subject.Described.Works
-		s.subject.DrawnTests = s.subject.Timing.AbsencesAt[0]
-		for seed := range uint64(4) {
-			if got := s.drawSeed(seed, 0).Plan.Workload; got != workloads[0] {
-				t.Errorf("%v, seed %d: the workload is %s, want %s", workloads, seed, got, workloads[0])
+		t.Run(workloads[0], func(t *testing.T) {
+			s := newSource(harness.DefaultPlan(), true)
+			s.subject.System.Workloads = workloads
+			s.subject.System.Works = s.subject.Described.Works
+			s.subject.DrawnTests = s.subject.Timing.AbsencesAt[0]
+			for seed := range uint64(4) {
+				if got := s.drawSeed(seed, 0).Plan.Workload; got != workloads[0] {
+					t.Errorf("%v, seed %d: the workload is %s, want %s", workloads, seed, got, workloads[0])
+				}
 			}
-		}
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package lifecycles
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -18,22 +19,24 @@ func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 		traits.EarlyCrash:     "kill kill-at",
 		traits.EmptyNode:      "amnesia partition",
 	} {
-		of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-		of.System.Survives = strings.Fields(promise)
-		s := New(of)
-		var faults []string
-		for range 4 {
-			next, err := s.Next()
-			if err != nil {
-				t.Fatal(err)
+		t.Run(fmt.Sprintf("promise=%v", promise), func(t *testing.T) {
+			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+			of.System.Survives = strings.Fields(promise)
+			s := New(of)
+			var faults []string
+			for range 4 {
+				next, err := s.Next()
+				if err != nil {
+					t.Fatal(err)
+				}
+				if next != nil {
+					faults = append(faults, next.Faults.Steps[0].Fault)
+				}
 			}
-			if next != nil {
-				faults = append(faults, next.Faults.Steps[0].Fault)
+			slices.Sort(faults)
+			if got := strings.Join(slices.Compact(faults), " "); got != want {
+				t.Errorf("%q draws %q, want %q", promise, got, want)
 			}
-		}
-		slices.Sort(faults)
-		if got := strings.Join(slices.Compact(faults), " "); got != want {
-			t.Errorf("%q draws %q, want %q", promise, got, want)
-		}
+		})
 	}
 }

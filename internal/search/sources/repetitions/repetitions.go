@@ -13,6 +13,10 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+// randomStream is the second half of the seeds of this source. Its value is arbitrary, but changing it gives every seed
+// another test.
+const randomStream = 100
+
 // Source repeats the rules that have held, in turn. Any other rule has shown its finding already, or was not reached
 // and probably does not suit the system.
 type Source struct {
@@ -40,7 +44,7 @@ func (s *Source) Next() (*trial.Test, error) {
 	s.held = append(s.held[1:], rule)
 
 	seed := s.subject.NextScriptSeed()
-	random := rand.New(rand.NewPCG(seed, subject.FirstRuleSeed))
+	random := rand.New(rand.NewPCG(seed, randomStream))
 	// ScriptTest makes snapshots frequent and messages small if the rule says that it needs that. This copy of the rule
 	// asks for each of the two in half of the tests, even if the original does not.
 	rule.Snapshots = rule.Snapshots || random.IntN(2) == 0

@@ -50,6 +50,7 @@ func (s *Source) learnFrom(o *trial.Outcome, reach rules.Reach) {
 	for i := range o.Run.History {
 		e := &o.Run.History[i]
 		if invoke := pairing.Add(e); invoke != nil && e.Type == histories.OK {
+			// The history is that of a script, so KeyOf need not say whether the key belongs to one.
 			key, _ := follow.KeyOf(histories.Operation{Key: invoke.Key, Input: invoke.Value})
 			measured.KeysLag, measured.KeysVisible = o.Run.Keys.Lag(key, e.Time)
 			return

@@ -1,6 +1,7 @@
 package rulelist
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -31,10 +32,12 @@ func TestASearchHasTheRulesUnlessTheUserHasChosenItsTests(t *testing.T) {
 	}
 	of.Shard = 1
 	for _, set := range []string{"workload", "nemesis", "schedule"} {
-		of.Set = plankey.SetOf(func(key string) bool { return key == set })
-		if got := len(newSource(of).waiting); got > 0 {
-			t.Errorf("a search with --%s has %d rules, want none", set, got)
-		}
+		t.Run(set, func(t *testing.T) {
+			of.Set = plankey.SetOf(func(key string) bool { return key == set })
+			if got := len(newSource(of).waiting); got > 0 {
+				t.Errorf("a search with --%s has %d rules, want none", set, got)
+			}
+		})
 	}
 }
 
@@ -44,10 +47,12 @@ func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
 	var result reports.Exploration
 	s.Report(&result)
 	for name, want := range map[string]bool{"log-is-repaired": true, "log-survives-restart": false} {
-		line := result.Rules[slices.IndexFunc(result.Rules, func(line reports.Rule) bool { return line.Name == name })]
-		if line.NotTried != want {
-			t.Errorf("without data, %s is untried: %t, want %t", name, line.NotTried, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			line := result.Rules[slices.IndexFunc(result.Rules, func(line reports.Rule) bool { return line.Name == name })]
+			if line.NotTried != want {
+				t.Errorf("without data, %s is untried: %t, want %t", name, line.NotTried, want)
+			}
+		})
 	}
 }
 
@@ -87,9 +92,11 @@ func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) 
 		{checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, reports.RuleHeld},
 		{checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
 	} {
-		if got, _ := s.resultOf(subjecttest.Ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
-			t.Errorf("%+v: the result is %s, want %s", c, got, c.want)
-		}
+		t.Run(fmt.Sprintf("verdict=%v,want=%v", c.verdict, c.want), func(t *testing.T) {
+			if got, _ := s.resultOf(subjecttest.Ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
+				t.Errorf("the result is %s, want %s", got, c.want)
+			}
+		})
 	}
 }
 
@@ -98,10 +105,12 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 	for setting, want := range map[string]string{
 		"compact-after=8": "although the test had compact-after=8; log a line", "tick=1ms": "`vary` has no threshold",
 	} {
-		o := &trial.Outcome{Judgement: new(harness.Judgement), Run: new(reports.Run)}
-		o.Plan.Settings = []string{setting}
-		if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
-			t.Errorf("with %s the reason is %q, want %q", setting, why, want)
-		}
+		t.Run(setting, func(t *testing.T) {
+			o := &trial.Outcome{Judgement: new(harness.Judgement), Run: new(reports.Run)}
+			o.Plan.Settings = []string{setting}
+			if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
+				t.Errorf("with %s the reason is %q, want %q", setting, why, want)
+			}
+		})
 	}
 }

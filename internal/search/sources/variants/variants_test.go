@@ -8,30 +8,54 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-func TestEveryThirdVariantKeepsTheSeedAndOnlyTheFirstSimulationOutlastsTheBudget(t *testing.T) {
-	for _, cluster := range []string{"local", "virtual"} {
-		of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-		of.Timing = subject.TimingOf(cluster)
-		s, err := New(of)
+// firstVariants returns the original test and the first variants of a search on the given kind of cluster.
+func firstVariants(t *testing.T, cluster string) (original trial.Test, variants []*trial.Test) {
+	t.Helper()
+	of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+	of.Timing = subject.TimingOf(cluster)
+	s, err := New(of)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.original.Faults.Steps = []schedule.Step{{At: time.Second, Duration: time.Second, Fault: "pause", Target: "n1"}}
+	for range 2 * SimilarShare {
+		next, err := s.Next()
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.original.Faults.Steps = []schedule.Step{{At: time.Second, Duration: time.Second, Fault: "pause", Target: "n1"}}
-		for n := 1; n <= 2*SimilarShare; n++ {
-			next, err := s.Next()
-			if err != nil {
-				t.Fatal(err)
+		variants = append(variants, next)
+	}
+	return s.original, variants
+}
+
+func TestEveryThirdVariantKeepsTheSeed(t *testing.T) {
+	for _, cluster := range []string{"local", "virtual"} {
+		t.Run(cluster, func(t *testing.T) {
+			original, variants := firstVariants(t, cluster)
+			for i, variant := range variants {
+				keepsSeed := variant.Plan.Seed == original.Plan.Seed
+				if want := (i+1)%SimilarShare == 0; keepsSeed != want {
+					t.Errorf("variant %d keeps the seed: %t, want %t", i+1, keepsSeed, want)
+				}
 			}
-			if got, want := next.Plan.Seed == of.Plan.Seed, n%SimilarShare == 0; got != want {
-				t.Errorf("%s: variant %d keeps the seed: %t, want %t", cluster, n, got, want)
+		})
+	}
+}
+
+func TestOnlyTheFirstSimulationOutlastsTheBudget(t *testing.T) {
+	for _, cluster := range []string{"local", "virtual"} {
+		t.Run(cluster, func(t *testing.T) {
+			_, variants := firstVariants(t, cluster)
+			for i, variant := range variants {
+				if want := i == 0 && cluster == "virtual"; variant.OutlastsBudget != want {
+					t.Errorf("variant %d outlasts the budget: %t, want %t", i+1, variant.OutlastsBudget, want)
+				}
 			}
-			if want := n == 1 && cluster == "virtual"; next.OutlastsBudget != want {
-				t.Errorf("%s: variant %d outlasts the budget: %t, want %t", cluster, n, next.OutlastsBudget, want)
-			}
-		}
+		})
 	}
 }
 
