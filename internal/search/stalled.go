@@ -42,42 +42,49 @@ func (r *runner) watchStall(ctx context.Context) (running context.Context, done 
 	}
 	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	running, hasStalled := r.meterStall(running)
-	began := time.Now()
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		defer cancel(nil)
-		wasStalled := false
-		defer func() { r.testers.noteStall(wasStalled, false) }()
-		for running.Err() == nil {
-			ended := ctx.Done()
-			stalled := hasStalled()
-			if r.subject.Timing.WallClock {
-				r.testers.noteStall(wasStalled, stalled)
-				wasStalled = stalled
-			} else if stalled && time.Since(began) > maxVirtualStall {
-				cancel(trial.ErrStuck)
-			}
-			if ctx.Err() != nil {
-				// Only a stalled test may go on, and only if ctx has ended with the budget and not because the search stops.
-				if !stalled || r.subject.Left() > 0 || wait.Closed(r.stopped) {
-					return
-				}
-				if r.subject.Left() < -maxProof {
-					cancel(trial.ErrStuck)
-				}
-				ended = r.stopped
-			}
-			select {
-			case <-ended:
-			case <-running.Done():
-			case <-time.After(stallPoll):
-			}
-		}
+		cancel(r.awaitEnd(ctx, running, hasStalled))
 	})
 	return running, func() {
 		cancel(nil)
 		watching.Wait()
 	}
+}
+
+// awaitEnd polls a test until it has to end, and tells the testers while it is stalled. budget is the context with
+// which an ordinary test ends, and running is the context of this test. awaitEnd returns [trial.ErrStuck] if the test
+// has stalled for too long, and nil otherwise.
+func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() bool) error {
+	began := time.Now()
+	wasStalled := false
+	defer func() { r.testers.noteStall(wasStalled, false) }()
+	for running.Err() == nil {
+		ended := budget.Done()
+		stalled := hasStalled()
+		if r.subject.Timing.WallClock {
+			r.testers.noteStall(wasStalled, stalled)
+			wasStalled = stalled
+		} else if stalled && time.Since(began) > maxVirtualStall {
+			return trial.ErrStuck
+		}
+		if budget.Err() != nil {
+			// Only a stalled test may go on, and only if the time is up, and not because the search was stopped.
+			if !stalled || r.subject.Left() > 0 || wait.Closed(r.stopped) {
+				return nil
+			}
+			if r.subject.Left() < -maxProof {
+				return trial.ErrStuck
+			}
+			ended = r.stopped
+		}
+		select {
+		case <-ended:
+		case <-running.Done():
+		case <-time.After(stallPoll):
+		}
+	}
+	return nil
 }
 
 // meterStall returns the context for a test that begins now, and a function that reports whether it has stalled.

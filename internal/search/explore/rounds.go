@@ -138,13 +138,8 @@ func (f *faults) templateAt(position int) template {
 // each begins during the one before or just after it. They often hit the same node.
 func (f *faults) round() (steps []schedule.Step) {
 	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(scenarioAsRoundOdds) {
-		s := pick(f.dice, f.scenarios)
-		own, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
-		if !s.Last && len(own) > 0 && f.takes(s.Name, own) {
-			return lists.Map(own, func(step schedule.Step) schedule.Step {
-				step.Entry = s.Name
-				return step
-			})
+		if own := f.scenarioRound(); len(own) > 0 {
+			return own
 		}
 	}
 	node := pick(f.dice, f.nodes)
@@ -173,6 +168,21 @@ func (f *faults) round() (steps []schedule.Step) {
 		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond
 	}
 	return steps
+}
+
+// scenarioRound draws one of f.scenarios, which must not be empty, and returns the steps of one of its rounds. It
+// returns none if the scenario has to end a test, or if the system cannot take its steps.
+func (f *faults) scenarioRound() []schedule.Step {
+	s := pick(f.dice, f.scenarios)
+	// The length of the round is not needed, because the next round begins after the last of these steps has ended.
+	steps, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
+	if s.Last || !f.takes(s.Name, steps) {
+		return nil
+	}
+	return lists.Map(steps, func(step schedule.Step) schedule.Step {
+		step.Entry = s.Name
+		return step
+	})
 }
 
 // withRaces limits the processors of all nodes, or of the leader, from a little before a round until its end. A race
