@@ -11,8 +11,10 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/draft"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -29,10 +31,10 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 		return nil, nil, harness.InvalidValue("FILE", path, "a file in a directory that exists")
 	}
 	options := draft.Options{Path: path, Compose: composeFile, Header: schemaLine}
-	example := command.Starter(path)
+	example := command.MarkedStarter(path, "")
 	if client != nil {
 		options.Client = &draft.Client{Keys: client.keys, Install: client.install}
-		example = command.StarterWith(path, client.keysWithInstall())
+		example = command.MarkedStarter(path, client.keysWithInstall())
 	}
 	drafted := new(draft.Draft)
 	if !trying {
@@ -48,7 +50,7 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 	}
 	if drafted.Text == "" {
 		system.text = []byte(schemaLine + "\n" + example)
-		system.next = fmt.Sprintf("edit it, then test it on a running node with %s init %s --node HOST:PORT",
+		system.next = fmt.Sprintf("replace each FILL-IN(…), and try it on a running node with %s init %s --node HOST:PORT",
 			reports.Program(), reports.ShellWord(path))
 	}
 	created := []projectFile{system}
@@ -59,6 +61,16 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 		created = append(created, projectFile{path: schema, text: schemaOf("system")})
 	}
 	return created, drafted, nil
+}
+
+// loadForTrial reads a system file whose requests go to a node that the user has named. That starts nothing, and shows
+// whether the invented values of the general example are right, so these need not be replaced first.
+func loadForTrial(path string) (*command.Spec, error) {
+	text, err := yamlfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return command.Parse(path, []byte(gaps.WithExamples(string(text))), filepath.Dir(path))
 }
 
 // describeDraft prints what was left out of a draft, its gaps, and the next command.

@@ -26,9 +26,10 @@ editors. The file describes how to start a node of your system, and the requests
 of a client. An existing file is never changed.
 
 The file is drafted from the compose file, the proto files and the Go module of
-your repository. Each guess names its source, and what is missing is marked with
-FILL-IN. Nothing is started. If FILE is itself a compose file, system.yaml is
-drafted from that one. In an empty directory, the file is a general example.
+your repository. What these leave open is marked with FILL-IN, which lists the
+candidates. Nothing is started. If FILE is itself a compose file, system.yaml is
+drafted from that one. In an empty directory, the file is a general example, in
+which FILL-IN marks the invented values.
 
 With --client, also create a client program in Python or Go, for a protocol
 other than HTTP and gRPC. You only have to add the calls of your own library.
@@ -84,7 +85,7 @@ func newInit(status *harness.Status) *cobra.Command {
 			if err := createProject(cmd.OutOrStdout(), path, client, ci, node != ""); err != nil || node == "" {
 				return err
 			}
-			spec, err := command.Load(path)
+			spec, err := loadForTrial(path)
 			if err != nil {
 				return &harness.UsageError{Reason: err.Error()}
 			}

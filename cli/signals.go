@@ -19,7 +19,8 @@ func contextOf(cmd *cobra.Command) (context.Context, func()) {
 	switch cmd.Name() {
 	case "serve": // it has no run to stop, so the first Ctrl-C ends it without a message
 		return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	case "check": // nothing needs to be healed
+	case "check", "report", "export", "trace", "merge", "config", "init", "schema", "manual", "faults", "systems",
+		"workloads", "version", "help": // These start no cluster, so nothing needs to be healed.
 		return endedBySignals()
 	}
 	return interruptible()

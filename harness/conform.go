@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/run/conventions"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -42,14 +43,21 @@ func Conform(
 			findings, err = r.conform(ctx, d, report)
 		}
 		if err != nil || slices.ContainsFunc(findings, func(f conform.Finding) bool { return f.Outcome == conform.Broken }) {
-			err = r.withLogs(ctx, err, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
+			dir := r.saveLogs(ctx, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
+			if dir != "" && err != nil {
+				err = fmt.Errorf("%w\nthe complete logs are in %s", err, dir)
+			} else if dir != "" {
+				r.progress.Say("the logs of the nodes are in %s", dir)
+			}
 		}
 		if !r.plan.hasSystemFile() {
 			return err
 		}
 		// The failovers have changed the fields that describe a node. And a cluster that does not seem to serve may only
 		// lack a rule for its answers.
-		if err == nil && len(r.plan.system.file.Client.Reads) > 0 || errors.Is(err, context.DeadlineExceeded) {
+		failed, hasFailed := errors.AsType[*launch.NodeError](err)
+		isUnserved := errors.Is(err, context.DeadlineExceeded) || hasFailed && failed.Node == ""
+		if err == nil && len(r.plan.system.file.Client.Reads) > 0 || isUnserved {
 			r.survey(ctx, d, &learner)
 		}
 		if finding := r.findingOfConventions(&learner); err == nil && learner.HasAnswers() || finding.Lines != "" {
@@ -91,11 +99,11 @@ func (r *run) findingOfConventions(learner *conventions.Learner) conform.Finding
 	return mask.Record(finding)
 }
 
-// withLogs saves the logs of a cluster that did not start or that has broken a guarantee, because a message has only
-// their last lines. It adds their directory to the error, or prints it if there is no error.
-func (r *run) withLogs(ctx context.Context, err error, d *deploy.Deployment, runs string) error {
+// saveLogs saves the logs of a cluster that did not start or that has broken a guarantee, because a message has only
+// their last lines. It returns their directory, or "" if there are none.
+func (r *run) saveLogs(ctx context.Context, d *deploy.Deployment, runs string) string {
 	if d.Controller == nil {
-		return err
+		return ""
 	}
 	dir := filepath.Join(runs, "conform")
 	isSaved := false
@@ -114,13 +122,9 @@ func (r *run) withLogs(ctx context.Context, err error, d *deploy.Deployment, run
 		isSaved = true
 	}
 	if !isSaved {
-		return err
+		return ""
 	}
-	if err == nil {
-		r.progress.Say("the logs of the nodes are in %s", dir)
-		return nil
-	}
-	return fmt.Errorf("%w\nthe complete logs are in %s", err, dir)
+	return dir
 }
 
 // conform tests the adapter of a system that serves.

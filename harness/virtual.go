@@ -84,9 +84,9 @@ func (p *resolvedPlan) validateVirtualFile() error {
 		reason = virtual.NeedsPackage("client.program", spec.Client.Program)
 	case len(lacking) > 0:
 		reason = virtual.NeedsPackage(lacking[0], commands[lacking[0]])
-	case len(spec.Start) == 0:
+	case len(spec.Start)+len(spec.Args) == 0:
 		reason = "start must be the command line of the Go program, because a simulation does not read the image"
-	case slices.Contains(wrappers, filepath.Base(spec.Start[0])):
+	case len(spec.Start) > 0 && slices.Contains(wrappers, filepath.Base(spec.Start[0])):
 		reason = "start must be the command line of the Go program itself, not of " + spec.Start[0]
 	default:
 		return nil

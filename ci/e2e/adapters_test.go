@@ -23,7 +23,7 @@ func TestConformChecksAdapters(t *testing.T) {
 		status int
 		says   []string
 	}{
-		"ours":  {[]string{"--system=raftnode"}, 0, []string{" guarantees kept, 0 broken, 0 untested"}},
+		"ours":  {[]string{"--system=raftnode"}, 0, []string{" guarantees kept, 0 broken, "}},
 		"in Go": {[]string{"--system=example", "--node-binary=" + lines(t)}, 0, []string{"0 broken", "untested  leader-and-term"}},
 		"a store without persistence": {
 			[]string{"--system=command", "--system-file=" + absolute(t, "../../docs/examples/bully/bully.yaml")}, 0,

@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -121,7 +122,7 @@ func newProject(t *testing.T, platform string, build bool) *project {
 	}
 	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", filepath.Join(init.Dir, "mystore"), "./testdata/mystore")
 	system := filepath.Join(init.Dir, "my store.yaml")
-	write(t, system, read(t, system)+"\ninstall: [touch, installed]\n")
+	write(t, system, gaps.WithExamples(read(t, system))+"\ninstall: [touch, installed]\n")
 	// Few requests, so that the test needs little of the machine.
 	write(t, filepath.Join(init.Dir, "capsize.yaml"), "nodes: 3\nrate: 200\nmin-ok: 5\nready-limit: 1m\n")
 	return &project{t: t, dir: init.Dir, env: []string{

@@ -169,8 +169,12 @@ func (b *bench) checkWrites(ctx context.Context, fault string, all []write, lose
 			return found, seen
 		}
 	}
-	return result(Kept, "%d puts while %s: %d ok, %d failed, %d indeterminate",
+	seen := fmt.Sprintf("%d puts while %s: %d ok, %d failed, %d indeterminate",
 		len(all), fault, counts[histories.OK], counts[histories.Fail], counts[histories.Info])
+	if counts[histories.Fail] == 0 {
+		return Untested, "no put failed definitely; " + seen
+	}
+	return Kept, seen
 }
 
 // check reads the key of a write that was acknowledged or failed.

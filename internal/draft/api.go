@@ -20,17 +20,24 @@ type method = protoreflect.MethodDescriptor
 // api is the gRPC methods of a repository, apart from those of Raft itself.
 type api struct {
 	all []method
-	// get and put are nil unless the methods are those of a key-value store. Otherwise changes and reads are set.
-	get, put       method
-	changes, reads []method
-	// Either of status and ready may be nil.
-	status, ready method
+	// raftServices are the services that have a method of Raft.
+	raftServices []protoreflect.Descriptor
+	// gets and puts are the candidates for a key-value store, the likeliest first. The first two belong to one service.
+	gets, puts []method
+	// files declare these candidates, or else the other methods for clients.
+	files []string
+	// statuses are the methods that tell whether a node leads.
+	statuses []method
+	// importPaths has the candidates for each directory of imports.
+	importPaths [][]string
 }
+
+// isStore reports whether a service reads and writes keys. The API may be nil.
+func (a *api) isStore() bool { return a != nil && len(a.puts) > 0 }
 
 // These limits keep the draft of a large API readable.
 const (
 	maxProtoFiles = 50
-	maxRequests   = 8
 	maxListed     = 30
 )
 
@@ -39,11 +46,12 @@ var (
 	raftMethod     = lazy.Compile(`(?i)append_?entr|(request|pre)_?vote|^vote$|install_?snapshot|timeout_?now|heartbeat|` +
 		`^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
 	adminMethod = lazy.Compile(`(?i)join|leave|peer|member|voter|learner|cluster|leader|snapshot|health|liveness|` +
-		`readiness|ping|metric|suspend|shutdown|crash|partition|internal|admin|(add|remove)_?(node|server)`)
-	readyMethod = lazy.Compile(`(?i)^(is)?(ready|readiness)`)
-	getMethod   = lazy.Compile(`(?i)^(kv|client|handle)?_?(get|read|query|lookup|range|fetch)`)
-	putMethod   = lazy.Compile(`(?i)^(kv|client|handle)?_?(put|set|write|store|insert|propose)`)
-	readMethod  = lazy.Compile(`(?i)^(get|list|read|query|lookup|range|fetch|find|search|scan|describe|count|consume)`)
+		`readiness|ping|metric|suspend|shutdown|crash|partition|isolate|internal|admin|debug|(add|remove)_?(node|server)`)
+	getMethod = lazy.Compile(`(?i)get|read|query|lookup|range|fetch`)
+	putMethod = lazy.Compile(`(?i)put|set|write|store|insert|propose`)
+	// conditional matches the names of methods that do more than a plain read or write.
+	conditional = lazy.Compile(`Compare|If[A-Z]|And[A-Z]|NX|Batch|Multi|Txn`)
+	weakWord    = lazy.Compile(`(?i)stale|local|eventual|inconsistent|serializable`)
 )
 
 func isProto(name string) bool { return strings.EqualFold(filepath.Ext(name), ".proto") }
@@ -66,17 +74,21 @@ func (w *writer) findAPI() (*api, error) {
 	var failure error
 	var read []string
 	isKnown := make(map[protoreflect.FullName]bool)
+	finder := protofiles.Finder{Root: w.repo.root}
 	// Each file is loaded alone, because a repository may have several copies of one.
 	for _, path := range paths[:min(len(paths), maxProtoFiles)] {
-		set, err := protofiles.Load(filepath.Dir(w.path), []string{path}, nil)
+		set, importPaths, err := finder.Load(filepath.Dir(w.path), path)
 		if err != nil {
 			failure = cmp.Or(failure, err)
 			w.note("%s is left out, because it cannot be read: %v", w.relative(path), err)
 			continue
 		}
 		read = append(read, w.relative(path))
+		a.importPaths = append(a.importPaths, importPaths...)
 		for _, m := range set.Methods() {
-			if !isKnown[m.FullName()] && !raftMethod.MatchString(string(m.Name())) {
+			if raftMethod.MatchString(string(m.Name())) {
+				a.raftServices = append(a.raftServices, m.Parent())
+			} else if !isKnown[m.FullName()] {
 				isKnown[m.FullName()] = true
 				a.all = append(a.all, m)
 			}
@@ -89,67 +101,59 @@ func (w *writer) findAPI() (*api, error) {
 		return nil, nil
 	}
 	a.classify()
-	if a.put == nil && len(a.changes) == 0 {
-		w.note("No unary method in %s seems to write for a client, so the draft does not use gRPC.", few(read))
+	forClients := slices.Concat(a.gets, a.puts)
+	if !a.isStore() {
+		forClients = lists.Filter(a.all, func(m method) bool { return !isAdministrative(m) && m.Input().Fields().Len() > 0 })
+	}
+	for _, m := range forClients {
+		a.files = appendNew(a.files, m.ParentFile().Path())
+	}
+	if len(a.files) == 0 {
+		w.note("No method in %s seems to serve clients, so the draft does not use gRPC.", few(read))
 		return nil, nil
 	}
-	w.Sources = append(w.Sources, a.files()...)
+	w.Sources = append(w.Sources, a.files...)
 	return a, nil
 }
 
 // classify guesses the purpose of each method from its name and its fields.
 func (a *api) classify() {
 	unary := lists.Filter(a.all, func(m method) bool { return !m.IsStreamingClient() && !m.IsStreamingServer() })
-	// Get is more likely the plain read than GetStale is.
-	slices.SortStableFunc(unary, func(a, b method) int { return len(a.Name()) - len(b.Name()) })
+	var gets, puts []method
 	for _, m := range unary {
 		name := string(m.Name())
 		request := fieldsOf(m.Input())
 		answer := fieldsOf(m.Output())
-		hasKey := request.find(keyField) != nil
+		isPlain := request.find(keyField) != nil && !conditional.MatchString(name)
 		switch {
 		case len(request) == 0 && leaderTemplate(answer) != "":
-			a.status = cmp.Or(a.status, m)
-		case len(request) == 0 && readyMethod.MatchString(name):
-			a.ready = cmp.Or(a.ready, m)
-		case a.get == nil && getMethod.MatchString(name) && hasKey && answer.find(valueField) != nil:
-			a.get = m
-			a.reads = append(a.reads, m)
-		case a.put == nil && putMethod.MatchString(name) && hasKey && request.find(valueField) != nil:
-			a.put = m
-			a.changes = append(a.changes, m)
-		case adminMethod.MatchString(string(m.Parent().Name()) + " " + name):
-		case readMethod.MatchString(name):
-			a.reads = append(a.reads, m)
-		case m.Input().Fields().Len() > 0:
-			a.changes = append(a.changes, m)
+			a.statuses = append(a.statuses, m)
+		case isPlain && getMethod.MatchString(name) && answer.find(valueField) != nil:
+			gets = append(gets, m)
+		case isPlain && putMethod.MatchString(name) && request.find(valueField) != nil:
+			puts = append(puts, m)
 		}
 	}
-	if a.get != nil && a.put != nil {
-		a.changes = nil
-		a.reads = nil
+	// Two services need not share any state, so a read counts only beside a write, and the other way round.
+	a.puts = lists.Filter(puts, func(put method) bool { return slices.ContainsFunc(gets, isBeside(put)) })
+	gets = lists.Filter(gets, func(get method) bool { return slices.ContainsFunc(puts, isBeside(get)) })
+	if !a.isStore() {
 		return
 	}
-	a.get = nil
-	a.put = nil
-	if len(a.reads) == 0 && len(a.changes) > 1 && a.status != nil {
-		a.reads = []method{a.status} // No other method shows anything of the state.
-	}
-	a.changes = a.changes[:min(len(a.changes), maxRequests)]
-	a.reads = a.reads[:min(len(a.reads), maxRequests)]
+	rank(a.puts, func(m method) bool { return !isAdministrative(m) })
+	a.gets = rank(gets, func(m method) bool { return !weakWord.MatchString(string(m.Name())) })
+	rank(a.gets, isBeside(a.puts[0]), func(m method) bool { return strictWord.MatchString(string(m.Name())) })
+	a.puts = lists.Filter(a.puts, func(put method) bool { return slices.ContainsFunc(a.gets, isBeside(put)) })
+	a.statuses = lists.Filter(a.statuses, isBeside(a.puts[0]))
 }
 
-// used returns the methods that the draft calls.
-func (a *api) used() []method {
-	all := slices.Concat([]method{a.get, a.put, a.status, a.ready}, a.changes, a.reads)
-	return lists.Filter(all, func(m method) bool { return m != nil })
+func isAdministrative(m method) bool {
+	return adminMethod.MatchString(string(m.Parent().Name() + " " + m.Name()))
 }
 
-func (a *api) files() (paths []string) {
-	for _, m := range a.used() {
-		paths = appendNew(paths, m.ParentFile().Path())
-	}
-	return paths
+// isBeside returns a test for the methods that belong to the same service as one.
+func isBeside(one method) func(method) bool {
+	return func(other method) bool { return one.Parent().FullName() == other.Parent().FullName() }
 }
 
 // signature describes a method with its fields.

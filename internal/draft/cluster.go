@@ -20,7 +20,9 @@ type cluster struct {
 	pattern.Cluster
 	project *compose.Project
 	// source is the compose file as comments name it.
-	source     string
+	source string
+	// rivals are the other compose files that have nodes.
+	rivals     []string
 	nodes      []compose.Service
 	dockerfile compose.Dockerfile
 
@@ -72,22 +74,26 @@ func (c *cluster) absolute(name string) string {
 
 // writeCluster writes the keys that start the nodes.
 func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
-	w.noteServices(c)
+	w.confirmServices(c)
+	if program != nil && c.dockerfile.Exists {
+		// A simulation does not read the image, so it needs the whole command line.
+		for i, node := range c.nodes {
+			c.nodes[i].Entrypoint = c.dockerfile.CommandLine(node)
+			c.nodes[i].Command = nil
+		}
+		c.arguments = argumentsOf(c.nodes)
+	}
 	mounts := w.sortMounts(c)
 	w.findConfigs(c)
-	ports := c.findPorts(api != nil)
+	ports := c.findPorts(api)
 	w.writeImage(c)
-	if program != nil {
-		w.section("%s With it and with start, checker simulate runs the program without the image.", program.reason)
-		w.line("package: %s", scalar(program.pkg))
-	}
 	if source := w.findBuiltInHosts(c); source != "" {
 		w.writeAliases(c, source)
 	}
 	w.writePorts(c, ports)
 	w.writeData(c, mounts.volumes)
 	if program != nil {
-		w.line("")
+		w.writePackage(c, program)
 		w.listFlags(program)
 	}
 	w.writeArguments(c)
@@ -99,8 +105,30 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	w.writeFormation(c)
 }
 
-// noteServices says which services are the nodes, and what is left out.
-func (w *writer) noteServices(c *cluster) {
+// wrapper matches a command line that does not begin with the program of a node, or that is unknown.
+var wrapper = lazy.Compile(`^(\S*/)?(\S*\.sh|\S*entrypoint\S*|(ba)?sh|env|go|air|make|tini|dumb-init|supervisord)?( |$)`)
+
+// writePackage names the Go program. That is a gap unless the command line of the nodes is known to be its own.
+func (w *writer) writePackage(c *cluster, p *goProgram) {
+	line := strings.Join(c.dockerfile.CommandLine(c.nodes[0]), " ")
+	w.section("With this package of %s, checker simulate runs the program without the image.", p.source)
+	value := choose(p.candidates)
+	if wrapper.MatchString(line) || len(c.nodes[0].Entrypoint) == 0 && !strings.HasPrefix(line, "-") {
+		value = gap(oneOf(p.candidates) + " once start is the command line of that program; or remove this line")
+	} else if slices.Contains(c.fixed, "the aliases") {
+		value = gap(oneOf(p.candidates) + " once the program needs no aliases; or remove this line")
+	}
+	w.line("package: %s", value)
+}
+
+// confirmServices says which services are the nodes and what is left out, and asks if there is another reading.
+func (w *writer) confirmServices(c *cluster) {
+	if len(c.rivals) > 0 {
+		w.confirm("compose-file", "%s has the cluster; otherwise run checker init with %s", c.source, oneOf(c.rivals))
+	}
+	if doubt := c.project.Doubt(c.nodes); doubt != "" {
+		w.confirm("services", "the cluster consists of %s; %s", few(c.Names), doubt)
+	}
 	w.note("The nodes come from %s in %s. A run names them and their hosts n1, n2 and so on.", few(c.Names), c.source)
 	others := lists.Filter(c.project.Services, func(s compose.Service) bool { return !slices.Contains(c.Names, s.Name) })
 	if len(others) > 0 {
@@ -111,7 +139,7 @@ func (w *writer) noteServices(c *cluster) {
 			w.note("The nodes refer to %s, which a run does not start.", few(needed))
 		}
 		if len(node.Unused) > 0 {
-			w.note("These keys of the services are not used: %s.", lists.And(node.Unused))
+			w.note("These settings of the services are not used: %s.", lists.And(node.Unused))
 		}
 	}
 	for _, note := range c.project.Notes {
@@ -186,6 +214,10 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 		w.note("The services list their peers in %s in different orders, but the draft sorts them.", name)
 	}
 	c.knowsPeers = c.knowsPeers || strings.Contains(t.Text, ".Peers") || strings.Contains(t.Text, ".Others")
+	if len(lists.Set(loopback.FindAllString(t.Text, -1))) > 1 {
+		// Each node has a network of its own in a run, so such a list cannot lead to its peers.
+		t.Text = loopback.ReplaceAllString(t.Text, gaps.Mark("$0; or the .Dial of a node if it means one"))
+	}
 	text := sizeSetting.ReplaceAllStringFunc(prefix+t.Text, func(match string) string {
 		parts := sizeSetting.FindStringSubmatch(match)
 		if parts[2] != strconv.Itoa(len(c.nodes)) {
@@ -200,7 +232,14 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 const commaHint = `# A list with commas is '{{range .Others}}{{.Dial "%s"}}{{.Comma}}{{end}}', ` +
 	`and .Peers includes the node itself.` + "\n" + `# For id=address, begin each item with {{.Node}}= or {{.Index}}=.`
 
+// idleCommand matches the command line of a container that only waits until somebody starts a server in it.
+var idleCommand = lazy.Compile(`\bsshd\b|sleep infinity$|tail -f /dev/null$|^(\S*/)?(init|systemd|(ba)?sh)$`)
+
 func (w *writer) writeArguments(c *cluster) {
+	if line := strings.Join(c.dockerfile.CommandLine(c.nodes[0]), " "); idleCommand.MatchString(line) {
+		w.line("start: [%s]", gap("the command line of a node; the services run only "+line))
+		return
+	}
 	if len(c.arguments) == 0 {
 		return
 	}

@@ -31,46 +31,23 @@ var (
 func (w *writer) findConfigs(c *cluster) {
 	named := slices.Concat(c.arguments, c.variables)
 	if len(c.arguments) == 0 {
-		line := strings.Join(c.dockerfile.CommandLine, " ")
+		line := strings.Join(c.dockerfile.CommandLine(c.nodes[0]), " ")
 		named = append(named, setting{texts: slices.Repeat([]string{line}, len(c.nodes))})
 	}
 	for _, s := range named {
 		names := lists.Map(s.texts, configPath.FindString)
 		sources := make([]string, len(names))
 		for i, name := range names {
-			sources[i] = w.sourceOf(c, c.nodes[i], name)
+			sources[i] = c.sourceOf(c.nodes[i], name)
 		}
 		if !slices.Contains(sources, "") && w.addConfig(c, c.absolute(names[0]), sources) {
 			c.unifyPaths(names)
 		}
 	}
-	namesLastNode := func(s setting) bool { return c.Mentions(s.texts[0], len(c.nodes)-1) }
-	if len(c.configs) == 0 && len(c.nodes) > 1 && !slices.ContainsFunc(named, namesLastNode) {
-		w.findUnnamedConfigs(c)
-	}
-}
-
-// toolConfig matches the paths of files in which other programs than the nodes list the hosts.
-var toolConfig = lazy.Compile(`(?i)compose|prometheus|grafana|nginx|haproxy|envoy|k8s|kube|helm|test|log|(^|/)\.`)
-
-// findUnnamedConfigs adds the files of the build context that have the hosts of the nodes, because the program may read
-// one by default. They are assumed to be copied to the working directory.
-func (w *writer) findUnnamedConfigs(c *cluster) {
-	for _, file := range w.repo.find(configPath.MatchString) {
-		name, isInContext := below(c.nodes[0].Build.Context, file)
-		if !isInContext || toolConfig.MatchString(name) || strings.Count(name, "/") > 1 {
-			continue
-		}
-		text, _ := compose.ReadText(file) // An unreadable file names no host.
-		isList := c.Mentions(text, 0) && c.Mentions(text, len(c.nodes)-1) && !clientKey.MatchString(text)
-		if isList && w.addConfig(c, c.absolute(name), slices.Repeat([]string{file}, len(c.nodes))) {
-			w.note("%s has the hosts of the nodes. Check that the image reads it at %s.", w.relative(file), c.absolute(name))
-		}
-	}
 }
 
 // sourceOf returns the file on this machine from which a file of a node's container probably comes, or else "".
-func (w *writer) sourceOf(c *cluster, node compose.Service, name string) string {
+func (c *cluster) sourceOf(node compose.Service, name string) string {
 	if name == "" {
 		return ""
 	}
@@ -89,10 +66,6 @@ func (w *writer) sourceOf(c *cluster, node compose.Service, name string) string 
 		if direct := filepath.Join(node.Build.Context, rest); files.Exists(direct) {
 			return direct
 		}
-	}
-	sameName := w.repo.find(func(other string) bool { return other == path.Base(name) })
-	if len(sameName) == 1 && node.Build.Context != "" {
-		return sameName[0]
 	}
 	return ""
 }
@@ -136,15 +109,11 @@ func referToSecrets(text string) string {
 }
 
 func haveSameText(paths []string) bool {
-	var texts []string
-	for _, path := range paths {
+	first, _ := compose.ReadText(paths[0]) // The test below reads it again.
+	return lists.All(paths, func(path string) bool {
 		text, err := compose.ReadText(path)
-		if err != nil {
-			return false
-		}
-		texts = append(texts, text)
-	}
-	return allEqual(texts)
+		return err == nil && text == first
+	})
 }
 
 // writeFiles writes what is copied to each node, and adds the templates to the draft.

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -66,6 +67,35 @@ func gap(missing string) string {
 		return gaps.Mark(missing)
 	}
 	return scalar(gaps.Mark(missing))
+}
+
+// oneOf joins the first candidates for a gap.
+func oneOf(names []string) string { return strings.Join(names[:min(len(names), maxNamed)], " or ") }
+
+// maxNamed bounds the names in a sentence or a gap.
+const maxNamed = 8
+
+// choose returns the YAML for the only candidate, or else a gap that lists them.
+func choose(candidates []string) string {
+	if len(candidates) == 1 {
+		return scalar(candidates[0])
+	}
+	return gap(oneOf(candidates))
+}
+
+// confirm writes a gap for a choice on which many values depend. Its key is not part of a finished file.
+func (d *document) confirm(subject, format string, args ...any) {
+	d.line("\nconfirm-%s: %s", subject, gap("remove this line if "+fmt.Sprintf(format, args...)))
+}
+
+// rank sorts candidates by signs that speak for them, the strongest sign first. It returns those that no sign tells
+// from the likeliest, so the repository allows one reading if there is only one.
+func rank[E any](candidates []E, signs ...func(E) bool) (best []E) {
+	compare := func(a, b E) int {
+		return cmp.Or(lists.Map(signs, func(holds func(E) bool) int { return lists.TrueFirst(holds(a), holds(b)) })...)
+	}
+	slices.SortStableFunc(candidates, compare)
+	return lists.Filter(candidates, func(e E) bool { return compare(e, candidates[0]) == 0 })
 }
 
 // appendNew appends a text to a list that does not have it yet.

@@ -1,15 +1,15 @@
 // Package draft writes the first version of a system file from what a repository already says about its server: in a
 // compose file, in proto files and in go.mod.
 //
-// Each guess gets a comment with its source, and what cannot be found becomes a gap, with which no run accepts the
-// file. The package only reads files. It starts nothing, and it does not read the environment.
+// A value is written only if the repository allows one reading of it. Otherwise it becomes a gap that lists the
+// candidates, and no run accepts a file with a gap. The package only reads files. It starts nothing, and it does not
+// read the environment.
 package draft
 
 import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -98,9 +98,9 @@ func New(options Options) (*Draft, error) {
 	if cluster != nil {
 		w.writeCluster(cluster, program, api)
 	} else {
-		w.writeProcess(program)
+		w.writeProcess(program, api)
 	}
-	w.writeClient(api, cluster)
+	w.writeClient(api)
 	return w.finish(options.Header)
 }
 
@@ -149,9 +149,8 @@ func (w *writer) relative(path string) string {
 
 // few joins the first names of a list for a sentence, and counts the others.
 func few(names []string) string {
-	const most = 8
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 	}
 	return lists.And(names)
 }
@@ -177,19 +176,4 @@ func (w *writer) writeInstall(argv []string) {
 	if len(argv) > 0 {
 		w.line("install: %s", flowList(argv))
 	}
-}
-
-// sign is a piece of evidence for a guess, with its weight.
-type sign struct {
-	holds  bool
-	points int
-}
-
-func sum(signs []sign) (score int) {
-	for _, s := range signs {
-		if s.holds {
-			score += s.points
-		}
-	}
-	return score
 }

@@ -81,6 +81,9 @@ func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
 		{file + "include: [compose.yaml]", "include cycle"},
 		{file + "services: {a: {image: a, depends_on: [b]}, b: {image: a, depends_on: [a]}}", "dependency cycle"},
 		{"== a.proto\nservice A { rpc", "a.proto:"},
+		{"== a.proto\n// new\nedition = '2024'; service A {}", "only up to the edition 2023"},
+		{"== a.proto\nservice A {} message " + strings.Repeat("M", 1000) + " {}", "more than 1000 bytes"},
+		{"== a.proto\nservice A {} " + strings.Repeat("message "+strings.Repeat("M", 400)+" {", 3) + "}}}", "1000 bytes"},
 		{"== a.proto\nimport \"a.proto\"; service A {}", "cycle"},
 	} {
 		_, err := draftOf(t, c.archive)
@@ -113,7 +116,7 @@ func main() { http.HandleFunc("GET /keys/{key}", nil) }`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`--addr: ":80"`, "routes GET /keys/{key}", "{client: {number: 8080, peer: true}}"} {
+	for _, want := range []string{`--addr: ":80"`, "routes GET /keys/{key}", "if clients and peers share a port"} {
 		if !strings.Contains(drafted.Text, want) {
 			t.Errorf("want %q in\n%s", want, drafted.Text)
 		}

@@ -1,14 +1,17 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // field is a scalar field of a message, or of a message within it. Its path selects it in the JSON form.
@@ -22,22 +25,23 @@ type fields []field
 var (
 	keyField     = lazy.Compile(`(?i)^(key|k)$`)
 	valueField   = lazy.Compile(`(?i)^(value|val|v|data)$`)
-	idField      = lazy.Compile(`(?i:^(key|id|name)$|_(key|id|name)$)|[a-z](Id|ID|Name)$`)
 	requestField = lazy.Compile(`(?i)^(client|clerk|req|request|command)_?id$|^(seq|serial|sequence)_?(n[uo]\w*|id)?$`)
-	strictField  = lazy.Compile(`(?i)^(lineari[sz]able|consistent|strong)`)
+	strictWord   = lazy.Compile(`(?i)lineari[sz]|consistent|strong`)
+	levelField   = lazy.Compile(`(?i)consisten|level|mode$|quorum|fresh|read_?(type|pref|opt|index)|leader`)
+	scopeField   = lazy.Compile(`(?i)^(table|namespace|bucket|database|collection|tenant|shard|group)_?(id|name)?$`)
 	choiceField  = lazy.Compile(`(?i)^(op|operation|op_?type|type|action)$`)
-	expiryField  = lazy.Compile(`(?i)ttl|timeout|duration`)
 
-	foundField     = lazy.Compile(`(?i)^(is_?|key_?)?(found|exists?)$`)
-	successField   = lazy.Compile(`(?i)^(is_?)?(ok|success|successful|succeeded|status|result)$`)
-	errorField     = lazy.Compile(`(?i)^err(or)?_?(msg|message)?$`)
-	codeField      = lazy.Compile(`(?i)^(status|result|err|error)?_?(code)?$`)
-	notLeaderField = lazy.Compile(`(?i)^(is_?)?(not|wrong)_?leader$`)
-	redirectField  = lazy.Compile(`(?i)^(is_?|should_?)?redirect`)
-	leaderField    = lazy.Compile(`(?i)^(leader|redirect)_?(hint|addr|address|id|server|to)?$`)
-	isLeaderField  = lazy.Compile(`(?i)^(is_?)?leader$`)
-	roleField      = lazy.Compile(`(?i)^(raft_?|node_?)?(role|state)$`)
-	termField      = lazy.Compile(`(?i)^(current_?|raft_?)?term$`)
+	foundField    = lazy.Compile(`(?i)^(is_?|key_?)?(found|exists?)$`)
+	successField  = lazy.Compile(`(?i)^(is_?)?(ok|success|successful|succeeded|accepted|committed|applied|status|result)$`)
+	errorField    = lazy.Compile(`(?i)^err(or)?_?(msg|message)?$`)
+	codeField     = lazy.Compile(`(?i)^(status|result|err|error|ret)?_?(code|no)?$`)
+	headerField   = lazy.Compile(`(?i)^(\w*header|status|meta|base\w*)\.`)
+	redirectField = lazy.Compile(`(?i)^(is_?|should_?)?redirect`)
+	hintField     = lazy.Compile(`(?i)leader|redirect|^(message|msg|reason|reply|response|info)$`)
+	leaderField   = lazy.Compile(`(?i)^(leader|redirect)_?(hint|addr|address|id|server|to)?$`)
+	isLeaderField = lazy.Compile(`(?i)^(is_?)?leader$`)
+	roleField     = lazy.Compile(`(?i)^(raft_?|node_?)?(role|state)$`)
+	termField     = lazy.Compile(`(?i)^(current_?|raft_?)?term$`)
 )
 
 // fieldsOf returns the fields of a message, and then those of the messages directly within it.
@@ -76,9 +80,15 @@ func (list fields) find(name *lazy.Regexp, kinds ...protoreflect.Kind) *field {
 	return nil
 }
 
-// outer returns the fields that are not within another message, which could be missing in an answer.
-func (list fields) outer() fields {
-	return slices.DeleteFunc(slices.Clone(list), func(f field) bool { return strings.Contains(f.path, ".") })
+// isOuter reports whether a field describes the whole answer, because it is at its top or in a header.
+func (f field) isOuter() bool { return f.top() == f.path || headerField.MatchString(f.path) }
+
+func (list fields) outer() fields { return lists.Filter(list, field.isOuter) }
+
+// top returns the name of the outermost field in the path.
+func (f field) top() string {
+	name, _, _ := strings.Cut(f.path, ".")
+	return name
 }
 
 // encode returns the JSON that gives the field the result of an expression of a template.
@@ -103,15 +113,25 @@ func (f field) enumValues() (names []string) {
 	return names
 }
 
-// usualValue returns the JSON for a field that has the same meaning in most requests, or else "".
+// usualValue returns the JSON for a field that has the same meaning in most requests, or a gap for one whose default
+// may be wrong. Otherwise it returns "".
 func (f field) usualValue() string {
+	isStrict := func(name string) bool { return strictWord.MatchString(name) && !weakWord.MatchString(name) }
+	isBool := f.Kind() == protoreflect.BoolKind
+	values := f.enumValues()
+	best := rank(values, isStrict)
+	hasStrictValue := slices.ContainsFunc(values, isStrict)
 	switch {
-	case f.Kind() == protoreflect.BoolKind && f.is(strictField):
+	case isBool && isStrict(string(f.Name())):
 		return "true"
+	case isBool && f.is(weakWord):
+		return ""
+	case hasStrictValue && len(best) == 1:
+		return strconv.Quote(best[0])
 	case f.is(requestField):
 		return f.encode(".Request") // A server that detects duplicates would ignore a request with a used number.
-	case f.is(choiceField) && f.path == string(f.Name()):
-		return `"` + gaps.Mark(strings.TrimSpace("the "+f.path+" "+strings.Join(f.enumValues(), " or "))) + `"`
+	case hasStrictValue || f.is(levelField) || f.is(scopeField) || f.is(choiceField) && f.top() == f.path:
+		return gaps.Mark(cmp.Or(oneOf(lists.Map(values, strconv.Quote)), "the "+f.path+" as JSON"))
 	default:
 		return ""
 	}
@@ -154,7 +174,9 @@ func leaderTemplate(answer fields) string {
 	if f := answer.find(isLeaderField, protoreflect.BoolKind); f != nil {
 		return "{{.Answer." + f.path + "}}"
 	}
-	if f := answer.find(roleField, protoreflect.StringKind, protoreflect.EnumKind); f != nil {
+	// Without a term beside it, a state may be that of anything.
+	f := answer.find(roleField, protoreflect.StringKind, protoreflect.EnumKind)
+	if f != nil && (answer.find(termField) != nil || slices.ContainsFunc(f.enumValues(), hintField.MatchString)) {
 		return `{{match "(?i)leader$" .Answer.` + f.path + "}}"
 	}
 	return ""

@@ -1,16 +1,11 @@
 package draft
 
 import (
-	"cmp"
 	"fmt"
-	"go/parser"
-	"go/token"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/mod/modfile"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
@@ -20,10 +15,10 @@ import (
 
 // goProgram is the main package that is probably the server.
 type goProgram struct {
-	// dir and module are absolute paths, and pkg is dir as the system file names it.
-	dir, module, pkg string
-	// reason is a sentence that says why this package was chosen.
-	reason string
+	// dir and module are absolute paths, and source is the file go.mod as comments name it.
+	dir, module, source string
+	// candidates are the packages that may be the server, as the system file names them. The first one is dir.
+	candidates []string
 	// oneAddressLibrary is a required library whose nodes have one address for all peers, if there is one.
 	oneAddressLibrary string
 	usesGRPC          bool
@@ -34,10 +29,13 @@ type goProgram struct {
 type goFlag struct{ file, name, details string }
 
 var (
-	addressFlag       = lazy.Compile(`(?i)addr|port$|listen|bind|^(raft|http|grpc)$`)
+	// portFlag matches the name and the details of a flag whose default is a port of the node.
+	portFlag          = lazy.Compile(`(?i)^\S*port "?\d{2,5}"?,|^\S+ "[\w.]*:\d+",`)
+	remoteFlag        = lazy.Compile(`(?i)join|seed|leader|peers|advertise`)
+	mainFunction      = lazy.Compile(`(?m)^func main\(\)`)
 	serverName        = lazy.Compile(`(?i)serve|node|daemon|d$`)
 	helperPath        = lazy.Compile(`(?i)client|cli\b|ctl|bench|test|tool|script|demo|gen\b|load|example|dashboard|board`)
-	oneAddressLibrary = lazy.Compile(`^github\.com/(hashicorp/raft|lni/dragonboat(/v\d+)?)$`)
+	oneAddressLibrary = lazy.Compile(`github\.com/(hashicorp/raft|lni/dragonboat(/v\d+)?) `)
 	// flagDefinition matches a flag of the packages flag and pflag. Its groups are the name, and the default and usage.
 	flagDefinition = lazy.Compile(`(?m)\.(?:String|Bool|Duration|U?[Ii]nt\d*)(?:Slice|Array)?(?:Var)?P?\(` +
 		`(?:&[\w.]+, )?"([\w.-]+)", (.*, .*")\)\s*$`)
@@ -49,40 +47,32 @@ func (w *writer) findProgram(c *cluster) *goProgram {
 	if len(dirs) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(dirs, func(a, b string) int { return w.rateProgram(b, c) - w.rateProgram(a, c) })
-	p := &goProgram{dir: dirs[0], module: w.moduleOf(dirs[0]), pkg: dotted(w.relative(dirs[0]))}
-	if p.module != w.repo.root && w.rateProgram(p.dir, c) < 0 {
-		return nil // It is a tool in a repository of another language.
+	isServer := func(dir string) bool {
+		name, _ := below(w.repo.root, dir)
+		return !helperPath.MatchString(name)
+	}
+	best := rank(dirs, func(dir string) bool { return w.isInImage(dir, c) }, isServer)
+	rank(best, func(dir string) bool { return serverName.MatchString(filepath.Base(dir)) })
+	p := &goProgram{dir: best[0], module: w.moduleOf(best[0])}
+	p.candidates = lists.Map(best, func(dir string) string { return dotted(w.relative(dir)) })
+	if !isServer(p.dir) && !w.isInImage(p.dir, c) {
+		if p.module != w.repo.root {
+			return nil // It is a tool in a repository of another language.
+		}
+		p.candidates = append(p.candidates, "a server that you add")
 	}
 	goMod := filepath.Join(p.module, "go.mod")
-	source := w.relative(goMod)
-	required, err := requiredModules(goMod)
+	p.source = w.relative(goMod)
+	required, err := compose.ReadText(goMod)
 	if err != nil {
-		w.note("%s is left out, because it cannot be read: %v", source, err)
+		w.note("%s is left out, because it cannot be read: %v", p.source, err)
 		return nil
 	}
-	w.Sources = append(w.Sources, source)
-	p.oneAddressLibrary = cmp.Or(lists.Filter(required, oneAddressLibrary.MatchString)...)
+	w.Sources = append(w.Sources, p.source)
+	p.oneAddressLibrary = strings.TrimSpace(oneAddressLibrary.FindString(required))
 	p.flags = w.flagsOf(p.dir)
-	p.usesGRPC = slices.Contains(required, "google.golang.org/grpc")
-	p.reason = fmt.Sprintf("This is the only main package of %s.", source)
-	if len(dirs) > 1 {
-		others := few(lists.Map(dirs[1:], w.relative))
-		p.reason = fmt.Sprintf("This main package of %s looks more like the server than %s.", source, others)
-	}
+	p.usesGRPC = strings.Contains(required, "google.golang.org/grpc ")
 	return p
-}
-
-func requiredModules(goMod string) ([]string, error) {
-	text, err := compose.ReadText(goMod)
-	if err != nil {
-		return nil, err
-	}
-	parsed, err := modfile.ParseLax("go.mod", []byte(text), nil)
-	if err != nil {
-		return nil, err
-	}
-	return lists.Map(parsed.Require, func(r *modfile.Require) string { return r.Mod.Path }), nil
 }
 
 // dotted makes a relative path one that the go command does not take for an import path.
@@ -97,22 +87,13 @@ func isGoSource(name string) bool {
 	return path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
 }
 
-// mainPackages returns the directories of the main packages that belong to a module.
+// mainPackages returns the directories of the programs that belong to a module. A plugin has no function main.
 func (w *writer) mainPackages() (dirs []string) {
-	isDecided := make(map[string]bool)
 	for _, file := range w.repo.find(isGoSource) {
-		dir := filepath.Dir(file)
-		if isDecided[dir] {
-			continue
-		}
-		text, _ := compose.ReadText(file) // An unreadable file has no package clause.
-		parsed, err := parser.ParseFile(token.NewFileSet(), file, text, parser.PackageClauseOnly)
-		if err != nil || strings.Contains(text, "build ignore") || strings.Contains(text, "build tools") {
-			continue
-		}
-		isDecided[dir] = true
-		if parsed.Name.Name == "main" && w.moduleOf(dir) != "" {
-			dirs = append(dirs, dir)
+		text, _ := compose.ReadText(file) // An unreadable file has no function.
+		isIgnored := strings.Contains(text, "build ignore") || strings.Contains(text, "build tools")
+		if dir := filepath.Dir(file); mainFunction.MatchString(text) && !isIgnored && w.moduleOf(dir) != "" {
+			dirs = appendNew(dirs, dir)
 		}
 	}
 	return dirs
@@ -128,27 +109,17 @@ func (w *writer) moduleOf(dir string) string {
 	return dir
 }
 
-// rateProgram returns how much speaks for a main package as the server.
-func (w *writer) rateProgram(dir string, c *cluster) int {
-	name, _ := below(w.repo.root, dir)
-	var builds, commandLine []string
-	if c != nil {
-		builds = c.dockerfile.GoBuilds
-		commandLine = slices.Concat(c.nodes[0].Entrypoint, c.nodes[0].Command, c.dockerfile.CommandLine)
-	}
+// isInImage reports whether the Dockerfile of the nodes builds a main package. The cluster may be nil.
+func (w *writer) isInImage(dir string, c *cluster) bool {
+	name, _ := below(w.moduleOf(dir), dir)
 	isBuilt := func(word string) bool { return path.Clean(word) == name || isGoSource(word) && path.Dir(word) == name }
-	return sum([]sign{
-		{slices.ContainsFunc(builds, isBuilt), 4},
-		{slices.Contains(lists.Map(commandLine, path.Base), filepath.Base(dir)), 4},
-		{serverName.MatchString(path.Base(name)), 2},
-		{name == "." || plainName(path.Base(name)) == w.name, 1},
-		{helperPath.MatchString(name), -3},
-	})
+	return c != nil && slices.ContainsFunc(c.dockerfile.GoBuilds, isBuilt)
 }
 
-// writeProcess writes the keys that start a node without a compose file. The program may be nil.
-func (w *writer) writeProcess(p *goProgram) {
+// writeProcess writes the keys that start a node without a compose file. The program and the API may be nil.
+func (w *writer) writeProcess(p *goProgram, a *api) {
 	start := "[" + gap("the command line of a node") + "]"
+	var flags []goFlag
 	if p == nil {
 		w.section("Neither a compose file nor a Go module says how a node is built. These files are copied to each node.")
 		w.line("files: [{from: %s}]", gap("the program or its directory"))
@@ -156,8 +127,9 @@ func (w *writer) writeProcess(p *goProgram) {
 	} else {
 		program := w.writeBuild(p)
 		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("the arguments of a node"))
+		flags = p.flags
 	}
-	peer := w.writeUsualPorts(p)
+	peer := w.writeUsualPorts(flags, a)
 	w.section(`Each argument is a template, such as '--id={{.Node}}', '--listen={{.Listen "client"}}' or ` +
 		`'--data={{.Dir}}/data'. A file with template: true can use the same names.`)
 	w.line(commaHint, peer)
@@ -165,8 +137,8 @@ func (w *writer) writeProcess(p *goProgram) {
 		w.listFlags(p)
 	}
 	w.line("start: %s", start)
-	w.section("Disk faults reach this directory below the node's. Remove the line if a node stores nothing.")
-	w.line("data: data")
+	w.section("Disk faults reach this directory below the node's.")
+	w.line("data: %s", gap("the directory of the durable data; remove this line if a node stores nothing"))
 	w.section(`If the nodes join the first one, start them in order, and give the others its address, as in ` +
 		`'{{if .Index}}{{(index .Peers 0).Dial "client"}}{{end}}'. Or add steps, each of which is an HTTP request, ` +
 		"a gRPC method or a command:")
@@ -174,17 +146,23 @@ func (w *writer) writeProcess(p *goProgram) {
 	w.line(formHint)
 }
 
-// writeUsualPorts writes the ports of a program, which may be nil, and returns the name of the port for peers.
-func (w *writer) writeUsualPorts(p *goProgram) string {
+// writeUsualPorts writes the ports of a node, and returns the name of the port for peers. The API may be nil.
+func (w *writer) writeUsualPorts(flags []goFlag, a *api) string {
+	const shared = "{client: {number: 8080, peer: true}}"
+	const separate = "{client: {number: 8080}, peer: {number: 8081, peer: true}}"
+	ports := lists.Filter(flags, func(f goFlag) bool {
+		return portFlag.MatchString(f.name+" "+f.details) && !remoteFlag.MatchString(f.name) && !sideWord.MatchString(f.name)
+	})
 	w.section("A run chooses free ports if it must, so pass them to the node.")
-	isAddress := func(f goFlag) bool { return addressFlag.MatchString(f.name) }
-	if p != nil && len(lists.Filter(p.flags, isAddress)) == 1 {
-		w.comment("", "The program has only one flag for an address, so clients and peers seem to share a port.")
-		w.line("ports: {client: {number: 8080, peer: true}}")
+	switch {
+	case a.isStore() && slices.Contains(a.raftServices, a.puts[0].Parent()):
+		w.line("ports: %s", shared)
 		return "client"
+	case a.isStore() && len(a.raftServices) == 0 || !a.isStore() && len(ports) > 1:
+		w.line("ports: %s", separate)
+	default:
+		w.line("ports: %s", gap(separate+"; or "+shared+" if clients and peers share a port"))
 	}
-	w.comment("", "If clients and peers share one port, remove peer and give client peer: true.")
-	w.line("ports: {client: {number: 8080}, peer: {number: 8081, peer: true}}")
 	return "peer"
 }
 
@@ -196,8 +174,8 @@ func (w *writer) writeBuild(p *goProgram) string {
 	if module := w.relative(p.module); module != "." {
 		install = slices.Insert(install, 1, "-C", module)
 	}
-	w.section("%s", p.reason)
-	w.line("package: %s", scalar(p.pkg))
+	w.section("This main package of %s is the server. The next keys build %s.", p.source, p.candidates[0])
+	w.line("package: %s", choose(p.candidates))
 	w.writeInstall(install)
 	w.line("files: [{from: %s}]", scalar(w.relative(filepath.Join(p.module, "bin", name))))
 	if p.oneAddressLibrary != "" {
@@ -209,19 +187,13 @@ func (w *writer) writeBuild(p *goProgram) string {
 
 // flagsOf returns the flags that a program defines in its own package, or in a package for commands or settings.
 func (w *writer) flagsOf(main string) (all []goFlag) {
-	const maxFlags, minFlags = 40, 3
+	const maxFlags = 40
 	for _, file := range w.repo.find(isGoSource) {
-		dir := filepath.Dir(file)
-		isOwn := dir == main
-		if !isOwn && !slices.Contains([]string{"cmd", "config", "serve"}, filepath.Base(dir)) {
+		if filepath.Dir(file) != main && !settingsFile.MatchString(filepath.ToSlash(file)) {
 			continue
 		}
 		text, _ := compose.ReadText(file) // An unreadable file has no flags.
-		flags := flagDefinition.FindAllStringSubmatch(text, maxFlags-len(all))
-		if len(flags) == 0 || !isOwn && (len(flags) < minFlags || !serverFile.MatchString(filepath.Base(file))) {
-			continue
-		}
-		for _, flag := range flags {
+		for _, flag := range flagDefinition.FindAllStringSubmatch(text, maxFlags-len(all)) {
 			all = append(all, goFlag{w.relative(file), flag[1], flag[2]})
 		}
 	}
@@ -237,4 +209,4 @@ func (w *writer) listFlags(p *goProgram) {
 	}
 }
 
-var serverFile = lazy.Compile(`start|serve|run|root|config|flags`)
+var settingsFile = lazy.Compile(`/(cmd|config|serve)/[^/]*(start|serve|run|root|config|flags)[^/]*$`)

@@ -161,9 +161,12 @@ func (w *writer) addConfigsBelow(c *cluster, target string, dirs []string) (isRe
 func (w *writer) writeData(c *cluster, volumes []string) {
 	configured, name := c.configuredData()
 	origin := "a volume in " + c.source
+	isConfigured := func(volume string) bool {
+		_, isBelow := below(volume, c.absolute(configured[0]))
+		return isBelow
+	}
 	volumes = lists.Filter(volumes, func(volume string) bool {
-		_, isConfigured := below(volume, c.absolute(configured[0]))
-		return isConfigured || !logWord.MatchString(volume) || dataWord.MatchString(volume)
+		return isConfigured(volume) || !logWord.MatchString(volume) || dataWord.MatchString(volume)
 	})
 	if len(volumes) == 0 && name != "" {
 		origin = name + " in " + c.source
@@ -179,17 +182,11 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 		w.line("data: %s", gap("an absolute path; remove this line if a node stores nothing"))
 		return
 	}
-	score := func(volume string) int {
-		if _, isConfigured := below(volume, c.absolute(configured[0])); isConfigured {
-			return 2
-		}
-		return len(dataWord.FindAllString(volume, 1))
-	}
-	slices.SortStableFunc(volumes, func(a, b string) int { return score(b) - score(a) })
+	best := rank(volumes, isConfigured, dataWord.MatchString)
 	w.section("Disk faults reach this directory, which comes from %s. A run does not use the data of Compose.", origin)
-	w.line("data: %s", scalar(volumes[0]))
+	w.line("data: %s", choose(best))
 	if len(volumes) > 1 {
-		w.note("Disk faults reach only %s. A run mounts nothing at %s.", volumes[0], few(volumes[1:]))
+		w.note("Disk faults reach only one of %s. A run mounts nothing at the others.", few(volumes))
 	}
 }
 

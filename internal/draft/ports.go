@@ -25,6 +25,8 @@ type port struct {
 	// isDialed is true if a node has the address of another one's port.
 	isDialed    bool
 	isPublished bool
+	// candidates are the numbers that the port for clients may have, if it is unknown.
+	candidates []string
 }
 
 var (
@@ -36,22 +38,23 @@ var (
 	wildcardHosts = []string{"", "0.0.0.0", "[::]"}
 
 	clientWord   = lazy.Compile(`(?i)client|http|api|rest|public|web`)
-	grpcWord     = lazy.Compile(`(?i)grpc`)
+	grpcWord     = lazy.Compile(`(?i)grpc|client`)
+	httpWord     = lazy.Compile(`(?i)http|rest|web|gateway`)
 	peerWord     = lazy.Compile(`(?i)raft.?(port|addr|bind|listen|adv|\b)|peer|cluster|gossip|serf|p2p|internal|\brpc`)
-	sideWord     = lazy.Compile(`(?i)metric|prom|debug|pprof|jmx|jdwp|monitor`)
+	sideWord     = lazy.Compile(`(?i)metric|prom|debug|pprof|jmx|jdwp|monitor|admin|dashboard`)
 	foreignWord  = lazy.Compile(`(?i)redis|postgres|mysql|mongo|jaeger|otel|smtp|(ex|re|sup|trans|im)port\W*$`)
 	announceWord = lazy.Compile(`(?i)public|advertise|external`)
 )
 
 // findPorts finds and names the ports of the nodes. The port for clients comes first, and has the number 0 if it is
-// unknown.
-func (c *cluster) findPorts(hasGRPC bool) []*port {
+// unknown. The API may be nil.
+func (c *cluster) findPorts(a *api) []*port {
 	c.replaceLoopback(c.collectPorts())
 	ports := c.collectPorts()
-	slices.SortStableFunc(ports, func(a, b *port) int { return b.clientScore(hasGRPC) - a.clientScore(hasGRPC) })
-	isTie := len(ports) > 1 && ports[0].clientScore(hasGRPC) == ports[1].clientScore(hasGRPC)
-	if len(ports) == 0 || isTie || !ports[0].mayServeClients() {
-		ports = slices.Insert(ports, 0, &port{Port: pattern.Port{Numbers: make([]int, len(c.nodes))}})
+	best := rank(ports, clientSigns(a)...)
+	if len(best) != 1 || !best[0].mayServeClients(a.isStore()) {
+		numbers := lists.Map(ports, func(p *port) string { return strconv.Itoa(p.Numbers[0]) })
+		ports = slices.Insert(ports, 0, &port{Port: pattern.Port{Numbers: make([]int, len(c.nodes))}, candidates: numbers})
 	}
 	hasPeer := false
 	for i, p := range ports {
@@ -75,22 +78,25 @@ const maxOtherPorts = 6
 
 func (p *port) servesPeers() bool { return p.isDialed || peerWord.MatchString(p.words) }
 
-func (p *port) mayServeClients() bool {
-	isOnlyForPeers := p.isDialed && len(p.sources) == 1 && p.words == "" || peerWord.MatchString(p.words) && !p.isPublished
-	return clientWord.MatchString(p.words) || !isOnlyForPeers && !sideWord.MatchString(p.words)
+// mayServeClients reports whether nothing shows that the port has another purpose or another protocol.
+func (p *port) mayServeClients(hasGRPC bool) bool {
+	if sideWord.MatchString(p.words) || hasGRPC && httpWord.MatchString(p.words) {
+		return false
+	}
+	isOnlyDialed := p.isDialed && len(p.sources) == 1 && p.words == ""
+	isOnlyForPeers := isOnlyDialed || peerWord.MatchString(p.words) && !p.isPublished
+	return clientWord.MatchString(p.words) || !isOnlyForPeers
 }
 
-// clientScore returns how much speaks for the port as that of the clients.
-func (p *port) clientScore(hasGRPC bool) int {
-	return sum([]sign{
-		{p.isPublished, 3},
-		{clientWord.MatchString(p.words), 3},
-		{hasGRPC && grpcWord.MatchString(p.words), 6},
-		{hasGRPC && strings.Contains(strings.ToLower(p.words), "http"), -4},
-		{p.isDialed, -2},
-		{peerWord.MatchString(p.words), -3},
-		{sideWord.MatchString(p.words), -10},
-	})
+// clientSigns returns what speaks for a port as the one for clients. A name counts only if the protocol is known. Many
+// servers have one port for clients and peers, so its use by peers does not count against a port.
+func clientSigns(a *api) []func(*port) bool {
+	return []func(*port) bool{
+		func(p *port) bool { return p.mayServeClients(a.isStore()) },
+		func(p *port) bool { return a.isStore() && grpcWord.MatchString(p.words) && !p.isDialed },
+		func(p *port) bool { return a == nil && clientWord.MatchString(p.words) },
+		func(p *port) bool { return p.isPublished || grpcWord.MatchString(p.words) },
+	}
 }
 
 // collectPorts returns the ports that the settings, the services and the Dockerfile mention.
@@ -274,26 +280,19 @@ func (c *cluster) replaceLoopback(ports []*port) {
 
 func (w *writer) writePorts(c *cluster, ports []*port) {
 	w.section("The ports come from %s. Clients use the one named client, and peer: true marks those that the nodes "+
-		"use among themselves.", c.source)
+		"use among themselves. In a run all nodes use the numbers of the first.", c.source)
 	peer := ports[max(0, slices.IndexFunc(ports, func(p *port) bool { return p.Name == "peer" }))]
-	if len(ports) > 1 && len(ports[0].sources) > 0 && !clientWord.MatchString(ports[0].words) {
-		w.note("Check that clients use the port %d, because the nodes have several.", ports[0].Numbers[0])
-	}
 	w.line(commaHint, peer.Name)
 	w.line("ports:")
 	for _, p := range ports {
 		number := strconv.Itoa(p.Numbers[0])
-		switch {
-		case len(p.sources) == 0:
-			number = gap("the port for clients; it may repeat the number of another port")
-		case allEqual(p.Numbers):
+		if len(p.sources) == 0 {
+			number = gap(cmp.Or(oneOf(p.candidates), "the port for clients") + "; it may repeat the number of another port")
+		} else {
 			w.comment("  ", "This port occurs in %s.", few(p.sources))
-		default:
-			w.comment("  ", "This port occurs in %s. Each service has another number, but in a run all nodes use the "+
-				"first, because each has its own address.", few(p.sources))
 		}
 		if !allEqual(p.Numbers) && p.words == "" && !c.mentions(number) {
-			w.note("Each service publishes another port, but no setting tells it which. Let every node bind %s.", number)
+			number = gap(number + " once every node binds it; the services have different numbers that no setting names")
 		}
 		if p.servesPeers() || p == peer {
 			number += ", peer: true"

@@ -27,8 +27,8 @@ var (
 	// foreignDir matches directories with tools, results of builds, or the code of others.
 	foreignDir = lazy.Compile(`^(\.(git|hg|cache|venv|tox|devcontainer|cargo|m2|local)|venv|vendor|node_modules|target|` +
 		`third[_-]?party|testdata|site-packages|runs|.*@v\d.*)$`)
-	// testPath matches the paths of files that probably serve only tests.
-	testPath = lazy.Compile(`(?i)(^|[/_.-])(tests?|e2e|bench\w*)[/_.-]`)
+	// testPath matches the paths of files that probably serve only tests or examples.
+	testPath = lazy.Compile(`(?i)(^|[/_.-])(tests?|e2e|bench\w*|jepsen|mocks?)[/_.-]|^examples?/`)
 )
 
 // IsCompose reports whether a path names an existing compose file.
@@ -106,22 +106,19 @@ func below(dir, path string) (rest string, isBelow bool) {
 	return filepath.ToSlash(rest), err == nil && filepath.IsLocal(rest)
 }
 
+func (r *repository) servesTests(path string) bool {
+	name, _ := below(r.root, path)
+	return testPath.MatchString(name)
+}
+
 // composeFiles returns the compose files, the most promising first.
 func (r *repository) composeFiles() []string {
 	paths := r.find(func(name string) bool {
 		return composeName.MatchString(name) && !strings.Contains(name, ".override.")
 	})
 	paths = lists.Filter(paths, IsCompose)
-	rank := func(path string) (rank int) {
-		if name, _ := below(r.root, path); testPath.MatchString(name) {
-			rank += 2
-		}
-		if !usualComposeName.MatchString(filepath.Base(path)) {
-			rank++
-		}
-		return rank
-	}
-	slices.SortStableFunc(paths, func(a, b string) int { return rank(a) - rank(b) })
+	rank(paths, func(path string) bool { return !r.servesTests(path) },
+		func(path string) bool { return usualComposeName.MatchString(filepath.Base(path)) })
 	return paths[:min(len(paths), maxComposeFiles)]
 }
 
@@ -164,9 +161,7 @@ func (w *writer) findCluster(chosen string) (*cluster, error) {
 	if best == nil {
 		return nil, nil
 	}
-	if others := lists.Filter(usable, func(name string) bool { return name != best.source }); len(others) > 0 {
-		w.note("To draft from another compose file, pass its path to checker init: %s.", few(others))
-	}
+	best.rivals = lists.Filter(usable, func(name string) bool { return name != best.source })
 	w.Sources = append(w.Sources, best.source)
 	if err := best.read(); err != nil {
 		return nil, fmt.Errorf("%s: %w", best.source, err)

@@ -297,6 +297,10 @@ func (a *Answer) reply(answer httpAnswer, returns result) (reply histories.Reply
 		return reply, nil
 	}
 	reply.Value, err = a.value.value(answer, returns)
+	if better := a.betterSelector(answer, err); better != "" {
+		return histories.Reply{}, fmt.Errorf("%s: the selector %q finds no value, but the answer has the field %s, so try "+
+			"\"value: %[3]s\": %[4]s", a.value.key, a.Value, better, excerpt(answer.data))
+	}
 	if errors.Is(err, errAbsent) {
 		// With a misspelt selector and no error here, every read would return nothing and every write would
 		// look lost.
@@ -308,6 +312,21 @@ func (a *Answer) reply(answer httpAnswer, returns result) (reply histories.Reply
 			"means: not-found before this one: %s", a.Value, err, excerpt(answer.data))
 	}
 	return reply, nil
+}
+
+// betterSelector returns the field that probably has the value, if the selector of a rule has failed and does not name
+// that field. Otherwise it returns "".
+func (a *Answer) betterSelector(answer httpAnswer, failure error) string {
+	if failure == nil {
+		return ""
+	}
+	fields, _ := decode(answer.data).(map[string]any)
+	for _, name := range []string{"value", "Value", "val", "data", "result"} {
+		if _, has := fields[name]; has && !strings.HasPrefix(a.Value, name) {
+			return name
+		}
+	}
+	return ""
 }
 
 // refusal returns the result of a compare-and-swap that changed nothing, with the value that it found if the

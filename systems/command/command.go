@@ -175,6 +175,9 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 		if len(s.spec.Start) == 0 {
 			process.Argv = slices.Concat(image.Entrypoint, process.Argv)
 		}
+	} else if len(s.spec.Args) > 0 && s.spec.Package != "" {
+		// A simulation has no image, so the program of the package stands for its entry point.
+		process.Argv = slices.Insert(process.Argv, 0, "./"+s.spec.Name)
 	}
 	if stop := s.spec.Stop; stop != nil {
 		process.Stop.Signal = stop.Signal

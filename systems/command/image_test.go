@@ -52,6 +52,17 @@ func TestAnImageIsStartedAsItSaysUnlessTheFileOverridesThat(t *testing.T) {
 	}
 }
 
+func TestWithoutContainersThePackageGetsTheArgs(t *testing.T) {
+	spec, err := parseWith("image: store:1\npackage: .\nargs: [-v]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	withoutImage := struct{ clusters.Cluster }{containers{}}
+	if argv := (&System{spec: spec}).Process(withoutImage, "n1").Argv; !slices.Equal(argv, []string{"./x", "-v"}) {
+		t.Errorf("the command line is %q", argv)
+	}
+}
+
 func TestArgsNeedAnEntryPoint(t *testing.T) {
 	for keys, want := range map[string]string{
 		"":                                  "start: want the command line of a node, or an image",

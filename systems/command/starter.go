@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -23,16 +24,22 @@ import (
 var starter string
 
 // Starter returns a template for a system file. Its comments refer to the file as path.
-func Starter(path string) string {
+func Starter(path string) string { return gaps.WithExamples(MarkedStarter(path, "")) }
+
+// StarterWith is like [Starter], but has other keys in place of the requests of clients and for the status.
+func StarterWith(path, keys string) string { return gaps.WithExamples(MarkedStarter(path, keys)) }
+
+// MarkedStarter is like [StarterWith], or like [Starter] if keys is empty. Its invented values are gaps, so no run
+// accepts the file before its user has replaced them.
+func MarkedStarter(path, keys string) string {
 	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) { // it would end the comment
 		path = strconv.Quote(path)
 	}
-	return strings.ReplaceAll(starter, "{{FILE}}", path)
-}
-
-// StarterWith is like [Starter], but has other keys in place of the requests of clients and for the status.
-func StarterWith(path, keys string) string {
-	before, rest, _ := strings.Cut(Starter(path), "# The requests of clients.")
+	text := strings.ReplaceAll(starter, "{{FILE}}", path)
+	if keys == "" {
+		return text
+	}
+	before, rest, _ := strings.Cut(text, "# The requests of clients.")
 	_, after, _ := strings.Cut(rest, "\n\n")
 	_, after, _ = strings.Cut(after, "\n\n") // the status is a request of HTTP too
 	if strings.Contains(keys, "\ninstall:") {

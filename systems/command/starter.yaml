@@ -1,5 +1,5 @@
 # A system file of Capsize: how a node of your system is started, and how a client talks to it.
-# Change what differs in your system, then:
+# The values in FILL-IN(…) are invented. Replace each mark by the value of your system, then:
 #
 #   checker init {{FILE}} --node 127.0.0.1:8080    send these requests to a running node, and show their outcomes
 #   checker conform --system {{FILE}}    test the file on a cluster without faults
@@ -14,7 +14,7 @@ name: mystore
 
 # Files to copy to each node: a file in this directory, or a program in $PATH.
 files:
-  - from: mystore
+  - from: FILL-IN(such as mystore)
 
 # An image can replace files and start: see docs/compose.md. A Go package lets checker simulate run your system.
 # image: mystore:latest
@@ -29,16 +29,16 @@ ports:
 #   {{.Node}} n1, n2 …    {{.Index}} 0, 1 …    {{.Dir}} the node's directory
 # Take the addresses of peers from .Dial: partitions cut these connections.
 start:
-  - "{{.Dir}}/mystore"
-  - --id={{.Node}}
-  - --listen={{.Listen "client"}}
-  - --raft={{.Listen "peer"}}
-  - --data={{.Dir}}/data
-  - '{{range .Others}}{{arg}}--peer={{.Node}}={{.Dial "peer"}}{{end}}' # {{arg}} starts a new argument
+  - "{{.Dir}}/FILL-IN(such as mystore)"
+  - FILL-IN(such as --id)={{.Node}}
+  - FILL-IN(such as --listen)={{.Listen "client"}}
+  - FILL-IN(such as --raft)={{.Listen "peer"}}
+  - FILL-IN(such as --data)={{.Dir}}/data
+  - '{{range .Others}}{{arg}}FILL-IN(such as --peer)={{.Node}}={{.Dial "peer"}}{{end}}' # {{arg}} starts a new argument
   # - --peers={{range .Others}}{{.Dial "peer"}}{{.Comma}}{{end}} # a list with commas; .Peers includes this node
 
 # The directory with the node's persistent data.
-data: data
+data: FILL-IN(such as data)
 
 # Steps that form a cluster, if the nodes do not do that on their own.
 # form:
@@ -52,20 +52,20 @@ data: data
 #   not-leader  not executed; the client sends the request to the node that "leader" selects, or to the next one
 #   fail        not executed, and never will be
 #   unknown     indeterminate: may take effect, now or later; also for answers without a rule and for time-outs
-# "Answers of common servers" in docs/system-file.md has rules for redirects, errors with status 200 and others.
+# "Requests and answers" in docs/system-file.md explains the rules, and checker conform proposes missing ones.
 client:
   # headers: {Content-Type: application/json}
   get:
     method: GET
-    path: /kv/{{path .Key}}
+    path: FILL-IN(such as /kv/{{path .Key}})
     answers:
-      - {status: 200, means: ok, value: body}
+      - {status: 200, means: ok, value: FILL-IN(such as body)}
       - {status: 404, means: not-found}
       - {status: 503, means: not-leader} # a read has no effect, so it is safe to send it to another node
   put:
-    method: PUT
-    path: /kv/{{path .Key}}
-    body: "{{.Value}}"
+    method: FILL-IN(such as PUT)
+    path: FILL-IN(such as /kv/{{path .Key}})
+    body: "FILL-IN(such as {{.Value}})"
     answers:
       - {status: 200, means: ok}
       # Many servers answer 503 also when a write times out or its leader is deposed, and the write may still commit.
@@ -87,9 +87,9 @@ client:
 # How a node reports its role and term, which many rules need. Remove these lines if it cannot.
 status:
   method: GET
-  path: /status
-  leader: '{{match "(?i)^leader$" .Answer.role}}' # in any letter case
-  term: term # of an answer in text: "match: 'term=(\d+)'" and "term: $1"
+  path: FILL-IN(such as /status)
+  leader: '{{match "(?i)^leader$" .Answer.FILL-IN(such as role)}}' # in any letter case
+  term: FILL-IN(such as term) # of an answer in text: "match: 'term=(\d+)'" and "term: $1"
 
 # How a node reports what it has applied: the replicas are then compared at the end.
 # state: {method: GET, path: /state, at: applied, parts: {data: digest}}

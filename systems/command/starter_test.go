@@ -1,11 +1,16 @@
 package command
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 // store is a store that fits the starter file.
@@ -94,5 +99,36 @@ state: {method: GET, path: /state, at: applied, parts: {keys: digest}}
 func TestAnInvalidAddressIsRejected(t *testing.T) {
 	if _, err := TryNode(t.Context(), loaded(t, Starter("x")), "localhost"); err == nil || !strings.Contains(err.Error(), "want host:port") {
 		t.Error(err)
+	}
+}
+
+func TestTheMarkedStarterIsRefusedAndNamesSectionsThatExist(t *testing.T) {
+	marked := MarkedStarter("my.yaml", "")
+	if _, err := Parse("my.yaml", []byte(marked), "."); err == nil || !strings.Contains(err.Error(), "such as role") {
+		t.Errorf("want a list of the invented values: %v", err)
+	}
+	for _, named := range regexp.MustCompile(`(?:"([^"]+)" in )?(docs/[\w-]+\.md)`).FindAllStringSubmatch(marked, -1) {
+		page, err := os.ReadFile("../../" + named[2])
+		if err != nil || !strings.Contains(string(page), "# "+named[1]) {
+			t.Errorf("%s does not exist: %v", named[0], err)
+		}
+	}
+}
+
+func TestAWrongSelectorAndAMissingRoleAreNamed(t *testing.T) {
+	spec := loaded(t, Starter("my.yaml"))
+	for body, isWrong := range map[string]bool{`{"value": "41"}`: true, `41`: false} {
+		_, err := spec.Client.Get.Answers[0].reply(httpAnswer{data: []byte(body)}, number)
+		if strings.Contains(fmt.Sprint(err), `try "value: value"`) != isWrong {
+			t.Errorf("%s: %v", body, err)
+		}
+	}
+	for body, isWrong := range map[string]bool{`{"state": "leader"}`: true, `{"role": "follower"}`: false} {
+		var problem error
+		ctx := answers.WatchStatuses(t.Context(), func(err error) { problem = err })
+		spec.Status.showToWatcher(ctx, httpAnswer{data: []byte(body)}, "n1")
+		if strings.Contains(fmt.Sprint(problem), "no field role") != isWrong {
+			t.Errorf("%s: %v", body, problem)
+		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -146,7 +147,25 @@ func (s *System) status(ctx context.Context, c clusters.Cluster, node string) (h
 	if err != nil {
 		return histories.Status{}, fmt.Errorf("status of %s: %w", node, err)
 	}
+	spec.showToWatcher(ctx, answers[0], node)
 	return spec.readAll(answers, node, s.nodeAt(c))
+}
+
+// showToWatcher tells the watcher of a context, if there is one, about a field for the role that an answer lacks. The
+// node still counts as a follower, because some servers omit a flag that is false.
+func (s *Status) showToWatcher(ctx context.Context, answer httpAnswer, node string) {
+	watcher := answers.StatusWatcher(ctx)
+	if watcher == nil || s.isSet() {
+		return
+	}
+	_, err := s.leads(answer, node)
+	missing := missingKey.FindStringSubmatch(fmt.Sprint(err))
+	if missing == nil {
+		watcher(nil)
+		return
+	}
+	watcher(fmt.Errorf("the status has no field %s, which status.leader tests: %s answered %s", missing[1], node,
+		excerpt(answer.data)))
 }
 
 // nodeAt returns a function that finds the node which an answer names; "" for none.
@@ -170,6 +189,7 @@ func (s *System) statusByCommand(ctx context.Context, c clusters.Cluster, node s
 	if err != nil {
 		return histories.Status{}, err
 	}
+	s.spec.Status.showToWatcher(ctx, answer, node)
 	return s.spec.Status.readAll([]httpAnswer{answer}, node, s.nodeAt(c))
 }
 

@@ -37,3 +37,8 @@ func openBelow(node *yaml.Node, key string) (open []string) {
 	}
 	return open
 }
+
+var example = lazy.Compile(`FILL-IN\(such as ([^()]*)\)`)
+
+// WithExamples replaces each gap of the form FILL-IN(such as VALUE) by its value.
+func WithExamples(text string) string { return example.ReplaceAllString(text, "$1") }

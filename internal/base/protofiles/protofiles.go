@@ -30,6 +30,8 @@ const (
 	MaxBytes = 4 << 20
 	// MaxDepth bounds the nesting of declarations and of values.
 	MaxDepth = 100
+	// maxNameBytes bounds the full name of a declaration. The libraries copy it for each declaration within that one.
+	maxNameBytes = 1000
 )
 
 // Set holds the types of an API. It is safe for concurrent use.
@@ -88,6 +90,9 @@ func Link(files []*descriptorpb.FileDescriptorProto) (*Set, error) {
 			standard, _ := protoregistry.GlobalFiles.FindFileByPath(file.GetName())
 			file = protodesc.ToFileDescriptorProto(standard)
 		}
+		if err := checkNames(file); err != nil {
+			return nil, err
+		}
 		byName[file.GetName()] = file
 		if len(byName) > MaxFiles {
 			return nil, errTooManyFiles
@@ -104,6 +109,27 @@ func Link(files []*descriptorpb.FileDescriptorProto) (*Set, error) {
 		return nil, PlainError(err)
 	}
 	return &Set{Files: linked}, nil
+}
+
+// checkNames refuses a file in which a full name is longer than maxNameBytes.
+func checkNames(file *descriptorpb.FileDescriptorProto) error {
+	if len(file.GetPackage())+longestNameIn(file.ProtoReflect()) > maxNameBytes {
+		return fmt.Errorf("%.200s has a full name of more than %d bytes, which is the limit", file.GetName(), maxNameBytes)
+	}
+	return nil
+}
+
+// longestNameIn returns the length of the longest path of names within a declaration, with a dot before each name.
+func longestNameIn(declaration protoreflect.Message) (longest int) {
+	for field, value := range declaration.Range {
+		for i := 0; field.IsList() && field.Message() != nil && i < value.List().Len(); i++ {
+			inner := value.List().Get(i).Message()
+			if named, hasName := inner.Interface().(interface{ GetName() string }); hasName {
+				longest = max(longest, 1+len(named.GetName())+longestNameIn(inner))
+			}
+		}
+	}
+	return longest
 }
 
 // IsStandard reports whether an import names one of the files that come with protoc, which [Link] adds by itself.

@@ -33,8 +33,10 @@ func (l *loader) compile(names []string) (descriptors []*descriptorpb.FileDescri
 	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(c), MaxParallelism: 1}
 	files, err := compiler.Compile(context.Background(), slices.Sorted(maps.Keys(c.parsed))...)
 	if err != nil && len(c.missing) > 0 {
-		return nil, fmt.Errorf("%w; these imports were not found, so proto-paths may lack their directory: %.300s", err,
-			strings.Join(slices.Sorted(maps.Keys(c.missing)), ", "))
+		missing := slices.Sorted(maps.Keys(c.missing))
+		err = fmt.Errorf("%w; these imports were not found, so proto-paths may lack their directory: %.300s", err,
+			strings.Join(missing, ", "))
+		return nil, missingImports{err, missing}
 	}
 	if err != nil {
 		return nil, err
@@ -130,6 +132,11 @@ func parse(name string, text []byte) (result parser.Result, err error) {
 	if isNestedTooDeeply(text) {
 		return nil, fmt.Errorf("%s has more than %d levels of brackets, which is the limit", name, MaxDepth)
 	}
+	if edition := editionLine.FindSubmatch(text); edition != nil && string(edition[1]) > latestEdition {
+		return nil, fmt.Errorf("%s has the edition %s, but source files can be read only up to the edition %s: list a "+
+			"descriptor set from protoc --include_imports --descriptor_set_out under protos, or remove that key if the "+
+			"server has reflection", name, edition[1], latestEdition)
+	}
 	handler := reporter.NewHandler(nil)
 	defer func() {
 		// The parser panics when it continues after some syntax errors, such as a missing semicolon after "extensions".
@@ -141,6 +148,14 @@ func parse(name string, text []byte) (result parser.Result, err error) {
 	if err != nil {
 		return nil, err
 	}
+	// The validation builds every full name, so their lengths are checked before it.
+	result, err = parser.ResultFromAST(tree, false, handler)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkNames(result.FileDescriptorProto()); err != nil {
+		return nil, err
+	}
 	result, err = parser.ResultFromAST(tree, true, handler)
 	if err != nil {
 		return nil, err
@@ -148,6 +163,12 @@ func parse(name string, text []byte) (result parser.Result, err error) {
 	dropCustomOptions(result.FileDescriptorProto().ProtoReflect())
 	return result, nil
 }
+
+// latestEdition is the last edition that the parser knows.
+const latestEdition = "2023"
+
+// editionLine matches the first statement of a file if that states an edition, which is its group.
+var editionLine = lazy.Compile(`^\x{FEFF}?(?:\s|//.*\n|/\*(?s:.*?)\*/)*edition\s*=\s*["'](\d{4})["']`)
 
 var commentOrString = lazy.Compile(`//.*|/\*(?s:.*?)(?:\*/|\z)|"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?`)
 

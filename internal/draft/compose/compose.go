@@ -55,7 +55,7 @@ type Service struct {
 	Replicas            int
 	// IsOptional is true if only a profile starts the service.
 	IsOptional bool
-	// Unused names the keys that change how the program runs, but that a system file does not have.
+	// Unused names the keys and ports that change how the program runs, but that a system file does not have.
 	Unused []string
 }
 
@@ -113,8 +113,7 @@ func load(path string) (*Project, error) {
 		return nil, err
 	}
 	paths := []string{path}
-	extension := filepath.Ext(path)
-	if override := strings.TrimSuffix(path, extension) + ".override" + extension; files.Exists(override) {
+	if override := overrideOf(path); override != "" {
 		paths = append(paths, override)
 		vars.note("%s was merged into the compose file, as Compose does.", filepath.Base(override))
 	}
@@ -160,6 +159,23 @@ func load(path string) (*Project, error) {
 	return project, nil
 }
 
+// overrideOf returns the override file that Compose merges into a file, or else "". It may have either extension, and
+// beside a file with one of the usual names, either of these.
+func overrideOf(path string) string {
+	stems := []string{strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))}
+	if usual := []string{"compose", "docker-compose"}; slices.Contains(usual, stems[0]) {
+		stems = usual
+	}
+	for _, stem := range stems {
+		for _, extension := range []string{".yml", ".yaml"} {
+			if override := filepath.Join(filepath.Dir(path), stem+".override"+extension); files.Exists(override) {
+				return override
+			}
+		}
+	}
+	return ""
+}
+
 func convert(project *types.Project, from types.ServiceConfig) Service {
 	s := Service{
 		Name: from.Name, Hosts: hostsOf(from), Image: from.Image, Build: buildOf(project, from),
@@ -172,12 +188,18 @@ func convert(project *types.Project, from types.ServiceConfig) Service {
 		s.Command = nil
 	}
 	for _, port := range from.Ports {
+		if port.Protocol != "" && port.Protocol != "tcp" {
+			s.Unused = append(s.Unused, fmt.Sprintf("the port %d/%s", port.Target, port.Protocol))
+			continue
+		}
 		onHost, _ := strconv.Atoi(port.Published) // A range is no fixed number.
 		s.Ports = append(s.Ports, Port{Number: int(port.Target), OnHost: onHost, IsPublished: true})
 	}
 	for _, exposed := range from.Expose {
 		if number, err := strconv.Atoi(strings.TrimSuffix(exposed, "/tcp")); err == nil {
 			s.Ports = append(s.Ports, Port{Number: number})
+		} else {
+			s.Unused = append(s.Unused, "the port "+exposed)
 		}
 	}
 	if from.HealthCheck != nil {

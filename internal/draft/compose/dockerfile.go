@@ -1,7 +1,9 @@
 package compose
 
 import (
+	"encoding/json"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,9 +16,9 @@ type Dockerfile struct {
 	Volumes    []string
 	WorkingDir string
 	// CopiesContext is true if the image has the whole build context.
-	CopiesContext bool
-	// CommandLine has the words of ENTRYPOINT and CMD.
-	CommandLine []string
+	CopiesContext       bool
+	Exists              bool
+	entrypoint, command []string
 	// GoBuilds has the words of the instructions that compile Go, in any stage.
 	GoBuilds []string
 }
@@ -47,6 +49,7 @@ func ParseDockerfile(text, target string) Dockerfile {
 			base := stages[args[0]]
 			base.GoBuilds = d.GoBuilds
 			d = base
+			d.Exists = true
 			stage = args[len(args)-1]
 		case "EXPOSE":
 			for _, port := range args {
@@ -60,8 +63,10 @@ func ParseDockerfile(text, target string) Dockerfile {
 			d.Volumes = append(d.Volumes, args...)
 		case "WORKDIR":
 			d.WorkingDir = Absolute(d.WorkingDir, args[0])
-		case "ENTRYPOINT", "CMD":
-			d.CommandLine = append(d.CommandLine, args...)
+		case "ENTRYPOINT":
+			d.entrypoint = wordsOf(line)
+		case "CMD":
+			d.command = wordsOf(line)
 		case "RUN":
 			if goBuild.MatchString(line) {
 				d.GoBuilds = append(d.GoBuilds, args...)
@@ -69,6 +74,26 @@ func ParseDockerfile(text, target string) Dockerfile {
 		}
 	}
 	return d
+}
+
+// wordsOf returns the command line of an instruction, which is a list in JSON or a text for the shell.
+func wordsOf(instruction string) (words []string) {
+	text := strings.TrimSpace(strings.TrimSpace(instruction)[len(argument.FindString(instruction)):])
+	if json.Unmarshal([]byte(text), &words) != nil {
+		return []string{"/bin/sh", "-c", text}
+	}
+	return words
+}
+
+// CommandLine returns the command line with which a service runs this image.
+func (d Dockerfile) CommandLine(s Service) []string {
+	switch {
+	case len(s.Entrypoint) > 0:
+		return slices.Concat(s.Entrypoint, s.Command)
+	case len(s.Command) > 0:
+		return slices.Concat(d.entrypoint, s.Command)
+	}
+	return slices.Concat(d.entrypoint, d.command)
 }
 
 // Absolute resolves a path in a container with the working directory dir.

@@ -20,18 +20,13 @@ var (
 		`dashboard|proxy|gateway|lb|monitor|prometheus|grafana|builder|base|docs)[\d_-]*$`)
 	// ordinal matches what distinguishes the names of equal services: a number, or a last letter.
 	ordinal = lazy.Compile(`[-_.]?\d+|[-_.][a-zA-Z]$|[A-Z]$|^[a-z]$`)
-	// clusterWord matches words that suggest a member of a cluster.
-	clusterWord = lazy.Compile(`(?i)peer|join|cluster|member|quorum|seed|bootstrap`)
-	nonHost     = lazy.Compile(`[^\w.-]+`)
+	nonHost = lazy.Compile(`[^\w.-]+`)
 )
 
 // Nodes returns the services that most likely form the cluster, in the order of their numbers. The score compares them
 // with the nodes of another project. It is 0 if no service is a node.
 func (p *Project) Nodes() (nodes []Service, score int) {
-	candidates := lists.Filter(p.Services, func(s Service) bool {
-		isTool := s.Build.Context == "" && toolImage.MatchString(path.Base(s.Image))
-		return !isTool && !toolName.MatchString(s.Name) && s.Image+s.Build.Context != ""
-	})
+	candidates := lists.Filter(p.Services, Service.mayBeNode)
 	byStem := make(map[string][]Service)
 	for _, s := range candidates {
 		byStem[s.stem()] = append(byStem[s.stem()], s)
@@ -46,6 +41,9 @@ func (p *Project) Nodes() (nodes []Service, score int) {
 		if usual := lists.Filter(group, func(s Service) bool { return !s.IsOptional }); len(usual) > 1 {
 			group = usual
 		}
+		if linked := lists.Filter(group, func(s Service) bool { return s.isLinked(group) }); len(linked) > 1 {
+			group = lists.Filter(group, func(s Service) bool { return s.isLinked(group) || s.stem() == linked[0].stem() })
+		}
 		if points := rate(group); points > score {
 			nodes = group
 			score = points
@@ -53,6 +51,39 @@ func (p *Project) Nodes() (nodes []Service, score int) {
 	}
 	sortNodes(nodes)
 	return nodes, score
+}
+
+// Doubt returns why other services than the result of [Project.Nodes] may form the cluster, or else "".
+func (p *Project) Doubt(nodes []Service) string {
+	rivals := lists.Filter(p.Services, func(s Service) bool {
+		isNode := slices.ContainsFunc(nodes, func(node Service) bool { return node.Name == s.Name })
+		hasTwin := slices.ContainsFunc(p.Services, func(o Service) bool { return o.Name != s.Name && o.stem() == s.stem() })
+		return !isNode && s.mayBeNode() && (hasTwin || s.isLinked(nodes))
+	})
+	switch {
+	case len(rivals) > 0:
+		return "it may also need " + lists.Join(rivals, " and ", func(s Service) string { return s.Name })
+	case len(nodes) == 1 && nodes[0].Replicas < 2:
+		return "that is one service, so first give each node its own identity and its peers"
+	case !haveOneStem(nodes):
+		return "their names suggest different roles"
+	}
+	return ""
+}
+
+func (s Service) mayBeNode() bool {
+	isTool := s.Build.Context == "" && toolImage.MatchString(path.Base(s.Image))
+	return !isTool && !toolName.MatchString(s.Name) && s.Image+s.Build.Context != ""
+}
+
+// isLinked reports whether the service needs one of a group, or is needed by one.
+func (s Service) isLinked(group []Service) bool {
+	needsIt := func(other Service) bool { return len(other.Needed([]Service{s})) > 0 }
+	return len(s.Needed(group)) > 0 || slices.ContainsFunc(group, needsIt)
+}
+
+func haveOneStem(services []Service) bool {
+	return lists.All(services, func(s Service) bool { return s.stem() == services[0].stem() })
 }
 
 // stem identifies the services that have the same program, and the same name except for an ordinal.
@@ -90,14 +121,10 @@ func (s Service) settingNames() map[string]bool {
 	return names
 }
 
-// values returns the command line and the values of the variables as one text.
-func (s Service) values() string {
-	return strings.Join(slices.Concat(s.Entrypoint, s.Command, slices.Collect(maps.Values(s.Env))), " ")
-}
-
 // Needed returns the names of those other services on which the service depends, or whose hosts it names.
 func (s Service) Needed(services []Service) (names []string) {
-	mentioned := lists.Set(append(nonHost.Split(s.values(), -1), s.DependsOn...))
+	values := strings.Join(slices.Concat(s.Entrypoint, s.Command, slices.Collect(maps.Values(s.Env))), " ")
+	mentioned := lists.Set(append(nonHost.Split(values, -1), s.DependsOn...))
 	for _, other := range services {
 		if other.Name != s.Name && slices.ContainsFunc(other.Hosts, func(host string) bool { return mentioned[host] }) {
 			names = append(names, other.Name)
@@ -120,7 +147,6 @@ func rate(group []Service) (score int) {
 		{len(last.Needed(group)) > 0, 4},
 		{last.Build.Context != "", 5},
 		{strings.Contains(strings.ToLower(settings), "raft"), 2},
-		{clusterWord.MatchString(settings), 1},
 	} {
 		if sign.holds {
 			score += sign.points
@@ -132,7 +158,7 @@ func rate(group []Service) (score int) {
 // sortNodes orders services by their ordinals if their names have nothing else to tell them apart. Otherwise it keeps
 // the order of the file, except that a node which needs no other comes first.
 func sortNodes(nodes []Service) {
-	if lists.All(nodes, func(s Service) bool { return s.stem() == nodes[0].stem() }) {
+	if haveOneStem(nodes) {
 		slices.SortFunc(nodes, func(a, b Service) int {
 			return cmp.Or(len(a.Name)-len(b.Name), strings.Compare(a.Name, b.Name))
 		})

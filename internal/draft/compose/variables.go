@@ -32,6 +32,8 @@ type variables struct {
 	unset         map[string]bool
 	expandedBytes int
 	notes         []string
+	// isExample is true if the values come from an example of .env, in which an empty value is one to fill in.
+	isExample bool
 }
 
 var (
@@ -50,6 +52,7 @@ func readVariables(dir string) (*variables, error) {
 	for _, name := range []string{".env", ".env.example", ".env.sample"} {
 		found, err := v.readFile(filepath.Join(dir, name), v.values)
 		if err != nil || found {
+			v.isExample = name != ".env"
 			v.note("The variables of the compose file have their values from %s.", name)
 			return v, err
 		}
@@ -75,6 +78,7 @@ func (v *variables) readFile(path string, into map[string]string) (found bool, e
 	if err != nil {
 		return false, err
 	}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	v.expandedBytes += len(text)
 	err = dotenv.ParseWithFormat(strings.NewReader(text), path, into, func(name string) (string, bool) {
 		value, isSet := into[name]
@@ -104,11 +108,11 @@ func (v *variables) provide(name, value string, isSet bool, text string) (string
 	switch {
 	case v.expandedBytes > maxExpandedBytes:
 		return "", true
-	case isSet:
+	case isSet && (value != "" || !v.isExample):
 		return v.hide(name, value), true
 	case slices.ContainsFunc([]string{":-", "-", ":+", "+"}, hasDefault):
 		return "", false
-	case isSecret(name, "unknown"):
+	case !isSet && isSecret(name, "unknown"):
 		return placeholder("secret", name), true
 	}
 	v.unset[name] = true

@@ -36,3 +36,17 @@ func Watcher(ctx context.Context) func(Received) {
 	watcher, _ := ctx.Value(watcherKey{}).(func(Received))
 	return watcher
 }
+
+type statusWatcherKey struct{}
+
+// WatchStatuses returns a context whose requests for a status tell a function why their answer does not show whether
+// the node leads. The error is nil if it does. The function must be safe for concurrent use.
+func WatchStatuses(ctx context.Context, watcher func(error)) context.Context {
+	return context.WithValue(ctx, statusWatcherKey{}, watcher)
+}
+
+// StatusWatcher returns the function of [WatchStatuses], or nil.
+func StatusWatcher(ctx context.Context) func(error) {
+	watcher, _ := ctx.Value(statusWatcherKey{}).(func(error))
+	return watcher
+}

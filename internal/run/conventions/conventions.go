@@ -11,9 +11,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
 // Learner collects the answers of one cluster. The zero value is ready for use. Only the context of [Learner.Watch] is
@@ -41,17 +43,39 @@ const (
 // sample is an answer with its circumstances.
 type sample struct {
 	answers.Received
-	signs     []sign
-	outcomes  map[string]string
-	situation situation
+	// fields is the body if that is an object in JSON.
+	fields   map[string]any
+	signs    []sign
+	outcomes map[string]string
+	// mayHaveActed is true for an error whose words allow that the node has accepted the request.
+	mayHaveActed bool
+	situation    situation
 	// survey is the number of the survey that has read a written key with this answer, and otherwise 0.
 	survey int
 }
 
 func newSample(answer answers.Received) *sample {
 	answer.Body = []byte(secrets.Hide(string(answer.Body)))
-	return &sample{Received: answer, signs: signsOf(answer), outcomes: outcomesOf(answer)}
+	document, isJSON := jsondiff.Parse(answer.Body)
+	s := &sample{Received: answer, outcomes: outcomesOf(document)}
+	s.fields, _ = document.(map[string]any)
+	switch _, isText := document.(string); {
+	case len(answer.Body) > maxErrorBytes:
+	case isJSON && !isText:
+		s.signs = signsOfObject(s.fields)
+	default:
+		s.signs = signsOfBody(string(answer.Body))
+	}
+	// Only the texts count, because a field such as commit_index may be in every answer.
+	s.mayHaveActed = s.hasFailed() && afterAccepting.Match(fieldName.ReplaceAll(s.Body, nil))
+	return s
 }
+
+var (
+	// afterAccepting matches the words of a node that may have accepted a request before it failed.
+	afterAccepting = lazy.Compile(`(?i)lost|any ?more|no longer|step(ped|ping)|time[d _-]*out|deadline|commit|forward`)
+	fieldName      = lazy.Compile(`"\w+" *:`)
+)
 
 // hasFailed reports whether an answer looks like an error, whatever the rules of the file say.
 func (s *sample) hasFailed() bool {

@@ -214,3 +214,47 @@ func FuzzAnyAnswerGivesValidYAML(f *testing.F) {
 		}
 	})
 }
+
+func TestAProposalCoversEachCallThatCanHaveTheError(t *testing.T) {
+	type answer struct {
+		request, body, means string
+		situation
+	}
+	written := answer{"client.put", `{"meta":null}`, "ok", served}
+	refused := answer{"client.put", `{"meta":{"error":{"text":"full"}}}`, "ok", unexplained}
+	failed := answer{"client.put", `{"code":"FAILED"}`, "ok", unexplained}
+	read := answer{"client.get", `{"code":"OK","value":"1"}`, "ok", served}
+	readWithMeta := answer{"client.get", `{"meta":null,"value":"1"}`, "ok", served}
+	missing := answer{"client.get", `{"code":"NOT_FOUND"}`, notFound, ofMissingKey}
+	for name, c := range map[string]struct {
+		rulesOfGet string
+		answers    []answer
+		want       string
+	}{
+		"both calls have the field":     {"", []answer{written, refused, readWithMeta}, `get:.*"error".*put:.*"error"`},
+		"only one call has the field":   {"", []answer{written, refused, read}, `^client:\s+put:.*"error"`},
+		"no rule takes the errors":      {"{code: OK, means: ok}", []answer{read, failed}, "get:.*Answer.code"},
+		"a rule has decided the answer": {"{code: OK, match: NOT_FOUND, means: not-found}", []answer{read, missing}, "^$"},
+		"a rule would hide it":          {"{code: OK, means: fail}", []answer{read, failed}, `^client:\s+put:`},
+		"a rule takes all errors": {
+			`{code: OK, if: '{{ne .Answer.code "OK"}}', means: not-leader}`, []answer{read, failed}, `^client:\s+put:`,
+		},
+	} {
+		var l Learner
+		for _, a := range c.answers {
+			s := newSample(answers.Received{
+				Request: a.request, Status: answers.GRPCOK, Body: []byte(a.body), Means: a.means, IsStated: true,
+			})
+			s.situation = a.situation
+			l.samples = append(l.samples, s)
+		}
+		var file any
+		if err := yaml.Unmarshal([]byte("client: {get: {answers: ["+c.rulesOfGet+"]}}"), &file); err != nil {
+			t.Fatal(err)
+		}
+		lines, err := l.Lines(file)
+		if err != nil || !regexp.MustCompile("(?s)"+c.want).MatchString(lines) {
+			t.Errorf("%s: want %q: %v\n%s", name, c.want, err, lines)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
@@ -31,8 +32,8 @@ func (l *Learner) Lines(file any) (string, error) {
 	slices.Sort(requests)
 	for _, request := range slices.Compact(requests) {
 		own := at(&written, request, "answers").Content
-		if rules := l.rulesFor(request, slices.ContainsFunc(own, isGuard)); len(rules) > 0 {
-			*at(&proposed, request, "answers") = listOfRules(rules, own)
+		if list := listOfRules(l.rulesFor(request, slices.ContainsFunc(own, isGuard)), own); len(list.Content) > len(own) {
+			*at(&proposed, request, "answers") = list
 		}
 		if !strings.HasPrefix(request, "client.reads.") {
 			continue
@@ -83,10 +84,26 @@ func child(mapping *yaml.Node, name string) *yaml.Node {
 // isGuard reports whether a rule of the file tells a success from an error by the body.
 func isGuard(written *yaml.Node) bool {
 	hasCondition := child(written, "match").Value+child(written, "if").Value != ""
-	return hasCondition && slices.Contains([]string{"ok", unknown}, child(written, "means").Value)
+	means := child(written, "means").Value
+	excludesSuccess := negation.MatchString(child(written, "if").Value) && means != notFound
+	return excludesSuccess || hasCondition && (means == "ok" || means == unknown)
 }
 
-// listOfRules puts new rules among those of the file.
+// negation matches a condition that holds for every answer but some, such as one that compares a code with OK.
+var negation = lazy.Compile(`^\{\{-? *(ne|not) `)
+
+// hides reports whether a rule takes all the answers that a later one could match.
+func hides(earlier, later *yaml.Node) bool {
+	for pair := range slices.Chunk(earlier.Content, 2) {
+		isCondition := slices.Contains([]string{"status", "code", "match", "if"}, pair[0].Value)
+		if isCondition && child(withoutDefaults(later), pair[0].Value).Value != pair[1].Value {
+			return false
+		}
+	}
+	return true
+}
+
+// listOfRules puts new rules among those of the file. It leaves out a rule that an earlier one would hide.
 func listOfRules(rules []rule, written []*yaml.Node) yaml.Node {
 	list := lists.Map(written, withoutDefaults)
 	next := 0
@@ -100,6 +117,9 @@ func listOfRules(rules []rule, written []*yaml.Node) yaml.Node {
 		// A general rule must not take the answers of the file's rules for particular errors.
 		for r.means != notLeader && next < len(list) && !slices.Contains(r.precedes, child(list[next], "means").Value) {
 			next++
+		}
+		if slices.ContainsFunc(list[:next], func(earlier *yaml.Node) bool { return hides(earlier, entry) }) {
+			continue
 		}
 		list = slices.Insert(list, next, entry)
 		next++

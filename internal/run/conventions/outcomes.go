@@ -15,23 +15,24 @@ import (
 // A short test sees only a few of a server's errors. So this file describes its one success, and proposes a rule that
 // matches every other answer.
 
-var (
-	// outcomePath matches the paths of the fields that may say whether a request has succeeded.
-	outcomePath = lazy.Compile(`(?i)^([a-z]\w*\.)?(ok|success|status|ret|outcome|err|error|(status|err|error)?_?code)$`)
-	trueOrFalse = lazy.Compile(`^(true|false)$`)
-)
+var trueOrFalse = lazy.Compile(`^(true|false)$`)
 
-// outcomesOf returns the values of these fields by their paths.
-func outcomesOf(answer answers.Received) map[string]string {
+// outcomesOf returns the values of the fields in the top two levels that may say whether a request has succeeded, by
+// their paths.
+func outcomesOf(document any) map[string]string {
 	outcomes := make(map[string]string)
-	document, _ := jsondiff.Parse(answer.Body)
 	jsondiff.Scalars(jsondiff.Path{}, document, func(path jsondiff.Path, value string) {
-		if !path.InArray && outcomePath.MatchString(path.String()) {
+		name := path.Name()
+		isOutcome := successField.MatchString(name) || errorField.MatchString(name) || codeField.MatchString(name)
+		if isOutcome && !path.InArray && plainPath.MatchString(path.String()) {
 			outcomes[path.String()] = strings.Trim(value, `"`)
 		}
 	})
 	return outcomes
 }
+
+// plainPath matches the paths of at most two levels that a template can spell.
+var plainPath = lazy.Compile(`(?i)^([a-z]\w*\.)?[a-z]\w*$`)
 
 // generalRule returns a rule for all errors of a request that have the status of a success. It returns nil unless some
 // request has had such an error.
@@ -46,7 +47,10 @@ func (l *Learner) generalRule(request string) *rule {
 	var best *rule
 	most := 0
 	for _, r := range generalCandidates(successes[0], suspects) {
-		matched := lists.Filter(suspects, r.matches)
+		// An answer that a rule of this request has decided is no evidence that the request lacks one.
+		matched := lists.Filter(suspects, func(s *sample) bool {
+			return r.matches(s) && (s.Request != request || !s.IsStated || s.Means == "ok" || s.isTakenForAbsence())
+		})
 		isProven := slices.ContainsFunc(matched, (*sample).hasFailed)
 		if isProven && len(matched) > most && !slices.ContainsFunc(successes, r.matches) {
 			r.evidence = "An error has the status of a success: " + matched[0].quote()
@@ -56,6 +60,9 @@ func (l *Learner) generalRule(request string) *rule {
 	}
 	return best
 }
+
+// isTakenForAbsence reports whether a rule takes an answer for that of a missing key, although it may be another error.
+func (s *sample) isTakenForAbsence() bool { return s.Means == notFound && s.situation == atFollower }
 
 func generalCandidates(success *sample, suspects []*sample) (all []rule) {
 	for _, path := range slices.Sorted(maps.Keys(success.outcomes)) {
@@ -75,14 +82,13 @@ func generalCandidates(success *sample, suspects []*sample) (all []rule) {
 	// Other servers have a field only in their errors.
 	isTried := make(map[string]bool)
 	for _, s := range suspects {
-		if s.Status == answers.GRPCOK && s.Request != success.Request {
-			// Another method has other fields.
-			continue
-		}
-		for _, pattern := range s.patterns(hasError) {
-			if !isTried[pattern] {
-				isTried[pattern] = true
-				all = append(all, matching(s.Status, pattern, unknown))
+		for _, found := range s.signs {
+			// Another gRPC method can give the same error only if its answers have that field.
+			_, hasField := success.fields[found.field]
+			isPossible := hasField || s.Status != answers.GRPCOK || s.Request == success.Request
+			if found.kind == hasError && isPossible && !isTried[found.pattern] {
+				isTried[found.pattern] = true
+				all = append(all, matching(s.Status, found.pattern, unknown))
 			}
 		}
 	}

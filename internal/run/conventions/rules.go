@@ -117,16 +117,6 @@ func unmatched(samples []*sample, rules []rule) []*sample {
 
 func isRedirected(s *sample) bool { return errors.As(s.Err, new(*histories.NotLeader)) }
 
-// afterAccepting matches the words of a node that may have accepted a request before it failed.
-var afterAccepting = lazy.Compile(`(?i)lost|any ?more|no longer|step(ped|ping)|time[d _-]*out|deadline|commit|forward`)
-
-// mayHaveActed looks only at the texts of an answer, because a field such as commit_index may be in all of them.
-func (s *sample) mayHaveActed() bool {
-	return s.hasFailed() && afterAccepting.Match(fieldName.ReplaceAll(s.Body, nil))
-}
-
-var fieldName = lazy.Compile(`"\w+" *:`)
-
 // refusalRule returns the rule for an answer that a follower has given to this request, or to another one.
 func (l *Learner) refusalRule(s *sample) *rule {
 	isSettled := s.IsStated && s.Means == unknown && len(s.patterns(saysNotLeader)) == 0
@@ -135,7 +125,7 @@ func (l *Learner) refusalRule(s *sample) *rule {
 	}
 	others := l.where(s.Request, served, ofMissingKey)
 	// A wrong not-leader accuses a correct system, so the rule must not match the answer of a deposed leader.
-	others = append(others, lists.Filter(l.samples, (*sample).mayHaveActed)...)
+	others = append(others, lists.Filter(l.samples, func(other *sample) bool { return other.mayHaveActed })...)
 	evidence := "The follower " + s.quote()
 	if s.IsStated && s.Means == unknown {
 		evidence += "\nLeave this rule out if a deposed leader gives the same answer."
@@ -165,7 +155,7 @@ func isSpecific(pattern string) bool { return !vague.MatchString(pattern) }
 
 // absenceRule returns the rule for the answer to a read of a missing key.
 func (l *Learner) absenceRule(s *sample) *rule {
-	if s.Means == notFound || isRedirected(s) || len(s.patterns(saysNotLeader)) > 0 || s.mayHaveActed() {
+	if s.Means == notFound || isRedirected(s) || len(s.patterns(saysNotLeader)) > 0 || s.mayHaveActed {
 		return nil
 	}
 	patterns := lists.Filter(s.patterns(hasText, isEmpty), isSpecific)
@@ -185,7 +175,7 @@ func (l *Learner) absenceRule(s *sample) *rule {
 // errorRule returns the rule for an error that counts as a success, or for a refusal that does not say its reason.
 func (l *Learner) errorRule(s *sample) *rule {
 	others := l.where(s.Request, served, ofMissingKey)
-	isSuccess := s.Means == "ok" || s.Means == notFound && s.situation == atFollower
+	isSuccess := s.Means == "ok" || s.isTakenForAbsence()
 	switch {
 	case s.situation == atFollower && (isSuccess || !s.IsStated) && !isRedirected(s):
 		evidence := "The follower " + s.quote() +

@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
 )
 
 // sign is a part of an answer by which a rule can recognize it.
@@ -19,6 +18,8 @@ type sign struct {
 	kind signKind
 	// pattern is a regular expression of the body.
 	pattern string
+	// field is the outermost field that has the sign, or "" if the body is a text.
+	field string
 }
 
 type signKind int
@@ -35,10 +36,14 @@ const (
 	isEmpty
 )
 
+// codeNames are the names of fields whose value is one of a few codes.
+const codeNames = `status|code|status[_-]?code|ret|outcome`
+
 var (
 	errorField   = lazy.Compile(`(?i)^(err|errors?|exception|failure)([_-]?(msg|message|code|no|text))?$`)
 	successField = lazy.Compile(`(?i)^(is[_-]?)?(ok|success(ful)?|succeed(ed)?|status|accepted)$`)
-	outcomeField = lazy.Compile(`(?i)^(status|result|code|status[_-]?code|ret|outcome|type|message|msg|reason|detail)$`)
+	codeField    = lazy.Compile(`(?i)^(` + codeNames + `)$`)
+	outcomeField = lazy.Compile(`(?i)^(` + codeNames + `|result|type|message|msg|reason|detail)$`)
 	leaderField  = lazy.Compile(`(?i)leader|redirect`)
 	valueField   = lazy.Compile(`(?i)^(found|exists?|present|val|value|data|result)$`)
 	// harmless matches the values with which a field for errors says that there is none.
@@ -49,32 +54,30 @@ var (
 	variable = lazy.Compile(`\S*\d\S*|[^\w :,.-]`)
 )
 
-// signsOf returns the signs in the top two levels of an answer. Anything deeper is taken for data.
-func signsOf(answer answers.Received) []sign {
-	if len(answer.Body) > maxErrorBytes {
-		return nil
-	}
-	document, isJSON := jsondiff.Parse(answer.Body)
-	if _, isText := document.(string); isJSON && !isText {
-		return signsOfObject(document, true)
-	}
-	text := strings.TrimSpace(string(answer.Body))
+// signsOfBody returns the signs of an answer in text.
+func signsOfBody(text string) []sign {
+	text = strings.TrimSpace(text)
 	found := signsOfText(text)
 	if word := errorWords.FindStringSubmatch(text); word != nil {
-		found = append(found, sign{hasError, word[2]})
+		found = append(found, sign{kind: hasError, pattern: word[2]})
 	}
 	if text == "" {
-		found = append(found, sign{isEmpty, `^\s*$`})
+		found = append(found, sign{kind: isEmpty, pattern: `^\s*$`})
 	}
 	return found
 }
 
-func signsOfObject(value any, isTop bool) (found []sign) {
-	object, _ := value.(map[string]any)
+// signsOfObject returns the signs in the top two levels of an answer. Anything deeper is taken for data.
+func signsOfObject(object map[string]any) (found []sign) {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		found = append(found, signsOfField(name, object[name])...)
-		if isTop {
-			found = append(found, signsOfObject(object[name], false)...)
+		signs := signsOfField(name, object[name])
+		inner, _ := object[name].(map[string]any)
+		for _, innerName := range slices.Sorted(maps.Keys(inner)) {
+			signs = append(signs, signsOfField(innerName, inner[innerName])...)
+		}
+		for _, s := range signs {
+			s.field = name
+			found = append(found, s)
 		}
 	}
 	return found
@@ -83,7 +86,7 @@ func signsOfObject(value any, isTop bool) (found []sign) {
 func signsOfField(name string, value any) (found []sign) {
 	add := func(holds bool, kind signKind, pattern string) {
 		if holds {
-			found = append(found, sign{kind, `"` + regexp.QuoteMeta(name) + `": *` + pattern})
+			found = append(found, sign{kind: kind, pattern: `"` + regexp.QuoteMeta(name) + `": *` + pattern})
 		}
 	}
 	isError := errorField.MatchString(name)
@@ -123,11 +126,11 @@ func signsOfField(name string, value any) (found []sign) {
 
 func signsOfText(text string) (found []sign) {
 	if phrase := cmp.Or(answers.NotLeader.FindString(text), redirect.FindString(text)); phrase != "" {
-		found = append(found, sign{saysNotLeader, phrase})
+		found = append(found, sign{kind: saysNotLeader, pattern: phrase})
 	}
 	longest := slices.MaxFunc(variable.Split(text, -1), func(a, b string) int { return len(a) - len(b) })
 	if phrase := strings.Trim(longest, " :,.-"); len(phrase) > 2 {
-		found = append(found, sign{hasText, regexp.QuoteMeta(phrase)})
+		found = append(found, sign{kind: hasText, pattern: regexp.QuoteMeta(phrase)})
 	}
 	return found
 }

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -32,6 +34,30 @@ type watchedNode struct {
 	lastHasLeader bool
 }
 
+// roleField collects whether the statuses have the field by which a system file recognizes a leader.
+type roleField struct {
+	mu      sync.Mutex
+	isFound bool
+	missing error
+}
+
+func (r *roleField) note(missing error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isFound = r.isFound || missing == nil
+	r.missing = missing
+}
+
+// lack returns an error that names the field if no status has had it.
+func (r *roleField) lack() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isFound {
+		return nil
+	}
+	return r.missing
+}
+
 // explainNoLeader returns an error if a majority of the started nodes answers, but none of them leads or knows a
 // leader. Without that evidence it returns nil.
 func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes []string) error {
@@ -42,7 +68,8 @@ func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes 
 	if s.Statuses.Ask == nil {
 		describe = s.describeRefusals
 	}
-	evidence, witness := describe(ctx, nodes)
+	var roles roleField
+	evidence, witness := describe(answers.WatchStatuses(ctx, roles.note), nodes)
 	if evidence == "" {
 		return nil
 	}
@@ -55,6 +82,13 @@ func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes 
 	detail := logTail(ctx, launcher, witness)
 	if last := s.lastError(witness); last != nil {
 		detail = ": " + probe.ShortText(last) + detail
+	}
+	if lack := roles.lack(); lack != nil {
+		// A server may also omit the field until it leads, unless it has served a request that only seems to have failed.
+		hasServed := errors.As(s.lastError(witness), new(answers.Unreadable))
+		err := fmt.Errorf("%w. %s does not serve requests %s after its start (%s)%s", lack, witness, s.Limit,
+			stall.ReadyLimitKey, detail)
+		return &NodeError{Leaderless: !hasServed, BriefLeaders: reelected != "", Err: err}
 	}
 	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
 		s.Limit, stall.ReadyLimitKey, evidence, witness, detail)

@@ -66,7 +66,8 @@ func (h *hosts) Listen(node, port string) string {
 	return net.JoinHostPort(h.network.IP(node).String(), strconv.Itoa(number))
 }
 
-// findFixedPorts notes the ports that the program does not learn from its adapter.
+// findFixedPorts notes the ports that the program does not learn from its adapter. All ports of an image are fixed, as
+// in its containers, because its settings may have their numbers in plain text.
 func (h *hosts) findFixedPorts(adapter systems.System) {
 	first := h.names[0]
 	process := adapter.Process(h, first)
@@ -74,9 +75,10 @@ func (h *hosts) findFixedPorts(adapter systems.System) {
 	for _, file := range process.Files {
 		told += " " + file.Text
 	}
+	hasImage := systems.CapabilitiesOf(adapter).Image != ""
 	for _, port := range h.ports {
 		_, number, _ := net.SplitHostPort(h.Listen(first, port.Name))
-		if !strings.Contains(told, number) {
+		if hasImage || !strings.Contains(told, number) {
 			h.fixedPorts[port.Name] = port.Number
 		}
 	}

@@ -1,0 +1,123 @@
+package draft
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// storeWith returns a file with a store. The arguments are added to its service, its messages and its top.
+func storeWith(methods, read, answer, rest string) string {
+	return "\n== kv.proto\nsyntax = \"proto3\"; " + rest + `
+service KV { rpc Get(Read) returns (Reply); rpc Put(Write) returns (Reply); ` + methods + `}
+message Read { string key = 1; ` + read + `}
+message Write { string key = 1; string value = 2; }
+message Reply { string value = 1; ` + answer + "}\n"
+}
+
+// nodesWith returns a compose file with three nodes that have these keys, and further services.
+func nodesWith(keys, others string) string {
+	return "\n== compose.yaml\nservices:\n  s1: &node {volumes: [/data], " + keys + "}\n  s2: *node\n  s3: *node\n" + others
+}
+
+const (
+	linked  = "image: kv, environment: {PEERS: 's1:70,s2:70,s3:70'}, ports: [80]"
+	built   = "build: ., environment: {PEERS: 's1:70,s2:70,s3:70'}, ports: [80]"
+	program = "\npackage main\nfunc main() {}\n"
+	module  = "\n== go.mod\n== cmd/kv/main.go" + program
+	twoDirs = "== a/t.proto\nmessage T {}\n== b/t.proto\nmessage T {}"
+)
+
+// choice has a repository, a pattern that its draft or its notes must have, and perhaps one that they must not have.
+type choice struct{ archive, want, not string }
+
+func testChoices(t *testing.T, choices map[string]choice) {
+	t.Helper()
+	for name, c := range choices {
+		drafted, err := draftOf(t, c.archive)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		text := commentOrBlank.ReplaceAllString(drafted.Text, "") + strings.Join(drafted.Notes, "\n")
+		if !regexp.MustCompile(c.want).MatchString(text) || c.not != "" && regexp.MustCompile(c.not).MatchString(text) {
+			t.Errorf("%s: want %q and not %q in\n%s", name, c.want, c.not, text)
+		}
+	}
+}
+
+func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
+	store := storeWith("", "", "", "")
+	testChoices(t, map[string]choice{
+		"nothing is open": {nodesWith(linked, "") + store, `method: KV/Get`, "FILL-IN"},
+		"two compose files": {
+			nodesWith(linked, "") + strings.Replace(nodesWith(linked, ""), "compose", "compose.chaos", 1),
+			`confirm-compose-file: .*compose.yaml has.*compose.chaos.yaml`, "confirm-services",
+		},
+		"a second group":   {nodesWith(linked, "  m1: {image: m}\n  m2: {image: m}"), `confirm-services: .*m1 and m2`, ""},
+		"a single service": {"== compose.yaml\nservices: {kv: {build: .}}", `confirm-services: .*one service`, ""},
+		"a lone server": {
+			nodesWith(linked, "  alone: {image: kv, environment: {PEERS: ''}}"), `come from s1, s2 and s3 in`, "confirm-",
+		},
+		"hosts that wait": {nodesWith("image: debian, command: sleep infinity", ""), `start: \[FILL-IN`, "args:"},
+		"two programs":    {module + "== cmd/router/main.go" + program, `package: FILL-IN\(./cmd/kv or ./cmd/router\)`, ""},
+		"a client and a plugin": {
+			module + "== cmd/client/main.go" + program + "== plugin/p.go\npackage main", "package: ./cmd/kv\n", "",
+		},
+		"the image names the program": {
+			nodesWith(built, "") + module + "== cmd/router/main.go" + program + store +
+				"== Dockerfile\nFROM go\nRUN go build ./cmd/router\nENTRYPOINT [\"/router\", \"a b\"]\nCMD [\"-v\"]",
+			`package: ./cmd/router\s+start:\s+- /router\s+- 'a b'\s+- -v`, "FILL-IN",
+		},
+		"a script starts the program": {
+			nodesWith(built, "") + module + "== Dockerfile\nFROM go\nCMD ./run.sh", `package: FILL-IN\(./cmd/kv once`, "",
+		},
+		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
+		"a port for HTTP beside gRPC": {
+			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,
+			`client: {number: 90`, "",
+		},
+		"two flags with ports": {
+			module + `var a = flag.String("api", ":80", "a")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
+			`ports: {client: {number: 8080}, peer:`, "",
+		},
+	})
+}
+
+func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
+	testChoices(t, map[string]choice{
+		"two reads":    {storeWith("rpc StrongGet(Read) returns (Reply);", "", "", ""), `\(KV/StrongGet or KV/Get\)`, ""},
+		"a stale read": {storeWith("rpc GetStale(Read) returns (Reply);", "", "", ""), `method: KV/Get\n`, ""},
+		"half a store": {storeWith("", "", "", "service A { rpc Get(Read) returns (Reply); }"), `method: KV/Get\n`, "A/Get"},
+		"a strict level": {
+			storeWith("", "Level how = 2;", "", "enum Level { ANY = 0; STRONG = 1; }"), `"how": "STRONG"`, "body: .*FILL-IN",
+		},
+		"unknown levels": {
+			storeWith("", "L level = 2;", "", "enum L { ONE = 0; ALL = 1; }"), `"level": FILL-IN\("ONE" or "ALL"\)`, "",
+		},
+		"a table":           {storeWith("", "string table = 2;", "", ""), `"table": FILL-IN`, ""},
+		"an error message":  {storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, ""},
+		"a numeric code":    {storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, ""},
+		"a flag of success": {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
+		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `if: 'FILL-IN\(.*Answer.leader`, ""},
+	})
+}
+
+func TestFilesAreReadAsTheirToolsReadThem(t *testing.T) {
+	variable := nodesWith("image: kv, environment: {A: '${A}'}", "")
+	importing := storeWith("", "T t = 2;", "", `import "t.proto";`)
+	testChoices(t, map[string]choice{
+		"a port for UDP": {nodesWith("image: kv, ports: [80, 53/udp]", ""), `not used: the port 53/udp`, "number: 53"},
+		"an empty placeholder": {
+			nodesWith("image: kv, environment: {A: '${TOKEN}', B: '${B:-b}'}", "") + "== .env.example\nTOKEN=\nB=",
+			`A: 'FILL-IN.*\s+B: b\n`, "",
+		},
+		"an empty value":   {variable + "== .env\nA=", `A: ''`, ""},
+		"carriage returns": {variable + "== .env\n# note\rA=a\rB=b", `A: a\n`, ""},
+		"an override file": {
+			variable + "== compose.override.yml\nservices: {s1: &n {image: new}, s2: *n, s3: *n}", `image: new`, "",
+		},
+		"an import in two places": {importing + twoDirs, `proto-paths: \[FILL-IN\(a or b\)\]`, ""},
+		"a buf workspace":         {importing + twoDirs + "\n== buf.yaml\nmodules: [{path: b}]", `proto-paths: \[b\]`, ""},
+		"an old buf workspace":    {importing + twoDirs + "\n== buf.work.yaml\ndirectories: [a]", `proto-paths: \[a\]`, ""},
+	})
+}
