@@ -71,6 +71,12 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		"a script starts the program": {
 			nodesWith(built, "") + module + "== Dockerfile\nFROM go\nCMD ./run.sh", `package: FILL-IN\(./cmd/kv once`, "",
 		},
+		"an advertised port": {
+			nodesWith("image: kv, environment: {ADVERTISE: ':70'}, ports: [80]", ""), `peer: {number: 70, peer: true}`, "",
+		},
+		"a node that joins later": {
+			nodesWith(linked, "  s4: {image: kv, environment: {PEERS: ''}}"), `cluster-sizes: \[FILL-IN\(4 if`, "",
+		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
 			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,
@@ -93,6 +99,11 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"unknown levels": {
 			storeWith("", "L level = 2;", "", "enum L { ONE = 0; ALL = 1; }"), `"level": FILL-IN\("ONE" or "ALL"\)`, "",
+		},
+		"a bare value": {
+			strings.Replace(storeWith("", "", "", `import "google/protobuf/wrappers.proto";`), "(Reply)",
+				"(google.protobuf.StringValue)", 1),
+			`means: ok, value: body`, "",
 		},
 		"a table":           {storeWith("", "string table = 2;", "", ""), `"table": FILL-IN`, ""},
 		"an error message":  {storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, ""},

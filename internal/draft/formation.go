@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"fmt"
 	"maps"
 	"net"
 	"regexp"
@@ -81,7 +82,7 @@ func (w *writer) writeFormation(c *cluster) {
 		w.Nodes = len(c.nodes)
 		w.note("Pass --nodes %d to a run, because the draft cannot extend %s to more nodes.", w.Nodes, few(c.fixed))
 		w.section("The draft cannot extend %s beyond the nodes in %s.", few(c.fixed), c.source)
-		w.line("cluster-sizes: [%d]", w.Nodes)
+		w.line("cluster-sizes: [%s]", gap(fmt.Sprint(w.Nodes, " if all of these services are members from the start")))
 	}
 	switch forming := c.formingService(); {
 	case forming != nil:

@@ -40,7 +40,7 @@ var (
 	clientWord   = lazy.Compile(`(?i)client|http|api|rest|public|web`)
 	grpcWord     = lazy.Compile(`(?i)grpc|client`)
 	httpWord     = lazy.Compile(`(?i)http|rest|web|gateway`)
-	peerWord     = lazy.Compile(`(?i)raft.?(port|addr|bind|listen|adv|\b)|peer|cluster|gossip|serf|p2p|internal|\brpc`)
+	peerWord     = lazy.Compile(`(?i)raft.?(port|addr|bind|listen|\b)|adverti|peer|cluster|gossip|serf|p2p|internal|\brpc`)
 	sideWord     = lazy.Compile(`(?i)metric|prom|debug|pprof|jmx|jdwp|monitor|admin|dashboard`)
 	foreignWord  = lazy.Compile(`(?i)redis|postgres|mysql|mongo|jaeger|otel|smtp|(ex|re|sup|trans|im)port\W*$`)
 	announceWord = lazy.Compile(`(?i)public|advertise|external`)
@@ -64,7 +64,7 @@ func (c *cluster) findPorts(a *api) []*port {
 		case p.servesPeers() && !hasPeer:
 			p.Name = "peer"
 			hasPeer = true
-		case p.servesPeers() || p.words != "" && !allEqual(p.Numbers) || i < maxOtherPorts:
+		case p.servesPeers() || p.words != "" && !allEqual(p.Numbers) || i < maxNamed: // A range would fill the draft.
 			p.Name = fmt.Sprint("port-", p.Numbers[0])
 		}
 	}
@@ -72,9 +72,6 @@ func (c *cluster) findPorts(a *api) []*port {
 	c.Ports = lists.Map(ports, func(p *port) pattern.Port { return p.Port })
 	return ports
 }
-
-// maxOtherPorts keeps a published range of ports from filling the draft.
-const maxOtherPorts = 6
 
 func (p *port) servesPeers() bool { return p.isDialed || peerWord.MatchString(p.words) }
 

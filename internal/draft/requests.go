@@ -169,9 +169,12 @@ func rulesOfGet(m method) (rules []string) {
 		means := gap("not-found if only a missing key gives this answer; otherwise not-leader")
 		rules = append(rules, rule("not .Answer."+success.path, means))
 	}
-	found := outer.find(foundField, protoreflect.BoolKind)
 	value := answer.find(valueField)
-	switch {
+	selector := value.path
+	switch found := outer.find(foundField, protoreflect.BoolKind); {
+	case m.Output().ParentFile().Package() == "google.protobuf":
+		selector = "body" // In JSON, a type such as StringValue is the bare value.
+		rules = append(rules, rule("not .Answer", "not-found"))
 	case found != nil:
 		rules = append(rules, rule("not .Answer."+found.path, "not-found"))
 	case value.HasPresence() && value.top() == value.path:
@@ -179,7 +182,6 @@ func rulesOfGet(m method) (rules []string) {
 	default:
 		rules = append(rules, rule("not .Answer."+value.top(), "not-found"))
 	}
-	selector := value.path
 	if value.Kind() == protoreflect.BytesKind {
 		selector += " | base64"
 	}

@@ -141,7 +141,7 @@ func (p selector) text(found any) (string, error) {
 	if !p.base64 {
 		return text, nil
 	}
-	data, err := base64.StdEncoding.DecodeString(text)
+	data, err := base64.StdEncoding.DecodeString(strings.Trim(text, `"`)) // A whole body may be a string in JSON.
 	return string(data), err
 }
 

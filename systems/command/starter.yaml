@@ -22,8 +22,8 @@ files:
 
 # The ports that a node binds. Clients use "client". "peer: true" marks a port for other nodes.
 ports:
-  client: {number: 8080}
-  peer: {number: 8081, peer: true}
+  client: {number: FILL-IN(such as 8080)}
+  peer: {number: FILL-IN(such as 8081), peer: true}
 
 # The command line of a node. Each argument is a template; empty ones are omitted.
 #   {{.Node}} n1, n2 …    {{.Index}} 0, 1 …    {{.Dir}} the node's directory
@@ -60,7 +60,7 @@ client:
     path: FILL-IN(such as /kv/{{path .Key}})
     answers:
       - {status: 200, means: ok, value: FILL-IN(such as body)}
-      - {status: 404, means: not-found}
+      - {status: FILL-IN(such as 404), means: not-found}
       - {status: 503, means: not-leader} # a read has no effect, so it is safe to send it to another node
   put:
     method: FILL-IN(such as PUT)

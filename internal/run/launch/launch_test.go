@@ -298,3 +298,20 @@ func TestAFailedStartShowsTheProcessWithoutItsSecrets(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAStatusWithoutTheFieldForTheRoleIsNamed(t *testing.T) {
+	for want, missing := range map[string]error{"no field role": errors.New("no field role"), "no node leads": nil} {
+		synctest.Test(t, func(t *testing.T) {
+			system := probe.System{Adapter: puts{put: func(context.Context) error { return errors.New("500") }}}
+			system.Can.Status = func(ctx context.Context, _ clusters.Cluster, _ string) (histories.Status, error) {
+				if watcher := answers.StatusWatcher(ctx); watcher != nil {
+					watcher(missing)
+				}
+				return histories.Status{Role: "follower"}, nil
+			}
+			if err := newStarter(system).Start(t.Context(), started{}); err == nil || !strings.HasPrefix(err.Error(), want) {
+				t.Errorf("want %q: %v", want, err)
+			}
+		})
+	}
+}
