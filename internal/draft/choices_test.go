@@ -77,6 +77,10 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		"a node that joins later": {
 			nodesWith(linked, "  s4: {image: kv, environment: {PEERS: ''}}"), `cluster-sizes: \[FILL-IN\(4 if`, "",
 		},
+		"peers that only the program knows": {
+			"== compose.yaml\nservices: {a1: {image: a, command: -p 81}, a2: {image: a, command: -p 82}}",
+			`client: {number: FILL-IN\(81 once`, "",
+		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
 			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,

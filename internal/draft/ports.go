@@ -56,14 +56,12 @@ func (c *cluster) findPorts(a *api) []*port {
 		numbers := lists.Map(ports, func(p *port) string { return strconv.Itoa(p.Numbers[0]) })
 		ports = slices.Insert(ports, 0, &port{Port: pattern.Port{Numbers: make([]int, len(c.nodes))}, candidates: numbers})
 	}
-	hasPeer := false
 	for i, p := range ports {
 		switch {
 		case i == 0:
 			p.Name = "client"
-		case p.servesPeers() && !hasPeer:
+		case p.servesPeers() && !slices.ContainsFunc(ports, (*port).isNamedPeer):
 			p.Name = "peer"
-			hasPeer = true
 		case p.servesPeers() || p.words != "" && !allEqual(p.Numbers) || i < maxNamed: // A range would fill the draft.
 			p.Name = fmt.Sprint("port-", p.Numbers[0])
 		}
@@ -73,6 +71,7 @@ func (c *cluster) findPorts(a *api) []*port {
 	return ports
 }
 
+func (p *port) isNamedPeer() bool { return p.Name == "peer" }
 func (p *port) servesPeers() bool { return p.isDialed || peerWord.MatchString(p.words) }
 
 // mayServeClients reports whether nothing shows that the port has another purpose or another protocol.
@@ -278,7 +277,7 @@ func (c *cluster) replaceLoopback(ports []*port) {
 func (w *writer) writePorts(c *cluster, ports []*port) {
 	w.section("The ports come from %s. Clients use the one named client, and peer: true marks those that the nodes "+
 		"use among themselves. In a run all nodes use the numbers of the first.", c.source)
-	peer := ports[max(0, slices.IndexFunc(ports, func(p *port) bool { return p.Name == "peer" }))]
+	peer := ports[max(0, slices.IndexFunc(ports, (*port).isNamedPeer))]
 	w.line(commaHint, peer.Name)
 	w.line("ports:")
 	for _, p := range ports {
@@ -288,8 +287,9 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 		} else {
 			w.comment("  ", "This port occurs in %s.", few(p.sources))
 		}
-		if !allEqual(p.Numbers) && p.words == "" && !c.mentions(number) {
-			number = gap(number + " once every node binds it; the services have different numbers that no setting names")
+		// Unless the settings name the peers, the program learns their numbers elsewhere, and a run cannot change them.
+		if !allEqual(p.Numbers) && (!peer.isDialed || p.words == "" && !c.mentions(number)) {
+			number = gap(number + " once every node binds it and its peers know that; each service has another number")
 		}
 		if p.servesPeers() || p == peer {
 			number += ", peer: true"
