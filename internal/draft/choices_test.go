@@ -81,6 +81,10 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			"== compose.yaml\nservices: {a1: {image: a, command: -p 81}, a2: {image: a, command: -p 82}}",
 			`client: {number: FILL-IN\(81 once`, "",
 		},
+		"an ID that no peer lists": {
+			"== compose.yaml\nservices: {a1: {image: a, command: -p a2:70 -i a1}, a2: {image: a, command: -p a1:70 -i a2}}",
+			`FILL-IN\({{.Node}} if`, "",
+		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
 			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,

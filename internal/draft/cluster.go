@@ -3,6 +3,7 @@ package draft
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -214,6 +215,12 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 		w.note("The services list their peers in %s in different orders, but the draft sorts them.", name)
 	}
 	c.knowsPeers = c.knowsPeers || strings.Contains(t.Text, ".Peers") || strings.Contains(t.Text, ".Others")
+	// Unless the peers list it as an ID too, a host's name may be a word that the program expects.
+	asID := regexp.MustCompile(regexp.QuoteMeta(c.Names[len(c.Names)-1]) + `($|[^:\w.-]|:\D)`)
+	isListed := slices.ContainsFunc(c.settings(), func(other setting) bool { return asID.MatchString(other.texts[0]) })
+	if before, isName := strings.CutSuffix(t.Text, "{{.Node}}"); isName && !isListed {
+		t.Text = before + gaps.Mark("{{.Node}} if any name or the host will do; otherwise a template for "+few(c.Names))
+	}
 	if len(lists.Set(loopback.FindAllString(t.Text, -1))) > 1 {
 		// Each node has a network of its own in a run, so such a list cannot lead to its peers.
 		t.Text = loopback.ReplaceAllString(t.Text, gaps.Mark("$0; or the .Dial of a node if it means one"))

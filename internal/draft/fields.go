@@ -117,15 +117,12 @@ func (f field) enumValues() (names []string) {
 // may be wrong. Otherwise it returns "".
 func (f field) usualValue() string {
 	isStrict := func(name string) bool { return strictWord.MatchString(name) && !weakWord.MatchString(name) }
-	isBool := f.Kind() == protoreflect.BoolKind
 	values := f.enumValues()
 	best := rank(values, isStrict)
 	hasStrictValue := slices.ContainsFunc(values, isStrict)
 	switch {
-	case isBool && isStrict(string(f.Name())):
+	case f.Kind() == protoreflect.BoolKind && isStrict(string(f.Name())):
 		return "true"
-	case isBool && f.is(weakWord):
-		return ""
 	case hasStrictValue && len(best) == 1:
 		return strconv.Quote(best[0])
 	case f.is(requestField):

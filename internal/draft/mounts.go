@@ -159,8 +159,7 @@ func (w *writer) addConfigsBelow(c *cluster, target string, dirs []string) (isRe
 
 // writeData writes the directory for durable data. It prefers a volume, and among several the one that a setting names.
 func (w *writer) writeData(c *cluster, volumes []string) {
-	configured, name := c.configuredData()
-	origin := "a volume in " + c.source
+	configured, isNamed := c.configuredData()
 	isConfigured := func(volume string) bool {
 		_, isBelow := below(volume, c.absolute(configured[0]))
 		return isBelow
@@ -168,12 +167,10 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 	volumes = lists.Filter(volumes, func(volume string) bool {
 		return isConfigured(volume) || !logWord.MatchString(volume) || dataWord.MatchString(volume)
 	})
-	if len(volumes) == 0 && name != "" {
-		origin = name + " in " + c.source
+	if len(volumes) == 0 && isNamed {
 		volumes = []string{c.absolute(c.unifyPaths(configured))}
 	}
 	if len(volumes) == 0 {
-		origin = "VOLUME in the Dockerfile"
 		volumes = lists.Filter(c.dockerfile.Volumes, path.IsAbs)
 	}
 	if len(volumes) == 0 {
@@ -183,16 +180,15 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 		return
 	}
 	best := rank(volumes, isConfigured, dataWord.MatchString)
-	w.section("Disk faults reach this directory, which comes from %s. A run does not use the data of Compose.", origin)
+	w.section("Disk faults reach this directory, which %s or its Dockerfile names. A run starts without data.", c.source)
 	w.line("data: %s", choose(best))
 	if len(volumes) > 1 {
 		w.note("Disk faults reach only one of %s. A run mounts nothing at the others.", few(volumes))
 	}
 }
 
-// configuredData returns the data directory that a setting gives to each node, and the name of that setting. Without
-// one, the name is empty and the directory is the root.
-func (c *cluster) configuredData() (dirs []string, name string) {
+// configuredData returns the data directory that a setting gives to each node, or else the root.
+func (c *cluster) configuredData() (dirs []string, isNamed bool) {
 	isResolvable := c.nodes[0].WorkingDir+c.dockerfile.WorkingDir != ""
 	for _, s := range c.settings() {
 		dirs = nil
@@ -207,8 +203,8 @@ func (c *cluster) configuredData() (dirs []string, name string) {
 			}
 		}
 		if len(dirs) == len(c.nodes) {
-			return dirs, s.label()
+			return dirs, true
 		}
 	}
-	return []string{"/"}, ""
+	return []string{"/"}, false
 }
