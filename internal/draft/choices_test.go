@@ -90,7 +90,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,
 			`client: {number: 90`, "",
 		},
-		"two flags with ports": {
+		"a flag with a port for Raft": {
 			module + `var a = flag.String("api", ":80", "a")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
 			`ports: {client: {number: 8080}, peer:`, "",
 		},
@@ -113,11 +113,16 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 				"(google.protobuf.StringValue)", 1),
 			`means: ok, value: body`, "",
 		},
-		"a table":           {storeWith("", "string table = 2;", "", ""), `"table": FILL-IN`, ""},
-		"an error message":  {storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, ""},
-		"a numeric code":    {storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, ""},
-		"a flag of success": {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
-		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `if: 'FILL-IN\(.*Answer.leader`, ""},
+		"a code beside a text": {
+			storeWith("", "", "C code = 2; string error = 3;", "enum C { OK = 0; NO_KEY = 1; }"),
+			`Answer.code\)+}}', means: not-found`, "",
+		},
+		"a server without gRPC": {storeWith("", "", "", "") + "== app.py\n@app.get('/kv')", "confirm-protos", ""},
+		"a table":               {storeWith("", "string table = 2;", "", ""), `"table": FILL-IN`, ""},
+		"an error message":      {storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, ""},
+		"a numeric code":        {storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, ""},
+		"a flag of success":     {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
+		"only a leader":         {storeWith("", "", "string leader = 2;", ""), `if: 'FILL-IN\(.*Answer.leader`, ""},
 	})
 }
 

@@ -83,6 +83,11 @@ func (list fields) find(name *lazy.Regexp, kinds ...protoreflect.Kind) *field {
 // isOuter reports whether a field describes the whole answer, because it is at its top or in a header.
 func (f field) isOuter() bool { return f.top() == f.path || headerField.MatchString(f.path) }
 
+// isReason reports whether a field says why a request has failed.
+func (f field) isReason() bool {
+	return f.isScalar() && (f.is(errorField) && f.Kind() == protoreflect.StringKind || f.is(codeField) && f.Enum() != nil)
+}
+
 func (list fields) outer() fields { return lists.Filter(list, field.isOuter) }
 
 // top returns the name of the outermost field in the path.

@@ -81,8 +81,7 @@ func (w *writer) writeFormation(c *cluster) {
 	if len(c.fixed) > 0 {
 		w.Nodes = len(c.nodes)
 		w.note("Pass --nodes %d to a run, because the draft cannot extend %s to more nodes.", w.Nodes, few(c.fixed))
-		w.section("The draft cannot extend %s beyond the nodes in %s.", few(c.fixed), c.source)
-		w.line("cluster-sizes: [%s]", gap(fmt.Sprint(w.Nodes, " if all of these services are members from the start")))
+		w.line("\ncluster-sizes: [%s]", gap(fmt.Sprint(w.Nodes, " if all of these services are members from the start")))
 	}
 	switch forming := c.formingService(); {
 	case forming != nil:

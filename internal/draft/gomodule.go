@@ -29,9 +29,8 @@ type goProgram struct {
 type goFlag struct{ file, name, details string }
 
 var (
-	// portFlag matches the name and the details of a flag whose default is a port of the node.
-	portFlag          = lazy.Compile(`(?i)^\S*port "?\d{2,5}"?,|^\S+ "[\w.]*:\d+",`)
-	remoteFlag        = lazy.Compile(`(?i)join|seed|leader|peers|advertise`)
+	// raftPortFlag matches the name and the details of a flag whose default is a port for Raft alone.
+	raftPortFlag      = lazy.Compile(`(?i)^raft\W?(addr\w*|port|bind|listen)? "?([\w.]*:)?\d{2,5}"?,`)
 	mainFunction      = lazy.Compile(`(?m)^func main\(\)`)
 	serverName        = lazy.Compile(`(?i)serve|node|daemon|d$`)
 	helperPath        = lazy.Compile(`(?i)client|cli\b|ctl|bench|test|tool|script|demo|gen\b|load|example|dashboard|board`)
@@ -150,15 +149,13 @@ func (w *writer) writeProcess(p *goProgram, a *api) {
 func (w *writer) writeUsualPorts(flags []goFlag, a *api) string {
 	const shared = "{client: {number: 8080, peer: true}}"
 	const separate = "{client: {number: 8080}, peer: {number: 8081, peer: true}}"
-	ports := lists.Filter(flags, func(f goFlag) bool {
-		return portFlag.MatchString(f.name+" "+f.details) && !remoteFlag.MatchString(f.name) && !sideWord.MatchString(f.name)
-	})
+	isRaftPort := func(f goFlag) bool { return raftPortFlag.MatchString(f.name + " " + f.details) }
 	w.section("A run chooses free ports if it must, so pass them to the node.")
 	switch {
 	case a.isStore() && slices.Contains(a.raftServices, a.puts[0].Parent()):
 		w.line("ports: %s", shared)
 		return "client"
-	case a.isStore() && len(a.raftServices) == 0 || !a.isStore() && len(ports) > 1:
+	case a.isStore() && len(a.raftServices)+len(flags) == 0, slices.ContainsFunc(flags, isRaftPort):
 		w.line("ports: %s", separate)
 	default:
 		w.line("ports: %s", gap(separate+"; or "+shared+" if clients and peers share a port"))

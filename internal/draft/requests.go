@@ -21,12 +21,9 @@ func (w *writer) writeClient(a *api) {
 	switch {
 	case w.client.Keys != "":
 		w.line("\n%s", strings.TrimSpace(w.client.Keys))
-		if a != nil {
-			w.listMethods(a.all, "Without a client program, the file could call these gRPC methods:")
-		}
 	case a.isStore():
-		if path := a.puts[0].ParentFile().Path(); w.repo.servesTests(filepath.Join(filepath.Dir(w.path), path)) {
-			w.confirm("protos", "the nodes serve the methods of %s, which may belong to a test or an example", path)
+		if w.repo.servesTests(filepath.Join(filepath.Dir(w.path), a.files[0])) || w.repo.speaksOnlyHTTP() {
+			w.confirm("protos", "the nodes serve the methods of %s; it may be unused or belong to an example", a.files[0])
 		}
 		w.writeGRPC(a)
 	case a != nil:
@@ -74,6 +71,17 @@ func (w *writer) writeHTTP() {
 var routeDefinition = lazy.Compile(`(?i)(?:Handle(?:Func)?|route|Mapping|createContext|[._](?:get|put|post))\(\s*` +
 	`["']((?:[A-Z]+ )?/[\w/{}<>:.*-]*)["']`)
 
+// speaksOnlyHTTP reports whether the source has routes, but never mentions gRPC.
+func (r *repository) speaksOnlyHTTP() (hasRoutes bool) {
+	for _, text := range r.serverSources(r.root) {
+		if strings.Contains(strings.ToLower(text), "grpc") || strings.Contains(text, "tonic::") {
+			return false
+		}
+		hasRoutes = hasRoutes || routeDefinition.MatchString(text)
+	}
+	return hasRoutes
+}
+
 // listRoutes lists the paths that the source seems to serve.
 func (w *writer) listRoutes() {
 	listed := 0
@@ -93,9 +101,7 @@ func (w *writer) writeGRPC(a *api) {
 	w.section("These files declare the gRPC methods below: see docs/grpc.md.")
 	w.line("protos: %s", flowList(a.files))
 	if len(a.importPaths) > 0 {
-		paths := lists.Map(a.importPaths, choose)
-		slices.Sort(paths)
-		w.line("proto-paths: [%s]", strings.Join(slices.Compact(paths), ", "))
+		w.line("proto-paths: [%s]", strings.Join(lists.Union(lists.Map(a.importPaths, choose), nil), ", "))
 	}
 	w.section("The purposes of the methods and their fields are guessed from their names. " + aboutAnswers)
 	w.line("client:")
@@ -161,7 +167,7 @@ func rulesOfGet(m method) (rules []string) {
 	answer := fieldsOf(m.Output())
 	outer := answer.outer()
 	rules = refusalRules(answer, "not-leader")
-	if reason := reasonIn(outer); reason != nil {
+	for _, reason := range lists.Filter(outer, field.isReason) {
 		rules = append(rules, rule(fmt.Sprintf(isKeyMissing, reason.path), "not-found"))
 	}
 	rules = append(rules, failureRules(answer, withLeader("not-leader", outer))...)
@@ -194,8 +200,7 @@ func rulesOfPut(m method) (rules []string) {
 	answer := fieldsOf(m.Output())
 	refused := gap("not-leader if such a write never takes effect; otherwise unknown")
 	rules = refusalRules(answer, refused)
-	reason := reasonIn(answer.outer())
-	if reason != nil && len(rules) == 0 {
+	for _, reason := range lists.Filter(answer.outer(), field.isReason) {
 		condition := fmt.Sprintf("match %q .Answer.%s", answers.NotLeader.String(), reason.path)
 		rules = append(rules, rule(condition, refused))
 	}
@@ -217,16 +222,12 @@ func refusalRules(answer fields, means string) []string {
 		}
 	}
 	outer := answer.outer()
-	if hint := outer.find(hintField); hint != nil && reasonIn(outer) == nil && outer.find(successField) == nil {
+	hint := outer.find(hintField)
+	if hint != nil && !slices.ContainsFunc(outer, field.isReason) && outer.find(successField) == nil {
 		condition := gap("the condition of a refusal, perhaps with .Answer." + hint.path + "; or remove this rule")
 		return []string{fmt.Sprintf("code: OK, if: %s, means: %s", condition, withLeader(means, answer))}
 	}
 	return nil
-}
-
-// reasonIn returns the field that says why a request has failed, or nil.
-func reasonIn(answer fields) *field {
-	return cmp.Or(answer.find(errorField, protoreflect.StringKind), answer.find(codeField, protoreflect.EnumKind))
 }
 
 // withLeader returns the end of a rule for a follower's refusal.

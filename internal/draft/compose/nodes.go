@@ -137,7 +137,6 @@ func (s Service) Needed(services []Service) (names []string) {
 func rate(group []Service) (score int) {
 	last := group[len(group)-1]
 	size := max(len(group), last.Replicas)
-	settings := strings.Join(slices.Collect(maps.Keys(last.settingNames())), " ") + " " + last.Name
 	for _, sign := range []struct {
 		holds  bool
 		points int
@@ -146,7 +145,6 @@ func rate(group []Service) (score int) {
 		{size > 2, 4},
 		{len(last.Needed(group)) > 0, 4},
 		{last.Build.Context != "", 5},
-		{strings.Contains(strings.ToLower(settings), "raft"), 2},
 	} {
 		if sign.holds {
 			score += sign.points
