@@ -118,7 +118,6 @@ func (w *writer) isInImage(dir string, c *cluster) bool {
 // writeProcess writes the keys that start a node without a compose file. The program and the API may be nil.
 func (w *writer) writeProcess(p *goProgram, a *api) {
 	start := "[" + gap("the command line of a node") + "]"
-	var flags []goFlag
 	if p == nil {
 		w.section("Neither a compose file nor a Go module says how a node is built. These files are copied to each node.")
 		w.line("files: [{from: %s}]", gap("the program or its directory"))
@@ -126,9 +125,8 @@ func (w *writer) writeProcess(p *goProgram, a *api) {
 	} else {
 		program := w.writeBuild(p)
 		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("the arguments of a node"))
-		flags = p.flags
 	}
-	peer := w.writeUsualPorts(flags, a)
+	peer := w.writeUsualPorts(p, a)
 	w.section(`Each argument is a template, such as '--id={{.Node}}', '--listen={{.Listen "client"}}' or ` +
 		`'--data={{.Dir}}/data'. A file with template: true can use the same names.`)
 	w.line(commaHint, peer)
@@ -145,17 +143,18 @@ func (w *writer) writeProcess(p *goProgram, a *api) {
 	w.line(formHint)
 }
 
-// writeUsualPorts writes the ports of a node, and returns the name of the port for peers. The API may be nil.
-func (w *writer) writeUsualPorts(flags []goFlag, a *api) string {
+// writeUsualPorts writes the ports of a node, and returns the name of the port for peers. Its arguments may be nil.
+func (w *writer) writeUsualPorts(p *goProgram, a *api) string {
 	const shared = "{client: {number: 8080, peer: true}}"
 	const separate = "{client: {number: 8080}, peer: {number: 8081, peer: true}}"
 	isRaftPort := func(f goFlag) bool { return raftPortFlag.MatchString(f.name + " " + f.details) }
+	hasOwnTransport := p != nil && p.oneAddressLibrary != ""
 	w.section("A run chooses free ports if it must, so pass them to the node.")
 	switch {
-	case a.isStore() && slices.Contains(a.raftServices, a.puts[0].Parent()):
+	case a.isStore() && slices.Contains(a.raftServices, a.puts[0].Parent()) && !hasOwnTransport:
 		w.line("ports: %s", shared)
 		return "client"
-	case a.isStore() && len(a.raftServices)+len(flags) == 0, slices.ContainsFunc(flags, isRaftPort):
+	case p == nil && a.isStore() && len(a.raftServices) == 0, p != nil && slices.ContainsFunc(p.flags, isRaftPort):
 		w.line("ports: %s", separate)
 	default:
 		w.line("ports: %s", gap(separate+"; or "+shared+" if clients and peers share a port"))

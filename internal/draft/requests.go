@@ -253,7 +253,7 @@ func failureRules(answer fields, means string) (rules []string) {
 			rules = append(rules, rule(".Answer."+f.path, means))
 		case f.is(codeField) && f.isScalar() && f.Kind() != protoreflect.BoolKind:
 			successes := rank(f.enumValues(), successValue.MatchString)
-			success := gaps.Mark(cmp.Or(oneOf(successes), "the value that means success"))
+			success := gaps.Mark(cmp.Or(oneOf(successes), "the code of a success") + "; a missing key needs an earlier rule")
 			if len(successes) == 1 {
 				success = successes[0]
 			}
