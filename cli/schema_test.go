@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -88,6 +89,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 			rest, _ := fs.ReadFile(checkout, shared) // without it the file is invalid
 			text = append(text, rest...)
 		}
+		text = []byte(gaps.WithExamples(string(text)))
 		if kind := kindOf(text); kind != "" {
 			seen[kind]++
 			if err := validate(kind, text); err != nil {
