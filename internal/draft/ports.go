@@ -278,6 +278,7 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 	w.section("The ports come from %s. Clients use the one named client, and peer: true marks those that the nodes "+
 		"use among themselves. In a run all nodes use the numbers of the first.", c.source)
 	peer := ports[max(0, slices.IndexFunc(ports, (*port).isNamedPeer))]
+	namesPeers := slices.ContainsFunc(ports, func(p *port) bool { return p.isDialed })
 	w.line(commaHint, peer.Name)
 	w.line("ports:")
 	for _, p := range ports {
@@ -288,7 +289,7 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 			w.comment("  ", "This port occurs in %s.", few(p.sources))
 		}
 		// Unless the settings name the peers, the program learns their numbers elsewhere, and a run cannot change them.
-		if !allEqual(p.Numbers) && (!peer.isDialed || p.words == "" && !c.mentions(number)) {
+		if !allEqual(p.Numbers) && (!namesPeers || p.words == "" && !c.mentions(number)) {
 			number = gap(number + " once every node binds it and its peers know that; each service has another number")
 		}
 		if p.servesPeers() || p == peer {
