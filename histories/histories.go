@@ -161,7 +161,7 @@ type Event struct {
 	Key      string  // the object; empty if there is only one
 	Value    Value   // argument on Invoke, result on OK; completions of writes repeat the argument
 	Revision int64   // on OK, and if Refused: the revision, index or fencing token in the response; 0: none
-	Node     string  // the node that received the request, or that was observed
+	Node     string  // the node that was asked, on a completion the one that answered, or that was observed
 	Error    string  // the reason for Fail or Info
 	Attempts int     // how often the client sent the request for this operation; 0: once
 	Fault    *Fault  // of the nemesis only

@@ -97,6 +97,15 @@ var laterEvidence = map[checkers.Anomaly]string{
 	checkers.DivergedReplica: "after a wait, the nodes still returned different values",
 }
 
+// laterEvidenceOf returns what proves the anomaly of a violation besides the operations of its proof, if anything does.
+func laterEvidenceOf(v checkers.Violation) string {
+	if len(v.Lacking) == 0 {
+		return laterEvidence[v.Anomaly]
+	}
+	return "after a wait, " + lists.And(checkers.NodesOf(v.Lacking)) + " still returned the older value, and another " +
+		"node the newer one"
+}
+
 // reasons explains by their labels why the operations of a short proof are not linearizable. It returns nothing if the
 // proof has no steps.
 func reasons(v checkers.Violation) (list []string) {
@@ -110,7 +119,7 @@ func reasons(v checkers.Violation) (list []string) {
 			list = append(list, step.Reason())
 		}
 	}
-	if later := laterEvidence[v.Anomaly]; later != "" && len(list) > 0 {
+	if later := laterEvidenceOf(v); later != "" && len(list) > 0 {
 		list = append(list, later)
 	}
 	return list

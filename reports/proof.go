@@ -37,7 +37,7 @@ type rowView struct {
 func (v violationView) HasReasons() bool { return len(reasons(v.Violation)) > 0 }
 
 // LaterEvidence returns what proves the anomaly besides the steps.
-func (v violationView) LaterEvidence() string { return capitalized(laterEvidence[v.Anomaly]) }
+func (v violationView) LaterEvidence() string { return capitalized(laterEvidenceOf(v.Violation)) }
 
 // precedence is a step of a proof, with its letter in the diagram and the indices of its operations in order of their
 // calls.

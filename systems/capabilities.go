@@ -195,6 +195,9 @@ type CapableClient interface {
 type ClientCapabilities struct {
 	// Attempts returns how many times the last operation was sent, for clients that retry.
 	Attempts func() int
+	// AnsweredBy returns the node that has answered the last operation, for clients that retry on other nodes or
+	// follow redirects. It returns "" if no node has answered, or if the client does not know which one has.
+	AnsweredBy func() string
 	// Stay makes a client that retries on other nodes use only its own node from now on. The final reads need
 	// it, to check that each node answers.
 	Stay func()

@@ -8,31 +8,32 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// anomalyOf returns the anomaly that the core of a violation proves, if any. subject is as in [checkers.Violation].
-func (c *Checker) anomalyOf(prefix illegalPrefix, core []histories.Operation) (_ checkers.Anomaly, subject *int) {
+// nameAnomaly enters in a violation the anomaly that its core proves, if any, and the operations that it is about.
+func (c *Checker) nameAnomaly(found *checkers.Violation, prefix illegalPrefix) {
+	core := found.Core
 	switch d := prefix.decided; {
 	case len(core) == 0 || d.method == ByPorcupine || d.method == BySearch:
 	case d.method == ByRevisions:
+		found.Anomaly = checkers.WrongRevision
 		if later := core[len(core)-1]; later.F == "read" && later.Revision < core[0].Revision {
-			return checkers.StaleRead, nil
+			found.Anomaly = checkers.StaleRead
 		}
-		return checkers.WrongRevision, nil
 	case d.method == ByOrder && d.core != nil:
-		return c.Object.anomalyOf(d.why, lastStarted(core)), nil
+		found.Anomaly = c.Object.anomalyOf(d.why, lastStarted(core))
 	case c.Object == Mutex && d.method == ByValues:
 		if lastStarted(core).F == "acquire" && len(core) > 1 {
-			return checkers.LockOverlap, nil
+			found.Anomaly = checkers.LockOverlap
 		}
 	case c.Object == Register && len(core) <= smallCore:
 		v := &registerViolation{core: core, all: prefix.key.operations, cluster: prefix.key.cluster}
 		v.text()
+		found.Anomaly = v.anomaly
+		found.Lacking = v.lacking
 		at := slices.IndexFunc(core, func(op histories.Operation) bool { return op.Invoked == v.subject.Invoked })
 		if v.anomaly != "" && at >= 0 {
-			subject = &at
+			found.Subject = &at
 		}
-		return v.anomaly, subject
 	}
-	return "", nil
 }
 
 // anomalyOf names the reason why the last operation on a list, a set, a counter or a queue is impossible.

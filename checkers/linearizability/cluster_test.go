@@ -64,3 +64,17 @@ func TestAWriteIsLostIfOnlyTheLeaderAnswersReadsAndLacksIt(t *testing.T) {
 		}
 	}
 }
+
+func TestADivergedReplicaIsTheNodeThatLacksTheValueInTheEnd(t *testing.T) {
+	const staleOnN2 = "p1 n1 write 1\np1 ok\np1 n1 write 2\np1 ok\np2 n2 read\np2 ok 1\nwait\n"
+	for want, lastReads := range map[string]string{
+		" on n1": "p1 n1 read\np1 ok 1\np2 n2 read\np2 ok 2\n",
+		" on n2": "p1 n1 read\np1 ok 2\np2 n2 read\np2 ok 1\n",
+	} {
+		result := ofRegisters().Check(t.Context(), &checkers.Run{History: script(t, staleOnN2+lastReads)})
+		f := checkers.Conflicts(result)[0].Finding()
+		if f.Name != "Diverged replica" || f.Place != want {
+			t.Errorf("got %s%s, want a diverged replica%s", f.Name, f.Place, want)
+		}
+	}
+}

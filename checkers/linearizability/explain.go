@@ -85,7 +85,7 @@ func (c *Checker) explainAll(
 		default:
 			v.Order = s.reversed(prefix, v.Core)
 		}
-		v.Anomaly, v.Subject = c.anomalyOf(prefix, v.Core)
+		c.nameAnomaly(&v, prefix)
 		if i < maxPictures {
 			v.Picture = s.checker.draw(s, prefix, core)
 		}

@@ -61,6 +61,7 @@ func (v *registerViolation) cause(c *conflict) string {
 	switch {
 	case there && later.quiet && v.diverged(later):
 		v.anomaly = checkers.DivergedReplica
+		v.lacking = v.stillOld(later)
 		return fmt.Sprintf("a replica has diverged, because the last reads, more than %s later, returned %s: %s",
 			consistency.Convergence, later.byNode(), fact)
 	case there:
@@ -147,14 +148,25 @@ func (v *registerViolation) newer(c *conflict, value histories.Value) bool {
 
 // diverged reports whether one node still returned the old value after a wait, and another one a newer value.
 func (v *registerViolation) diverged(later *laterValues) bool {
-	var old, newer bool
+	var newer bool
 	for node, op := range later.last() {
 		if node != "" && v.lag.IsExceeded(later.c.again, op) {
-			old = old || op.Output.String() == later.c.old.name
 			newer = newer || v.newer(later.c, op.Output)
 		}
 	}
-	return old && newer
+	return newer && len(v.stillOld(later)) > 0
+}
+
+// stillOld returns the last read of each node that still returned the old value after a wait, sorted by node.
+func (v *registerViolation) stillOld(later *laterValues) (reads []histories.Operation) {
+	last := later.last()
+	for _, node := range slices.Sorted(maps.Keys(last)) {
+		op := last[node]
+		if node != "" && v.lag.IsExceeded(later.c.again, op) && op.Output.String() == later.c.old.name {
+			reads = append(reads, op)
+		}
+	}
+	return reads
 }
 
 // last returns the last operation on each node.

@@ -21,6 +21,7 @@ type registerViolation struct {
 	// What text has recognised, and the operation that it is about.
 	anomaly checkers.Anomaly
 	subject histories.Operation
+	lacking []histories.Operation // as in [checkers.Violation]
 }
 
 func (v *registerViolation) text() string {

@@ -23,10 +23,11 @@ import (
 // to the next node.
 type connection struct {
 	refclient.Client
-	thread   *thread
-	home     string
-	pinned   bool // uses no other node
-	attempts int
+	thread     *thread
+	home       string
+	pinned     bool // uses no other node
+	attempts   int
+	answeredBy string
 }
 
 func newClient(t *thread, home string, pinned bool) *connection {
@@ -49,8 +50,9 @@ func (c *connection) Perform(ctx context.Context, op workloads.Op) clientloop.An
 	if op.Node != "" && op.Node != c.home {
 		c = newClient(c.thread, op.Node, true)
 	}
+	c.answeredBy = ""
 	reply, err := workloads.PerformWith(ctx, c.thread.cluster.options.Workload, c, op)
-	return clientloop.Answer{Reply: reply, Err: err, Node: c.home, Attempts: c.attempts}
+	return clientloop.Answer{Reply: reply, Err: err, Node: c.home, Attempts: c.attempts, AnsweredBy: c.answeredBy}
 }
 
 // Close does nothing: a connection has no resources.
@@ -60,6 +62,7 @@ func (c *connection) Close() error { return nil }
 func (c *connection) Do(ctx context.Context, command kv.Command, stale bool) (kv.Result, error) {
 	c.Sequence++
 	c.attempts = 0
+	c.answeredBy = ""
 	q := replica.Request{Command: command}
 	cluster := c.thread.cluster
 	nodes, attempts := cluster.options.Nodes, 2
@@ -79,7 +82,12 @@ func (c *connection) Do(ctx context.Context, command kv.Command, stale bool) (kv
 	return refclient.Retry(ctx, attempts, func(attempt int) (kv.Result, error) {
 		deadline, _ := ctx.Deadline()
 		share := (deadline.Sub(Epoch) - cluster.now) / time.Duration(attempts-attempt)
-		return c.try(nodes[(slices.Index(nodes, c.home)+attempt)%len(nodes)], share, q)
+		node := nodes[(slices.Index(nodes, c.home)+attempt)%len(nodes)]
+		result, err := c.try(node, share, q)
+		if refclient.IsAnswer(err) {
+			c.answeredBy = node
+		}
+		return result, err
 	})
 }
 

@@ -44,6 +44,8 @@ type answer struct {
 	Revision int64           `json:"revision"`
 	Attempts int             `json:"attempts"`
 	Error    string          `json:"error"`
+	// AnsweredBy is the name or the address of the node that has answered, if the program went on to another one.
+	AnsweredBy string `json:"answered-by"`
 
 	// The rest describes a node, in answers to the operations status and state.
 	Leader string `json:"leader"` // its name or address; also with not-leader
@@ -97,22 +99,23 @@ const (
 // not answer in time is replaced by a new process. No operation is sent before the program is ready, because
 // its start-up time must not count as the latency of the system under test.
 type programClient struct {
-	spec     *Spec
-	system   *System
-	node     string
-	cluster  clusters.Cluster
-	argv     []string
-	nodeAt   func(leader string) string
-	ready    func(context.Context) error // as in a [client]
-	tlsDir   string                      // has the files of .TLS until Close; empty: there are none
-	unusable error                       // why the program cannot be started
-	omitted  *omissions                  // of all clients of the system
-	process  *clientProcess
-	tokens   map[string]int64 // of the locks that the client has acquired
-	asked    int
-	attempts int
-	last     answer // to the last operation
-	lastLine []byte // that answer as it was printed
+	spec       *Spec
+	system     *System
+	node       string
+	cluster    clusters.Cluster
+	argv       []string
+	nodeAt     func(leader string) string
+	ready      func(context.Context) error // as in a [client]
+	tlsDir     string                      // has the files of .TLS until Close; empty: there are none
+	unusable   error                       // why the program cannot be started
+	omitted    *omissions                  // of all clients of the system
+	process    *clientProcess
+	tokens     map[string]int64 // of the locks that the client has acquired
+	asked      int
+	attempts   int
+	answeredBy string
+	last       answer // to the last operation
+	lastLine   []byte // that answer as it was printed
 }
 
 // clientProcess is a running client program.
@@ -130,6 +133,7 @@ type clientProcess struct {
 func (c *programClient) Capabilities() systems.ClientCapabilities {
 	can := systems.ClientCapabilities{
 		Attempts: func() int { return c.attempts }, Documented: c.spec.documented(), Continue: c.takeTokens,
+		AnsweredBy: func() string { return c.answeredBy },
 	}
 	if c.spec.Status != nil && c.spec.Status.Program {
 		can.Status = c.status
@@ -194,6 +198,7 @@ func (s *System) stateByProgram(ctx context.Context, c clusters.Cluster, node st
 
 func (c *programClient) perform(ctx context.Context, r request) (histories.Reply, error) {
 	c.attempts = 1
+	c.answeredBy = ""
 	if err := c.start(ctx); err != nil {
 		return histories.Reply{}, histories.Definite(err)
 	}
@@ -281,6 +286,9 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	}
 	if c.last = a; a.Attempts > 0 {
 		c.attempts = a.Attempts
+	}
+	if a.AnsweredBy != "" {
+		c.answeredBy = c.nodeAt(a.AnsweredBy)
 	}
 	c.omitted.noteOnLock(r, a)
 	value, err := answerValue(r, a.Value)

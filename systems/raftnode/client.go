@@ -25,10 +25,12 @@ import (
 // client is the client of one process. It sends the commands of a [refclient.Client] over HTTP.
 type client struct {
 	refclient.Client
-	web       *web.Client
-	addresses []string // of all nodes, the client's own first
-	retries   int
-	attempts  int
+	web        *web.Client
+	addresses  []string // of all nodes, the client's own first
+	nodes      []string // in the order of addresses
+	retries    int
+	attempts   int
+	answeredBy string
 }
 
 func newClient(c clusters.Cluster, node string, retries int) (*client, error) {
@@ -44,7 +46,9 @@ func newClient(c clusters.Cluster, node string, retries int) (*client, error) {
 	client := &client{web: web.New(), retries: retries}
 	client.Transport, client.ID = client, session
 	for i := range nodes {
-		client.addresses = append(client.addresses, c.Dial(clusters.Client, nodes[(at+i)%len(nodes)], clientPort))
+		next := nodes[(at+i)%len(nodes)]
+		client.nodes = append(client.nodes, next)
+		client.addresses = append(client.addresses, c.Dial(clusters.Client, next, clientPort))
 	}
 	return client, nil
 }
@@ -156,6 +160,7 @@ func encodeTransaction(c kv.Command) map[string]any {
 func (c *client) Capabilities() systems.ClientCapabilities {
 	return systems.ClientCapabilities{
 		Attempts:   func() int { return c.attempts },
+		AnsweredBy: func() string { return c.answeredBy },
 		Stay:       func() { c.addresses = c.addresses[:1] },
 		Rewind:     c.Rewind,
 		Continue:   c.takeOverSession,
@@ -221,8 +226,13 @@ func (f *compactedError) Unwrap() error { return f.error }
 func (c *client) do(ctx context.Context, method, path string, body map[string]any) (answer, error) {
 	c.Sequence++
 	c.attempts = 0
+	c.answeredBy = ""
 	return refclient.Retry(ctx, c.retries+1, func(attempt int) (answer, error) {
-		return c.try(ctx, attempt, method, path, body)
+		got, err := c.try(ctx, attempt, method, path, body)
+		if refclient.IsAnswer(err) {
+			c.answeredBy = c.nodes[attempt%len(c.addresses)]
+		}
+		return got, err
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -61,6 +62,9 @@ func (v Violation) symptom() Symptom {
 	}
 	// A title with more than two nodes would tell nothing, and a write that is applied twice is so on every node.
 	switch nodes := NodesOf(suspects); {
+	case len(v.Lacking) > 0:
+		s.Suspects = nodes
+		s.Place = " on " + lists.And(nodes)
 	case v.Anomaly != AppliedTwice && (len(nodes) == 1 || len(nodes) == 2):
 		s.Suspects = nodes
 		s.Place = " on " + strings.Join(nodes, " or ")

@@ -67,6 +67,9 @@ type Violation struct {
 	// Subject is the index in Core of the operation that the anomaly is about, such as the stale read or the lost write.
 	// If it is nil, that is the operation that returned at At.
 	Subject *int `json:"subject,omitempty"`
+	// Lacking has, for a [DivergedReplica], the last read of each node that still returned the older value. The node of
+	// the stale read in Core need not be among them, because it may have caught up.
+	Lacking []histories.Operation `json:"lacking,omitempty"`
 }
 
 // Anomaly is what the proof of a [Violation] shows.

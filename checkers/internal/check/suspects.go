@@ -20,11 +20,15 @@ func (v Violation) SubjectOperation() (op histories.Operation, known bool) {
 }
 
 // Suspects returns the operations of a violation whose answers may be the wrong one, beginning with its subject. It
-// returns none if the violation has no subject.
+// returns none if the violation has no subject. For a diverged replica they are the reads that show which nodes lack
+// the newer value.
 //
 // The answer that completes a violation need not be wrong. If two writes are concurrent, a deposed leader can return
 // the older value, which is still legal. Only the next read, which a correct node answers, makes the history illegal.
 func (v Violation) Suspects() []histories.Operation {
+	if len(v.Lacking) > 0 {
+		return v.Lacking
+	}
 	subject, known := v.SubjectOperation()
 	if !known {
 		return nil

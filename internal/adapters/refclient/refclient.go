@@ -46,7 +46,7 @@ func Retry[T any](ctx context.Context, attempts int, try func(attempt int) (T, e
 	for attempt := 0; attempt < attempts && (attempt == 0 || ctx.Err() == nil); attempt++ {
 		result, err := try(attempt)
 		switch {
-		case err == nil, errors.As(err, new(*histories.Refusal)):
+		case IsAnswer(err):
 			return result, err
 		case histories.Outcome(err) != histories.Fail:
 			indeterminate = errors.Join(indeterminate, err)
@@ -56,6 +56,9 @@ func Retry[T any](ctx context.Context, attempts int, try func(attempt int) (T, e
 	}
 	return none, indeterminate
 }
+
+// IsAnswer reports whether the outcome of a request is a result or a refusal, either of which ends a [Retry].
+func IsAnswer(err error) bool { return err == nil || errors.As(err, new(*histories.Refusal)) }
 
 // Mismatch returns the error of a compare-and-swap that found another value.
 func Mismatch(found kv.Found) error {

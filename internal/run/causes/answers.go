@@ -215,8 +215,12 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	}
 	own, nodes := r.Timeline.ReportsUntil(op.Call)[op.Node], r.Timeline.ReportsUntil(op.Return)
 	if w, wasPaused := r.writeDuringPause(op); wasPaused {
+		writer := w.Op.Node
+		if writer == op.Node { // The client has gone on to another node without saying to which.
+			writer = "another node"
+		}
 		c.Text = fmt.Sprintf("%s was paused as the leader while %s acknowledged a write, and then answered a read without "+
-			"that write.", op.Node, w.Op.Node)
+			"that write.", op.Node, writer)
 		c.Certainty = "likely: the pause lasted for the whole write"
 		c.LookAt += ", and whether its lease can outlast a pause"
 		return c

@@ -139,6 +139,10 @@ func (r *Run) wrongAnswer(c Cause) symptom {
 		s.seenAt = wrong.Node
 	}
 	switch answering := checkers.NodesOf(v.Suspects()); {
+	case len(v.Lacking) > 0 && (c.Node == "" || c.Node == s.seenAt):
+		// The node of the first stale read may have caught up.
+		s.node = onlyOne(answering)
+		s.seenAt = answering[0]
 	case c.Node != "":
 		s.node = c.Node
 	case c.suspect != "":

@@ -77,6 +77,8 @@ type Answer struct {
 	Attempts int    // how often the request was sent; 0 if that is unknown
 	// Earlier are the requests to other nodes before that to Node.
 	Earlier []histories.Attempt
+	// AnsweredBy is the node that has answered, if the client of Node can go on to other nodes by itself.
+	AnsweredBy string
 }
 
 // Open returns a client that asks home first. A pinned client asks no other node for it, so that the final reads test
@@ -286,10 +288,13 @@ func (t *thread) perform(client Client, node string, op workloads.Op) histories.
 	defer cancel()
 	answer := client.Perform(ctx, op)
 	done := histories.Completion(invoke, answer.Reply, answer.Err)
-	done.Node = answer.Node
+	done.Node = cmp.Or(answer.AnsweredBy, answer.Node)
 	done.SetEarlier(answer.Earlier)
 	if answer.Attempts > 1 {
 		done.Attempts = answer.Attempts
 	}
-	return histories.OperationOf(invoke, t.Record(done))
+	performed := histories.OperationOf(invoke, t.Record(done))
+	// Generators and triggers of faults go by the node that was asked, so that a saved test keeps its events.
+	performed.Node = cmp.Or(answer.Node, node)
+	return performed
 }

@@ -94,3 +94,36 @@ func blaming(node string, events []event) []event {
 	}
 	return events
 }
+
+// withLastChanges makes sure that a story has the last restart and the last change of membership of the node at which
+// its failure shows. For a story that follows a write, only those after the beginning of the write count.
+func (c *teller) withLastChanges(events []event, last event, w *write) []event {
+	if len(last.nodes) != 1 {
+		return events
+	}
+	since, _ := c.Beginning(last.at)
+	if w != nil {
+		since = w.Op.Call
+	}
+	latest := make(map[timeline.ChangeKind]timeline.Change)
+	for _, change := range c.ChangesOf(last.nodes[0], last.at) {
+		if since <= change.At && change.At <= last.at {
+			latest[change.Kind] = change
+		}
+	}
+	for _, kind := range []timeline.ChangeKind{timeline.Restart, timeline.MemberChange} {
+		change, happened := latest[kind]
+		if !happened {
+			continue
+		}
+		e := changeEvent(change, essential)
+		e.isExtra = true
+		switch at := slices.IndexFunc(events, e.isSame); {
+		case at < 0:
+			events = slices.Insert(events, len(events)-1, e) // so it precedes a failure of the same moment
+		case events[at].importance < essential:
+			events[at].importance = essential
+		}
+	}
+	return events
+}

@@ -36,14 +36,16 @@ func (w *write) events(f Failure) (events []event) {
 		if stores := w.Stores(w.Shown.Return); len(stores) > 0 && stores[0].Node == w.Leader {
 			at, verb = stores[0].At, "stores "
 		}
-		add(at, w.Leader, verb+name+histories.InTerm(" in term %d", w.Term), essential, false)
-		name = "the write"
+		if c.StopAt(w.Leader, at) == nil {
+			add(at, w.Leader, verb+name+histories.InTerm(" in term %d", w.Term), essential, false)
+			name = "the write"
+		}
 	}
 	hasIt := w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes
 	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt) ||
 		m == evidence.NotApplied && !w.c.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
 	showing := w.showing(name)
-	add(w.Shown.Return, w.Shown.Node, showing, essential, isPremature)
+	events = append(events, c.answerEvent(w.Shown, showing, isPremature))
 	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
 		e := &events[len(events)-1]
 		e.text += ", before an fsync on " + lists.And(unsynced)
@@ -72,8 +74,33 @@ func (w *write) events(f Failure) (events []event) {
 	if hasIt {
 		missing += ", although it has stored it"
 	}
-	add(w.Missed.Return, w.Missed.Node, missing, essential, true)
-	return events
+	return append(events, c.answerEvent(w.Missed, missing, true))
+}
+
+// answerEvent returns the event at which a client gets an answer, of which does is the predicate. A node that is
+// stopped by then cannot be its subject. Either the answer was under way, or the client has gone on to another node
+// without saying to which.
+func (c *teller) answerEvent(op histories.Operation, does string, isWrong bool) event {
+	e := event{at: op.Return, importance: essential, isWrong: isWrong}
+	switch stop := c.StopAt(op.Node, op.Return); {
+	case stop == nil:
+		e.text = checkers.NodeOf(op) + " " + does
+		e.nodes = []string{op.Node}
+	case stop.IsActive(op.Call):
+		e.text = "Another node than " + op.Node + " " + does
+	default:
+		e.text = "A reply to a request that was sent before " + op.Node + " stopped arrives, and " + does
+	}
+	return e
+}
+
+// stillLacking returns the event that shows which node has diverged, unless that node has given the first wrong answer.
+func (c *teller) stillLacking(v checkers.Violation, first histories.Operation) []event {
+	isOfFirst := func(read histories.Operation) bool { return read.Node == first.Node }
+	if len(v.Lacking) == 0 || slices.ContainsFunc(v.Lacking, isOfFirst) {
+		return nil
+	}
+	return []event{c.answerEvent(v.Lacking[0], "still lacks the write in its last read", true)}
 }
 
 // unsyncedCopies returns the nodes that had stored the write, but not synced it, when it took effect.
@@ -152,13 +179,10 @@ func (c *teller) ending(f Failure) []event {
 func (c *teller) denial(f Failure, v checkers.Violation) []event {
 	reader, _ := v.SubjectOperation()
 	name := "the write of " + histories.Int(timeline.EffectOf(f.Denied).Value).String()
-	return []event{
-		{
-			at: f.Denied.Return, text: f.Denied.Node + " says that " + name + " has had no effect",
-			nodes: []string{f.Denied.Node}, importance: essential, isWrong: f.Node != "",
-		},
-		{at: v.At, text: checkers.NodeOf(reader) + " returns that value", importance: essential, isWrong: f.Node == ""},
-	}
+	returned := c.answerEvent(reader, "returns that value", f.Node == "")
+	returned.at = v.At
+	returned.nodes = nil
+	return []event{c.answerEvent(f.Denied, "says that "+name+" has had no effect", f.Node != ""), returned}
 }
 
 // tails returns the events at which some nodes got uncommitted entries, which a leader must replace before it serves.

@@ -94,7 +94,7 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 		f.At = v.At
 	}
 	if w != nil {
-		events = w.events(f)
+		events = append(w.events(f), c.stillLacking(*f.Finding.Conflict, w.Missed)...)
 	} else {
 		events = c.ending(f)
 	}
@@ -104,6 +104,7 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 	last := events[len(events)-1]
 	events = slices.Concat(origin(f, last), events)
 	events = slices.Concat(c.interruption(f.At), c.background(events, w, f), events)
+	events = c.withLastChanges(events, last, w)
 	events = mostImportant(blaming(f.Node, withShared(events, f.Shared)))
 	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at)) > 0 })
 	if !isEventful {

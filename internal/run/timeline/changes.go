@@ -126,7 +126,8 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 
 // requested returns the words for a change of a member that was not seen to take effect.
 func requested(fault string) deed {
-	goal := cmp.Or(map[string]string{"add": "join", "demote": "stop voting", "promote": "vote"}[fault], "leave")
+	goal := cmp.Or(map[string]string{"add": "join", "demote": "stop voting", "promote": "become a voter"}[fault],
+		"leave")
 	return deed{"is asked to " + goal, "was asked to " + goal}
 }
 
@@ -275,4 +276,17 @@ func (t *Timeline) MemberChangesIn(from, until time.Duration) (changes []Change)
 	changes = lists.Filter(changes, func(c Change) bool { return c.Kind == MemberChange && from <= c.At && c.At <= until })
 	slices.SortStableFunc(changes, func(a, b Change) int { return cmp.Compare(a.At, b.At) })
 	return changes
+}
+
+// StopAt returns the fault that keeps a node paused or down at a time, or nil.
+func (t *Timeline) StopAt(node string, at time.Duration) *Fault {
+	for i := range t.Faults {
+		f := &t.Faults[i]
+		effect := t.Effects.Of(f.Kind)
+		isStop := effect.Process == histories.ProcessPaused || effect.Process == histories.ProcessEnded && effect.Silences
+		if isStop && f.IsActive(at) && slices.Contains(f.Nodes, node) {
+			return f
+		}
+	}
+	return nil
 }

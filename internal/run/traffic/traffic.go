@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -229,6 +230,9 @@ func (c *adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop
 	})
 	if asked.Can.Attempts != nil {
 		answer.Attempts = asked.Can.Attempts()
+	}
+	if asked.Can.AnsweredBy != nil && slices.Contains(c.run.Nodes, asked.Can.AnsweredBy()) {
+		answer.AnsweredBy = asked.Can.AnsweredBy()
 	}
 	return answer
 }
