@@ -55,12 +55,13 @@ func (r *Run) setupProblems() (problems []string) {
 	return append(problems, r.Advice...)
 }
 
-// testedRule returns the rule of Raft that the script of a run tests, as its checker states it.
+// testedRule says which script was running, and for which rule of Raft. A script can meet any bug on its way, so this
+// does not claim that the rule is violated.
 func (r *Run) testedRule() []Field {
 	for _, result := range r.Results {
 		table, isTable := result.Evidence.(*checkers.Table)
 		if isTable && result.Checker == "script" && table.Text != "" {
-			return []Field{{"rule", strings.TrimSuffix(table.Text, ".")}}
+			return []Field{{"script", `the one for the rule "` + strings.TrimSuffix(table.Text, ".") + `" was running`}}
 		}
 	}
 	return nil

@@ -189,10 +189,10 @@ func TestACrashNamesNoFilesIfItsNodeHasLostNothing(t *testing.T) {
 	lacks(t, written(t, WriteHTML, r)+written(t, plainText, r), "In the power failure")
 }
 
-func TestAViolatedRuleIsStated(t *testing.T) {
+func TestAFailureSaysWhichScriptWasRunning(t *testing.T) {
 	r := invalidRun(100)
-	lacks(t, written(t, WriteHTML, r), "The rule under test")
+	lacks(t, written(t, WriteHTML, r), "Script:")
 	r.Results = append(r.Results, checkers.Result{Checker: "script", Verdict: checkers.Valid, Evidence: &checkers.Table{Text: "A node votes once"}})
-	wants(t, written(t, WriteHTML, r), "The rule under test:</strong> A node votes once.")
-	wants(t, written(t, plainText, r), "rule     A node votes once")
+	wants(t, written(t, WriteHTML, r), "Script:</strong> the one for the rule &#34;A node votes once&#34; was running.")
+	wants(t, written(t, plainText, r), `script   the one for the rule "A node votes once" was running`)
 }

@@ -150,7 +150,7 @@ func (s *searching) failRule(failure message) {
 	result := checklist.Violated
 	if failure.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Kind}) {
 		result = checklist.NotReached
-		s.t.Log("the run has failed, but not by what this rule forbids")
+		s.t.Log("the script of this rule was running, but the failure need not contradict the rule")
 	}
 	list.Add(checklist.Line{Result: result})
 	if first, isShown := list.shown[failure.signature()]; isShown {

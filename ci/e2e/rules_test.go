@@ -156,9 +156,13 @@ func TestTheRulesFindTheirMutants(t *testing.T) {
 				t.Parallel()
 				system := m.systemFile(t)
 				for attempt := 1; attempt <= mutantAttempts; attempt++ {
-					switch line := checkRules(t, system, rule).Rules[0]; {
+					line := checkRules(t, system, rule).Rules[0]
+					// A mutant may show as a crash, which does not contradict the statement of every rule.
+					wasRunning := strings.HasPrefix(line.Why, "its script was running")
+					failsInSituation := line.Result == reports.RuleViolated || wasRunning
+					switch {
 					// Some bugs fail the calibration too, but the script of the rule must still fail in its situation.
-					case line.Result == reports.RuleViolated, line.BlockedBy != "" && line.Observed != reports.SituationAbsent:
+					case failsInSituation, line.BlockedBy != "" && line.Observed != reports.SituationAbsent:
 						t.Attr("attempts", strconv.Itoa(attempt))
 						t.Logf("%s was found in attempt %d", m.Name, attempt)
 						return

@@ -92,7 +92,7 @@ func (c *conclusion) blame(f reports.Failure, script scriptFailure) *reports.Rul
 		line.Why = reports.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
 	case script.isUnrelated:
 		line.Result = reports.RuleNotReached
-		line.Why = reports.Lines("its run failed, but not by what the rule forbids: " + f.Title)
+		line.Why = reports.Lines("its script was running, but the failure need not contradict the rule: " + f.Title)
 	}
 	return line
 }

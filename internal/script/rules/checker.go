@@ -41,6 +41,9 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	reach := rule.With(c.Script.May).ReachIn(run.History)
 	if reach.Why != "" {
 		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
+		if _, hasStalled := evidence.FirstMove(attempts, evidence.ScriptStalled); hasStalled && rule.promisesProgress() {
+			summary = fmt.Sprintf("the script %s did not see the progress that its rule demands: %s", c.Script.Rule, reach.Why)
+		}
 		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: table}
 	}
 	summary := fmt.Sprintf("the script %s reached its situation", c.Script.Rule)

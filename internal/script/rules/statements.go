@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
@@ -33,8 +34,7 @@ func (r Rule) promisesProgress() bool {
 	return isRuleOfRaft && !isOnlySafety
 }
 
-// IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement. A crash can, because
-// many systems assert the invariants of Raft.
+// IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement.
 func (r Rule) IsViolatedBy(f Failure) bool {
 	isStall := slices.Contains(stalls, f.Symptom)
 	isReadBug := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
@@ -48,17 +48,45 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 		return isStall && f.Mechanism != evidence.StalledReplication && mayLackLeader
 	case isStall:
 		return r.promisesProgress()
+	case known.IsCrash(f.Symptom):
+		// A crash does not say which rule was broken. It only contradicts the promise that a node goes on or comes back.
+		return r.promisesProgress() || r.Topic == "persistence"
 	case r.Reads:
-		isLogBug := known.IsCrash(f.Symptom) || f.Symptom == string(checkers.LostWrite) || f.Symptom == "two-leaders"
-		return isReadBug || f.Mechanism == evidence.EarlyRead || !isLogBug
+		return isReadBug || f.Mechanism == evidence.EarlyRead || isWrongRead(f.Symptom) && mayExplainRead(f.Mechanism)
 	case r.Topic == "membership" || r.Topic == "transfers":
 		// Even a stale read violates these rules, because a read must count the right members for its quorum, and a
 		// transfer must end the former leader's lease.
 		return true
-	}
-	if f.Mechanism == evidence.EarlyRead {
+	case f.Mechanism == evidence.EarlyRead:
 		// Of the remaining rules, only those about snapshots cover a read from a state that is not yet complete.
 		return r.Topic == "snapshots"
+	case slices.Contains(lostState, f.Mechanism):
+		return r.Topic == "persistence" || r.Topic == "snapshots"
 	}
 	return !isReadBug
 }
+
+// lostState has the mechanisms in which a node loses what it had stored. They contradict no rule about the messages of
+// running nodes.
+var lostState = []evidence.Mechanism{
+	evidence.Unsynced, evidence.UnsyncedSnapshot, evidence.LostAtRestart, evidence.ForgottenVote, evidence.ForgottenTerm,
+}
+
+// isWrongRead reports whether a kind of failure can be about the answer to a read, rather than about the log, the votes
+// or the files.
+func isWrongRead(symptom string) bool {
+	isOfSymptom := func(i invariants.Invariant) bool { return i.Kind() == symptom }
+	if slices.ContainsFunc(invariants.All(), isOfSymptom) {
+		return symptom == invariants.LinearizableReads.Kind()
+	}
+	return !slices.Contains(nonReadSymptoms, symptom)
+}
+
+// nonReadSymptoms are the kinds of failures, apart from invariants, that no bug in reads can cause.
+var nonReadSymptoms = []string{
+	string(checkers.LostWrite), string(checkers.DivergedReplica), string(checkers.AppliedTwice), "two-leaders",
+	"diverged-state", "one-vote-a-term", "state-machine-safety", "state-machines", "fsyncs", "assertions",
+}
+
+// mayExplainRead reports whether a mechanism leaves it possible that a node has answered a read too early.
+func mayExplainRead(m evidence.Mechanism) bool { return m == "" || m == evidence.NotApplied }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -22,7 +23,12 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 		{"follower-catches-up", "no-service", evidence.StalledReplication, true},
 		{"follower-catches-up", "stale-read", evidence.UnconfirmedRead, false},
 		{"commit-needs-majority", "lost-write", evidence.CommitWithoutMajority, true},
-		{"commit-needs-majority", "crash", "", true},
+		{"commit-needs-majority", "crash", "", false},
+		{"commit-needs-majority", "lost-write", evidence.Unsynced, false},
+		{"log-survives-restart", "crash", "", true},
+		{"deposed-leader-read", invariants.PersistBeforeSend.Kind(), "", false},
+		{"deposed-leader-read", "stale-read", evidence.ForgottenVote, false},
+		{"deposed-leader-read", "stale-read", evidence.UnconfirmedRead, true},
 		{"commit-needs-majority", "no-service", "", false},
 		{"follower-read", "stale-read", "", true},
 		{"follower-read", "lost-write", evidence.Unsynced, false},
