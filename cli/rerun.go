@@ -25,6 +25,8 @@ type rerun struct {
 	cmd    *cobra.Command
 	plan   harness.Plan
 	failed rundir.Directory // empty if the command does not repeat a failure
+	// isFromReport is true if failed has only the files that a report offers for another machine.
+	isFromReport bool
 }
 
 // fixKeys are the keys by which a user tries a fix, or stores its results. Any other flag asks for another test.
@@ -37,6 +39,11 @@ func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
 	r := rerun{cmd: cmd, plan: plan}
 	config, err := filepath.EvalSymlinks(cmd.Flag("config").Value.String())
 	dir := rundir.Directory(filepath.Dir(config))
+	if err == nil && rundir.HasFailureMark(config) {
+		r.failed = dir
+		r.isFromReport = true
+		return r
+	}
 	if err != nil || config != dir.Plan() {
 		return r
 	}
@@ -51,11 +58,19 @@ func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
 func (r rerun) changedKey() string {
 	for _, key := range plankey.All {
 		isSet := r.cmd.Flags().Changed(key.Name) || os.Getenv(variableOf(key.Name)) != ""
-		if isSet && !slices.Contains(fixKeys, key.Name) {
+		isRepeated := key == plankey.Schedule && r.hasScheduleOfReport()
+		if isSet && !isRepeated && !slices.Contains(fixKeys, key.Name) {
 			return key.Name
 		}
 	}
 	return ""
+}
+
+// hasScheduleOfReport reports whether the plan is from a report, and runs the schedule that came with it.
+func (r rerun) hasScheduleOfReport() bool {
+	given, givenErr := os.Stat(r.plan.Schedule)
+	own, ownErr := os.Stat(r.failed.Schedule())
+	return r.isFromReport && givenErr == nil && ownErr == nil && os.SameFile(given, own)
 }
 
 // confirm returns the result of the command, given that of the repetition. If a variant fails, it is that variant's.
@@ -101,6 +116,9 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 func (r rerun) compare(report *reports.Run) string {
 	if r.plan.Cluster != virtual.Cluster {
 		return "This run did not fail, but the timing of real processes differs in every run"
+	}
+	if r.isFromReport {
+		return "This run did not fail, although the run in the report did"
 	}
 	failure, err := histories.ReadFile(r.failed.History())
 	switch {

@@ -60,3 +60,27 @@ func TestAResultSaysIfTheTimeWasTooShortForItsVariants(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanFromAReportGetsVariantsWithItsOwnSchedule(t *testing.T) {
+	for _, c := range []struct {
+		plan, schedule string
+		want           bool
+	}{
+		{rundir.FailureMark + "\r\nseed: 7\r\n", "schedule.yaml", true},
+		{rundir.FailureMark + "\nseed: 7\n", "other.yaml", false},
+		{"seed: 7\n", "schedule.yaml", false},
+	} {
+		t.Chdir(t.TempDir())
+		cmd := newRun(new(harness.Status))
+		err := errors.Join(
+			os.WriteFile("plan.yaml", []byte(c.plan), 0o644),
+			os.WriteFile("schedule.yaml", nil, 0o644),
+			os.WriteFile("other.yaml", nil, 0o644),
+			cmd.ParseFlags([]string{"--config", "plan.yaml", "--schedule", c.schedule}),
+		)
+		again := newRerun(cmd, harness.Plan{Schedule: c.schedule})
+		if got := again.failed != "" && again.changedKey() == ""; err != nil || got != c.want {
+			t.Errorf("%+v: %t, %v", c, got, err)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -43,6 +44,9 @@ func (r *recorded) addInputs(report *reports.Run) {
 			report.Needs = append(report.Needs, needs...)
 		} else if !r.Facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
 			report.Elsewhere += " --schedule schedule.yaml"
+		}
+		if path == r.Dir.Plan() && report.Verdict == StatusInvalid.String() {
+			text = append([]byte(rundir.FailureMark+"\n"), text...)
 		}
 		if name := filepath.Base(path); len(text) > maxInput {
 			report.Needs = append(report.Needs, name+" from the run directory: the file is too large for this page")
@@ -108,6 +112,14 @@ func installCommand(version string) string {
 		return ""
 	}
 	return "CGO_ENABLED=0 go install " + self.Module + "/cmd/checker@" + match[1]
+}
+
+// recordCommit records the commit of a system file's directory, unless the job of CI has named one.
+func (r *run) recordCommit() {
+	if r.plan.hasSystemFile() && r.Facts().Job.Commit == "" {
+		commit := r.plan.systemCommit(r.options.Installed)
+		r.Update(func(f *Facts) { f.Job.Commit = commit })
+	}
 }
 
 const gitTimeout = 2 * time.Second

@@ -46,3 +46,17 @@ func TestOnlyAVersionWithoutChangesCanBeInstalled(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyThePlanInTheReportOfAFailureSaysThatItHasFailed(t *testing.T) {
+	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: mustResolve(t, DefaultPlan())}
+	if err := r.plan.Save(r.Dir.Plan()); err != nil {
+		t.Fatal(err)
+	}
+	for status, want := range map[Status]bool{StatusInvalid: true, StatusValid: false} {
+		report := reports.Run{Verdict: status.String()}
+		r.addInputs(&report)
+		if got := strings.Contains(report.Inputs[0].Value, rundir.FailureMark); got != want {
+			t.Errorf("the plan of a run that is %s has the mark: %t, want %t", status, got, want)
+		}
+	}
+}

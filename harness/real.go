@@ -27,10 +27,7 @@ func (realTime) command(path string) string { return rundir.PlanCommand(path, fa
 
 // execute deploys the system, tests it and removes the cluster.
 func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
-	if r.plan.hasSystemFile() && r.Facts().Job.Commit == "" {
-		commit := r.plan.systemCommit(r.options.Installed)
-		r.Update(func(f *Facts) { f.Job.Commit = commit })
-	}
+	r.recordCommit()
 	r.progress.Say("run %s  seed %d  %s", r.ID, r.plan.Seed, r.Dir)
 	d, err := r.newDeployment()
 	if err != nil {

@@ -190,6 +190,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	} else if p.LibrarySnapshots == 0 {
 		facts.SetReal(r.Dir, cluster)
 	}
+	r.recordCommit()
 	result, err := built.Run(ctx, r.virtualJob(complete))
 	r.code = result.Code
 	facts.Virtual = result.Virtual

@@ -263,6 +263,14 @@ func hasProof(result checkers.Result) bool {
 // uncheckedView is something that no checker decided, and why.
 type uncheckedView struct{ Checker, Why string }
 
+// Source says which source of the system was tested, or is empty if that is unknown.
+func (d *pageData) Source() string {
+	if d.Job.Commit == "" || strings.Contains(d.Release, d.Job.Commit) {
+		return short(oneLine(d.Release), 120)
+	}
+	return "commit " + short(oneLine(d.Job.Commit), 60)
+}
+
 // LongHeadline reports whether the headline needs smaller letters.
 func (d *pageData) LongHeadline() bool { return utf8.RuneCountInString(d.Sentence) > 120 }
 

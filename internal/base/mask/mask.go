@@ -215,6 +215,30 @@ func hasHint(lower string) bool {
 	return slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(lower, hint) })
 }
 
+// afterEmptyValue matches the text after a name that has an empty value, and is followed by another variable or a flag.
+// A value in base64 may end with an equals sign too, so another empty variable counts only in capitals.
+var afterEmptyValue = lazy.Compile(`^=[ \t]+(--?[A-Za-z]|[A-Za-z_][\w.-]*=[^\s=]|[A-Z][A-Z0-9_]*=(\s|$))`)
+
+// findValues returns the positions of the matches of a pattern of [inText], except where the value is empty.
+func findValues(pattern *lazy.Regexp, text string) (matches [][]int) {
+	for from := 0; ; {
+		next := pattern.FindAllStringSubmatchIndex(text[from:], 1)
+		if next == nil {
+			return matches
+		}
+		at := next[0]
+		for i := range at {
+			at[i] += from
+		}
+		if afterEmptyValue.MatchString(text[at[3]:]) {
+			from = at[3] + 1 // What looked like the value may be the name of another secret.
+			continue
+		}
+		matches = append(matches, at)
+		from = at[1]
+	}
+}
+
 // replaceInText masks the values that follow the name of a secret, and reports each.
 func replaceInText(text string, isConfig bool, found func(name, value string)) string {
 	lower := strings.ReplaceAll(strings.ToLower(text), `"key"`, "") // which every line of a history has
@@ -224,7 +248,7 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 	for _, pattern := range inText {
 		var masked strings.Builder
 		copied := 0
-		for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
+		for _, at := range findValues(pattern, text) {
 			name, quoted := text[at[2]:at[3]], text[at[4]:at[5]]
 			value := scheme.ReplaceAllString(strings.Trim(quoted, `"'\`), "")
 			if name == "://" {

@@ -111,3 +111,17 @@ func TestARecordLosesWhatTheProcessHasLearntButKeepsItsNames(t *testing.T) {
 		t.Error("the original has changed")
 	}
 }
+
+func TestAnEmptyValueRemovesNothingElse(t *testing.T) {
+	for text, want := range map[string]string{
+		"A_PASSWORD= B_PORT=6100 C_MODE=fast":   "A_PASSWORD= B_PORT=6100 C_MODE=fast",
+		"A_PASSWORD= B_TOKEN= C_SECRET=hunter2": "A_PASSWORD= B_TOKEN= C_SECRET=REDACTED",
+		"--password= --port 6100":               "--password= --port 6100",
+		"password= hunter2":                     "password= REDACTED",
+		"password= aHVudGVyMjI=":                "password= REDACTED",
+	} {
+		if got := new(Mask).Text(text); got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}

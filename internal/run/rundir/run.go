@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/messages"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -154,6 +155,16 @@ func SavePlan(path string, plan any, command string) error {
 	}
 	head := planMark + " To repeat it: " + command + "\n" + VersionLine(self.Build())
 	return WriteFile(path, append([]byte(head), data...))
+}
+
+// FailureMark is the comment by which the plan in a report says that its test has failed. That plan travels without its
+// run directory, and a key would make earlier releases reject it.
+const FailureMark = "# This test has failed. If a repetition passes, variants of it follow."
+
+// HasFailureMark reports whether a plan was taken from the report of a failure.
+func HasFailureMark(path string) bool {
+	data, err := yamlfile.Read(path)
+	return err == nil && strings.Contains(string(data), FailureMark)
 }
 
 // VersionLine returns the comment by which a plan names the version of Capsize that has run it.
