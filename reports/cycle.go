@@ -68,7 +68,7 @@ func drawCycle(core []histories.Operation, order []checkers.Precedence) *cycle {
 		if i < len(core)-1 {
 			const x = left + 60
 			c.Arrows = append(c.Arrows, arrowTo("before", order[i].Why, x, y, x, y+txnStepMin/2, x, y+txnStepMin-2))
-			text := letter(i) + "  " + edge(order[i])
+			text := stepLabel(i) + "  " + edge(order[i])
 			c.Labels = append(c.Labels, textAt("edge", "start", text, x+14, y+txnStepMin/2+4))
 			bend = max(bend, x+14+textWidth(text)*boldText+12)
 			y += txnStepMin
@@ -79,7 +79,7 @@ func drawCycle(core []histories.Operation, order []checkers.Precedence) *cycle {
 	up := arrowTo("against", order[last].Why, right+20, middles[0], right+12, middles[0], right+2, middles[0])
 	up.D = fmt.Sprintf("M%s %sH%sV%sH%s", px(right), middles[last], bend, middles[0], px(right+10)) + up.D
 	c.Arrows = append(c.Arrows, up)
-	c.Labels = append(c.Labels, textAt("edge violated", "start", letter(last)+"  "+back, bend+10,
+	c.Labels = append(c.Labels, textAt("edge violated", "start", stepLabel(last)+"  "+back, bend+10,
 		(middles[0]+middles[last])/2),
 		textAt("edge violated", "start", "✗ closes the cycle", bend+10, (middles[0]+middles[last])/2+textLine))
 	c.Width, c.Height = bend+20+max(textWidth(back)*boldText+30, 160), y+8

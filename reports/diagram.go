@@ -135,8 +135,8 @@ func (d *diagram) arrow(step precedence, core []histories.Operation, x [][2]px, 
 		bow = max(bow, 26)
 	}
 	mx, my := (x1+x2)/2, (y1+y2)/2+bow
-	d.Arrows = append(d.Arrows, arrowTo(class, step.Letter+": "+step.Why, x1, y1, mx, my, x2, y2))
-	d.Labels = append(d.Labels, textAt("letter "+class, "middle", step.Letter, mx, my+4-bow/2))
+	d.Arrows = append(d.Arrows, arrowTo(class, step.Label+": "+step.Why, x1, y1, mx, my, x2, y2))
+	d.Labels = append(d.Labels, textAt("letter "+class, "middle", step.Label, mx, my+4-bow/2))
 }
 
 // arrowTo draws a bent line with a head at its end.

@@ -153,6 +153,7 @@ func proofOf(results []checkers.Result) string {
 	t := &terminal{}
 	if situation := t.operations(results); situation != nil {
 		t.list("active faults", situation.Faults)
+		t.list("healed before", situation.Healed)
 		t.list("leaders", situation.Leaders)
 	}
 	return strings.TrimRight(t.String(), "\n")

@@ -54,6 +54,7 @@ var page = sync.OnceValue(func() *template.Template {
 		"picture":  safePicture,
 		"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
 		"first":    firstLine,
+		"notation": notationOf,
 		"outcome":  outcome,
 		"plural":   plural,
 		"brief":    func(s string) string { return short(oneLine(s), 500) },

@@ -49,6 +49,7 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 		}))
 		const earlier = 2 * time.Second // a fault that was just healed matters too
 		s.Situation = checkers.SituationOf(&checkers.Run{History: history}, max(0, at-earlier), at)
+		s.Situation.SplitAt(&checkers.Run{History: history}, at)
 	}
 	scope := excerptScope{from: at - maxExcerpt, to: at, group: group, faults: d.Faults, crash: s.Crash}
 	if s.BelowCrash {

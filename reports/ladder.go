@@ -111,11 +111,11 @@ func operationsLadder(core []histories.Operation, order []precedence, impossible
 	for _, step := range order {
 		switch {
 		case step.Contradicts:
-			l.arrow("against", step.Letter, returns[step.from], returns[step.to])
+			l.arrow("against", step.Label, returns[step.from], returns[step.to])
 		case returns[step.from] < calls[step.to]:
-			l.arrow("before", step.Letter, returns[step.from], calls[step.to])
+			l.arrow("before", step.Label, returns[step.from], calls[step.to])
 		default:
-			l.arrow("before", step.Letter, calls[step.from], returns[step.to])
+			l.arrow("before", step.Label, calls[step.from], returns[step.to])
 		}
 	}
 	return l
@@ -132,9 +132,9 @@ func cycleLadder(core []histories.Operation, order []checkers.Precedence) *ladde
 	}
 	l, last := newLadder(rungs), len(core)-1
 	for i := range last {
-		l.arrow("before", letter(i), i, i+1)
+		l.arrow("before", stepLabel(i), i, i+1)
 	}
-	l.arrow("against", letter(last), last, 0)
+	l.arrow("against", stepLabel(last), last, 0)
 	return l
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -43,7 +44,7 @@ func (v violationView) LaterEvidence() string { return capitalized(laterEvidence
 // calls.
 type precedence struct {
 	checkers.Precedence
-	Letter    string
+	Label     string
 	from, to  int
 	revisions [2]int64 // of these operations; 0: not reported
 }
@@ -113,7 +114,10 @@ func withHiddenWrite(v checkers.Violation, history []histories.Event) checkers.V
 	return v
 }
 
-// orderOf assigns the letters of the steps, and the indices of their operations in order of call.
+// stepLabel returns the number of a step of a proof. Letters are only for its operations.
+func stepLabel(i int) string { return strconv.Itoa(i + 1) }
+
+// orderOf assigns the labels of the steps, and the indices of their operations in order of call.
 func orderOf(v checkers.Violation, core []histories.Operation) []precedence {
 	at := func(position int) int {
 		return slices.IndexFunc(core, func(op histories.Operation) bool {
@@ -122,7 +126,7 @@ func orderOf(v checkers.Violation, core []histories.Operation) []precedence {
 	}
 	var order []precedence
 	for i, step := range v.Order {
-		p := precedence{Precedence: step, Letter: letter(i), from: at(step.From), to: at(step.To)}
+		p := precedence{Precedence: step, Label: stepLabel(i), from: at(step.From), to: at(step.To)}
 		if p.from < 0 || p.to < 0 {
 			return nil // the steps belong to another core
 		}

@@ -169,7 +169,7 @@ func TestAnomaliesHaveTheirCommonNames(t *testing.T) {
 
 func TestACycleOfTransactionsIsDrawnWithWhatItRestsOn(t *testing.T) {
 	page := written(t, WriteHTML, skewed("x"))
-	wants(t, page, "Why: G2-item, a write skew", "T1  process 1 on n1", "read x1: nothing; append 7 to x2", "a  rw: the next one overwrote what this one read, key x1: 7 unseen", "b  rw: the next one overwrote what this one read, key x2: 7 unseen",
+	wants(t, page, "Why: G2-item, a write skew", "T1  process 1 on n1", "read x1: nothing; append 7 to x2", "1  rw: the next one overwrote what this one read, key x1: 7 unseen", "2  rw: the next one overwrote what this one read, key x2: 7 unseen",
 		"✗ closes the cycle", "T1 did not see 7")
 	lacks(t, page, "One lane a process")
 }

@@ -40,9 +40,8 @@ type storyView struct {
 
 type storyPanel struct {
 	story.Step
-	Letter string
-	Boxes  []storyBox
-	Links  []storyLink
+	Boxes []storyBox
+	Links []storyLink
 }
 
 // storyBox is a node, whose centre is at X and Y.
@@ -74,8 +73,8 @@ func viewStory(s story.Story) *storyView {
 	if nodes := len(s.Steps[0].Nodes); nodes <= maxDrawnNodes {
 		centres, view.Width, view.Height = ring(nodes)
 	}
-	for i, step := range s.Steps {
-		panel := storyPanel{Step: step, Letter: string(rune('a' + i))}
+	for _, step := range s.Steps {
+		panel := storyPanel{Step: step}
 		for j, centre := range centres {
 			node := step.Nodes[j]
 			box := storyBox{node, centre[0], centre[1], boxClass(node, step), copyClasses[node.Copy]}

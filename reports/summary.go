@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// WriteSummary writes a short Markdown text for a pull request or a job's page: the verdict, its reason, the active
+// WriteSummary writes a short Markdown text for a pull request or a job's page: the verdict, its reason, the
 // faults, the command that repeats the run, and warnings.
 func WriteSummary(w io.Writer, r *Run) error {
 	r = r.masked()
@@ -47,11 +47,11 @@ func WriteSummary(w io.Writer, r *Run) error {
 	}
 	writeList(&b, lists.Map(r.Harness, func(problem string) Field { return Field{"harness", problem} }), 500)
 	writeList(&b, lists.Map(r.furtherNotes(), func(note string) Field { return Field{"note", note} }), 500)
-	writeHint(&b, r.Hint)
 	if r.wall(0) != "" {
 		fmt.Fprintf(&b, "\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
 	}
 	fmt.Fprintf(&b, "\n%s\n\nReproduce:\n\n%s", faultsInWords(r), codeBlock("sh", printable(oneLine(r.Command))))
+	writeHint(&b, r.Hint)
 	summaryTable(&b, r)
 	fmt.Fprintf(&b, "\nSystem: %s, %s, seed %d.", markdown(cmp.Or(r.System, "unknown"), 60), plural(len(r.Nodes), "node"),
 		r.Seed)
@@ -94,7 +94,7 @@ func faultsInWords(r *Run) string {
 	case more > 0:
 		list = append(list, fmt.Sprintf("%d more", more))
 	}
-	return "Active faults: " + strings.Join(list, "; ") + "."
+	return "Faults of the run: " + strings.Join(list, "; ") + "."
 }
 
 // summaryTable lists the results that are not valid, then those with figures. It only names the others.

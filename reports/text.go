@@ -35,8 +35,9 @@ func colourOf(verdict string) string {
 }
 
 // WriteText writes the verdict for a terminal, what matters most last, where a reader looks: the checkers that found
-// nothing, the others, the title, the path of the report and the command that repeats the run. A violation fits on one
-// screen, so it leaves the checkers without a finding, and the list of consistency models, to the report.
+// nothing, the others, the title, the path of the report, the command that repeats the run, and how to go past its
+// finding. A violation fits on one screen, so it leaves the checkers without a finding, and the list of consistency
+// models, to the report.
 func WriteText(w io.Writer, r *Run, colour bool) error {
 	r = r.masked()
 	t := &terminal{colour: colour}
@@ -132,9 +133,9 @@ func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 	if groups := r.groupsInWords(); groups != "" {
 		t.item("groups", groups)
 	}
-	t.hint(r.Hint)
 	t.troubleshooting(isUndecided(r.Verdict))
 	t.reproduction(r)
+	t.hint(r.Hint)
 }
 
 // failure writes one of the failures of a search.

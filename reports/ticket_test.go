@@ -3,7 +3,10 @@ package reports
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -16,4 +19,32 @@ func TestAPageWithoutItsDirectoryNamesItsCommitAndKeepsItsReplay(t *testing.T) {
 	wants(t, firstScreen, "commit 0123456789ab", `<noscript><link rel="stylesheet" href="style.css"></noscript>`)
 	wants(t, page, rundir.FailureMark)
 	lacks(t, page, "swordfish99")
+}
+
+func TestTheCommandThatRepeatsAFailureComesBeforeTheAdviceToAcceptIt(t *testing.T) {
+	r := invalidRun(100)
+	r.Hint = "To accept this finding"
+	var text strings.Builder
+	if err := WriteText(&text, r, false); err != nil {
+		t.Fatal(err)
+	}
+	for _, output := range []string{text.String(), written(t, WriteSummary, r)} {
+		_, afterCommand, _ := strings.Cut(output, r.Command)
+		wants(t, afterCommand, r.Hint)
+	}
+}
+
+func TestOnlyTheFaultsDuringTheWrongAnswerAreActive(t *testing.T) {
+	f := new(fixture)
+	f.fault(time.Second, 2*time.Second, "partition", "all", "n1 | n2 n3", "n1", "n2", "n3")
+	f.fault(3*time.Second, 6*time.Second, "pause", "n2", "", "n2")
+	v := checkers.Violation{At: 5 * time.Second, Core: []histories.Operation{
+		{Call: 0, Return: time.Second}, {Call: 4 * time.Second, Return: 5 * time.Second},
+	}}
+	s := v.SituationIn(&checkers.Run{History: f.events})
+	if len(s.Faults) != 1 || len(s.Healed) != 1 || !strings.HasPrefix(s.Faults[0], "pause") {
+		t.Errorf("got %+v, want an active pause and a healed partition", s)
+	}
+	wants(t, notationOf(s), "x | y means")
+	lacks(t, notationOf(s), "-/->")
 }

@@ -90,7 +90,7 @@ func (c *Checker) explainAll(
 			v.Picture = s.checker.draw(s, prefix, core)
 		}
 		if len(v.Core) > 0 {
-			v.Situation = checkers.SituationOf(run, v.Core[0].Call, v.At)
+			v.Situation = v.SituationIn(run)
 		}
 		violations = append(violations, v)
 	}

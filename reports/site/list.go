@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -39,19 +40,17 @@ var filters = []struct {
 			return &q.Workload
 		}, func(r *Run) []string { return []string{r.Workload} },
 	},
-	{"fault", "Fault", func(q *Query) *string { return &q.Fault }, (*Run).faults},
+	{"fault", "Fault", func(q *Query) *string { return &q.Fault }, (*Run).FaultNames},
 	{"name", "Test", func(q *Query) *string { return &q.Name }, func(r *Run) []string { return []string{r.Name} }},
 }
 
-// faults returns the faults that took effect, and the requested fault groups.
-func (r *Run) faults() []string {
-	names := slices.Clone(r.Nemesis)
-	for name := range r.Faults {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
+// FaultNames returns the faults that took effect. The requested groups stand in for them only until the run is judged,
+// because a schedule overrides those.
+func (r *Run) FaultNames() []string {
+	if r.Verdict == "" {
+		return r.Nemesis
 	}
-	return names
+	return slices.Sorted(maps.Keys(r.Faults))
 }
 
 // column is one by which the list can be sorted.
@@ -155,7 +154,7 @@ func (r *Run) contains(words []string) bool {
 		return true
 	}
 	text := strings.ToLower(fmt.Sprintln(r.Path, r.ID, r.Name, r.State(), r.Title, r.Kind, r.Headline, r.System,
-		r.Release, r.Workload, r.Cluster, r.Seed, r.Capsize, r.faults(), r.By))
+		r.Release, r.Workload, r.Cluster, r.Seed, r.Capsize, r.FaultNames(), r.By))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
 

@@ -237,3 +237,16 @@ func TestLeadersWithoutTermsAreNoBrokenPromise(t *testing.T) {
 		}
 	}
 }
+
+func TestARunIsListedWithTheFaultsThatTookEffect(t *testing.T) {
+	var r Run
+	r.Nemesis = []string{"partition", "kill"}
+	if got := fmt.Sprint(r.FaultNames()); got != "[partition kill]" {
+		t.Errorf("a run without a verdict has %s, want the requested faults", got)
+	}
+	r.Verdict = "valid"
+	r.Faults = map[string]int{"pause": 1}
+	if got := fmt.Sprint(r.FaultNames()); got != "[pause]" {
+		t.Errorf("a judged run has %s, want only the pause", got)
+	}
+}

@@ -155,11 +155,7 @@ func (f *Findings) Result() Result {
 	e.keepEarliest()
 	for i := range e.Violations {
 		v := &e.Violations[i]
-		from := v.At
-		for _, op := range v.Core {
-			from = min(from, op.Call)
-		}
-		v.Situation = SituationOf(f.run, from, v.At)
+		v.Situation = v.SituationIn(f.run)
 	}
 	result := Result{Verdict: Valid, Evidence: e, Summary: f.counted()}
 	if d := e.Delays; d != nil {

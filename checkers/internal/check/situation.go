@@ -17,6 +17,8 @@ type Situation struct {
 	To   time.Duration `json:"to"`
 	// Faults describes each fault that was active between From and To.
 	Faults []string `json:"faults,omitempty"`
+	// Healed has the faults that [Situation.SplitAt] has taken out of Faults.
+	Healed []string `json:"healed,omitempty"`
 	// Leaders has the leaders according to the statuses, in order of time.
 	Leaders []string `json:"leaders,omitempty"`
 }
@@ -69,6 +71,33 @@ func SituationOf(run *Run, from, to time.Duration) *Situation {
 		}
 	}
 	begin()
+	return s
+}
+
+// SplitAt moves the faults that were healed before a time from Faults to Healed. A proof can begin long before its
+// wrong answer.
+func (s *Situation) SplitAt(run *Run, at time.Duration) {
+	active := SituationOf(run, at, s.To).Faults
+	s.Healed = lists.Filter(s.Faults, func(fault string) bool { return !slices.Contains(active, fault) })
+	s.Faults = active
+}
+
+// lastCall returns when the operation began that has completed a violation.
+func lastCall(v *Violation) time.Duration {
+	if i := slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Return == v.At }); i >= 0 {
+		return v.Core[i].Call
+	}
+	return v.At
+}
+
+// SituationIn returns the faults and the leaders of a run since the first call of the violation's core.
+func (v Violation) SituationIn(run *Run) *Situation {
+	from := v.At
+	for _, op := range v.Core {
+		from = min(from, op.Call)
+	}
+	s := SituationOf(run, from, v.At)
+	s.SplitAt(run, lastCall(&v))
 	return s
 }
 

@@ -107,13 +107,14 @@ func TestAnEntryWithALogAppliesOnlyToRunsWithThatLine(t *testing.T) {
 func TestAProposalHasTheOtherFormsOfAFindingThatAreNotListed(t *testing.T) {
 	listed := List{{Kind: "stale-read", Note: "by design"}}
 	for kind, want := range map[string]string{
-		"no-service": "\n  - {kind: outage, match: '.'}",
+		"no-service": "\n  - {kind: outage, match: 'No service from n\\d+'}",
 		"lost-write": "\n  - {kind: lost-write}\n  - {kind: stale-update}",
 		"g1c":        "\n  - {kind: g1c}",
 		"stale-read": "",
 		Crash:        "",
 	} {
-		_, got, _ := strings.Cut(Entry{Kind: kind}.WithOtherForms().Proposal("Add:", listed), "Add:")
+		proposal := Entry{Kind: kind}.WithOtherForms("No service from n2\nfor 5 s").Proposal("Add:", listed)
+		got, _, _ := strings.Cut(strings.TrimPrefix(proposal, "Add:"), "\n# An entry also hides")
 		if got != want {
 			t.Errorf("%s: %q, want %q", kind, got, want)
 		}

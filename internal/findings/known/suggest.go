@@ -107,19 +107,19 @@ func failedFunction(lines []string) string {
 	return ""
 }
 
-// anyOutage accepts every finding that something did not happen in time.
-var anyOutage = Entry{Kind: Outage, Match: "."}
+// outageKinds are the kinds that a stuck cluster can get, depending on when it got stuck.
+var outageKinds = []string{"no-recovery", "no-service", "writes-after-healing", "progress"}
 
-// WithOtherForms returns the entries that accept a finding under each kind that it can get in another test. Which kind
-// a stuck cluster gets depends on when it got stuck, and a lost write is a stale read until later reads prove the loss.
-func (e Entry) WithOtherForms() List {
-	if e.Match != "" {
-		return List{e}
-	}
-	switch e.Kind {
-	case "no-recovery", "no-service", "writes-after-healing", "progress":
-		return List{anyOutage}
-	case "lost-write":
+// WithOtherForms returns the entries that accept a finding with a text under each kind that it can get in another test.
+// A lost write is a stale read until later reads prove the loss. An outage is described by the first line of its text,
+// because an entry for all its forms would accept every outage.
+func (e Entry) WithOtherForms(text string) List {
+	switch {
+	case e.Match != "":
+	case slices.Contains(outageKinds, e.Kind):
+		line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+		return List{Suggest(Outage, line, nil)}
+	case e.Kind == "lost-write":
 		return List{e, {Kind: "stale-read"}, {Kind: "stale-update"}}
 	}
 	return List{e}
@@ -135,12 +135,12 @@ func (l List) Proposal(instruction string, listed List) string {
 			continue
 		}
 		items += "\n  - " + entry.String()
-		if entry.Match == "" || entry == anyOutage {
-			caution = "An entry also hides other bugs of its kind. If this bug logs a line of its own, add log: PATTERN.\n"
+		if entry.Match == "" || entry.Kind == Outage {
+			caution = "\n# An entry also hides other bugs of its kind. If this bug logs a line of its own, add log: PATTERN."
 		}
 	}
 	if items == "" {
 		return ""
 	}
-	return caution + instruction + items
+	return instruction + items + caution
 }

@@ -67,7 +67,7 @@ const maxProposedFindings = 20
 // No entry names the rule or a fault of the run, because the next search would reach the same bug in another way.
 func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) known.List {
 	first := evidence.FirstFinding(run.Run, evidence.Deciding(j.Verdict, j.Results))
-	entries := entryFor(run.refine(first), added).WithOtherForms()
+	entries := formsOf(run.refine(first), added)
 	if entries[0].Match != "" && entries[0].Kind != known.Outage {
 		return entries // The pattern identifies the bug, so a finding without it may be another one.
 	}
@@ -77,7 +77,7 @@ func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) know
 		}
 		open := lists.Filter(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
 		for _, f := range open[:min(len(open), maxProposedFindings)] {
-			for _, entry := range entryFor(run.refine(f), added).WithOtherForms() {
+			for _, entry := range formsOf(run.refine(f), added) {
 				if known.IsCrash(entry.Kind) { // An exit and its log line need only one entry.
 					entry.Kind = known.Crash
 				}
@@ -88,6 +88,11 @@ func entriesFor(j *rundir.Judgement, run *judged, added []checkers.Checker) know
 		}
 	}
 	return entries
+}
+
+// formsOf returns the entries for a finding and for its other forms.
+func formsOf(f checkers.Finding, added []checkers.Checker) known.List {
+	return entryFor(f, added).WithOtherForms(new(mask.Mask).Text(f.KnownText()))
 }
 
 // stallHint names the keys that allow a stall. A quorum without a leader may have waited for a node that never leads.
