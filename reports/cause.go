@@ -105,6 +105,7 @@ func (d *pageData) explain(files *nodeFiles) {
 			d.Cause.Section, first.First, first.Told = "invariant-1", true, c.Finding == first.Explanation
 		}
 	}
+	d.Quotes = d.logQuotes()
 	d.Conditions = d.conditions()
 	d.Story = viewStory(d.failureStory())
 	d.Traffic = files.peerTraffic()

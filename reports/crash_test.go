@@ -64,7 +64,7 @@ func TestACrashIsShownAsItWasWrittenWithTheOwnFrameFirst(t *testing.T) {
 func TestACrashAfterAWrongAnswerLeavesThatItsProof(t *testing.T) {
 	r := crashedRun(t, false)
 	text := written(t, plainText, r)
-	wants(t, text, "not linearizable (key", "also     exits: ")
+	wants(t, text, "not linearizable (key", "  exits: ")
 	lacks(t, text, "Traceback", "Its last log lines")
 	wants(t, written(t, WriteHTML, r), "<mark>  File")
 }

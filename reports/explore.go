@@ -135,6 +135,8 @@ type Failure struct {
 	Shared   string        `json:"shared,omitempty"`        // a line for each event that its tests have in common
 	Rule     string        `json:"rule,omitempty" mask:"-"` // whose script has found it
 	Run      *Run          `json:"-" mask:"-"`
+	// Changed has a line for each changed line of the source that the evidence of the failure names.
+	Changed string `json:"changed,omitempty"`
 	// Release says whether the release fails the same test, if the search has tested a working copy.
 	Release string `json:"release,omitempty"`
 }
@@ -316,7 +318,11 @@ func (f Failure) Found() string {
 
 // details returns how a failure was found and shrunk.
 func (f *Failure) details() []Field {
-	fields := []Field{{"found", f.Found()}}
+	var fields []Field
+	if f.Changed != "" {
+		fields = append(fields, Field{"changed", f.Changed})
+	}
+	fields = append(fields, Field{"found", f.Found()})
 	if f.Shrunk != "" && f.Shrunk != f.Before && f.Rule == "" {
 		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
 	}

@@ -80,6 +80,7 @@ type pageData struct {
 	Cause      *causeView
 	Crash      *crash   // that the title is about
 	Notes      []string // those of the run, without the output of that crash
+	Quotes     []logQuote
 	Conditions []Field
 	Setup      []string // the mistakes of the system file
 	Story      *storyView

@@ -25,6 +25,9 @@ func WriteSummary(w io.Writer, r *Run) error {
 		fmt.Fprintf(&b, "\nReason: %s\n", markdown(explanation, 1000))
 	}
 	writeWarnings(&b, r.Warnings)
+	for _, quote := range r.logQuotes() {
+		fmt.Fprintf(&b, "\n%s\n", markdown(quote.String(), 500))
+	}
 	if cause := r.furtherCause(); cause != "" {
 		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
 	}

@@ -1,14 +1,17 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/story"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -64,13 +67,32 @@ func (t *terminal) violation(r *Run) {
 	t.line("")
 	t.setup(r)
 	t.cause(r)
+	t.otherFindings(r)
+	t.ending(r, verdict.ModelNotes(r.Results), maxSentences)
+}
+
+// otherFindings writes the violations besides the one of the title, the earliest first, because the later ones may only
+// follow from it. If they are many, it only names the rest.
+func (t *terminal) otherFindings(r *Run) {
 	others := lists.Filter(r.Results, func(result checkers.Result) bool {
 		return result.Verdict == checkers.Invalid && !r.isDeciding(result)
 	})
-	for _, result := range others[:min(len(others), maxSentences)] {
-		t.sentences("also", oneLine(result.Checker+": "+r.summaryOf(result)))
+	seen := func(result *checkers.Result) time.Duration {
+		f := r.firstFinding(result)
+		return cmp.Or(f.Seen, f.To, histories.Forever)
 	}
-	t.ending(r, verdict.ModelNotes(r.Results), maxSentences)
+	slices.SortStableFunc(others, func(a, b checkers.Result) int { return cmp.Compare(seen(&a), seen(&b)) })
+	others, rest := others[:min(len(others), maxSentences)], others[min(len(others), maxSentences):]
+	for _, result := range others {
+		label := "also"
+		if at := seen(r.deciding()); at != histories.Forever && seen(&result) < at {
+			label = "earlier"
+		}
+		t.sentences(label, oneLine(result.Checker+": "+r.summaryOf(result)))
+	}
+	if len(rest) > 0 {
+		t.item("also", lists.Join(rest, ", ", func(result checkers.Result) string { return oneLine(result.Checker) }))
+	}
 }
 
 func (t *terminal) cause(r *Run) {
@@ -155,6 +177,7 @@ func (t *terminal) failure(number int, f Failure) {
 		t.sentences("what", crash.withoutQuote(f.Headline))
 	}
 	t.explanation(run, steps)
+	t.otherFindings(run)
 	for _, field := range append(f.details(), Field{"report", f.Report}, Field{"rerun", f.Command}) {
 		t.item(field.Key, field.Value)
 	}
@@ -182,8 +205,11 @@ func (t *terminal) setup(r *Run) {
 	}
 }
 
-// explanation writes the likely cause of a violation, its conditions and its story.
+// explanation writes what the logs say about a violation, its likely cause, its conditions and its story.
 func (t *terminal) explanation(r *Run, steps []story.Step) {
+	for _, quote := range r.logQuotes() {
+		t.item("log", quote.Lead+":\n"+quote.Line)
+	}
 	if c := r.causeBelowHeadline(); c.Text != "" {
 		degree := strings.FieldsFunc(c.Certainty, func(r rune) bool { return !unicode.IsLetter(r) })[0]
 		if c.Text != findingAbove {

@@ -29,6 +29,7 @@ func (c *conclusion) conclude(interrupted bool) {
 	result := &c.ledger.result
 	result.Coverage = c.ledger.coverage.Result(c.subject.Scope())
 	c.changed.Report(&result.Coverage)
+	c.changed.Explain(result.Failures)
 	if total := c.ledger.testingTime + c.ledger.overhead; total > 0 {
 		result.Outside = float64(c.ledger.overhead) / float64(total)
 	}

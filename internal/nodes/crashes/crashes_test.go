@@ -108,3 +108,21 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestTheReasonOfAnExitIsNotTheConsequenceOfAnEarlierError(t *testing.T) {
+	const (
+		cause    = `{"@level":"error","error":"cannot join: the seed is not a leader"}`
+		canceled = `{"@level":"error","error":"context canceled"}`
+		other    = `{"@level":"error","error":"cannot open the log"}`
+		closed   = `{"@level":"info","@message":"closed store"}`
+	)
+	for want, lines := range map[string][]string{
+		cause:    {cause, canceled, closed},
+		other:    {cause, other, closed},
+		canceled: {closed, canceled},
+	} {
+		if got, _ := Reason(lines); got != want {
+			t.Errorf("the reason in %q is %s, want %s", lines, got, want)
+		}
+	}
+}

@@ -111,6 +111,9 @@ const belowError = `\blevel["']?[=:] ?["']?(trace|debug|info|notice|warn)|^[^a-z
 
 func isTrouble(line string) bool { return trouble.MatchString(line) && !survived.MatchString(line) }
 
+// IsError reports whether a line of a log reads like an error, and its logger has not given it a lower level.
+func IsError(line string) bool { return isTrouble(line) && !routineLevel.MatchString(line) }
+
 // IsFatal reports whether a line is one with which a program ends, by a crash or on purpose. Its stack may follow, or
 // older lines that it had buffered, as C does with its standard output.
 func IsFatal(line string) bool { return EndsProcess(line) || fatalWord.MatchString(line) }

@@ -17,7 +17,26 @@ func Reason(lines []string) (reason string, isCrash bool) {
 	if at < 0 {
 		return "", false
 	}
-	return Headline(lines[at:]), isCrash
+	return Headline(lines[firstError(lines, at, isCrash):]), isCrash
+}
+
+// consequence matches an error that a part of a program reports because another part has begun to shut it down.
+var consequence = lazy.Compile(`(?i)context cancell?ed|operation was cancell?ed|use of closed|closed pipe` +
+	`|shutting down|(already|is|was|server|channel) (closed|shut ?down|stopped)`)
+
+// firstError returns the index of the error that has led to the one at an index, which is usually that one itself.
+// It goes back only a few lines, because a program has survived its earlier errors.
+func firstError(lines []string, at int, isCrash bool) int {
+	const maxDistance = 10
+	if isCrash || !consequence.MatchString(lines[at]) {
+		return at
+	}
+	from := max(0, at-maxDistance)
+	isCause := func(line string) bool { return IsError(line) && !consequence.MatchString(line) }
+	if i := lastIndex(lines[from:at], isCause); i >= 0 {
+		return from + i
+	}
+	return at
 }
 
 // FromReason returns the last lines of a process from the one that gives the reason of its exit. Earlier lines may be
@@ -26,7 +45,7 @@ func FromReason(lines []string) []string {
 	lines = lists.Map(lines, Plain)
 	at, isCrash := reasonIndex(lines)
 	if isCrash || at >= 0 && isTrouble(lines[at]) {
-		return lines[at:]
+		return lines[firstError(lines, at, isCrash):]
 	}
 	return lines
 }

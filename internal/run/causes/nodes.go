@@ -185,7 +185,7 @@ func (r *Run) placeOfSilence(leader string, silent []string) place {
 	switch {
 	case unknown(leader) || slices.ContainsFunc(silent, unknown) ||
 		slices.Max(slices.Collect(maps.Values(applied))) > applied[leader]:
-		return part(catchUp + ", and what a request waits for")
+		return place{} // Nothing shows whether a follower lags, or a request waits for something else.
 	case slices.ContainsFunc(silent, func(node string) bool { return applied[node] < applied[leader] }):
 		return part(catchUp, replication, snapshot)
 	case slices.Contains(silent, leader):

@@ -92,9 +92,8 @@ func (r *Run) fellWhileRunning(v invariants.Violation) bool {
 
 // The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
 var (
-	missingEntries = lazy.Compile(
-		`tocommit\(\d+\) is out of range|committed, but the log ends|log not found|entry not in storage`)
-	replacedEntry = lazy.Compile(`(?i)is committed with term|(conflict|truncat|overwrit|replac).*\bcommit|` +
+	missingEntries = lazy.Compile(`tocommit\(\d+\) is out of range|committed, but the log ends`)
+	replacedEntry  = lazy.Compile(`(?i)is committed with term|(conflict|truncat|overwrit|replac).*\bcommit|` +
 		`\bcommitted\b.*(conflict|truncat|overwrit|replac|differ|mismatch)`)
 )
 
@@ -103,7 +102,8 @@ var storageError = lazy.Compile(`\bEOF|(?i:corrupt|checksum|crc|decod|unmarshal|
 	`(\b|_)(wal\b|torn\b|load|open|replay|restor|recover(y|ing|\b)))`)
 
 // placeOfExit concludes a place from an error that says which invariant is broken. Other errors have none, because they
-// only reveal damage that any layer can have done.
+// only reveal damage that any layer can have done. For example, "log not found" can follow from a compaction, from an
+// old snapshot or from a lost entry.
 func (r *Run) placeOfExit(message string, at time.Duration) place {
 	switch {
 	case missingEntries.MatchString(message):

@@ -210,6 +210,9 @@ func entryForExit(status string, output []string) known.Entry {
 		messages := lists.Filter(output[1:], unindented.MatchString)
 		output = slices.Concat(output[:1], messages[max(0, len(messages)-maxSuggestedLines+1):])
 	}
+	if failures := lists.Filter(output, crashes.IsError); len(output) > maxSuggestedLines && crashes.IsError(output[0]) {
+		output = failures // The other lines only tell of the shutdown.
+	}
 	var patterns []string
 	for _, line := range output {
 		if pattern := known.Suggest(known.Crash, line, nil).Match; pattern != "" && !slices.Contains(patterns, pattern) {

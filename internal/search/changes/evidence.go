@@ -1,0 +1,78 @@
+package changes
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Explain enters in each failure the changed lines that its evidence names. A nil set knows none.
+func (s *Set) Explain(failures []reports.Failure) {
+	if s == nil || len(s.files) == 0 {
+		return
+	}
+	const maxPlaces = 5
+	for i := range failures {
+		if f := &failures[i]; f.Run != nil {
+			places := s.namedBy(f.Run.QuotedLines())
+			f.Changed = strings.Join(places[:min(len(places), maxPlaces)], "\n")
+		}
+	}
+}
+
+// namedBy describes the changed lines that are frames of a stack in the output of a node, or that have the text of one
+// of its lines.
+func (s *Set) namedBy(output []string) (places []string) {
+	for _, f := range s.files {
+		lines := codeLines(f.Text)
+		texts := strings.Split(f.Text, "\n")
+		for _, hunk := range f.hunks {
+			for _, line := range lines[hunk.From:hunk.To] {
+				place := fmt.Sprintf("%s:%d", f.name, line.number)
+				switch {
+				case slices.ContainsFunc(output, func(text string) bool { return f.isFrame(text, line.number) }):
+					places = append(places, place+" is in the stack")
+				case hasTextOf(texts[line.number-1], output):
+					places = append(places, place+" has the text of a quoted log line")
+				}
+			}
+		}
+	}
+	return places
+}
+
+// frame matches the place of a frame in a stack trace of Go.
+var frame = lazy.Compile(`^\s+(\S+\.go):(\d+)`)
+
+// isFrame reports whether a line of output is a frame at a line of the file.
+func (f *file) isFrame(output string, number int) bool {
+	match := frame.FindStringSubmatch(output)
+	return match != nil && match[2] == strconv.Itoa(number) && strings.HasSuffix("/"+match[1], "/"+f.name)
+}
+
+var (
+	literal = lazy.Compile(`"((?:[^"\\]|\\.)*)"`)
+	// variable matches the parts of a format that look different in the output.
+	variable = lazy.Compile(`%[^a-zA-Z]*[a-zA-Z]|\\.`)
+)
+
+// minLiteral is the length from which a text is unlikely to occur in a line of a log by chance.
+const minLiteral = 12
+
+// hasTextOf reports whether a line of code has a string whose constant parts are all in one line of some output.
+func hasTextOf(code string, output []string) bool {
+	for _, match := range literal.FindAllStringSubmatch(code, -1) {
+		parts := variable.Split(match[1], -1)
+		hasAllParts := func(line string) bool {
+			return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) })
+		}
+		if len(strings.Join(parts, "")) >= minLiteral && slices.ContainsFunc(output, hasAllParts) {
+			return true
+		}
+	}
+	return false
+}
