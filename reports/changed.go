@@ -46,6 +46,7 @@ const (
 	LineNotCompiled      LineState = "not-compiled"
 	LineUncertain        LineState = "uncertain"
 	LineRemoved          LineState = "removed"
+	LineRemovedOutside   LineState = "removed-declaration"
 	LineDeclares         LineState = "declaration"
 	LineGenerated        LineState = "generated"
 )
@@ -61,6 +62,9 @@ type changedGroup struct {
 
 const neverRan, ranInPart, notMeasured = "never ran", "ran in part", "cannot be measured"
 
+// removedReached counts the places of removed code that a test has come to.
+const removedReached = "removed at a reached place"
+
 // changedGroups has the words for each state, the most important first.
 var changedGroups = []changedGroup{
 	{state: LineNeverRan, total: neverRan, Label: "never ran"},
@@ -70,7 +74,8 @@ var changedGroups = []changedGroup{
 	{state: LineRanInPart, total: ranInPart, Label: "ran in part"},
 	{state: LineNotCompiled, total: neverRan, Label: "not compiled into the nodes"},
 	{state: LineUncertain, total: notMeasured, Label: "may not have run"},
-	{state: LineRemoved, total: notMeasured, Label: "removed code"},
+	{state: LineRemoved, total: removedReached, Label: "removed code, place reached"},
+	{state: LineRemovedOutside, total: notMeasured, Label: "removed declarations"},
 	{state: LineDeclares, total: notMeasured, Label: "declarations"},
 	{state: LineGenerated, total: notMeasured, Label: "generated code"},
 }
@@ -114,7 +119,8 @@ func (c *ChangedCode) summary() string {
 		text += " (" + c.BaseChoice + ")"
 	}
 	if all > 0 {
-		shown := lists.Filter([]string{neverRan, ranInPart, notMeasured, "ran"}, func(s string) bool { return totals[s] > 0 })
+		order := []string{neverRan, ranInPart, notMeasured, removedReached, "ran"}
+		shown := lists.Filter(order, func(s string) bool { return totals[s] > 0 })
 		text += ": " + lists.Join(shown, ", ", func(total string) string { return grouped(totals[total]) + " " + total })
 	}
 	return strings.Join(slices.Concat([]string{text}, c.Problems), "; ")

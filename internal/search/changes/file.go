@@ -58,7 +58,7 @@ func (f *file) addTo(result *reports.ChangedCode, marks []byte) {
 			return len(line.words) > 0 && !m.isInHead(line.words[0])
 		})
 		m.addLines(result, added)
-		if len(added) == 0 && hunk.From > 0 {
+		if hunk.To > 0 && (len(added) == 0 || m.losesStatements(hunk)) {
 			m.addRemoval(result, hunk)
 		}
 	}
@@ -133,11 +133,25 @@ func (m *measuredFile) whyUnmarked() reports.LineState {
 // branchStart matches the first line of a branch, which is not reached through the code above it.
 var branchStart = lazy.Compile(`^\s*(case|default|} else) `)
 
+// losesStatements reports whether a hunk replaces statements by fewer ones. It does not count lines, because a
+// statement that is only joined into one line is not removed.
+func (m *measuredFile) losesStatements(hunk workcopy.Hunk) bool {
+	added := lists.Map(m.lines[hunk.From:hunk.To], func(line codeLine) string { return line.text })
+	return countStatements(hunk.Removed) > countStatements(added)
+}
+
+// continuedLine matches a line of [codeLines] that only closes brackets, or whose statement goes on in the next line.
+var continuedLine = lazy.Compile(`^[\s)}\]]*$|( [,(.*/<>]|[^+]\+|[^-]-|&&|\|\||=) $`)
+
+func countStatements(lines []string) int {
+	return len(lists.Filter(lines, func(line string) bool { return !continuedLine.MatchString(line) }))
+}
+
 // addRemoval lists the place from which code was removed, under the line that follows it now. The place is listed even
-// if a test has reached it, because the removed code may have had a condition that the test does not meet. hunk.From
+// if a test has reached it, because the removed code may have had a condition that the test does not meet. hunk.To
 // must be positive.
 func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hunk) {
-	gap := m.lines[hunk.From-1].end
+	gap := m.lines[hunk.To-1].end
 	if len(hunk.Removed) == 0 || m.isInHead(gap) {
 		return
 	}
@@ -145,11 +159,18 @@ func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hun
 	if branchStart.MatchString(hunk.Removed[0]) {
 		span = function
 	}
-	state := reports.LineRemoved
-	if found && !m.isSet(span.Begun) {
+	var state reports.LineState
+	switch {
+	case !m.isCompiled:
+		state = reports.LineNotCompiled
+	case !found:
+		state = reports.LineRemovedOutside
+	case m.isSet(span.Begun):
+		state = reports.LineRemoved
+	default:
 		state = reports.LineRemovedUnreached
 	}
-	result.Places = append(result.Places, m.placeOf(m.lines[min(hunk.From, len(m.lines)-1)], state))
+	result.Places = append(result.Places, m.placeOf(m.lines[min(hunk.To, len(m.lines)-1)], state))
 }
 
 // isSet reports whether a mark of the file is set. There are no marks if no test has ended.
