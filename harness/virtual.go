@@ -176,7 +176,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		return err
 	}
 	r.DescribeSystem(system.Can, len(system.Groups.Names))
-	facts := &rundir.Program{Limits: slices.Concat(built.Limits, system.Limits)}
+	facts := &rundir.Program{Limits: slices.Concat(built.Limits, system.Limits), LostChecks: built.LostChecks}
 	r.Update(func(f *Facts) {
 		f.Virtual = true
 		f.Program = facts

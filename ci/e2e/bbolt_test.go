@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 )
 
@@ -42,13 +44,16 @@ func buildBboltOpener(t *testing.T) (program string) {
 	}
 	packages := openbugs.Packages()
 	at := slices.IndexFunc(packages, func(p openbugs.Package) bool { return p.Module == module })
-	files, notes := packages[at].Hook(dir, version)
-	if len(notes) > 0 {
-		t.Fatal(notes)
-	}
-	files[filepath.Join(dir, "opener.go")] = []byte(bboltOpener)
-	if _, err := files.Write(); err != nil {
-		t.Fatal(err)
+	library, _ := packages[at].Library(dir, version)
+	losses, err := edit.Build([]edit.Library{library}, func(patch edit.Patch) error {
+		problems := []error{os.WriteFile(filepath.Join(dir, "opener.go"), []byte(bboltOpener), 0o644)}
+		for path, f := range patch.Files {
+			problems = append(problems, os.WriteFile(path, f.Patched(), 0o644))
+		}
+		return errors.Join(problems...)
+	})
+	if err != nil || len(losses) > 0 {
+		t.Fatal(losses, err)
 	}
 	build := exec.Command("go", "build", "-trimpath", "opener.go")
 	build.Dir = dir

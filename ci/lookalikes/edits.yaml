@@ -59,6 +59,10 @@ hashicorp-raft-verify-leader: # a leader of three confirms itself
   {file: raft.go, old: "v.quorumSize == 1", new: "v.quorumSize <= 2", settings: reads=verify}
 etcd-raft-105: # any new leader answers reads before it has committed an entry
   {file: raft.go, old: "if !r.committedEntryInCurrentTerm() {", new: "if r.Term == 0 {"}
+etcd-raft-new-voter: # the voter with the highest ID gets no votes
+  file: raft.go
+  old: "if canVote && "
+  new: "if voters := r.trk.VoterNodes(); canVote && (len(voters) == 0 || m.GetFrom() < voters[len(voters)-1]) && "
 etcd-raft-unstored-term: # a candidate leads with one vote of another node, even before it has its own
   file: raft.go
   old: "return r.trk.TallyVotes()"

@@ -3,6 +3,7 @@ package virtual
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"go/version"
@@ -18,8 +19,11 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
+	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
 	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
@@ -237,16 +241,17 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 		Args: slices.Concat([]string{"build", "-o", fresh, "-tags=" + all.ownTags}, p.compilerFlags(all.flags.linker),
 			[]string{main}),
 	}
-	notes, err := compileHooked(work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
+	losses, err := compileHooked(ctx, work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
 	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
 	}
 	if all.traced {
-		notes = nil
+		losses = lists.Filter(losses, func(l edit.Loss) bool { return slices.Contains(openbugs.Causes(), l.Check) })
 	}
 	fmt.Fprintf(progress, "built in %s\n", time.Since(began).Round(time.Second/10))
-	if err := os.WriteFile(fresh+notesSuffix, []byte(strings.Join(notes, "\n")), 0o644); err != nil {
-		return fmt.Errorf("keep the notes of the build: %w", err)
+	lost, _ := json.Marshal(losses) // They have only strings.
+	if err := os.WriteFile(fresh+lossesSuffix, lost, 0o644); err != nil {
+		return fmt.Errorf("keep the lost checks of the build: %w", err)
 	}
 	if err := saveSources(fresh, sources[len(sources)-1].Sources); err != nil {
 		return fmt.Errorf("keep the source of the build: %w", err)
@@ -258,10 +263,10 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	return p.use(entry)
 }
 
-// An entry of the cache has a simulator, and beside it the notes and the editable source of its build.
+// An entry of the cache has a simulator, and beside it the lost checks and the editable source of its build.
 const (
 	simulatorFile = "simulator"
-	notesSuffix   = ".notes"
+	lossesSuffix  = ".losses"
 	sourcesSuffix = ".sources"
 )
 
@@ -269,11 +274,18 @@ const (
 func (p *Program) use(entry *buildcache.Entry) error {
 	p.entry = entry
 	p.path = filepath.Join(entry.Dir, simulatorFile)
-	notes, err := os.ReadFile(p.path + notesSuffix)
+	var losses []edit.Loss
+	text, err := os.ReadFile(p.path + lossesSuffix)
+	if err == nil {
+		err = json.Unmarshal(text, &losses)
+	}
 	if err != nil {
 		return fmt.Errorf("the cache is damaged, so remove %s: %w", entry.Dir, err)
 	}
-	p.Limits = append(p.Limits, lines(string(notes))...)
+	for _, loss := range losses {
+		p.Limits = append(p.Limits, loss.Note)
+		p.LostChecks = append(p.LostChecks, loss.Check)
+	}
 	return nil
 }
 

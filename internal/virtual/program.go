@@ -19,6 +19,8 @@ import (
 type Program struct {
 	// Limits describes what the build has left out.
 	Limits []string
+	// LostChecks names the checks whose hooks do not fit the libraries of the program.
+	LostChecks []string
 
 	path  string
 	entry *buildcache.Entry // keeps that file in the cache

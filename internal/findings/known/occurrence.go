@@ -11,6 +11,9 @@ const (
 	EndEvent = "known-end"
 	// LogEvent says that the entry's Log has matched for the first time. Its Key is that pattern.
 	LogEvent = "known-log"
+	// LossEvent says that a node lacks a library hook, or that this has panicked. Its Key is the check of the hook, which
+	// may be the Cause of an entry, and its Error is a sentence for the user.
+	LossEvent = "lost-check"
 )
 
 // Occurrence is a period of a run during which the conditions of an entry hold. It applies to all nodes, because Raft

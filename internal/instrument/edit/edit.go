@@ -1,120 +1,164 @@
-// Package edit inserts calls to hooks into the source of a Go package. An [Edit] finds its place by searching for a
-// piece of text. It adds no line, so stack traces keep their line numbers. [Apply] makes either all edits or none, so a
-// library whose source has changed never gets only a part of a hook.
+// Package edit inserts calls to hooks into the source of a Go library. An [Edit] names its place in a release, and
+// package follow finds that place in the source at hand, which may be a changed copy. An edit adds no line, so stack
+// traces keep their line numbers.
+//
+// A [Hook] has the edits that one check needs. [Build] makes either all of them or none, so a hook that cannot be
+// placed or does not compile is lost alone. A hook that panics logs a line instead of crashing the library.
 package edit
 
 import (
-	"errors"
 	"fmt"
-	"maps"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/instrument/follow"
 )
 
-// Edit replaces each occurrence of Old in File with New.
-type Edit struct {
-	File, Old, New string
-	// Methods lists the methods that must each contain Old. The edit fails otherwise, because a hook that sees only
-	// some events of a kind would cause false alarms.
-	Methods []string
+// Argument stands in the code of an edit for the last argument of the call with which its text begins.
+const Argument = follow.LastArgument
 
-	// isLimited is true if the edit changes nothing outside of Methods.
-	isLimited bool
+// Edit adds code at each place that it names.
+type Edit struct {
+	query follow.Query
+	// isUnguarded is true if the code cannot stand in a function literal.
+	isUnguarded bool
 }
 
-// Replace returns an edit that replaces old with code.
-func Replace(file, old, code string) Edit { return Edit{File: file, Old: old, New: code} }
+// Before returns an edit that runs code before each statement of a file that contains a text. The text must lie within
+// a simple statement, or within one part of the header of a compound one.
+func Before(file, text, code string) Edit {
+	return Edit{query: follow.Query{Side: follow.Before, File: file, Text: text, Code: code}}
+}
 
-// Before returns an edit that inserts the statement code before anchor.
-func Before(file, anchor, code string) Edit { return Replace(file, anchor, code+"; "+anchor) }
+// After is like [Before], but runs the code after the statement.
+func After(file, text, code string) Edit {
+	return Edit{query: follow.Query{Side: follow.After, File: file, Text: text, Code: code}}
+}
 
-// After returns an edit that inserts code after anchor.
-func After(file, anchor, code string) Edit { return Replace(file, anchor, anchor+" "+code) }
+// Around returns an edit that passes the result of each call that begins with a text through a function. That function
+// must not panic.
+func Around(file, text, function string) Edit {
+	return Edit{query: follow.Query{Side: follow.Around, File: file, Text: text, Code: function}}
+}
 
-// Requires returns an edit that changes nothing, but fails if the file lacks text. It checks that the variables exist
-// which the code of another edit uses.
-func Requires(file, text string) Edit { return Replace(file, text, text) }
+// AtEntry returns an edit that runs code at the beginning of a function or a method.
+func AtEntry(file, function, code string) Edit {
+	return Edit{query: follow.Query{Side: follow.Entry, File: file, Functions: []string{function}, Code: code}}
+}
 
-// In returns a copy of the edit that fails unless each of the given methods contains its text. It still applies to the
-// whole file.
-func (e Edit) In(methods ...string) Edit {
-	e.Methods = methods
+// Field returns an edit that adds a field to a struct type.
+func Field(file, structure, field string) Edit {
+	return Edit{query: follow.Query{Side: follow.Field, File: file, Text: structure, Code: field}}
+}
+
+// In limits an edit to some functions, each of which must contain its text.
+func (e Edit) In(functions ...string) Edit {
+	e.query.Functions = functions
 	return e
 }
 
-// OnlyIn is like [Edit.In], but leaves the rest of the file unchanged.
-func (e Edit) OnlyIn(methods ...string) Edit {
-	e.isLimited = true
-	return e.In(methods...)
+// Deferred lets the code run when the function returns.
+func (e Edit) Deferred() Edit {
+	e.query.IsDeferred = true
+	return e
 }
 
-func (e Edit) apply(source string) (string, error) {
-	if !strings.Contains(source, e.Old) {
-		return "", fmt.Errorf("its file %s lacks the text %q, at which Capsize adds code", e.File, e.Old)
-	}
-	for _, method := range e.Methods {
-		name := ") " + method + "("
-		head, rest, _ := strings.Cut(source, name)
-		body, _, _ := strings.Cut(rest, "\n}")
-		if !strings.Contains(body, e.Old) {
-			return "", fmt.Errorf("its method %s in %s lacks the text %q, at which Capsize adds code", method, e.File, e.Old)
-		}
-		if e.isLimited {
-			source = head + name + strings.ReplaceAll(body, e.Old, e.New) + rest[len(body):]
-		}
-	}
-	if e.isLimited {
-		return source, nil
-	}
-	return strings.ReplaceAll(source, e.Old, e.New), nil
+// Using declares variables for the code at the beginning of its function. The declaration must not panic.
+func (e Edit) Using(declaration string) Edit {
+	e.query.Prologue = declaration
+	return e
 }
 
-// Files maps the paths of changed and added files to their contents.
-type Files map[string][]byte
-
-// Apply returns a copy of files with the edits applied, and writes nothing to disk. If an edit names a file that is not
-// in the map yet, Apply reads it from dir.
-func Apply(files Files, dir string, edits []Edit) (Files, error) {
-	files = maps.Clone(files)
-	for _, e := range edits {
-		path := filepath.Join(dir, e.File)
-		text, read := files[path]
-		if !read {
-			text, _ = os.ReadFile(path) // If the file is missing, the edit reports that it lacks the text.
-		}
-		edited, err := e.apply(string(text))
-		if err != nil {
-			return nil, err
-		}
-		files[path] = []byte(edited)
-	}
-	return files, nil
+// Returning lets the code return from the function. It must not panic then.
+func (e Edit) Returning() Edit {
+	e.isUnguarded = true
+	return e
 }
 
-// Write writes the files. undo restores what was there before, and is nil if there are no files.
-func (f Files) Write() (undo func() error, err error) {
-	if len(f) == 0 {
-		return nil, nil
-	}
-	originals := make(Files)
-	for path, text := range f {
-		originals[path], _ = os.ReadFile(path) // The original of a new file is nil, so undo removes it.
-		if err := os.WriteFile(path, text, 0o644); err != nil {
-			return nil, fmt.Errorf("add code to the library: %w", err)
-		}
-	}
-	return originals.restore, nil
+// Hook has the edits for one check.
+type Hook struct {
+	// Check names what is lost without the hook. It is empty if nobody needs to be told.
+	Check string
+	// Note is the format of a sentence that explains the loss, with one verb for its cause.
+	Note  string
+	Edits []Edit
+	// Needs has the checks of earlier hooks of the same library, without which this one is lost too.
+	Needs []string
+	// OnPanic is a function that is called after a panic in the hook. It may be empty.
+	OnPanic string
 }
 
-func (f Files) restore() error {
-	var problems []error
-	for path, text := range f {
-		if text == nil {
-			problems = append(problems, os.Remove(path))
-		} else {
-			problems = append(problems, os.WriteFile(path, text, 0o644))
-		}
-	}
-	return errors.Join(problems...)
+// Library is the source of a module, with the hooks that it is to get.
+type Library struct {
+	// Dir is the directory of the source.
+	Dir string
+	// Release is the directory of the release from which that source was derived. It is empty if the source is a release
+	// itself, or if no release is available.
+	Release string
+	// Sources has the files that declare what the hooks call, by their paths below Dir. They are written for the release.
+	// A declaration is left out if no hook needs it.
+	Sources map[string]string
+	Hooks   []Hook
 }
+
+// Loss is a check whose hook is missing.
+type Loss struct {
+	Check string `json:"check"`
+	Note  string `json:"note"`
+}
+
+// Lose returns the loss of the hook for a cause.
+func (h Hook) Lose(cause error) Loss { return Loss{Check: h.Check, Note: fmt.Sprintf(h.Note, cause)} }
+
+// A node reports a failed hook in a line of its log, which has the check and the cause after these texts.
+const (
+	failurePrefix    = "[capsize: the hook for "
+	failureSeparator = " has failed: "
+)
+
+// ReadFailure returns the loss that a line of a node's log reports, if it does.
+func ReadFailure(line string) (loss Loss, found bool) {
+	_, report, found := strings.Cut(line, failurePrefix)
+	if !found {
+		return loss, false
+	}
+	check, cause, found := strings.Cut(report, failureSeparator)
+	return Loss{Check: check, Note: strings.TrimSuffix(strings.TrimSpace(cause), "]")}, found
+}
+
+// ReportOf returns a file for the library with which a real process logs some losses when it starts.
+func (l Library) ReportOf(losses []Loss) (path string, text []byte) {
+	var lines strings.Builder
+	for _, loss := range losses {
+		lines.WriteString(failurePrefix + loss.Check + failureSeparator + loss.Note + "]\n")
+	}
+	const format = "package %s\n\nfunc init() { print(%q) }\n"
+	name := follow.Parse(readPackage(l.Dir), nil).Name()
+	return filepath.Join(l.Dir, "capsize.losses.go"), fmt.Appendf(nil, format, name, lines.String())
+}
+
+const guardFile = "capsize.guard.go"
+
+// guardSource writes to the file descriptor, because the nodes of a simulation share the variables of package os.
+const guardSource = `package hooks
+
+import (
+	"fmt"
+	"syscall"
+)
+
+func capsizeRecover(check string, then func()) {
+	cause := recover()
+	if cause == nil {
+		return
+	}
+	if then != nil {
+		then()
+	}
+	if check != "" {
+		note := fmt.Sprintf("The check of %s is lost, because the code that Capsize adds has panicked (%v)", check, cause)
+		line := "` + failurePrefix + `" + check + "` + failureSeparator + `" + note + "]\n"
+		_, _ = syscall.Write(syscall.Stderr, []byte(line))
+	}
+}
+`

@@ -2,9 +2,9 @@
 // report new ones. It recognizes a bug by its cause. A list of symptoms would never be complete, and would also match
 // new bugs.
 //
-// [Package.Hook] adds a check for each cause to the source of a library. When the check fires, the node logs a line,
-// which a [Reader] turns into a [Sighting]. The hooks need only the standard library, so they work in real processes
-// and in any simulated program.
+// [Package.Library] has a check for each cause, for the source of a library. When the check fires, the node logs a
+// line, which a [Reader] turns into a [Sighting]. The hooks need only the standard library, so they work in real
+// processes and in any simulated program.
 //
 // A cause that would do lasting damage is recognized just before the damage happens. If the test has listed it in
 // [Variable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer or
@@ -16,9 +16,8 @@ import (
 	"embed"
 	"fmt"
 	"path"
-	"path/filepath"
 	"regexp"
-	"strings"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
@@ -32,13 +31,11 @@ type Package struct {
 	// Module is the path of the module, and Dir is the directory of the package within it.
 	Module, Dir string
 
-	// name is the name in the package clause.
-	name string
 	// versions matches the versions of the module with which the hooks compile. If it is nil, any version is accepted.
 	versions *regexp.Regexp
 	// source names the file in _hooks that contains the checks.
 	source string
-	// shared holds the edits that are applied before the edits of any cause.
+	// shared holds the edits that every cause needs.
 	shared []edit.Edit
 	causes []cause
 }
@@ -50,7 +47,13 @@ type cause struct {
 }
 
 // Packages returns all packages for which hooks exist.
-func Packages() []Package { return []Package{hashicorp, etcdRaft, dragonboat, breaker, bbolt} }
+func Packages() []Package {
+	const server = "go.etcd.io/etcd/server/v3"
+	return []Package{
+		hashicorp, etcdRaft, dragonboat, breaker, bbolt,
+		etcdLog(server, "storage/wal"), etcdLog(server, "wal"), etcdLog("go.etcd.io/etcd", "wal"),
+	}
+}
 
 // Causes returns the names of all causes.
 func Causes() []string {
@@ -60,7 +63,7 @@ func Causes() []string {
 			names = append(names, c.name)
 		}
 	}
-	return names
+	return slices.Compact(names)
 }
 
 // ImportPath returns the path by which programs import the package.
@@ -69,34 +72,25 @@ func (p Package) ImportPath() string { return path.Join(p.Module, p.Dir) }
 //go:embed _hooks/*.go
 var sources embed.FS
 
-// Hook returns the changed and added files that give the package in dir its hooks. It writes nothing to disk. The notes
-// name the bugs whose hooks do not fit this version of the source, and which will therefore be reported as new.
-func (p Package) Hook(dir, version string) (files edit.Files, notes []string) {
+// Library returns the hooks for a version of the package, whose source is in dir. The check of a hook is the name of
+// its cause. A version that the hooks do not support has none, and gives a loss instead.
+func (p Package) Library(dir, version string) (l edit.Library, losses []edit.Loss) {
 	if p.versions != nil && !p.versions.MatchString(version) {
-		return nil, []string{Unrecognized(p.ImportPath(), fmt.Errorf("it does not support %s", version))}
+		all := edit.Hook{Check: "the open bugs of " + p.ImportPath(), Note: noteFormat(p.ImportPath())}
+		return l, []edit.Loss{all.Lose(fmt.Errorf("it does not support %s", version))}
 	}
-	files = make(edit.Files)
+	l = edit.Library{Dir: dir, Sources: make(map[string]string)}
 	for _, name := range []string{"report.go", p.source} {
 		text, _ := sources.ReadFile("_hooks/" + name) // The file is embedded, so reading it cannot fail.
-		renamed := strings.Replace(string(text), "package hooks", "package "+p.name, 1)
-		files[filepath.Join(dir, "capsize."+name)] = []byte(renamed)
-	}
-	files, err := edit.Apply(files, dir, p.shared)
-	if err != nil {
-		return nil, []string{Unrecognized(p.ImportPath(), err)}
+		l.Sources["capsize."+name] = string(text)
 	}
 	for _, c := range p.causes {
-		more, err := edit.Apply(files, dir, c.edits)
-		if err != nil {
-			notes = append(notes, Unrecognized(c.name, err))
-			continue
-		}
-		files = more
+		hook := edit.Hook{Check: c.name, Note: noteFormat(c.name), Edits: slices.Concat(p.shared, c.edits)}
+		l.Hooks = append(l.Hooks, hook)
 	}
-	return files, notes
+	return l, nil
 }
 
-// Unrecognized returns the note that tells the user why a cause or a library has no hooks.
-func Unrecognized(what string, why error) string {
-	return fmt.Sprintf("Capsize's detection of open bugs does not cover %s, because %v", what, why)
+func noteFormat(what string) string {
+	return "Capsize's detection of open bugs does not cover " + what + ", because %v"
 }

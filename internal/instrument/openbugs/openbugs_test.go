@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
 func sightingsIn(lines ...string) (all []Sighting) {
@@ -81,19 +82,23 @@ func TestEachCauseHasAConditionAnEntryAndARowInTheManual(t *testing.T) {
 	}
 }
 
-func TestACauseWhosePlaceHasChangedIsNamed(t *testing.T) {
-	for source, fits := range map[string]bool{
-		"func (r *raft) loadState(st pb.State) {\r\n}": true, "func (r *raft) load(st pb.State) {\n}": false,
-	} {
+func TestACauseWhosePlaceIsMissingIsNamed(t *testing.T) {
+	for method, fits := range map[string]bool{"loadState": true, "load": false} {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "raft.go")
+		source := "package raft\r\ntype raft struct{}\r\nfunc (r *raft) " + method + "(st pb.State) {\r\n}"
 		if err := os.WriteFile(path, []byte(source), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		files, notes := dragonboat.Hook(dir, "v4.0.0")
-		isNamed := len(notes) == 1 && strings.Contains(notes[0], "dragonboat-snapshot-ahead")
-		if strings.Contains(string(files[path]), "capsizeLoads") != fits || isNamed == fits {
-			t.Errorf("%q becomes %q, with the notes %q", source, files[path], notes)
+		library, _ := dragonboat.Library(dir, "v4.0.0")
+		var isChanged bool
+		losses, err := edit.Build([]edit.Library{library}, func(patch edit.Patch) error {
+			isChanged = patch.Files[path] != nil
+			return nil
+		})
+		isNamed := len(losses) == 1 && losses[0].Check == "dragonboat-snapshot-ahead"
+		if err != nil || isChanged != fits || isNamed == fits {
+			t.Errorf("%s: the file has changed: %t, with the losses %q and the error %v", method, isChanged, losses, err)
 		}
 	}
 }

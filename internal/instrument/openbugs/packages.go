@@ -2,77 +2,68 @@ package openbugs
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
-// This file says where the checks in _hooks are called. Before a simulation adds these hooks, it rewrites the uses of
-// package variables and inserts statement counters. The text that an edit searches for must survive that, so it must
-// lie within one statement and contain no package variable.
+// This file says where the checks in _hooks are called. The texts and the names are those of the releases, from which
+// package edit follows them into a changed copy.
 
 var hashicorp = Package{
-	Module: "github.com/hashicorp/raft", name: "raft", source: "hashicorp.go",
+	Module: "github.com/hashicorp/raft", source: "hashicorp.go",
 	versions: regexp.MustCompile(`^v1\.([4-9]|\d\d)\.`),
-	shared: []edit.Edit{
-		edit.After("api.go", "type Raft struct {", "capsizeBugs capsizeBugs;"),
-		edit.After("replication.go", "type followerReplication struct {", "capsizeAnswers capsizeAnswers;"),
-		edit.After("future.go", "type verifyFuture struct {", "capsizeBegan time.Time;"),
-		edit.After("net_transport.go", "type netPipeline struct {", "capsizeQueue capsizeQueue;"),
-	},
+	shared:   []edit.Edit{edit.Field("api.go", "Raft", "capsizeBugs capsizeBugs")},
 	causes: []cause{
 		{"hashicorp-raft-612", []edit.Edit{
-			edit.Replace("net_transport.go", "n.inprogressCh <- future", "n.inprogressCh <- n.capsizeQueues(future)"),
-			edit.After("replication.go", "req, resp := ready.Request(), ready.Response()", "; capsizeDecodes(p, ready)"),
+			edit.Field("net_transport.go", "netPipeline", "capsizeQueue capsizeQueue"),
+			edit.Before("net_transport.go", "n.inprogressCh <- future", "n.capsizeQueues()"),
+			edit.Before("replication.go", "ready.Response()", "capsizeDecodes(p, ready)").In("pipelineDecode"),
 		}},
 		{"hashicorp-raft-695", []edit.Edit{
-			edit.Before("raft.go", "r.setCurrentTerm(a.Term)", "r.capsizeStepsDown(a)").OnlyIn("appendEntries"),
-			edit.Before("raft.go", "r.setState(Leader)", "r.capsizeWins(vote.Term)").OnlyIn("runCandidate"),
+			edit.Before("raft.go", "r.setCurrentTerm(", "r.capsizeStepsDown(a)").In("appendEntries"),
+			edit.Before("raft.go", "r.setState(Leader)", "r.capsizeWins(vote.Term)").In("runCandidate"),
 			edit.Before("raft.go", "r.leaderState.replState[server.ID] = s", "r.capsizeLeadsIn(s.currentTerm)"),
-			edit.After("raft.go", "term := r.getCurrentTerm()", "; r.capsizeLeadsIn(term)").OnlyIn("dispatchLogs"),
+			edit.After("raft.go", "term := r.getCurrentTerm()", "r.capsizeLeadsIn(term)").In("dispatchLogs"),
 		}},
 		{"hashicorp-raft-696", []edit.Edit{
-			edit.Before("raft.go", "go r.leadershipTransfer(", "r.capsizeBeginsTransfer()"),
-			edit.After("raft.go", "doneCh chan error) {", "defer r.capsizeEndsTransfer();").OnlyIn("leadershipTransfer"),
-			edit.After("raft.go", "if r.getLeadershipTransferInProgress() {", "r.capsizeRefusesForTransfer();"),
+			edit.Before("raft.go", "r.leadershipTransfer(", "r.capsizeBeginsTransfer()"),
+			edit.AtEntry("raft.go", "leadershipTransfer", "r.capsizeEndsTransfer()").Deferred(),
+			edit.Before("raft.go", "r.getLeadershipTransferInProgress()", "r.capsizeMayRefuseForTransfer()").In("leaderLoop"),
 		}},
 		{"hashicorp-raft-697", []edit.Edit{beforeInstalling("r.capsizeKeepsConflict(req)")}},
 		{"hashicorp-raft-205", []edit.Edit{
-			edit.Before("raft.go", "resp.NoRetryBackoff = true", "r.capsizeRejectsPrevious(a)").OnlyIn("appendEntries"),
+			edit.Before("raft.go", "resp.NoRetryBackoff = true", "r.capsizeRejectsPrevious(a)").In("appendEntries"),
 		}},
 		{"hashicorp-raft-replaced-entries", []edit.Edit{
-			edit.Before("replication.go", "return nil", "r.capsizeSends(req.Entries)").OnlyIn("setNewLogs"),
+			edit.Before("replication.go", "return nil", "r.capsizeSends(req.Entries)").In("setNewLogs"),
 		}},
 		{"hashicorp-raft-late-request", []edit.Edit{
-			edit.Before("raft.go", "if err := r.logs.DeleteRange(entry.Index,", "r.capsizeTruncates(entry, storeEntry.Term)"),
-			edit.Before("raft.go", "if err := r.logs.StoreLogs(newEntries);", "r.capsizeExtends(newEntries)"),
+			inAppendEntries("r.logs.DeleteRange(", "r.capsizeTruncates(entry.Index, entry.Term, storeEntry.Term)"),
+			inAppendEntries("r.logs.StoreLogs(", "r.capsizeExtends("+edit.Argument+")"),
 		}},
 		{"hashicorp-raft-late-snapshot", []edit.Edit{
 			beforeInstalling("r.capsizeGoesBack(req)"),
-			edit.Before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)", "r.capsizeCompletes(snapReq.index)"),
-			edit.Before("raft.go", "if err := r.persistVote(", "r.capsizeSupports(req.LastLogIndex, req.LastLogTerm)").
-				OnlyIn("requestVote", "electSelf"),
-			edit.After("raft.go", "func (r *Raft) runLeader() {", "r.capsizeSupports(r.getLastEntry());"),
+			edit.Before("snapshot.go", "r.setLastSnapshot(", "r.capsizeCompletes(snapReq.index)").In("takeSnapshot"),
+			edit.Before("raft.go", "r.persistVote(", "r.capsizeSupports(req.LastLogIndex, req.LastLogTerm)").
+				In("requestVote", "electSelf"),
+			edit.AtEntry("raft.go", "runLeader", "r.capsizeSupports(r.getLastEntry())"),
 		}},
 		{"hashicorp-raft-unfinished-snapshot", []edit.Edit{
-			edit.After("raft.go", "req *InstallSnapshotRequest) {", "rpc.Reader = &capsizeStream{r, rpc.Reader, req.Size};").
-				OnlyIn("installSnapshot"),
+			edit.AtEntry("raft.go", "installSnapshot", "rpc.Reader = &capsizeStream{r, rpc.Reader, req.Size}"),
 		}},
 		{"hashicorp-raft-term", []edit.Edit{
-			edit.After("raft.go", "Request) {", "capsizeSeen := r.getCurrentTerm();").
-				OnlyIn("appendEntries", "requestVote", "installSnapshot"),
-			edit.After("raft.go", "func (r *Raft) runCandidate() {", "capsizeSeen := r.getCurrentTerm() + 1;"),
-			edit.After("raft.go", "electSelf() <-chan *voteResult {", "capsizeSeen := r.getCurrentTerm() + 1;"),
-			edit.Replace("raft.go", "r.setCurrentTerm(", "r.capsizeSetsTerm(capsizeSeen, ").
-				OnlyIn("appendEntries", "requestVote", "installSnapshot", "runCandidate", "electSelf"),
-			edit.After("raft.go", "func (r *Raft) setCurrentTerm(t uint64) {", "capsizeBefore := r.getCurrentTerm();"),
-			edit.Before("raft.go", "r.raftState.setCurrentTerm(t)", "r.capsizeHasStoredTerm(capsizeBefore, t)"),
+			beforeSettingTerm("r.getCurrentTerm()", "appendEntries", "requestVote", "installSnapshot"),
+			beforeSettingTerm("r.getCurrentTerm() + 1", "runCandidate", "electSelf"),
+			edit.AtEntry("raft.go", "setCurrentTerm", "r.capsizeBugs.storingTerm.CompareAndSwap(t, 0)").Deferred(),
+			edit.Before("raft.go", "r.raftState.setCurrentTerm(", "r.capsizeHasStoredTerm(capsizeBefore, t)").
+				Using("capsizeBefore := r.getCurrentTerm()"),
 		}},
 		{"hashicorp-raft-pre-vote", []edit.Edit{
-			edit.After("raft.go", "a *AppendEntriesRequest) {", "defer r.capsizeHearsLeader(a.Term, r.capsizeStays());").
-				OnlyIn("appendEntries"),
-			edit.After("raft.go", "req *InstallSnapshotRequest) {", "defer r.capsizeHearsLeader(req.Term, true);").
-				OnlyIn("installSnapshot"),
-			edit.After("raft.go", "func (r *Raft) setState(state RaftState) {", "r.capsizeBugs.keepsLeader.Store(false);"),
+			edit.AtEntry("raft.go", "appendEntries", "r.capsizeHearsLeader(a.Term, capsizeWillStay)").
+				Using("capsizeWillStay := r.capsizeStays()").Deferred(),
+			edit.AtEntry("raft.go", "installSnapshot", "r.capsizeHearsLeader(req.Term, true)").Deferred(),
+			edit.AtEntry("raft.go", "setState", "r.capsizeBugs.keepsLeader.Store(false)"),
 			atVoteRequest("r.capsizeRefusesForLeader()"),
 		}},
 		{"hashicorp-raft-new-voter", []edit.Edit{
@@ -82,83 +73,115 @@ var hashicorp = Package{
 			atVoteRequest("r.capsizeRefusesAfterRemoval(req.LastLogIndex, req.LastLogTerm)"),
 		}},
 		{"hashicorp-raft-old-address", []edit.Edit{
-			edit.Before("raft.go", "respCh <- resp", "r.capsizeCounts(peer, resp.ID, resp.Granted)").OnlyIn("electSelf"),
+			edit.Before("raft.go", "respCh <- resp", "r.capsizeCounts(peer, resp.ID, resp.Granted)").In("electSelf"),
 			edit.Before("replication.go", "s.setLastContact()", "r.capsizeCounts(peer, resp.ID, r.capsizeReplicates(s))").
-				OnlyIn("replicateTo", "heartbeat", "pipelineDecode"),
+				In("replicateTo", "heartbeat", "pipelineDecode"),
 		}},
 		{"hashicorp-raft-unstored-members", []edit.Edit{
-			edit.Before("raft.go", "r.setLatestConfiguration(configuration, index)", "r.capsizeChanges(future)").
-				OnlyIn("appendConfigurationEntry"),
+			edit.Before("raft.go", "r.setLatestConfiguration(", "r.capsizeChanges(future)").In("appendConfigurationEntry"),
 		}},
 		{"hashicorp-raft-unsynced-repair", []edit.Edit{
-			edit.Before("raft.go", `r.logger.Error("failed to append to logs"`, "r.capsizeFailsToAppend(newEntries[0])"),
-			edit.Before("raft.go", "if entry.Term != storeEntry.Term", "r.capsizeCompares(entry, storeEntry.Term)"),
+			inAppendEntries(`r.logger.Error("failed to append to logs"`, "r.capsizeFailsToAppend(newEntries[0])"),
+			inAppendEntries("entry.Term != storeEntry.Term", "r.capsizeCompares(entry.Index, entry.Term, storeEntry.Term)"),
 		}},
-		{"hashicorp-raft-verify-leader", []edit.Edit{
-			edit.After("raft.go", "func (r *Raft) verifyLeader(v *verifyFuture) {", "v.capsizeBegan = time.Now();"),
-			edit.Before("raft.go", "v.respond(nil)", "r.capsizeVerifies(v)").OnlyIn("leaderLoop", "verifyLeader"),
-			aroundAnswer("heartbeat", "s.notifyAll(resp.Success)", "start"),
-			aroundAnswer("replicateTo", "updateLastAppended(s, &req)", "start"),
+		{"hashicorp-raft-verify-leader", slices.Concat(
+			[]edit.Edit{
+				edit.Field("replication.go", "followerReplication", "capsizeAnswers capsizeAnswers"),
+				edit.Field("future.go", "verifyFuture", "capsizeBegan capsizeTime"),
+				edit.AtEntry("raft.go", "verifyLeader", "v.capsizeBegins()"),
+				edit.Before("raft.go", "v.respond(nil)", "r.capsizeVerifies(v)").In("leaderLoop", "verifyLeader"),
+			},
+			aroundAnswer("heartbeat", "s.notifyAll(", "start"),
+			aroundAnswer("replicateTo", "updateLastAppended(", "start"),
 			aroundAnswer("sendLatestSnapshot", "s.notifyAll(true)", "start"),
-			aroundAnswer("pipelineDecode", "updateLastAppended(s, req)", "ready.Start()"),
-		}},
+			aroundAnswer("pipelineDecode", "updateLastAppended(", "ready.Start()"),
+		)},
 	},
+}
+
+func inAppendEntries(text, code string) edit.Edit {
+	return edit.Before("raft.go", text, code).In("appendEntries")
 }
 
 // beforeInstalling runs code when a follower has received a snapshot, but has not stored it.
 func beforeInstalling(code string) edit.Edit {
-	return edit.Before("raft.go", "if err := sink.Close();", code).OnlyIn("installSnapshot")
+	return edit.Before("raft.go", "sink.Close()", code).In("installSnapshot")
+}
+
+// beforeSettingTerm checks the terms that some methods set. seen is the lowest term that they may set, as of their
+// beginning.
+func beforeSettingTerm(seen string, methods ...string) edit.Edit {
+	code := "r.capsizeSetsTerm(capsizeSeen, " + edit.Argument + ")"
+	return edit.Before("raft.go", "r.setCurrentTerm(", code).Using("capsizeSeen := " + seen).In(methods...)
 }
 
 // atVoteRequest runs code for each request for a vote or a pre-vote.
-func atVoteRequest(code string) edit.Edit {
-	return edit.Before("raft.go", "r.observe(*req)", code).In("requestVote")
-}
+func atVoteRequest(code string) edit.Edit { return edit.Before("raft.go", "r.observe(*req)", code) }
 
-// aroundAnswer wraps a statement that counts a follower's answer for VerifyLeader. sent is an expression for the time
-// at which the request was sent.
-func aroundAnswer(method, statement, sent string) edit.Edit {
-	code := "s.capsizeAnswers.count(" + sent + ", resp.Success, func() { " + statement + " })"
-	return edit.Replace("replication.go", statement, code).OnlyIn(method)
+// aroundAnswer encloses a statement that counts a follower's answer for VerifyLeader. sent is an expression for the
+// time at which the request was sent.
+func aroundAnswer(method, text, sent string) []edit.Edit {
+	return []edit.Edit{
+		edit.Before("replication.go", text, "s.capsizeAnswers.begin("+sent+", resp.Success)").In(method),
+		edit.After("replication.go", text, "s.capsizeAnswers.end(resp.Success)").In(method),
+	}
 }
 
 var etcdRaft = Package{
-	Module: "go.etcd.io/raft/v3", name: "raft", source: "etcdraft.go",
-	shared: []edit.Edit{edit.After("raft.go", "type raft struct {", "capsizeBugs capsizeBugs;")},
+	Module: "go.etcd.io/raft/v3", source: "etcdraft.go",
+	shared: []edit.Edit{edit.Field("raft.go", "raft", "capsizeBugs capsizeBugs")},
 	causes: []cause{
 		{"etcd-raft-105", []edit.Edit{
-			edit.After("rawnode.go", "r := newRaft(config)", "; r.capsizeLoads(config)"),
-			edit.Before("raft.go", "if resp := r.responseToReadIndexReq(m, r.raftLog.committed);", "r.capsizeAnswersRead()"),
+			edit.After("rawnode.go", "newRaft(config)", "r.capsizeLoads(config)"),
+			edit.Before("raft.go", "r.responseToReadIndexReq(m, r.raftLog.committed)", "r.capsizeAnswersRead()"),
 		}},
-		{"etcd-raft-unstored-term", []edit.Edit{edit.Before("raft.go", "r.becomeLeader()", "r.capsizeWinsElection()")}},
+		{"etcd-raft-unstored-term", []edit.Edit{
+			edit.After("rawnode.go", "newRaft(config)", "r.capsizeBugs.isAsync = config.AsyncStorageWrites"),
+			edit.Before("raft.go", "r.becomeLeader()", "r.capsizeWinsElection()"),
+		}},
+		{"etcd-raft-new-voter", []edit.Edit{
+			edit.Before("raft.go", `r.logger.Infof("%x [term: %d] ignored a %s message with lower term`, "r.capsizeIgnores(m)"),
+		}},
 	},
 }
 
+// etcdLog returns the package of etcd's write-ahead log, which has moved between its releases.
+func etcdLog(module, dir string) Package {
+	return Package{
+		Module: module, Dir: dir, source: "etcdlog.go",
+		shared: []edit.Edit{edit.Field("wal.go", "WAL", "capsizeBug capsizeEntries")},
+		causes: []cause{{"etcd-22442", []edit.Edit{
+			edit.After("wal.go", "w.enti = ", "w.capsizeBug.hasRead(w.enti, len(ents))").In("ReadAll"),
+			edit.Before("wal.go", "w.metadata = metadata", "w.capsizeBug.returns()").In("ReadAll"),
+		}}},
+	}
+}
+
 var dragonboat = Package{
-	Module: "github.com/lni/dragonboat/v4", Dir: "internal/raft", name: "raft", source: "dragonboat.go",
+	Module: "github.com/lni/dragonboat/v4", Dir: "internal/raft", source: "dragonboat.go",
 	causes: []cause{{"dragonboat-snapshot-ahead", []edit.Edit{
-		edit.After("raft.go", "func (r *raft) loadState(st pb.State) {", "r.capsizeLoads(st.Commit);"),
+		edit.AtEntry("raft.go", "loadState", "r.capsizeLoads(st.Commit)"),
 	}}},
 }
 
 // breaker is the circuit breaker of dragonboat's transport.
 var breaker = Package{
-	Module: "github.com/lni/goutils", Dir: "netutil/rubyist/circuitbreaker", name: "circuit", source: "breaker.go",
-	shared: []edit.Edit{edit.After("circuitbreaker.go", "type Breaker struct {", "capsizeBug capsizeCause;")},
+	Module: "github.com/lni/goutils", Dir: "netutil/rubyist/circuitbreaker", source: "breaker.go",
+	shared: []edit.Edit{edit.Field("circuitbreaker.go", "Breaker", "capsizeBug capsizeCause")},
 	causes: []cause{{"dragonboat-breaker", []edit.Edit{
-		edit.After("circuitbreaker.go", "since := cb.Clock.Now().Sub(time.Unix(0, last))", "; cb.capsizeWaits(since)"),
+		edit.After("circuitbreaker.go", "since := cb.Clock.Now().Sub(time.Unix(0, last))", "cb.capsizeWaits(since)"),
 	}}},
 }
 
 // bbolt is the database in which most users of hashicorp/raft keep their logs.
 var bbolt = Package{
-	Module: "go.etcd.io/bbolt", name: "bbolt", source: "bbolt.go",
-	shared: []edit.Edit{edit.After("db.go", "type DB struct {", "capsizeBug capsizeMeta;")},
+	Module: "go.etcd.io/bbolt", source: "bbolt.go",
+	shared: []edit.Edit{edit.Field("db.go", "DB", "capsizeBug capsizeMeta")},
 	causes: []cause{
 		{"bbolt-unsynced-meta", []edit.Edit{
-			edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta(fdatasync(tx.db))").OnlyIn("writeMeta"),
-			edit.Replace("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages(fdatasync(tx.db))").OnlyIn("write"),
+			edit.Around("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta").In("writeMeta"),
+			edit.Around("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages").In("write"),
 		}},
-		{"bbolt-567", []edit.Edit{edit.Before("db.go", "// Initialize the database if it doesn't", "db.capsizeOpens()")}},
+		{"bbolt-567", []edit.Edit{edit.Before("db.go", "db.file.Stat()", "db.capsizeOpens()").In("Open")}},
 	},
 }

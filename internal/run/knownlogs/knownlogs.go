@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -37,6 +38,8 @@ type Reader struct {
 
 	mu     hooks.Mutex
 	byNode map[string]*nodeLog
+	// lost lists the checks whose loss the history already has.
+	lost []string
 	// hasEnded is true if the cause of a known bug has ended the test.
 	hasEnded bool
 	// cancel ends the test. It is nil until the test begins.
@@ -53,6 +56,10 @@ func (r *Reader) Read(node, line string, age time.Duration) {
 	since := max(0, r.History.Elapsed()-age)
 	if r.Known.HasLogs() {
 		log.add(line, since, r.Known)
+	}
+	if loss, found := edit.ReadFailure(line); found && !slices.Contains(r.lost, loss.Check) {
+		r.lost = append(r.lost, loss.Check)
+		r.Record(histories.Event{F: known.LossEvent, Key: loss.Check, Node: node, Error: loss.Note})
 	}
 	sighting, found := log.causes.Read(line)
 	if !found || r.hasEnded {

@@ -89,6 +89,8 @@ type Program struct {
 	Real    string        `json:"real" mask:"-"`    // the command that runs the same test with real processes
 	Virtual time.Duration `json:"virtual"`          // the time that was simulated
 	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated or observed
+	// LostChecks names the checks whose hooks do not fit the libraries of the program.
+	LostChecks []string `json:"lostChecks,omitempty"`
 	// Observed: the nodes wrote no traces themselves, but hooks in their Raft library did.
 	Observed bool `json:"observed,omitempty"`
 	// HasMachines: the Raft library has hooks that can compare the state machines.

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -169,6 +170,12 @@ func (t *trial) unformed() string {
 func (t *trial) addCaveats(j *rundir.Judgement) {
 	if t.Facts.Program != nil {
 		j.Caveats = append(j.Caveats, t.Facts.Program.Limits...) // the notes of the run have them already
+	}
+	for i := range t.events {
+		if e := &t.events[i]; e.Process == histories.Observer && e.F == known.LossEvent {
+			j.Notes = append(j.Notes, e.Error)
+			j.Caveats = append(j.Caveats, e.Error)
+		}
 	}
 	if learners := histories.InitialLearners(t.events); len(learners) > 0 {
 		caveat := "the tests began although not every node had become a voter, so faults may have stopped the quorum " +

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 
@@ -11,23 +12,29 @@ const etcdRaft = "go.etcd.io/raft/v3"
 
 // Most hooks of etcd-raft are at the calls of its own trace, which do nothing without the build tag with_tla.
 var (
-	etcdRaft37 = library{etcdRaft, regexp.MustCompile(`^v3\.7\.`), etcdRaftEdits, nil, etcdRaftSource}
-	etcdRaft36 = library{etcdRaft, regexp.MustCompile(`^v3\.6\.`), etcdRaftEdits, nil, withoutGetters(etcdRaftSource)}
+	etcdRaft37 = library{etcdRaft, regexp.MustCompile(`^v3\.7\.`), etcdRaftSource, etcdRaftHooks}
+	etcdRaft36 = library{etcdRaft, regexp.MustCompile(`^v3\.6\.`), withoutGetters(etcdRaftSource), etcdRaftHooks}
 )
 
-var etcdRaftEdits = []edit.Edit{
-	edit.After("raft.go", "type raft struct {", "capsize *capsizeMember; capsizeCandidate capsizePosition;"),
-	edit.After("rawnode.go", "r := newRaft(config)", "; r.capsizeStarted(config.Storage)"),
-	edit.Before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
-	edit.Before("raft.go", "traceBecomeLeader(r)", "r.capsizeElected()"),
-	edit.Before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted(r.raftLog.committed)"),
-	edit.Before("raft.go", "traceConfChangeEvent(cfg, r)", "r.capsizeSwitches(cfg)"),
-	edit.After("raft.go", "func (r *raft) campaign(t CampaignType) {", "r.capsizeCampaigns(t);"),
-	edit.Before("raft.go", "r.raftLog.restore(s)", "defer r.capsizeRestores(s)()"),
-	edit.Replace("raft.go", "traceReplicate(r, ", "r.capsizeAppended("),
-	edit.Replace("raft.go", "traceSendMessage(r, ", "r.capsizeQueued("),
-	edit.Replace("raft.go", "traceReceiveMessage(r, ", "r.capsizeReceived("),
-	edit.Before("rawnode.go", "traceReady(rn.raft)", "rn.raft.capsizeApplied(rd)"),
+var etcdRaftHooks = []edit.Hook{
+	coreHook(etcdRaft,
+		edit.Field("raft.go", "raft", "capsize *capsizeMember; capsizeCandidate capsizePosition"),
+		edit.After("rawnode.go", "newRaft(config)", "r.capsizeStarted(config.Storage)"),
+		edit.Before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
+		edit.Before("raft.go", "traceBecomeLeader(", "r.capsizeElected()"),
+		edit.Before("raft.go", "traceCommit(", "r.capsizeCommitted(capsizeBefore)").
+			Using("capsizeBefore := r.raftLog.committed").In("maybeCommit").Deferred(),
+		edit.Before("raft.go", "traceConfChangeEvent(", "r.capsizeSwitches(cfg)"),
+		edit.Before("raft.go", "r.raftLog.restore(", "r.capsizeRestores(s)"),
+		edit.Before("raft.go", "r.raftLog.restore(", "r.capsizeHasRestored(s)").In("restore").Deferred(),
+		edit.Before("raft.go", "traceReplicate(", "r.capsizeAppended("+edit.Argument+")"),
+		edit.Before("raft.go", "traceSendMessage(", "r.capsizeQueued("+edit.Argument+")"),
+		edit.Before("raft.go", "traceReceiveMessage(", "r.capsizeReceived("+edit.Argument+")"),
+		edit.Before("rawnode.go", "traceReady(", "rn.raft.capsizeApplied(rd)"),
+	),
+	extraHook(etcdRaft, invariants.Membership, "capsizeLoseCampaigns",
+		edit.AtEntry("raft.go", "campaign", "r.capsizeCampaigns(t)"),
+	),
 }
 
 // withoutGetters adapts the hooks to v3.6, whose messages have only fields, and whose entries and snapshots are
@@ -52,6 +59,9 @@ type (
 	capsizeMember   = observed.Member
 	capsizePosition = observed.Position
 )
+
+func capsizeLoseCampaigns() { observed.Lose(observed.Campaigns) }
+func capsizeLoseAll()       { observed.LoseAll() }
 
 func (r *raft) capsizeLast() observed.Position {
 	last := r.raftLog.lastEntryID()
@@ -116,15 +126,17 @@ func (r *raft) capsizeSwitches(to tracker.Config) {
 	}
 }
 
-// capsizeRestores returns the function that records the result.
-func (r *raft) capsizeRestores(s *pb.Snapshot) func() {
-	if r.capsize == nil {
-		return func() {}
+func (r *raft) capsizeRestores(s *pb.Snapshot) {
+	if r.capsize != nil {
+		at := observed.Position{Index: s.GetMetadata().GetIndex(), Term: s.GetMetadata().GetTerm()}
+		r.capsize.Installs(at, capsizeConfOfState(s.GetMetadata().GetConfState()), r.capsizeCommit())
 	}
-	at := observed.Position{Index: s.GetMetadata().GetIndex(), Term: s.GetMetadata().GetTerm()}
-	given := capsizeConfOfState(s.GetMetadata().GetConfState())
-	r.capsize.Installs(at, given, r.capsizeCommit())
-	return func() { r.capsize.Uses(capsizeConf(r.trk.Config), given) }
+}
+
+func (r *raft) capsizeHasRestored(s *pb.Snapshot) {
+	if r.capsize != nil {
+		r.capsize.Uses(capsizeConf(r.trk.Config), capsizeConfOfState(s.GetMetadata().GetConfState()))
+	}
 }
 
 func (r *raft) capsizeCommitted(before uint64) {
@@ -141,7 +153,6 @@ func (r *raft) capsizeCommitted(before uint64) {
 
 // capsizeAppended takes no entry for a change if the program has taken over the rule that they must not overlap.
 func (r *raft) capsizeAppended(entries ...*pb.Entry) {
-	traceReplicate(r, entries...)
 	if r.capsize == nil {
 		return
 	}
@@ -156,7 +167,6 @@ func (r *raft) capsizeAppended(entries ...*pb.Entry) {
 }
 
 func (r *raft) capsizeQueued(m *pb.Message) {
-	traceSendMessage(r, m)
 	switch {
 	case r.capsize == nil || m.GetReject():
 	case m.GetType() == pb.MsgVoteResp:
@@ -170,7 +180,6 @@ func (r *raft) capsizeQueued(m *pb.Message) {
 }
 
 func (r *raft) capsizeReceived(m *pb.Message) {
-	traceReceiveMessage(r, m)
 	switch {
 	case r.capsize == nil || m.GetReject():
 	case m.GetType() == pb.MsgVote:

@@ -10,49 +10,47 @@ import (
 const hashicorpRaft = "github.com/hashicorp/raft"
 
 // The requests of hashicorp/raft have the ID of their sender since v1.4.
-var hashicorp = library{
-	hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashicorpEdits, hashicorpExtras, hashicorpSource,
-}
-
-var hashicorpEdits = []edit.Edit{
-	edit.After("api.go", "type Raft struct {", "capsize *capsizeMember; capsizeServers []Server; capsizeDecides bool;"),
-	// Tools make a Raft that never runs.
-	edit.After("raft.go", "func (r *Raft) run() {", "r.capsizeStarted(); defer r.capsize.Stopped();"),
-	edit.Before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)"),
-	// A heartbeat can raise the current term at any time, so the term of the election is that of the last vote.
-	edit.Before("raft.go", "r.setState(Leader)", "r.capsizeElected(vote.Term)"),
-	edit.Before("raft.go", "if err := r.logs.StoreLogs(logs);", "r.capsizeAppended(logs)"),
-	edit.Before("raft.go", "r.leaderState.commitment.match(r.localID, lastIndex)", "r.capsizeStored(lastIndex, term)"),
-	edit.Before("raft.go", "r.setCommitIndex(commitIndex)", "r.capsizeCommitted(commitIndex)"),
-	edit.Before("raft.go", "if err := r.logs.DeleteRange(entry.Index,", "r.capsizeAdopts(entry.Index, entry.Term)"),
-	edit.Before("raft.go", "sink, err := r.snapshots.Create(version, req.LastLogIndex,",
-		"r.capsizeAdopts(req.LastLogIndex, req.LastLogTerm)"),
-	edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)").
-		In("appendEntries", "requestVote", "installSnapshot"),
-	edit.After("raft.go", "func (r *Raft) prepareLog(l *Log, future *logFuture) *commitTuple {", "r.capsizeApplied(l);"),
-}
-
-var hashicorpExtras = []extra{
-	{invariants.Membership, []edit.Edit{
+var hashicorp = library{hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashicorpSource, []edit.Hook{
+	coreHook(hashicorpRaft,
+		edit.Field("api.go", "Raft", "capsize *capsizeMember; capsizeServers []Server; capsizeTerm uint64"),
+		// Tools make a Raft that never runs.
+		edit.AtEntry("raft.go", "run", "r.capsizeStarted()"),
+		edit.AtEntry("raft.go", "run", "r.capsize.Stopped()").Deferred(),
+		edit.Before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)").In("electSelf"),
+		// A heartbeat can raise the current term at any time, so the term of the election is that of the last vote.
+		edit.Before("raft.go", "r.setState(Leader)", "r.capsizeElected(vote.Term)"),
+		edit.Before("raft.go", "r.logs.StoreLogs(", "r.capsizeAppended("+edit.Argument+")").In("dispatchLogs"),
+		edit.Before("raft.go", "r.leaderState.commitment.match(", "r.capsizeStored("+edit.Argument+")").In("dispatchLogs"),
+		edit.Before("raft.go", "r.setCommitIndex(", "r.capsizeCommitted("+edit.Argument+")").In("leaderLoop"),
+		edit.Before("raft.go", "r.logs.DeleteRange(", "r.capsizeAdopts(entry.Index, entry.Term)").In("appendEntries"),
+		edit.Before("raft.go", "r.snapshots.Create(", "r.capsizeAdopts(req.LastLogIndex, req.LastLogTerm)").
+			In("installSnapshot"),
+		edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)").
+			In("appendEntries", "requestVote", "installSnapshot"),
+	),
+	extraHook(hashicorpRaft, invariants.StateMachine, "capsizeLoseApplied",
+		edit.AtEntry("raft.go", "prepareLog", "r.capsizeApplied(l)"),
+	),
+	extraHook(hashicorpRaft, invariants.Membership, "capsizeLoseCampaigns",
 		// A server campaigns whenever a leader asks it to, by design, so only its own decisions are recorded.
-		edit.After("raft.go", "func (r *Raft) runFollower() {", "r.capsizeDecides = true;"),
-		edit.After("raft.go", "func (r *Raft) timeoutNow(rpc RPC, req *TimeoutNowRequest) {", "r.capsizeDecides = false;"),
-		edit.After("raft.go", "func (r *Raft) runCandidate() {", "r.capsizeCampaigns();"),
-	}},
-	{invariants.ReplicationView, []edit.Edit{
-		edit.After("commitment.go", "type commitment struct {", "capsize *capsizeLeadership;"),
-		edit.Before("raft.go", "r.leaderState.inflight = list.New()",
-			"r.leaderState.commitment.capsize = r.capsize.Leadership()"),
+		edit.Field("api.go", "Raft", "capsizeDecides bool"),
+		edit.AtEntry("raft.go", "runFollower", "r.capsizeDecides = true"),
+		edit.AtEntry("raft.go", "timeoutNow", "r.capsizeDecides = false"),
+		edit.AtEntry("raft.go", "runCandidate", "r.capsizeCampaigns()"),
+	),
+	extraHook(hashicorpRaft, invariants.ReplicationView, "capsizeLoseMatches",
+		edit.Field("commitment.go", "commitment", "capsize *capsizeLeadership"),
+		edit.After("raft.go", "r.leaderState.commitment = ", "r.leaderState.commitment.capsize = r.capsize.Leadership()").
+			In("setupLeaderState"),
 		edit.Before("commitment.go", "c.recalculate()", "capsizeMatched(c.capsize, c.matchIndexes)"),
-	}},
-	{invariants.Snapshots, []edit.Edit{
-		edit.Requires("snapshot.go", "r.snapshots.Create(version, snapReq.index, snapReq.term, committed,"),
-		edit.Before("snapshot.go", "r.setLastSnapshot(snapReq.index, snapReq.term)",
-			"r.capsizeTook(snapReq.index, snapReq.term, committed)"),
-		edit.Before("snapshot.go", "if err := r.logs.DeleteRange(minLog, maxLog);", "r.capsizeCompacts(maxLog)"),
-		edit.Before("raft.go", "r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)", "r.capsizeInstalls(req)"),
-	}},
-}
+	),
+	needing(invariants.StateMachine, extraHook(hashicorpRaft, invariants.Snapshots, "capsizeLoseSnapshots",
+		edit.Before("snapshot.go", "r.setLastSnapshot(", "r.capsizeTook(snapReq.index, snapReq.term, committed)").
+			In("takeSnapshot"),
+		edit.Before("snapshot.go", "r.logs.DeleteRange(minLog, maxLog)", "r.capsizeCompacts("+edit.Argument+")"),
+		edit.Before("raft.go", "r.setLastSnapshot(", "r.capsizeInstalls(req)").In("installSnapshot"),
+	)),
+}}
 
 // The library responds when its stores have returned, which promise that the data is durable by then. The file is not
 // rewritten like the others, so it must not use the package's variables.
@@ -64,6 +62,16 @@ type (
 	capsizeMember     = observed.Member
 	capsizeLeadership = observed.Leadership
 )
+
+func capsizeLoseApplied() {
+	observed.Lose(observed.Applied)
+	capsizeLoseSnapshots()
+}
+
+func capsizeLoseSnapshots() { observed.Lose(observed.Took, observed.Installs, observed.Compacts) }
+func capsizeLoseCampaigns() { observed.Lose(observed.Campaigns) }
+func capsizeLoseMatches()   { observed.Lose(observed.Matched) }
+func capsizeLoseAll()       { observed.LoseAll() }
 
 func capsizePosition(index, term uint64) observed.Position { return observed.Position{Index: index, Term: term} }
 
@@ -149,6 +157,7 @@ func (r *Raft) capsizeAppended(logs []*Log) {
 	}
 	for _, l := range logs {
 		at := capsizePosition(l.Index, l.Term)
+		r.capsizeTerm = l.Term
 		switch l.Type {
 		case LogConfiguration:
 			r.capsize.AppendedChange(at, l.Data, capsizeConf(DecodeConfiguration(l.Data)))
@@ -192,9 +201,10 @@ func (r *Raft) capsizeCompacts(index uint64) {
 	}
 }
 
-func (r *Raft) capsizeStored(index, term uint64) {
+// capsizeStored is called when a leader has stored the entries that it has just appended.
+func (r *Raft) capsizeStored(index uint64) {
 	if r.capsize != nil {
-		r.capsize.Acknowledged(term, r.capsize.ID, capsizePosition(index, term), true)
+		r.capsize.Acknowledged(r.capsizeTerm, r.capsize.ID, capsizePosition(index, r.capsizeTerm), true)
 	}
 }
 

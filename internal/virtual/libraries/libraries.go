@@ -1,17 +1,15 @@
 // Package libraries observes the Raft libraries that a simulated program links, so that Raft's invariants are checked
 // without a trace.
 //
-// [Hook] edits the copy of each known library, which then reports to package observed. [Traces] turns those records
-// into the traces that the nodes would have written. A hook only reads, and adds no line to the library's files.
+// With its [Hooks], each known library reports to package observed. [Traces] turns those records into the traces that
+// the nodes would have written. A hook only reads, and adds no line to the library's files.
 package libraries
 
 import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,26 +23,36 @@ import (
 type library struct {
 	importPath string
 	versions   *regexp.Regexp
-	edits      []edit.Edit
-	extras     []extra
 	source     string // of the file that is added
+	hooks      []edit.Hook
 }
 
-// extra has edits that only one invariant needs, so that the other hooks remain if a working copy lacks their places.
-type extra struct {
-	serves invariants.Invariant
-	edits  []edit.Edit
-}
+// allInvariants is the check of a library's core hook.
+const allInvariants = "Raft's invariants"
 
-// Unobserved returns the note about a library without hooks, which names the checks that are lost.
-func Unobserved(library string, cause error) string {
+// coreHook returns the hook from which the logs of the members are reconstructed. Every invariant needs all its edits.
+func coreHook(library string, edits ...edit.Edit) edit.Hook {
 	lost := slices.DeleteFunc(invariants.All(), func(i invariants.Invariant) bool {
 		return i == invariants.TermMonotone || slices.Contains(invariants.Unobservable(), i) // statuses show the terms
 	})
-	names := lists.Map(lost, func(i invariants.Invariant) string { return fmt.Sprintf("%s (%s)", i.Name(), i) })
-	return fmt.Sprintf("Raft's invariants are not observed in %s, because %v. So these checks are lost: %s", library,
-		cause, lists.And(names))
+	note := "Raft's invariants are not observed in " + library + ", because %v. So these checks are lost: " +
+		lists.And(lists.Map(lost, checkOf))
+	return edit.Hook{Check: allInvariants, Note: note, Edits: edits, OnPanic: "capsizeLoseAll"}
 }
+
+// extraHook returns a hook that only one invariant needs. onPanic must discard the records that the hook makes.
+func extraHook(library string, serves invariants.Invariant, onPanic string, edits ...edit.Edit) edit.Hook {
+	note := "The check of " + checkOf(serves) + " is lost in " + library + ", at least in part, because %v"
+	return edit.Hook{Check: checkOf(serves), Note: note, Edits: edits, Needs: []string{allInvariants}, OnPanic: onPanic}
+}
+
+// needing returns a hook that also needs the extra hook of another invariant.
+func needing(other invariants.Invariant, h edit.Hook) edit.Hook {
+	h.Needs = append(h.Needs, checkOf(other))
+	return h
+}
+
+func checkOf(i invariants.Invariant) string { return fmt.Sprintf("%s (%s)", i.Name(), i) }
 
 // family is a library with its earlier import paths and its forks.
 type family struct {
@@ -86,55 +94,54 @@ func copiesBelow(dir string) (copies []foundCopy, err error) {
 
 var known = []library{etcdRaft36, etcdRaft37, hashicorp}
 
-const hookFile = "capsize.hooks.go"
+// Source says where a program has a package from.
+type Source struct {
+	// Version is that of the module. It is empty in the main module.
+	Version string
+	// Dir and Release are as in [edit.Library].
+	Dir, Release string
+}
 
-// Hook adds the hooks to the libraries among the copied packages below a directory. versionOf returns the version of
-// the module of a package, and whether the program links it. The notes name the libraries that stay unobserved. undo
-// removes the hooks again, and is nil if there are none.
-func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes []string, undo func() error, err error) {
+// Hooks returns the hooks for the libraries among the copied packages below a directory. sourceOf describes a package,
+// and reports whether the program links it. The losses are those of the libraries for which there are no hooks.
+func Hooks(
+	dir string, sourceOf func(importPath string) (Source, bool),
+) (hooked []edit.Library, losses []edit.Loss, err error) {
 	copies, err := copiesBelow(dir)
 	if err != nil {
 		return nil, nil, fmt.Errorf("look for Raft libraries: %w", err)
 	}
-	files := make(edit.Files)
-	for _, l := range copies {
-		version, linked := versionOf(l.importPath)
-		if !linked {
+	for _, c := range copies {
+		source, isLinked := sourceOf(c.importPath)
+		if !isLinked {
 			continue
 		}
-		edited, misfits := l.editedFiles(dir, version)
-		notes = append(notes, misfits...)
-		maps.Copy(files, edited)
+		at := slices.IndexFunc(known, func(l library) bool {
+			return l.importPath == c.importPath && l.versions.MatchString(source.Version)
+		})
+		if at >= 0 {
+			hooked = append(hooked, known[at].in(source))
+			continue
+		}
+		cause := fmt.Errorf("it is %s, and Capsize knows only the releases %s of %s",
+			cmp.Or(source.Version, "a part of the program"), c.of.releases, c.of.importPath)
+		losses = append(losses, coreHook(c.importPath).Lose(cause))
 	}
-	notes = append(notes, hookMachines(files, dir, versionOf)...)
-	undo, err = files.Write()
-	return notes, undo, err
+	for _, h := range allMachineHooks {
+		if source, isLinked := sourceOf(h.module); isLinked {
+			l := h.library(source.Dir)
+			l.Release = source.Release
+			hooked = append(hooked, l)
+		}
+	}
+	return hooked, losses, nil
 }
 
-// editedFiles returns the files of a library with its hooks, by their paths, and a note for the hooks that do not fit.
-func (c foundCopy) editedFiles(dir, version string) (texts edit.Files, notes []string) {
-	at := slices.IndexFunc(known, func(l library) bool {
-		return l.importPath == c.importPath && l.versions.MatchString(version)
-	})
-	if at < 0 {
-		cause := fmt.Errorf("it is %s, and Capsize knows only the releases %s of %s",
-			cmp.Or(version, "a part of the program"), c.of.releases, c.of.importPath)
-		return nil, []string{Unobserved(c.importPath, cause)}
+// in returns the hooks for a source of the library.
+func (l library) in(source Source) edit.Library {
+	messages, messagesSource := l.messageHook(source.Dir)
+	return edit.Library{
+		Dir: source.Dir, Release: source.Release, Hooks: append(slices.Clone(l.hooks), messages),
+		Sources: map[string]string{"capsize.hooks.go": l.source, "capsize.messages.go": messagesSource},
 	}
-	l := known[at]
-	dir = filepath.Join(dir, c.importPath)
-	texts, err := edit.Apply(edit.Files{filepath.Join(dir, hookFile): []byte(l.source)}, dir, l.edits)
-	if err != nil {
-		return nil, []string{Unobserved(c.importPath, err)}
-	}
-	for _, x := range l.extras {
-		more, err := edit.Apply(texts, dir, x.edits)
-		if err != nil {
-			notes = append(notes, fmt.Sprintf("The check of %s (%s) is lost in %s, at least in part, because %v",
-				x.serves.Name(), x.serves, c.importPath, err))
-			continue
-		}
-		texts = more
-	}
-	return withMessages(texts, dir, l), notes
 }

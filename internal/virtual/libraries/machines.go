@@ -3,8 +3,7 @@ package libraries
 import (
 	_ "embed"
 	"fmt"
-	"maps"
-	"path/filepath"
+	"path"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
@@ -32,9 +31,8 @@ type machineHooks struct {
 
 var allMachineHooks = []machineHooks{
 	{hashicorpRaft, "v1.1.2", ".", hashicorpMachines, []edit.Edit{
-		edit.Requires("fsm.go", "type BatchingFSM interface"),
-		edit.After("api.go", "trans Transport) (*Raft, error) {", "conf, fsm = capsizeWrap(conf, fsm, snaps);"),
-		edit.After("snapshot.go", "func (r *Raft) shouldSnapshot() bool {", "if capsizeIsStarting() { return false };"),
+		edit.AtEntry("api.go", "NewRaft", "conf, fsm = capsizeWrap(conf, fsm, snaps)"),
+		edit.AtEntry("snapshot.go", "shouldSnapshot", "if capsizeIsStarting() { return false }").Returning(),
 	}},
 	dragonboatHooks("github.com/lni/dragonboat/v3", "ClusterID"),
 	dragonboatHooks("github.com/lni/dragonboat/v4", "ShardID"),
@@ -48,24 +46,16 @@ func dragonboatHooks(module, group string) machineHooks {
 		edit.Before("node.go", "notifyCommit := nhConfig.NotifyCommit", settings+" = rsm.CapsizeLower("+settings+")"),
 		edit.Before("internal/rsm/managed.go", "s := &NativeSM{",
 			"ism = capsizeWrap(ism, config."+group+", config.SnapshotEntries > 0, done)"),
-		edit.Before("internal/rsm/managed.go", "return true, ds.saveDummy(", "capsizeDiscard(meta.Ctx)"),
+		edit.Before("internal/rsm/managed.go", "ds.saveDummy(", "capsizeDiscard(meta.Ctx)"),
 	}}
 }
 
-// hookMachines adds these hooks to some files, and returns a note for each library that they do not fit.
-func hookMachines(files edit.Files, dir string, versionOf func(string) (string, bool)) (notes []string) {
-	for _, h := range allMachineHooks {
-		if _, linked := versionOf(h.module); !linked {
-			continue
-		}
-		edited, err := edit.Apply(files, filepath.Join(dir, h.module), h.edits)
-		if err != nil {
-			notes = append(notes, fmt.Sprintf("The state machines on %s are not compared. That needs %s or later, but %v",
-				h.module, h.oldest, err))
-			continue
-		}
-		maps.Copy(files, edited)
-		files[filepath.Join(dir, h.module, h.dir, "capsize.machines.go")] = []byte(h.source)
+// library returns the hooks for the source of the module in a directory.
+func (h machineHooks) library(dir string) edit.Library {
+	hook := edit.Hook{
+		Check: "the state machines", Edits: h.edits,
+		Note: fmt.Sprintf("The state machines on %s are not compared. That needs %s or later, but %%v", h.module, h.oldest),
 	}
-	return notes
+	sources := map[string]string{path.Join(h.dir, "capsize.machines.go"): h.source}
+	return edit.Library{Dir: dir, Sources: sources, Hooks: []edit.Hook{hook}}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -14,25 +15,24 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 
-// withMessages adds the hooks that record messages to the hooked files of a library in a directory. No check needs
-// them, so a library that lacks their places only has no record.
-func withMessages(texts edit.Files, dir string, l library) edit.Files {
-	edits, source := etcdRaftMessageEdits, etcdRaftMessages
+// messageHook returns the hook that records the messages of a library in a directory, and its source. No check needs
+// the messages, so a library that lacks their places only has no record.
+func (l library) messageHook(dir string) (hook edit.Hook, source string) {
+	hook = edit.Hook{Needs: []string{allInvariants}, Edits: etcdRaftMessageEdits}
+	source = etcdRaftMessages
 	if l.source == etcdRaft36.source {
 		source = withoutGetters(source)
 	}
 	if l.importPath == hashicorpRaft {
-		edits, source = hashicorpMessageEdits, hashicorpMessages
+		hook.Edits = hashicorpMessageEdits
+		source = hashicorpMessages
 	}
-	more, err := edit.Apply(texts, dir, edits)
-	if err != nil {
-		return texts
-	}
-	if !bytes.Contains(more[filepath.Join(dir, "raft.go")], []byte("RequestPreVoteRequest")) { // before v1.7
+	// A file that cannot be read has no pre-votes, as in the releases before v1.7.
+	commands, _ := os.ReadFile(filepath.Join(dir, "commands.go"))
+	if !bytes.Contains(commands, []byte("RequestPreVoteRequest")) {
 		source = strings.Replace(source, hashicorpPreVotes, "", 1)
 	}
-	more[filepath.Join(dir, "capsize.messages.go")] = []byte(source + messageHelpers)
-	return more
+	return hook, source + messageHelpers
 }
 
 // MessageLog returns the text of a [peerlog.File]. origin is the time 0 of the history, as a time of the messages, and
@@ -117,8 +117,8 @@ func capsizeBit(isSet bool) uint64 {
 `
 
 var etcdRaftMessageEdits = []edit.Edit{
-	edit.Before(hookFile, "traceSendMessage(r, m)", "r.capsizeExchanged(m, false)"),
-	edit.Before(hookFile, "traceReceiveMessage(r, m)", "r.capsizeExchanged(m, true)"),
+	edit.Before("raft.go", "traceSendMessage(", "r.capsizeExchanged("+edit.Argument+", false)"),
+	edit.Before("raft.go", "traceReceiveMessage(", "r.capsizeExchanged("+edit.Argument+", true)"),
 }
 
 const etcdRaftMessages = `package raft
@@ -161,8 +161,8 @@ func (r *raft) capsizeExchanged(m *pb.Message, isReceived bool) {
 // Each transport sends in its own way, so a request is recorded when it arrives, and a response when it is sent.
 // A leader may never receive a request, so each instance also records its ID when it starts.
 var hashicorpMessageEdits = []edit.Edit{
-	edit.After("raft.go", "func (r *Raft) run() {", "r.capsizeRecordID();"),
-	edit.Before("raft.go", "switch cmd := rpc.Command.(type) {", "r.capsizeExchanged(rpc.Command, nil)"),
+	edit.AtEntry("raft.go", "run", "r.capsizeRecordID()"),
+	edit.Before("raft.go", "cmd := rpc.Command.(type)", "r.capsizeExchanged(rpc.Command, nil)"),
 	edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeExchanged(rpc.Command, resp)"),
 }
 

@@ -63,3 +63,18 @@ func TestALibraryThatWasShutDownMayStartAgainAsTheSameMember(t *testing.T) {
 		}
 	}
 }
+
+func TestAPanicInAHookDiscardsOnlyTheRecordsThatNeedIt(t *testing.T) {
+	r, m, _ := record(t)
+	observed.Lose(observed.Compacts)
+	m.Compacts(1)
+	m.Committed(1)
+	if r.Ended != "" || len(r.Records) != 2 || r.Records[1].Kind != observed.Committed {
+		t.Errorf("without one kind: %+v", r)
+	}
+	observed.LoseAll()
+	m.Committed(2)
+	if r.Ended == "" || len(r.Records) != 2 {
+		t.Errorf("without all kinds: %+v", r)
+	}
+}

@@ -90,6 +90,7 @@ type Recording struct {
 	instances map[string]*Member // by node: the latest one in its present process, or nil
 	queued    map[reply]int      // the index of the latest record of each reply that nobody has received
 	hasLeader bool
+	lostKinds uint32 // has a bit for each kind that is no longer recorded
 }
 
 // reply is a vote, whose index is 0, or an acknowledgement.
@@ -174,13 +175,31 @@ func Unreadable() {
 	}
 }
 
+// LoseAll ends the recording after a panic in a hook without which the other records would be misread.
+func LoseAll() {
+	if r := current; r != nil {
+		r.locked(func() { r.end("the code that Capsize adds to it has panicked") })
+	}
+}
+
+// Lose discards the further records of some kinds after a panic in their hook, which would record only a part of them.
+func Lose(kinds ...Kind) {
+	if r := current; r != nil {
+		r.locked(func() {
+			for _, kind := range kinds {
+				r.lostKinds |= 1 << kind
+			}
+		})
+	}
+}
+
 func (m *Member) add(record Record) {
 	r := m.recording
 	r.locked(func() {
 		if len(r.Records) == maxRecords {
 			r.end("the test is too long")
 		}
-		if r.Ended != "" {
+		if r.Ended != "" || r.lostKinds&(1<<record.Kind) != 0 {
 			return
 		}
 		record.Member = m

@@ -66,6 +66,7 @@ type copier struct {
 	// Packages of modules with a version get even numbers and the others odd ones. An edit of the user's code then does
 	// not change the copies of its dependencies, which stay in Go's build cache.
 	counts [2]int
+	copies map[string]*Copy
 	covering
 }
 
@@ -74,8 +75,9 @@ func (p *Program) Write(dir string, o Options) (main string, err error) {
 	c := &copier{
 		Options: o, files: token.NewFileSet(), sizes: types.SizesFor("gc", runtime.GOARCH),
 		types: map[string]*types.Package{"unsafe": types.Unsafe}, numbers: make(map[types.Object]int),
-		inits: make(map[string]int), counts: [2]int{len(o.Standard), len(o.Standard)},
+		inits: make(map[string]int), counts: [2]int{len(o.Standard), len(o.Standard)}, copies: make(map[string]*Copy),
 	}
+	p.copies = c.copies
 	for _, pkg := range p.packages {
 		if pkg.ImportPath == "unsafe" {
 			continue
@@ -235,7 +237,7 @@ func (c *copier) copy(pkg *checked, dir string) error {
 		for _, name := range s.renameInits(i) {
 			fmt.Fprintf(&calls, "\t%s()\n", name)
 		}
-		if err := writeFile(filepath.Join(dir, filepath.Base(s.path)), s.rewritten(pkg.listed)); err != nil {
+		if err := s.write(filepath.Join(dir, filepath.Base(s.path)), pkg.listed); err != nil {
 			return err
 		}
 	}

@@ -42,6 +42,8 @@ type Program struct {
 	Sources []statements.Source
 
 	packages []*listed // each after its imports
+	// copies has the copies of the Go files by the paths of the originals.
+	copies map[string]*Copy
 }
 
 // listed is a package as go list describes it.

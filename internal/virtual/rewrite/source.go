@@ -161,8 +161,8 @@ func (s *source) renameInits(number int) (names []string) {
 	return names
 }
 
-// rewritten returns the copy of the file.
-func (s *source) rewritten(pkg *listed) []byte {
+// write writes the copy of the file.
+func (s *source) write(path string, pkg *listed) error {
 	for _, declaration := range s.file.Decls {
 		if f, ok := declaration.(*ast.FuncDecl); ok && f.Body != nil {
 			s.edits = append(s.edits, s.uses(f.Body)...)
@@ -204,6 +204,9 @@ func (s *source) rewritten(pkg *listed) []byte {
 	if version.Compare(language, "go1.21") < 0 {
 		language = "go1.21"
 	}
-	body := bytes.TrimPrefix(s.edited(s.file.FileStart, s.file.FileEnd, s.edits), []byte("\uFEFF"))
-	return fmt.Appendf(nil, "//go:build %s\n\n//line %s:1\n%s\n%s", language, s.path, body, &s.added)
+	edited := s.edited(s.file.FileStart, s.file.FileEnd, s.edits)
+	body := bytes.TrimPrefix(edited, []byte("\uFEFF"))
+	head := fmt.Sprintf("//go:build %s\n\n//line %s:1\n", language, s.path)
+	s.copies[s.path] = s.copyAt(path, len(head)+len(body)-len(edited))
+	return writeFile(path, fmt.Appendf(nil, "%s%s\n%s", head, body, &s.added))
 }

@@ -14,3 +14,6 @@ known:
   - name: etcd 21966, a member that panics at a request during its removal
     kind: crash
     match: failed to find local ID in cluster members
+  - name: etcd 22442, a replaced entry that returns at a restart
+    kind: outage
+    cause: etcd-22442

@@ -1,15 +1,16 @@
 package hooks
 
+import "reflect"
+
 type capsizeBugs struct {
-	earlyRead, earlyLeader capsizeCause
-	isAsync                bool
+	earlyRead, earlyLeader, newVoter capsizeCause
+	isAsync                          bool
 	// With AsyncStorageWrites, an earlier process may have applied all of its entries without storing its commit index.
 	mayHaveApplied uint64
 }
 
 func (r *raft) capsizeLoads(c *Config) {
 	if c.AsyncStorageWrites {
-		r.capsizeBugs.isAsync = true
 		r.capsizeBugs.mayHaveApplied = r.raftLog.lastIndex()
 	}
 }
@@ -40,4 +41,35 @@ func (r *raft) capsizeWinsElection() {
 		}
 	}
 	r.capsizeBugs.earlyLeader.strikes("etcd-raft-unstored-term")
+}
+
+// capsizeIgnores is called when a server ignores a message of a lower term. If that is the request of a voter which was
+// added in entries that the server lacks, nothing ever tells the candidate the higher term.
+func (r *raft) capsizeIgnores(m interface{}) {
+	const msgVote = 5
+	if r.lead != None || capsizeNumber(m, "Type") != msgVote || capsizeNumber(m, "Term") >= r.Term {
+		return
+	}
+	for _, voters := range r.trk.Voters {
+		if _, isKnown := voters[capsizeNumber(m, "From")]; isKnown {
+			return
+		}
+	}
+	own := r.raftLog.lastEntryID()
+	index, term := capsizeNumber(m, "Index"), capsizeNumber(m, "LogTerm")
+	if term > own.term || term == own.term && index > own.index {
+		r.capsizeBugs.newVoter.lasts("etcd-raft-new-voter")
+	}
+}
+
+// capsizeNumber returns a field of a message. Messages and their fields are values in v3.6, but pointers in v3.7.
+func capsizeNumber(m interface{}, name string) uint64 {
+	field := reflect.Indirect(reflect.Indirect(reflect.ValueOf(m)).FieldByName(name))
+	switch field.Kind() {
+	case reflect.Int32:
+		return uint64(field.Int())
+	case reflect.Uint64:
+		return field.Uint()
+	}
+	return 0
 }

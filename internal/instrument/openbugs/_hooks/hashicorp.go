@@ -36,16 +36,14 @@ func capsizeVotes(c Configuration, id ServerID) bool {
 	return false
 }
 
-// capsizeSetsTerm stores a term, which is legal for its caller if it is at least seen. Heartbeats are handled outside
-// of the main loop, so another goroutine may be storing a higher term, or may have stored one meanwhile.
+// capsizeSetsTerm is called before a term is stored, which is legal if it is at least seen. Heartbeats are handled
+// outside of the main loop, so another goroutine may be storing a higher term, or may have stored one meanwhile.
 func (r *Raft) capsizeSetsTerm(seen, term uint64) {
 	b := &r.capsizeBugs
 	if seen <= term && (b.storingTerm.Load() > term || r.getCurrentTerm() > term) {
 		b.damage.strikes("hashicorp-raft-term")
 	}
 	b.storingTerm.Store(term)
-	r.setCurrentTerm(term)
-	b.storingTerm.CompareAndSwap(term, 0)
 }
 
 // capsizeHasStoredTerm is called before a stored term becomes the current one. A higher one may have overtaken it.
@@ -83,10 +81,9 @@ type capsizeQueue struct {
 	isRejected atomic.Bool
 }
 
-func (n *netPipeline) capsizeQueues(future *appendFuture) *appendFuture {
+func (n *netPipeline) capsizeQueues() {
 	n.capsizeQueue.unread.Add(1)
 	n.capsizeCheckQueue()
-	return future
 }
 
 func capsizeDecodes(p AppendPipeline, ready AppendFuture) {
@@ -112,11 +109,11 @@ func (n *netPipeline) capsizeCheckQueue() {
 func (r *Raft) capsizeBeginsTransfer() { r.capsizeBugs.transferTerm.Store(r.getCurrentTerm()) }
 func (r *Raft) capsizeEndsTransfer()   { r.capsizeBugs.transferTerm.Store(0) }
 
-// capsizeRefusesForTransfer is called when a leader refuses a request because of a transfer, which may be one of an
-// earlier term.
-func (r *Raft) capsizeRefusesForTransfer() {
+// capsizeMayRefuseForTransfer is called before a leader refuses a request if a transfer is in progress, which may be
+// one of an earlier term.
+func (r *Raft) capsizeMayRefuseForTransfer() {
 	b := &r.capsizeBugs
-	if began := b.transferTerm.Load(); began != 0 && began < r.getCurrentTerm() {
+	if began := b.transferTerm.Load(); began != 0 && began < r.getCurrentTerm() && r.getLeadershipTransferInProgress() {
 		b.transfer.lasts("hashicorp-raft-696")
 	}
 }
@@ -185,8 +182,8 @@ func (r *Raft) capsizeRejectsPrevious(a *AppendEntriesRequest) {
 
 // capsizeTruncates is called before a follower deletes its entries from a conflict on. A conflict below its snapshot is
 // with an entry that the snapshot has replaced.
-func (r *Raft) capsizeTruncates(sent *Log, ownTerm uint64) {
-	if snapshot, _ := r.capsizeSnapshot(); sent.Index <= snapshot && sent.Term != ownTerm {
+func (r *Raft) capsizeTruncates(index, sentTerm, ownTerm uint64) {
+	if snapshot, _ := r.capsizeSnapshot(); index <= snapshot && sentTerm != ownTerm {
 		r.capsizeBugs.damage.strikes("hashicorp-raft-late-request")
 	}
 }
@@ -215,9 +212,9 @@ func (r *Raft) capsizeFailsToAppend(first *Log) {
 
 // capsizeCompares is called before a follower skips an entry that its store already returns. After a failed sync that
 // may be the entry which it could not store.
-func (r *Raft) capsizeCompares(sent *Log, ownTerm uint64) {
+func (r *Raft) capsizeCompares(sentIndex, sentTerm, ownTerm uint64) {
 	b := &r.capsizeBugs
-	if sent.Term != ownTerm || b.unstored != [2]uint64{sent.Index, sent.Term} {
+	if sentTerm != ownTerm || b.unstored != [2]uint64{sentIndex, sentTerm} {
 		return
 	}
 	if index, term := r.getLastLog(); b.replaced == [2]uint64{index, term} {
@@ -351,19 +348,27 @@ type capsizeAnswers struct {
 	sent, counted atomic.Value // the time.Time of its request, and when it was passed on
 }
 
-func (a *capsizeAnswers) count(sent time.Time, isSuccess bool, notify func()) {
+func (a *capsizeAnswers) begin(sent time.Time, isSuccess bool) {
 	if !isSuccess {
-		notify()
 		return
 	}
 	if latest, ok := a.sent.Load().(time.Time); !ok || sent.After(latest) {
 		a.sent.Store(sent)
 	}
 	a.counting.Add(1)
-	notify()
-	a.counted.Store(time.Now())
-	a.counting.Add(-1)
 }
+
+func (a *capsizeAnswers) end(isSuccess bool) {
+	if isSuccess {
+		a.counted.Store(time.Now())
+		a.counting.Add(-1)
+	}
+}
+
+// capsizeTime lets a file that does not import package time have a field of this type.
+type capsizeTime = time.Time
+
+func (v *verifyFuture) capsizeBegins() { v.capsizeBegan = time.Now() }
 
 // capsizeVerifies is called when VerifyLeader succeeds. It has counted a quorum of answers, but some may be from
 // servers without a vote, or to requests from before the call.
