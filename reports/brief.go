@@ -29,6 +29,7 @@ func (e *Exploration) WriteBrief(w io.Writer, colour bool) error {
 	e = mask.Record(e)
 	t := &terminal{colour: colour}
 	t.verdict(e.Verdict, e.Headline)
+	t.lostChecks(e)
 	t.changed(e.Coverage.Changed)
 	for _, f := range e.Failures {
 		t.item("failure", oneLine(f.Title))

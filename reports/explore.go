@@ -71,6 +71,8 @@ type Exploration struct {
 	KnownTests int           `json:"knownTests,omitempty"`
 	// CutOffTests counts those that a known finding has ended, or has left without service.
 	CutOffTests int `json:"cutOffTests,omitempty"`
+	// LostChecks names the checks and the open bugs whose library hooks were missing in some test.
+	LostChecks []string `json:"lostChecks,omitempty" mask:"-"`
 	// Named has the faults that the user has named, and whether each took effect.
 	Named    map[string]bool `json:"named,omitempty"`
 	Obstacle Obstacle        `json:"obstacle,omitzero"`
@@ -365,6 +367,7 @@ func (e *Exploration) writeFullText(w io.Writer, colour bool) error {
 	t.line("")
 	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
+	t.lostChecks(e)
 	t.changed(e.Coverage.Changed)
 	if len(e.Warnings) > 0 {
 		t.line("")
@@ -389,6 +392,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	e = mask.Record(e)
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
+	e.writeLostChecks(&b)
 	e.Coverage.Changed.writeMarkdown(&b)
 	writeWarnings(&b, e.Warnings)
 	b.WriteString("\n")

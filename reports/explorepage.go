@@ -51,6 +51,7 @@ type searchView struct {
 	*Exploration
 	Style    template.CSS
 	Changed  *changedView
+	Lost     string
 	Facts    []Field
 	Tables   []countTable
 	Curve    *statesCurve
@@ -68,6 +69,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		Exploration: e,
 		Style:       template.CSS(pageStyle()), // the style is ours
 		Changed:     e.Coverage.Changed.view(),
+		Lost:        e.describeLostChecks(),
 		Facts:       e.facts(),
 		Tables: []countTable{
 			newCountTable("fault", "took effect", e.Coverage.Faults),

@@ -111,6 +111,7 @@ func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) 
 	}
 	t.line("")
 	t.verdict(e.Verdict, e.Headline)
+	t.lostChecks(e)
 	t.changed(e.Coverage.Changed)
 	warnings := lists.Map(e.FirstWarnings, func(w rundir.Warning) string { return w.Text })
 	if len(warnings) == 0 { // Earlier releases have not saved the kinds.

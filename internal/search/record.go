@@ -51,9 +51,11 @@ func (l *ledger) record(o *trial.Outcome) {
 // addToResult counts a test. It reports whether its run is kept, and whether that already has its reports.
 func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test) (isKept, hasReports bool) {
 	violation := o.CountedViolation()
+	lost := o.LostChecks()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.measure(o, seen)
+	l.result.LostChecks = lists.Union(l.result.LostChecks, lost)
 	if o.WasOverloaded {
 		// An overloaded machine explains the warnings.
 		test.Warnings = nil

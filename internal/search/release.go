@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -34,6 +35,10 @@ type releaseComparison struct {
 	// out receives the progress of the build. It may be nil.
 	out      io.Writer
 	parallel int
+
+	// building guards release, which is empty until it has been built.
+	building sync.Mutex
+	release  string
 }
 
 const (
@@ -125,17 +130,25 @@ func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 
 // buildRelease builds the release on which the working copy is based, or else the one that the entries describe.
 func (r *releaseComparison) buildRelease(ctx context.Context) (release string, err error) {
+	r.building.Lock()
+	defer r.building.Unlock()
+	if r.release != "" {
+		return r.release, nil
+	}
 	described := shipped.Release(r.subject.Plan.System)
 	base := cmp.Or(r.subject.Described.WorkingCopy.Base(ctx, described), described)
 	if base == "" {
 		return "", errors.New("the history of the working copy has no tag of a release")
 	}
+	r.ledger.mu.Lock()
 	plan := r.subject.Plan
+	r.ledger.mu.Unlock()
 	// The tag of a fork may name no release, so the described one is tried next.
 	for _, plan.SystemVersion = range slices.Compact([]string{base, cmp.Or(described, base)}) {
 		r.ledger.say("comparing with the release %s", plan.SystemVersion)
 		_, err = harness.RunOptions{Out: r.out}.Describe(ctx, plan)
 		if err == nil {
+			r.release = plan.SystemVersion
 			break
 		}
 	}

@@ -25,6 +25,8 @@ type runner struct {
 	// by and counts select the violations that count. See [Options].
 	by     []string
 	counts func(dir string) bool
+	// settleOpenBug calls [releaseComparison.settleOpenBug]. It is nil when the failures are final, and are only shrunk.
+	settleOpenBug func(*trial.Outcome)
 	// stopped is closed when the search stops, which the end of the budget does not do.
 	stopped <-chan struct{}
 
@@ -58,8 +60,18 @@ func (r *runner) test(ctx, budget context.Context, source sources.Source, t tria
 	return nil
 }
 
-// run runs a test. A violation counts even if its verdict could not be saved, which a note of [ledger.keep] then says.
-func (r *runner) run(ctx context.Context, t trial.Test) (o *trial.Outcome, err error) {
+// run runs a test, and decides whether its violation counts.
+func (r *runner) run(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
+	o, err := r.execute(ctx, t)
+	if err == nil && r.settleOpenBug != nil {
+		r.settleOpenBug(o)
+	}
+	return o, err
+}
+
+// execute runs a test. A violation counts even if its verdict could not be saved, which a note of [ledger.keep] then
+// says.
+func (r *runner) execute(ctx context.Context, t trial.Test) (o *trial.Outcome, err error) {
 	// The name has at most 80 characters of the search's name. It differs for each test, so that a report does not take
 	// other tests for earlier runs of the same one.
 	t.Plan.Name = fmt.Sprintf("%.80s-%d", r.subject.Plan.Name, cmp.Or(t.Number, t.Plan.Seed))

@@ -39,6 +39,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -105,6 +106,7 @@ type search struct {
 	ledger  *ledger
 	runner  *runner
 	driver  *driver
+	release *releaseComparison
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
@@ -140,6 +142,8 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	stopMeasuring := s.runner.stalls.Start()
 	defer stopMeasuring()
 	stopProgress := s.ledger.showProgress()
+	// The end of the budget must not interrupt this, because the verdict depends on it.
+	s.runner.settleOpenBug = func(o *trial.Outcome) { s.release.settleOpenBug(ctx, o) }
 	err = s.search(ctx)
 	stopProgress()
 	s.ledger.result.Spent = time.Since(s.subject.Started)
@@ -147,11 +151,12 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 		s.ledger.say("%v", err)
 	}
 	if err == nil {
-		err = s.releaseComparison().compareWithRelease(ctx)
+		err = s.release.compareWithRelease(ctx)
 	}
 	if err == nil {
 		err = s.runner.confirm(ctx)
 	}
+	s.runner.settleOpenBug = nil
 	return s.finish(ctx, err)
 }
 
@@ -269,6 +274,9 @@ func newSearchOf(o Options, of *subject.Subject) *search {
 		counts:  o.Counts,
 		stalls:  &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
 	}
+	s.release = &releaseComparison{
+		subject: of, ledger: s.ledger, runner: s.runner, out: o.Out, parallel: s.options.Parallel,
+	}
 	repeated := repetitions.New(of)
 	s.driver = &driver{
 		subject:     of,
@@ -375,17 +383,6 @@ func (s *search) limit() string {
 		return reports.Plural(s.subject.Tests, "test")
 	}
 	return inSeconds(s.subject.Budget)
-}
-
-// releaseComparison returns the step that compares the working copy with its release.
-func (s *search) releaseComparison() *releaseComparison {
-	return &releaseComparison{
-		subject:  s.subject,
-		ledger:   s.ledger,
-		runner:   s.runner,
-		out:      s.options.Out,
-		parallel: s.options.Parallel,
-	}
 }
 
 // conclusion returns the step that completes the result. It must be called after the last test.

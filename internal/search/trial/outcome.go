@@ -35,7 +35,8 @@ type Outcome struct {
 	Stuck bool
 	// By names the checkers whose violations count in the search. If it is empty, all do.
 	By []string
-	// Ignored is true if the caller of the search has rejected the violation of the test.
+	// Ignored is true if the violation of the test does not count, because the caller of the search has rejected it, or
+	// because it may be an open bug whose hook is lost.
 	Ignored bool
 	// Culprit is the value that explains why the cluster did not start, if one was found.
 	Culprit Culprit

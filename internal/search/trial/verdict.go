@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -92,4 +93,28 @@ func (o *Outcome) HasKnown() bool { return len(known.Occurred(o.Judgement.Known)
 // HasMet reports whether the given entry of the known findings has excused a finding of the test.
 func (o *Outcome) HasMet(entry known.Entry) bool {
 	return slices.ContainsFunc(o.Judgement.Known, func(c known.Count) bool { return c.Entry == entry && c.Count > 0 })
+}
+
+// LostChecks returns the checks whose library hooks the test has lacked.
+func (o *Outcome) LostChecks() (checks []string) {
+	if o.Facts.Program != nil {
+		checks = slices.Clone(o.Facts.Program.LostChecks)
+	}
+	for i := range o.Run.History {
+		if e := &o.Run.History[i]; e.Process == histories.Observer && e.F == known.LossEvent {
+			checks = append(checks, e.Key)
+		}
+	}
+	return checks
+}
+
+// UnrecognizedEntries returns the known findings of the test whose causes it could not recognize.
+func (o *Outcome) UnrecognizedEntries() (entries known.List) {
+	lost := o.LostChecks()
+	for _, c := range o.Judgement.Known {
+		if slices.Contains(lost, c.Cause) {
+			entries = append(entries, c.Entry)
+		}
+	}
+	return entries
 }
