@@ -60,6 +60,11 @@ func (b bug) plant(ctx context.Context, dir string) error {
 	if err := b.Apply(dir); err != nil {
 		return err
 	}
+	if *renames {
+		if err := libraryedit.Rename(ctx, dir, "./..."); err != nil {
+			return err
+		}
+	}
 	return git(ctx, dir, "commit", "--all", "--message", "Change "+b.File)
 }
 

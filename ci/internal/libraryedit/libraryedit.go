@@ -1,4 +1,4 @@
-// Package libraryedit plants a bug in a copy of a released library.
+// Package libraryedit changes a copy of a released library, in order to plant a bug or to rename its code.
 package libraryedit
 
 import (

@@ -1,0 +1,37 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
+	"github.com/capsize-raft/capsize/systems/dragonboat"
+	"github.com/capsize-raft/capsize/systems/etcdraft"
+	"github.com/capsize-raft/capsize/systems/hashicorp"
+	"github.com/capsize-raft/capsize/systems/library"
+)
+
+func TestALibraryWhoseCodeIsRenamedIsValidAndLosesNoCheck(t *testing.T) {
+	testenv.Nightly(t)
+	for _, l := range []library.Library{hashicorp.Library, etcdraft.Library, dragonboat.Library} {
+		t.Run(l.Name, func(t *testing.T) {
+			dir := t.TempDir()
+			if err := libraryedit.CopyRelease(t.Context(), dir, l.Module, shipped.Release(l.Name)); err != nil {
+				t.Fatal(err)
+			}
+			if err := libraryedit.Rename(t.Context(), dir, "./..."); err != nil {
+				t.Fatal(err)
+			}
+			c := newChecker(t, "simulate", "--system", l.Name, "--system-version", dir, "--known=shipped", "--budget=1m",
+				"--shrink=0")
+			if err := c.Start(); err != nil {
+				t.Fatal(err)
+			}
+			if status := c.status(t); status != 0 || strings.Contains(c.out.String(), "the library hooks for") {
+				t.Errorf("the status is %d, or a check is lost:\n%s", status, c.out.String())
+			}
+		})
+	}
+}
