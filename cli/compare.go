@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,73 +12,115 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/compare"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 func newCompare(status *harness.Status) *cobra.Command {
-	var repeat int
+	var options compare.Options
 	cmd := &cobra.Command{
 		Use:   "compare SYSTEM SYSTEM …",
-		Short: "Compare systems under the same faults",
-		Long: `Test several systems with the same seeds, clients and faults, and compare their
-verdicts, availability, recovery, throughput and latency. The flags are those of
-"checker run".
+		Short: "Give several systems the same tests, and compare them",
+		Long: `Test several systems with the same workloads, seeds, clients and faults, and
+with the rules of Raft. The result is one table with a column for each system.
+It has their verdicts, availability, recovery, throughput and latency. The flags
+are those of "checker run". See docs/compare.md.
 
-A SYSTEM is a system file (mine.yaml) or a name (etcd), which may have a release
-(etcd@v3.5.2) or a program (etcd=/usr/local/bin/etcd).
+A SYSTEM is a system file (mine.yaml) or a name (etcd). A name may have a
+release (etcd@v3.5.2), a working copy (etcd-raft@../raft) or a program
+(etcd=/usr/local/bin/etcd).
 
-  checker compare raftnode etcd hashicorp-raft --repeat 3
+The results are in <runs>/comparison/<time>: the page comparison.html,
+comparison.json and summary.md.
 
-Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
+Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
+		Example: `  # Compare two systems in three runs each
+  checker compare raftnode etcd --repeat 3
+
+  # Compare your Raft with etcd, in two workloads and all rules
+  checker compare mine.yaml etcd --workload register,contention --rules all`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, systems []string) error {
-			plan, err := resolve(cmd)
-			if err != nil {
+			if err := completeComparison(cmd, systems, &options); err != nil {
 				return err
-			}
-			options := compare.Options{
-				Systems: systems, Plan: plan, Repeat: repeat, Command: rerunCommand(cmd, systems, "seed", "json"),
-			}
-			first := cmp.Or(plan.SystemFile, plan.System)
-			if (cmd.Flags().Changed("system") || cmd.Flags().Changed("system-file")) && !slices.Contains(systems, first) {
-				options.Systems = slices.Concat([]string{first}, systems)
 			}
 			comparison, worst, err := compare.Run(cmd.Context(), options, progressTo(cmd, cmd.ErrOrStderr()))
 			if err != nil {
 				return err
 			}
 			*status = worst
-			path, err := compare.Save(plan.Runs, comparison)
-			if err != nil {
-				return err
-			}
-			if wantsJSON(cmd) {
-				return printJSON(cmd.OutOrStdout(), "the comparison", comparison)
-			}
-			if err := reports.WriteComparisonText(cmd.OutOrStdout(), comparison); err != nil {
-				return err
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  report  %s\n  rerun   %s\n", path, comparison.Command)
-			return err
+			return showComparison(cmd, options.Plan.Runs, comparison)
 		},
 	}
-	cmd.Flags().IntVar(&repeat, "repeat", 1, "number of runs of each system, with consecutive seeds")
+	cmd.Flags().IntVar(&options.Repeat, "repeat", 1, "number of runs of each system and workload, with consecutive seeds")
+	cmd.Flags().StringSliceVar(&options.Rules, "rules", nil,
+		"also test these rules or topics of checker rules, separated by commas, or all")
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
 	hideFlags(cmd, plankey.Name, plankey.SystemVersion, plankey.SystemFile, plankey.NodeBinary)
 	system := cmd.Flags().Lookup("system")
 	system.Usage, system.DefValue = "first SYSTEM, before those of the arguments", ""
+	cmd.Flags().Lookup(plankey.Workload.Name).Usage = "workloads, separated by commas; the first one is measured"
 	return cmd
+}
+
+// completeComparison adds the systems and the plan to the options, and validates them. The plan need not be valid for
+// its own system, which is not tested unless the user names it.
+func completeComparison(cmd *cobra.Command, systems []string, o *compare.Options) error {
+	plan, from, err := configure(cmd)
+	if err != nil {
+		return err
+	}
+	o.Plan = plan
+	o.IsSet = from.set.HasNamed
+	o.Command = rerunCommand(cmd, systems, "seed", "json")
+	o.Systems = systems
+	first := cmp.Or(plan.SystemFile, plan.System)
+	if (cmd.Flags().Changed("system") || cmd.Flags().Changed("system-file")) && !slices.Contains(systems, first) {
+		o.Systems = slices.Concat([]string{first}, systems)
+	}
+	for workload := range strings.SplitSeq(plan.Workload, ",") {
+		if workload = strings.TrimSpace(workload); !slices.Contains(o.Workloads, workload) {
+			o.Workloads = append(o.Workloads, workload)
+		}
+	}
+	plans, err := o.Plans()
+	if systemErr, is := errors.AsType[*compare.SystemError](err); is {
+		return fmt.Errorf("%s: %w", systemErr.System, from.withOrigin(systemErr.Err))
+	}
+	if err != nil {
+		return from.withOrigin(err)
+	}
+	for i := range plans {
+		printWarnings(cmd, &plans[i])
+	}
+	return checkPlatform(cmd, plans[0].Cluster)
+}
+
+// showComparison saves and prints the result of a comparison.
+func showComparison(cmd *cobra.Command, runs string, comparison *reports.Comparison) error {
+	path, err := compare.Save(runs, comparison)
+	if err != nil {
+		return err
+	}
+	if wantsJSON(cmd) {
+		return printJSON(cmd.OutOrStdout(), "the comparison", comparison)
+	}
+	if err := reports.WriteComparisonText(cmd.OutOrStdout(), comparison); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  report  %s\n  rerun   %s\n", path, comparison.Command)
+	return err
 }
 
 // rerunCommand returns the command line without some of its flags.
 func rerunCommand(cmd *cobra.Command, arguments []string, omit ...string) string {
-	words := append([]string{reports.Program(), cmd.Name()}, arguments...)
+	words := append([]string{reports.Program(), cmd.Name()}, lists.Map(arguments, reports.ShellWord)...)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if !slices.Contains(omit, f.Name) {
-			words = append(words, fmt.Sprintf("--%s=%s", f.Name, strings.Trim(f.Value.String(), "[]")))
+			words = append(words, fmt.Sprintf("--%s=%s", f.Name, reports.ShellWord(strings.Trim(f.Value.String(), "[]"))))
 		}
 	})
 	return strings.Join(words, " ")

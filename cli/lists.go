@@ -21,7 +21,7 @@ var aboutSystems = map[string]string{
 	"example":        "an adapter in Go to copy, for the program in --node-binary",
 	"hashicorp-raft": "a small store on the library hashicorp/raft, in any release",
 	"maelstrom":      "the program in --node-binary, which speaks Maelstrom's protocol",
-	"nats":           "a key-value bucket of NATS JetStream, in any release",
+	"nats":           "a key-value bucket of NATS JetStream, v2.10.17 or later",
 	"ovsdb":          "Open vSwitch's clustered database, as installed",
 	"ovsdb-plain":    "the same, with writes that may be applied twice",
 	"raftnode":       "Capsize's reference node (default)",

@@ -60,7 +60,7 @@ func TestAComparisonNamesWhatWasNotValidAndInjectsNothing(t *testing.T) {
 	if err := WriteComparisonHTML(&page, c); err != nil {
 		t.Fatal(err)
 	}
-	if s := text.String(); !strings.Contains(s, "seed 7: invalid: lost?[2J a write") || strings.Contains(s, "good, seed") {
+	if s := text.String(); !strings.Contains(s, "lost?[2J a write") || strings.Contains(s, "Every promise") {
 		t.Error(s)
 	}
 	if s := page.String(); strings.Contains(s, hostile) || strings.Contains(s, "ZgotmplZ") || !strings.Contains(s, "lost") {

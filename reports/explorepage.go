@@ -32,14 +32,15 @@ var searchPage = sync.OnceValue(func() *template.Template {
 	}).Parse(pageFile("search.html.tmpl")))
 })
 
-// reportAddress returns the address of a report on the page of its search. Both are two directories below the runs, so
-// the address also works in a copy of these.
+// reportAddress returns the address of a report on the page of a search or a comparison. All of these are two
+// directories below the runs, so the address also works in a copy of the runs.
 func reportAddress(report string) string {
 	if report == "" {
 		return ""
 	}
 	run := filepath.Dir(report)
-	address := url.URL{Path: path.Join("../..", filepath.Base(filepath.Dir(run)), filepath.Base(run), "report.html")}
+	test := filepath.Base(filepath.Dir(run))
+	address := url.URL{Path: path.Join("../..", test, filepath.Base(run), filepath.Base(report))}
 	return address.EscapedPath()
 }
 

@@ -54,7 +54,7 @@ func TestSystemsAreComparedUnderTheSameFaults(t *testing.T) {
 	if status := c.run(t); status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
 	}
-	for _, want := range []string{"SYSTEM", "AFTER LEADER LOSS", "raftnode", "example", "1 valid", "comparison.html"} {
+	for _, want := range []string{"election time", "recovery after leader loss", "raftnode", "example", "✓ valid", "comparison.html"} {
 		if !strings.Contains(c.out.String(), want) {
 			t.Errorf("want %q in\n%s", want, c.out.String())
 		}

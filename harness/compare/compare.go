@@ -1,158 +1,250 @@
-// Package compare tests several systems with the same seeds, clients and faults, and compares the
-// measurements. For each seed one run generates the schedule, which the other systems reuse.
+// Package compare gives several systems the same tests, and compares their verdicts and measurements. The tests are
+// workloads with the same seeds, clients and faults, and the scripts of the rules of Raft. For each seed one run
+// generates the schedule of the faults, which all other runs reuse.
 package compare
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Options select the systems and the runs.
+// AllRules selects every rule in [Options].Rules.
+const AllRules = "all"
+
+// Options select the systems and their tests.
 type Options struct {
-	Systems []string     // "etcd", "etcd@v3.5.2", "etcd=PROGRAM", or a system file
-	Plan    harness.Plan // for all systems; its own system is ignored
-	Repeat  int          // number of seeds: the plan's seed and those after it
-	Command string       // that repeats the comparison, without the seed
+	// Systems are names such as "etcd", "etcd@v3.5.2", "etcd@DIRECTORY" and "etcd=PROGRAM", or system files.
+	Systems []string
+	// Plan applies to all systems. Its own system is ignored.
+	Plan harness.Plan
+	// Repeat is the number of seeds, which are the plan's seed and those after it.
+	Repeat int
+	// Command repeats the comparison if the seed is added to it.
+	Command string
+
+	// Workloads replace the workload of the plan. The measurements are those of the first one.
+	Workloads []string
+	// Rules has the names of the rules and topics whose scripts run too, or [AllRules].
+	Rules []string
+	// IsSet reports whether the user has set a key of the plan, which the scripts of the rules then keep. If it is nil,
+	// each key that differs from its default is set.
+	IsSet func(key string) bool
 }
 
-// Plans returns a valid plan for each system.
-func (o Options) Plans() ([]harness.Plan, error) {
-	if len(o.Systems) < 2 {
-		return nil, harness.InvalidValue("SYSTEM", strings.Join(o.Systems, " "),
-			"two systems or more, such as raftnode etcd etcd@v3.5.2 docs/examples/etcd.yaml")
-	}
-	if o.Repeat < 1 || o.Repeat > 100 {
-		return nil, harness.InvalidValue("--repeat", o.Repeat, "1 to 100")
-	}
-	plans := make([]harness.Plan, len(o.Systems))
-	for i, name := range o.Systems {
-		plan := o.Plan
-		plan.Name, plan.SystemFile = "", ""
-		plan.System, plan.NodeBinary, _ = strings.Cut(name, "=")
-		plan.System, plan.SystemVersion, _ = strings.Cut(plan.System, "@")
-		if !slices.Contains(harness.Systems(), plan.System) { // a path may contain = and @
-			plan.System, plan.SystemVersion, plan.NodeBinary = name, "", ""
-			plan.ResolveSystem("")
-		}
-		if err := plan.Validate(); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		plans[i] = plan
-	}
-	return plans, nil
+// comparer holds the state of a comparison in progress.
+type comparer struct {
+	Options
+	out io.Writer
+	// plans has a plan for each system, in the order of result.Systems.
+	plans  []harness.Plan
+	result *reports.Comparison
+	// measured has the results of the runs that count for the measurements of each system.
+	measured [][][]checkers.Result
+	worst    harness.Status
 }
 
-// Run performs all runs, one after the other. It returns the comparison and the worst status.
+// Run performs all tests, one system at a time. It returns the comparison and the worst status.
 func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, harness.Status, error) {
 	plans, err := o.Plans()
 	if err != nil {
 		return nil, harness.StatusUsage, err
 	}
-	c := &reports.Comparison{}
-	first, err := equalize(ctx, plans, c)
-	if err != nil {
+	seed := cmp.Or(o.Plan.Seed, harness.NewSeed())
+	c := &comparer{
+		Options: o, out: out, plans: plans, measured: make([][][]checkers.Result, len(plans)), worst: harness.StatusValid,
+		result: &reports.Comparison{Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads()},
+	}
+	for i, name := range shortNames(plans) {
+		c.result.Systems = append(c.result.Systems, reports.Compared{
+			System: o.Systems[i], Name: name, Settings: settingsOf(plans[i]), Unsupported: make(map[string]string),
+		})
+	}
+	if err := c.run(ctx, seed); err != nil {
 		return nil, harness.StatusFailed, err
 	}
-	seed := cmp.Or(o.Plan.Seed, harness.NewSeed())
-	c.Command = fmt.Sprintf("%s --seed %d", o.Command, seed)
-	runs := make([][]reports.ComparedRun, len(plans))
-	results := make([][][]checkers.Result, len(plans))
-	worst := harness.StatusValid
-	for round := range o.Repeat {
-		schedule := o.Plan.Schedule
-		c.Seeds = append(c.Seeds, seed+uint64(round))
-		for turn := range plans {
-			i := (first + turn) % len(plans)
-			plan := plans[i]
-			plan.Seed, plan.Schedule = seed+uint64(round), schedule
-			fmt.Fprintf(out, "\n== %s, seed %d\n", o.Systems[i], plan.Seed)
-			judgement, report, err := harness.Run(ctx, plan, out, false)
-			if err != nil {
-				return nil, harness.StatusFailed, fmt.Errorf("%s: %w", o.Systems[i], err)
-			}
-			if err := ctx.Err(); err != nil {
-				return nil, harness.StatusFailed, fmt.Errorf("interrupted: %w; the completed runs are in %s", err, plan.Runs)
-			}
-			worst = worst.Worse(judgement.Status)
-			runs[i] = append(runs[i], reports.ComparedRun{
-				Seed: plan.Seed, Verdict: judgement.Verdict, Title: judgement.Title, Headline: judgement.Headline,
-				Dir: report.Dir,
-			})
-			results[i] = append(results[i], judgement.Results)
-			if generated := harness.Directory(report.Dir).Schedule(); schedule == "" && files.Exists(generated) {
-				schedule = generated
-			}
-			if c.Plan == nil {
-				c.Plan = report.Plan
-			}
-		}
+	for i := range c.result.Systems {
+		c.result.Systems[i].Measures = reports.Measure(c.measured[i]...)
 	}
-	for i, name := range o.Systems {
-		c.Systems = append(c.Systems, reports.Compared{System: name, Runs: runs[i], Measures: reports.Measure(results[i]...)})
-	}
-	return c, worst, nil
+	c.result.Table = c.result.Rows()
+	return c.result, c.worst, nil
 }
 
-// equalize builds all systems and gives them the same kind of network. If one system needs an
-// address for each node, all get one, since the link proxies of the others would add latency. It
-// returns the index of the system that generates the schedules: one that does not report its
-// leader, if any, so that no fault targets a leader.
-func equalize(ctx context.Context, plans []harness.Plan, c *reports.Comparison) (first int, err error) {
+func (c *comparer) run(ctx context.Context, seed uint64) error {
+	first, err := c.equalize(ctx)
+	if err != nil {
+		return err
+	}
+	for round := range uint64(c.Repeat) {
+		if err := c.runSeed(ctx, seed+round, first); err != nil {
+			return err
+		}
+	}
+	for i := range c.plans {
+		c.calibrateAndTestRules(ctx, i, seed)
+		if err := c.interruption(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// equalize builds all systems and gives them the same kind of network. If one system needs an address for each node,
+// all get one, since the link proxies of the others would add latency. It returns the index of the system that
+// generates the schedules. That is one that does not report its leader, if any, so that no fault targets a leader.
+func (c *comparer) equalize(ctx context.Context) (first int, err error) {
 	oneAddress := false
-	for i := range plans {
-		traits, err := harness.TraitsOf(ctx, &plans[i])
+	for i := range c.plans {
+		traits, err := c.traitsOf(ctx, &c.plans[i])
 		if err != nil {
-			return 0, err
+			return 0, &SystemError{System: c.Systems[i], Err: err}
 		}
 		oneAddress = oneAddress || traits.OneAddress
 		if !traits.ReportsLeader {
 			first = i
 		}
 	}
-	if oneAddress && plans[0].Cluster == "local" {
-		for i := range plans {
-			plans[i].Cluster = "netns"
+	if oneAddress && c.plans[0].Cluster == "local" {
+		for i := range c.plans {
+			c.plans[i].Cluster = "netns"
 		}
-		c.Notes = append(c.Notes, "all nodes run in network namespaces, since one of the systems needs them")
+		c.result.Notes = append(c.result.Notes, "all nodes run in network namespaces, since one of the systems needs them")
+	}
+	if c.plans[0].Cluster == virtual.Cluster {
+		c.result.Notes = append(c.result.Notes,
+			"the systems ran in virtual time, so the measures show their timeouts and round trips, and not their speed")
 	}
 	return first, nil
 }
 
-// Save writes comparison.json and comparison.html to a new directory, and returns the path of the
-// page.
-func Save(runs string, c *reports.Comparison) (string, error) {
-	dir, err := harness.NewTimeDirectory(runs, "comparison", time.Now())
-	if err != nil {
-		return "", err
+// traitsOf builds a system for its kind of cluster. Virtual time needs another program than real processes do.
+func (c *comparer) traitsOf(ctx context.Context, plan *harness.Plan) (harness.Traits, error) {
+	if plan.Cluster != virtual.Cluster {
+		return harness.TraitsOf(ctx, plan)
 	}
-	if err := rundir.WriteJSON(filepath.Join(dir, "comparison.json"), c); err != nil {
-		return "", fmt.Errorf("save the comparison: %w", err)
-	}
-	var page bytes.Buffer
-	if err := reports.WriteComparisonHTML(&page, c); err != nil {
-		return "", fmt.Errorf("render the comparison: %w", err)
-	}
-	path := filepath.Join(dir, "comparison.html")
-	for file, data := range map[string][]byte{
-		path: page.Bytes(), filepath.Join(dir, reports.StyleFile): reports.PageStyle(),
-	} {
-		if err := os.WriteFile(file, data, 0o644); err != nil {
-			return "", fmt.Errorf("save the comparison: %w", err)
+	described, err := harness.RunOptions{Out: c.out}.Describe(ctx, *plan)
+	return described.Traits, err
+}
+
+// runSeed runs each workload on each system, beginning with the system at the index first.
+func (c *comparer) runSeed(ctx context.Context, seed uint64, first int) error {
+	c.result.Seeds = append(c.result.Seeds, seed)
+	schedule := c.Plan.Schedule
+	for turn := range c.plans {
+		i := (first + turn) % len(c.plans)
+		for _, workload := range c.workloads() {
+			plan := c.plans[i]
+			if err := validateWith(plan, workload); err != nil {
+				c.result.Systems[i].Unsupported[workload] = reasonOf(err)
+				continue
+			}
+			plan.Workload, plan.Seed, plan.Schedule = workload, seed, schedule
+			dir, err := c.runOnce(ctx, i, plan)
+			if err != nil {
+				return err
+			}
+			if schedule == "" && files.Exists(dir.Schedule()) {
+				schedule = dir.Schedule()
+			}
 		}
 	}
-	return path, nil
+	return nil
+}
+
+// runOnce runs a plan of the system at an index, and adds the run to the result.
+func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harness.Directory, error) {
+	system := &c.result.Systems[i]
+	fmt.Fprintf(c.out, "\n== %s, %s, seed %d\n", system.Name, plan.Workload, plan.Seed)
+	judgement, report, err := harness.Run(ctx, plan, c.out, false)
+	if err != nil {
+		return "", &SystemError{System: system.System, Err: err}
+	}
+	if err := c.interruption(ctx); err != nil {
+		return "", err
+	}
+	c.worst = c.worst.Worse(judgement.Status)
+	run := reports.ComparedRun{
+		Seed: plan.Seed, Workload: plan.Workload, Verdict: judgement.Verdict, Title: judgement.Title,
+		Headline: judgement.Headline, Dir: report.Dir,
+	}
+	// If the harness has failed, the figures say nothing about the system.
+	if plan.Workload == c.workloads()[0] && judgement.Status != harness.StatusFailed {
+		run.Measures = new(reports.Measure(judgement.Results))
+		c.measured[i] = append(c.measured[i], judgement.Results)
+	}
+	system.Runs = append(system.Runs, run)
+	system.Version = cmp.Or(system.Version, versionOf(plan, report))
+	if c.result.Plan == nil {
+		c.result.Plan = report.Plan
+	}
+	return harness.Directory(report.Dir), nil
+}
+
+// versionOf returns the release of the system in a run, or "" if it is not known.
+func versionOf(plan harness.Plan, report *reports.Run) string {
+	isBuiltByCapsize := plan.SystemFile == "" && plan.NodeBinary == ""
+	switch {
+	case plan.SystemVersion != "" || report.Release != "":
+		return cmp.Or(report.Release, plan.SystemVersion)
+	case isBuiltByCapsize && plan.System == harness.DefaultPlan().System:
+		return "Capsize " + report.Version
+	case isBuiltByCapsize && plan.Cluster == virtual.Cluster:
+		// A simulation does not ask the program for its version.
+		return "default release"
+	}
+	return ""
+}
+
+// calibrateAndTestRules measures the election time of the system at an index, and runs the scripts of the selected
+// rules. An error costs only the cells of that system, because the tests of the others are still worth having.
+func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64) {
+	system := &c.result.Systems[i]
+	options := search.Options{Plan: c.plans[i], IsSet: c.IsSet, Out: c.out}
+	options.Plan.Seed = seed
+	// The user's time limit is for the workloads, and may be too short for the faults of the scripts.
+	options.Plan.TimeLimit = harness.DefaultPlan().TimeLimit
+	if len(c.Rules) == 0 {
+		fmt.Fprintf(c.out, "\n== %s, election time\n", system.Name)
+		options.Out = nil
+		calibration, err := search.Calibrate(ctx, options)
+		if err != nil {
+			system.Obstacle = err.Error()
+			return
+		}
+		system.Election = calibration.Election
+		return
+	}
+
+	fmt.Fprintf(c.out, "\n== %s, rules\n", system.Name)
+	result, err := search.Rules(ctx, options, c.ruleNames())
+	if err != nil {
+		system.Obstacle = err.Error()
+		c.worst = c.worst.Worse(harness.StatusFailed)
+		return
+	}
+	c.worst = c.worst.Worse(harness.Status(result.Status))
+	system.Checklist = &reports.ComparedChecklist{
+		Verdict: result.Verdict, Headline: result.Headline, Page: result.Page(), Rules: result.Rules,
+	}
+	if result.Calibration == nil {
+		system.Obstacle = result.Headline
+		return
+	}
+	system.Election = result.Calibration.Election
+}
+
+// interruption returns an error if the user has ended the comparison.
+func (c *comparer) interruption(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("interrupted: %w; the completed runs are in %s", err, c.Plan.Runs)
+	}
+	return nil
 }

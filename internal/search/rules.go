@@ -31,6 +31,17 @@ func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration
 	if err != nil {
 		return nil, err
 	}
+	return runRules(ctx, o, selected)
+}
+
+// CheckRuleNames returns the [harness.UsageError] that [Rules] would return for some names, or nil.
+func CheckRuleNames(names []string) error {
+	_, err := selectRules(names)
+	return err
+}
+
+// runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil.
+func runRules(ctx context.Context, o Options, selected []rules.Rule) (*reports.Exploration, error) {
 	set := o.userSet()
 	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
 		return key == plankey.Nodes || key.Is(plankey.ExcludesScripts)

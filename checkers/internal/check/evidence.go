@@ -279,6 +279,8 @@ type Statistics struct {
 	// Phases has the rates before, during and after the faults.
 	Phases []PhaseRate `json:"phases"`
 	Under  []FaultRate `json:"under,omitempty"`
+	// CalmP99 is the 99th percentile of the latencies of the successful operations that no fault overlapped.
+	CalmP99 time.Duration `json:"calmP99,omitempty"`
 }
 
 // FaultRate has the performance while faults of one name were active, perhaps together with others.

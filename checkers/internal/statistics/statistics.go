@@ -38,6 +38,7 @@ func (s *Stats) Check(_ context.Context, run *check.Run) check.Result {
 	}
 	statistics := &check.Statistics{
 		Operations: c.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
+		CalmP99: calmLatency(run.History, operations),
 	}
 	return s.result(statistics, cmp.Or(updates.noneSucceeded(), readOnly(run.History, operations)))
 }
@@ -286,8 +287,27 @@ func underFaults(events []histories.Event, operations []histories.Operation) []c
 	return rates
 }
 
+// calmLatency returns the 99th percentile of the latencies of the successful operations that no fault overlapped.
+func calmLatency(events []histories.Event, operations []histories.Operation) time.Duration {
+	whole, _ := clientTime(events)
+	faults := faultTimes(events, whole.to, "")
+	var latencies []time.Duration
+	for i := range operations {
+		op := &operations[i]
+		if op.Type == histories.OK && !op.IsInitial() && !overlaps(faults, op.Call, op.Return) {
+			latencies = append(latencies, op.Return-op.Call)
+		}
+	}
+	slices.Sort(latencies)
+	return quantile(latencies, 0.99)
+}
+
 // during reports whether a time is in one of the intervals, which are in order.
-func during(times []interval, at time.Duration) bool {
-	i, _ := slices.BinarySearchFunc(times, at, func(t interval, at time.Duration) int { return cmp.Compare(t.to, at+1) })
-	return i < len(times) && times[i].from <= at
+func during(times []interval, at time.Duration) bool { return overlaps(times, at, at) }
+
+// overlaps reports whether any time from first to last is in one of the intervals, which are in order.
+func overlaps(times []interval, first, last time.Duration) bool {
+	endsAfter := func(t interval, at time.Duration) int { return cmp.Compare(t.to, at+1) }
+	i, _ := slices.BinarySearchFunc(times, first, endsAfter)
+	return i < len(times) && times[i].from <= last
 }

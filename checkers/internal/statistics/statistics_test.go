@@ -154,3 +154,20 @@ func TestClientsAreMeasuredUnderEachFault(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestTheLatencyWithoutFaultsOmitsEachOperationThatAFaultOverlaps(t *testing.T) {
+	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+		l.Asks("n1", 0, 0.5, histories.OK, false)
+		// This operation begins before the fault and ends after it.
+		read := histories.Event{Process: 100, F: "read", Key: "k", Node: "n1"}
+		l.At(1, read)
+		l.Fault(2, 1, histories.Inject, "n1")
+		l.Fault(3, 1, histories.Healed, "n1")
+		read.Type = histories.OK
+		l.At(5, read)
+		l.Asks("n1", 6, 7, histories.OK, false)
+	}))
+	if s.CalmP99 != time.Second || s.Operations[""].P99 != 4*time.Second {
+		t.Errorf("the p99 is %s without faults and %s in all, want 1s and 4s", s.CalmP99, s.Operations[""].P99)
+	}
+}

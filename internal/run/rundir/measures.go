@@ -21,6 +21,8 @@ type Measures struct {
 	LeaderLoss Recoveries           `json:"leaderLoss"` // after the leader was killed, paused or isolated
 	Partition  Recoveries           `json:"partition"`  // after any partition
 	Under      []checkers.FaultRate `json:"under,omitempty"`
+	// CalmP99 is like P99, but counts only the operations that no fault overlapped.
+	CalmP99 time.Duration `json:"calmP99,omitempty"`
 }
 
 // Recoveries are the times from when faults took effect until an operation succeeded that was sent after that.
@@ -34,7 +36,7 @@ type Recoveries struct {
 // Measure combines the results of runs.
 func Measure(results ...[]checkers.Result) Measures {
 	var m Measures
-	var p50, p99 []time.Duration
+	var p50, p99, calmP99 []time.Duration
 	var served []float64
 	calm, calmFor := 0, time.Duration(0)
 	under := make(map[string][]checkers.FaultRate)
@@ -47,6 +49,9 @@ func Measure(results ...[]checkers.Result) Measures {
 		if measured.Operations != nil {
 			p50 = append(p50, measured.Operations[""].P50)
 			p99 = append(p99, measured.Operations[""].P99)
+		}
+		if measured.CalmP99 > 0 {
+			calmP99 = append(calmP99, measured.CalmP99)
 		}
 		for _, phase := range measured.Phases {
 			isCalm := phase.Name == "before faults" || phase.Name == "without faults" || phase.Name == "between faults"
@@ -66,6 +71,7 @@ func Measure(results ...[]checkers.Result) Measures {
 		m.PerSec = float64(calm) / calmFor.Seconds()
 	}
 	m.P50, m.P99 = Median(p50), Median(p99)
+	m.CalmP99 = Median(calmP99)
 	for _, fault := range slices.Sorted(maps.Keys(under)) {
 		m.Under = append(m.Under, together(fault, under[fault]))
 	}
