@@ -23,7 +23,7 @@ type Failure struct {
 	InSituation bool
 	// Symptom is equal for failures of one kind.
 	Symptom string
-	// Exit has the words with which a node has exited, if one has.
+	// Exit is the message with which a node has exited, or "" if none has.
 	Exit string
 	// Mechanism is the way in which the bug has done its harm, if the run shows that.
 	Mechanism evidence.Mechanism
@@ -33,9 +33,9 @@ type Failure struct {
 	Moves int
 }
 
-// rulesOf has, for each mechanism, the rules that exist to prevent it. It decides only which of several failures is
-// described, and never a verdict.
-var rulesOf = map[evidence.Mechanism][]string{
+// rulesAgainst has, for each mechanism, the rules that exist to prevent it. It decides which of several failures is
+// described, and to which rules [Rule.unjudgedRivals] applies.
+var rulesAgainst = map[evidence.Mechanism][]string{
 	evidence.CommitWithoutMajority: {
 		"commit-needs-majority", "half-commits-nothing", "learner-does-not-count", "one-change-at-a-time",
 		"new-leader-commits-first",
@@ -76,9 +76,12 @@ var generalForm = map[evidence.Mechanism]evidence.Mechanism{
 	evidence.ForgottenVote:    evidence.TwoLeaders,
 }
 
+// isOfCalibration reports whether the failed run was one of the calibration, which plays no script.
+func (f Failure) isOfCalibration() bool { return f.Rule == "" }
+
 // fitsRule reports whether the failure is the one that its rule exists to prevent.
 func (f Failure) fitsRule() bool {
-	return f.InSituation && slices.Contains(rulesOf[f.Mechanism], f.Rule)
+	return f.InSituation && slices.Contains(rulesAgainst[f.Mechanism], f.Rule)
 }
 
 // yieldsTo reports whether another failure should be described instead of this one, because it shows the same bug under
@@ -88,7 +91,7 @@ func (f Failure) yieldsTo(other Failure) bool {
 	switch {
 	case f.fitsRule() || !other.fitsRule():
 		return false
-	case f.Rule == "":
+	case f.isOfCalibration():
 		return len(f.Circumstances) > 0 && f.Symptom == other.Symptom
 	}
 	return f.Mechanism == other.Mechanism
@@ -104,15 +107,21 @@ func (f Failure) isOffTopic() bool {
 // CircumstancesAt returns what a run had done to its cluster by some time, besides cutting links, which every script
 // does. A bug that shows under some circumstances is expected to show under more of them too.
 func CircumstancesAt(history []histories.Event, at time.Duration) (all []string) {
-	add := func(applies bool, name string) {
-		if applies && !slices.Contains(all, name) {
+	add := func(name string) {
+		if !slices.Contains(all, name) {
 			all = append(all, name)
 		}
 	}
 	for i := 0; i < len(history) && history[i].Time <= at; i++ {
 		e := &history[i]
-		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptLeftOpen, "open writes")
-		add(e.F == evidence.ScriptEvent && e.Key == evidence.ScriptSnapshot, "snapshot")
+		if e.F == evidence.ScriptEvent {
+			switch e.Key {
+			case evidence.ScriptLeftOpen:
+				add("open writes")
+			case evidence.ScriptSnapshot:
+				add("snapshot")
+			}
+		}
 		if e.Fault == nil || e.Fault.Phase != histories.TookEffect {
 			continue
 		}
@@ -120,10 +129,17 @@ func CircumstancesAt(history []histories.Event, at time.Duration) (all []string)
 		if about.Effect.CutsLinks {
 			continue
 		}
-		add(about.Effect.Process == histories.ProcessEnded, "kill")
-		add(about.LosesUnsynced != nil && about.LosesUnsynced(e.Fault.Params), "power-failure")
-		add(true, e.Fault.Name)
-		add(e.Fault.Params["kind"] != "", e.Fault.Name+" "+e.Fault.Params["kind"])
+		// A fault also counts as each simpler fault that it includes, so a power failure is a kill too.
+		if about.Effect.Process == histories.ProcessEnded {
+			add("kill")
+		}
+		if about.LosesUnsynced != nil && about.LosesUnsynced(e.Fault.Params) {
+			add("power-failure")
+		}
+		add(e.Fault.Name)
+		if kind := e.Fault.Params["kind"]; kind != "" {
+			add(e.Fault.Name + " " + kind)
+		}
 	}
 	return all
 }
@@ -149,7 +165,7 @@ func Bugs(failures []Failure) (bugs []Bug) {
 	slices.SortFunc(order, func(i, j int) int {
 		a, b := failures[i], failures[j]
 		return cmp.Or(
-			lists.TrueFirst(a.Rule == "" && !yields(a), b.Rule == "" && !yields(b)),
+			lists.TrueFirst(a.isOfCalibration() && !yields(a), b.isOfCalibration() && !yields(b)),
 			lists.TrueFirst(a.InSituation, b.InSituation),
 			lists.TrueFirst(!yields(a), !yields(b)),
 			len(a.Circumstances)-len(b.Circumstances),
@@ -172,9 +188,9 @@ func Bugs(failures []Failure) (bugs []Bug) {
 
 	// Move the bugs whose stories say least to the end.
 	isInformative := func(bug Bug) bool {
-		isOfScript := func(i int) bool { return failures[i].Rule != "" }
+		isOfScript := func(i int) bool { return !failures[i].isOfCalibration() }
 		shown := failures[bug.Shown]
-		calibrationBlocksScript := shown.Rule == "" && slices.ContainsFunc(bug.Repeats, isOfScript)
+		calibrationBlocksScript := shown.isOfCalibration() && slices.ContainsFunc(bug.Repeats, isOfScript)
 		return shown.InSituation || calibrationBlocksScript
 	}
 	slices.SortStableFunc(bugs, func(a, b Bug) int { return lists.TrueFirst(isInformative(a), isInformative(b)) })
@@ -185,20 +201,20 @@ func Bugs(failures []Failure) (bugs []Bug) {
 // most bugs end as a lost write. If a node has exited, the messages with which it exited decide.
 func (f Failure) explains(other Failure) bool {
 	// f is simpler if it comes from the calibration, or if the other failure had all of its circumstances.
-	isSimpler := f.Rule == "" || !slices.ContainsFunc(f.Circumstances, func(circumstance string) bool {
+	isSimpler := f.isOfCalibration() || !slices.ContainsFunc(f.Circumstances, func(circumstance string) bool {
 		return !slices.Contains(other.Circumstances, circumstance)
 	})
-	isKnown := f.Mechanism != "" && other.Mechanism != ""
+	haveMechanisms := f.Mechanism != "" && other.Mechanism != ""
 	switch {
 	case f.Exit != "" || other.Exit != "":
 		return f.Exit == other.Exit
 	case other.yieldsTo(f):
 		return true
-	case isKnown && f.Mechanism == other.Mechanism:
+	case haveMechanisms && f.Mechanism == other.Mechanism:
 		return isSimpler || other.isOffTopic()
-	case isKnown && f.Mechanism == generalForm[other.Mechanism]:
+	case haveMechanisms && f.Mechanism == generalForm[other.Mechanism]:
 		return true
-	case isKnown && other.fitsRule():
+	case haveMechanisms && other.fitsRule():
 		// A different mechanism is a bug of its own only if it is the one that its rule exists to prevent. Otherwise it
 		// may be a late effect of the same bug.
 		return false

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,78 +34,77 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 	otherExit.Exit = "bad snapshot"
 	for name, c := range map[string]struct {
 		failures []Failure
-		// want lists the rule of each bug, with the rules that it blocks after plus signs. The calibration has the empty
-		// name.
-		want string
+		// want has for each bug the rule that is shown and the rules that it blocks, joined by plus signs.
+		want []string
 	}{
 		"the calibration blocks every script": {
-			[]Failure{lostWrite("lost-append", ""), lostWrite("", "")}, "+lost-append",
+			[]Failure{lostWrite("lost-append", ""), lostWrite("", "")}, []string{"calibration+lost-append"},
 		},
 		"a bug that needs no fault is not blamed on its rule": {
 			[]Failure{lostWrite("commit-needs-majority", evidence.CommitWithoutMajority), {Symptom: "lost-write"}},
-			"+commit-needs-majority",
+			[]string{"calibration+commit-needs-majority"},
 		},
 		"the rule of a bug says more than a pause of the calibration": {
 			[]Failure{
 				lostWrite("commit-needs-majority", evidence.CommitWithoutMajority),
 				{Symptom: "lost-write", Circumstances: []string{"pause"}},
 			},
-			"commit-needs-majority+",
+			[]string{"commit-needs-majority+calibration"},
 		},
 		"a script tells more than a calibration that blocks nothing": {
-			[]Failure{calibration, lostWrite("lost-append", "")}, "lost-append ",
+			[]Failure{calibration, lostWrite("lost-append", "")}, []string{"lost-append", "calibration"},
 		},
 		"a simpler script blocks another one": {
 			[]Failure{lostWrite("torn-write", "", "kill", "disk"), lostWrite("log-survives-restart", "", "kill")},
-			"log-survives-restart+torn-write",
+			[]string{"log-survives-restart+torn-write"},
 		},
 		"neither script is simpler": {
 			[]Failure{lostWrite("failed-sync", "", "kill", "disk"), lostWrite("late-append", "", "open writes")},
-			"late-append failed-sync",
+			[]string{"late-append", "failed-sync"},
 		},
-		"the symptoms differ": {[]Failure{exit, lostWrite("lost-append", "")}, "lost-append torn-write"},
-		"the exits differ":    {[]Failure{exit, otherExit}, "torn-write snapshot-is-durable"},
+		"the symptoms differ": {[]Failure{exit, lostWrite("lost-append", "")}, []string{"lost-append", "torn-write"}},
+		"the exits differ":    {[]Failure{exit, otherExit}, []string{"torn-write", "snapshot-is-durable"}},
 		"the mechanisms differ": {
 			[]Failure{lostWrite("late-append", evidence.EntryRemoved), lostWrite("log-is-repaired", evidence.NotApplied)},
-			"late-append log-is-repaired",
+			[]string{"late-append", "log-is-repaired"},
 		},
 		"the rule of the mechanism wins over a simpler script": {
 			[]Failure{
 				lostWrite("lost-append", evidence.EntryRemoved), lostWrite("overtaken-append", evidence.EntryRemoved, "pause"),
 			},
-			"overtaken-append+lost-append",
+			[]string{"overtaken-append+lost-append"},
 		},
 		"a term that is not learned does not explain a stall within one term": {
 			[]Failure{
 				lostWrite("log-is-repaired", evidence.StalledElection),
 				lostWrite("candidate-learns-term", evidence.UnlearnedTerm, "kill"),
 			},
-			"log-is-repaired candidate-learns-term",
+			[]string{"log-is-repaired", "candidate-learns-term"},
 		},
 		"a lease is not to blame if no read is confirmed": {
 			[]Failure{
 				lostWrite("lease-ignores-wall-clock", evidence.ClockLease, "clock"),
 				lostWrite("deposed-leader-read", evidence.UnconfirmedRead),
 			},
-			"deposed-leader-read+lease-ignores-wall-clock",
+			[]string{"deposed-leader-read+lease-ignores-wall-clock"},
 		},
 		"a rule of reads is not about a lost write": {
 			[]Failure{lostWrite("new-leader-read", ""), lostWrite("overtaken-append", "", "pause")},
-			"overtaken-append+new-leader-read",
+			[]string{"overtaken-append+new-leader-read"},
 		},
 		"a failure outside its situation comes last": {
-			[]Failure{outside, lostWrite("failed-sync", "", "disk")}, "failed-sync snapshot-is-complete",
+			[]Failure{outside, lostWrite("failed-sync", "", "disk")}, []string{"failed-sync", "snapshot-is-complete"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			// The order in which the scripts have ended must not matter.
 			for range 2 {
 				slices.Reverse(c.failures)
-				got := lists.Join(Bugs(c.failures), " ", func(bug Bug) string {
+				got := lists.Map(Bugs(c.failures), func(bug Bug) string {
 					all := append([]int{bug.Shown}, bug.Repeats...)
-					return lists.Join(all, "+", func(i int) string { return c.failures[i].Rule })
+					return lists.Join(all, "+", func(i int) string { return cmp.Or(c.failures[i].Rule, "calibration") })
 				})
-				if got != c.want {
+				if !slices.Equal(got, c.want) {
 					t.Errorf("the bugs are %q, want %q", got, c.want)
 				}
 			}
@@ -113,7 +113,7 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 }
 
 func TestTheRulesOfTheMechanismsExist(t *testing.T) {
-	for mechanism, names := range rulesOf {
+	for mechanism, names := range rulesAgainst {
 		for _, name := range names {
 			if _, known := Named(name); !known {
 				t.Errorf("%s names the unknown rule %s, want only existing rules", mechanism, name)
@@ -128,6 +128,8 @@ func TestTheCircumstancesEndWithTheFailure(t *testing.T) {
 		fault := &histories.Fault{Name: name, Phase: histories.TookEffect}
 		history = append(history, histories.Event{Time: time.Duration(2+i) * time.Second, Fault: fault})
 	}
+	// The faults begin after 2, 3 and 4 seconds. A partition never counts, a power failure counts as a kill too, and
+	// the pause comes after the failure.
 	got := strings.Join(CircumstancesAt(history, 3*time.Second), ", ")
 	if want := "open writes, kill, power-failure"; got != want {
 		t.Errorf("the circumstances are %q, want %q", got, want)

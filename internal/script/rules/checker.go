@@ -16,8 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Checker reports whether the script of a run has reached its situation. The run is unknown otherwise. It also
-// reports what the script has seen although its rule forbids it, because that need not show in any answer.
+// Checker judges the script of a run. The verdict is valid if the script has reached its situation, and unknown if it
+// has not. It is invalid if the script has seen something that its rule forbids, which need not show in any answer to
+// a client.
 type Checker struct{ Script *schedule.Script }
 
 // Name returns "script".
@@ -118,10 +119,11 @@ func hasObservations(history []histories.Event) bool {
 	})
 }
 
-// maxLogBytes is how much of the end of a log is searched.
+// maxLogBytes is how much of the end of a log [logsTransfer] searches.
 const maxLogBytes = 16 << 20
 
-// logsTransfer reports whether any node has ever logged the transfer of a snapshot. logs has the path of each log.
+// logsTransfer reports whether the last [maxLogBytes] of any log mention the transfer of a snapshot. logs has the
+// path of each log.
 func logsTransfer(logs map[string]string) bool {
 	for _, path := range logs {
 		// The error is ignored, because the checker of the logs reports a log that cannot be read.

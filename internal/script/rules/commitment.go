@@ -107,8 +107,9 @@ func halfCommitsNothing(s *moves.Player) {
 }
 
 // commitOnlyMatching tests that a follower commits only what matches the leader. A hears of a commit index that covers
-// its own tail before that is replaced. In the first round B's entries were lost, so a heartbeat comes first. In the
-// second round C still searches for the end of their common entries.
+// its own tail before that is replaced. In the first round A is connected to the leader B, whose entries for A
+// were lost, so a heartbeat comes first. In the second round it is connected to C, which becomes the leader and must
+// still search for the end of their common entries.
 func commitOnlyMatching(s *moves.Player) {
 	a, leader, other, diverged := diverge(s, shortTail, 1, s.Links.ConnectAndReset)
 	s.Clients.Write(leader, 2*shortTail)
@@ -141,15 +142,15 @@ func oldEntriesNotCounted(s *moves.Player) {
 	s.Links.Connect(b, c)
 	tail := s.Clients.Tail(a, longTail)
 	b, c = s.Leaders.StopAtVictory(b, c)
-	rival := leaveTail(s, b, 1, 1, c)
+	hasRivalEntry := leaveTail(s, b, 1, 1, c)
 
 	// Let A win again with C's vote, and replicate its old tail to C.
-	committed := s.Nodes.Status(a).Commit
+	oldCommit := s.Nodes.Status(a).Commit
 	s.Links.Connect(a, c)
-	s.Watch(2, func() bool { return !s.Nodes.Leads(a) })
+	s.Watch(2, func() bool { return !s.Nodes.Leads(a) }) // Wait for A to give up its first term.
 	s.Expect(s.Leaders.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
-	s.Confirm(rival)
-	s.Watch(replicationTimes[s.Round], func() bool { return s.Nodes.Status(a).Commit > committed })
+	s.Confirm(hasRivalEntry)
+	s.Watch(replicationTimes[s.Round], func() bool { return s.Nodes.Status(a).Commit > oldCommit })
 	// Read at A, which must not show its tail yet. The long round has no read, because a read that goes through the log
 	// is an entry of A's new term, which A would then commit.
 	if s.Round == 0 {
@@ -236,13 +237,17 @@ func holdFirstEntries(s *moves.Player, nodes []string) {
 		return own.Role == "candidate" && !slices.ContainsFunc(nodes, hasNotVoted)
 	}
 	oldTerm := s.Nodes.Term(nodes[0])
+	isAboutToWin := func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasAllVotes(node) }
 	winner := -1
 	s.Watch(5, func() bool {
-		winner = slices.IndexFunc(nodes, func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasAllVotes(node) })
+		winner = slices.IndexFunc(nodes, isAboutToWin)
 		return winner >= 0 || slices.ContainsFunc(nodes, s.Nodes.Leads)
 	})
+	if winner < 0 {
+		return
+	}
 	for i, voter := range nodes {
-		if winner >= 0 && i != winner {
+		if i != winner {
 			s.Links.Hold(nodes[winner], voter)
 		}
 	}
@@ -269,7 +274,7 @@ func progressIsReset(s *moves.Player) {
 	s.Wait(0.1) // Wait for B to store the writes and to answer.
 	pause := s.Faults.Inject(moves.Pause, b)
 
-	// Let the other three elect a leader, which overwrites A's tail.
+	// Let the other three elect a leader, which overwrites A's tail. If D leads, it swaps its part with C.
 	s.Leaders.Serve(c, d, e)
 	s.Links.Connect(a, c, d)
 	if s.Leaders.Serve(c, d, a) == d {

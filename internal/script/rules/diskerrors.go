@@ -27,12 +27,14 @@ const maxDiskOperations = 24
 // diskProcedures are the procedures in which a node changes its files. Saved runs refer to their names, so those must
 // not change.
 var diskProcedures = []struct {
-	name, when string
-	script     func(diskError)
-	faults     []moves.Kind
-	// takes and installs say whether a node takes or installs a snapshot in the procedure.
-	takes, installs bool
-	isTimed         bool
+	name string
+	// when completes the words "while a node" in the statement of a script.
+	when                            string
+	script                          func(diskError)
+	faults                          []moves.Kind
+	takesSnapshot, installsSnapshot bool
+	// isTimed is copied to [Rule].Timed.
+	isTimed bool
 }{
 	{
 		name:    "vote",
@@ -41,23 +43,23 @@ var diskProcedures = []struct {
 		faults:  electionFaults,
 		isTimed: true,
 	},
-	{name: "take-snapshot", when: "takes a snapshot", script: diskError.inOwnSnapshot, takes: true},
+	{name: "take-snapshot", when: "takes a snapshot", script: diskError.inOwnSnapshot, takesSnapshot: true},
 	{name: "append", when: "appends an entry as a follower", script: diskError.inAppend},
-	{name: "install-snapshot", when: "installs a snapshot", script: diskError.inInstallation, installs: true},
+	{name: "install-snapshot", when: "installs a snapshot", script: diskError.inInstallation, installsSnapshot: true},
 	{name: "truncate", when: "replaces the end of its log", script: diskError.inTruncation},
 	{name: "campaign", when: "campaigns", script: diskError.inCampaign, faults: electionFaults, isTimed: true},
 	{name: "propose", when: "appends an entry as the leader", script: diskError.inProposal},
 	{
-		name:   "take-needed-snapshot",
-		when:   "takes a snapshot of entries that the third node lacks",
-		script: diskError.inNeededSnapshot,
-		takes:  true,
+		name:          "take-needed-snapshot",
+		when:          "takes a snapshot of entries that the third node lacks",
+		script:        diskError.inNeededSnapshot,
+		takesSnapshot: true,
 	},
 	{
-		name:     "install-needed-snapshot",
-		when:     "installs a snapshot in order to complete a quorum",
-		script:   diskError.inNeededInstallation,
-		installs: true,
+		name:             "install-needed-snapshot",
+		when:             "installs a snapshot in order to complete a quorum",
+		script:           diskError.inNeededInstallation,
+		installsSnapshot: true,
 	},
 	{name: "propose-batch", when: "appends concurrent writes as the leader", script: diskError.inBatch},
 }
@@ -69,14 +71,15 @@ var electionFaults = []moves.Kind{moves.Delay, moves.Pause}
 var DiskErrors = sync.OnceValue(func() (all []DiskSeries) {
 	for _, operation := range []string{faultspec.OnFsync, faultspec.OnWrite, faultspec.OnCreate} {
 		for _, p := range diskProcedures {
-			series := DiskSeries{Procedure: p.name, Operation: operation, HasSnapshots: p.takes || p.installs}
+			hasSnapshots := p.takesSnapshot || p.installsSnapshot
+			series := DiskSeries{Procedure: p.name, Operation: operation, HasSnapshots: hasSnapshots}
 			for number := 1; number <= maxDiskOperations; number++ {
 				fault := moves.FailedOperation(operation, number)
 				series.Scripts = append(series.Scripts, Rule{
 					Name:        fmt.Sprintf("disk-error.%s.%s-%d", p.name, operation, number),
 					Statement:   fmt.Sprintf("The cluster survives a failed %s while a node %s", operation, p.when),
 					Script:      func(s *moves.Player) { p.script(diskError{Player: s, operation: operation, fault: fault}) },
-					Snapshots:   p.installs,
+					Snapshots:   p.installsSnapshot,
 					Timed:       p.isTimed,
 					isTriedOnce: true,
 					faults:      append([]moves.Kind{fault, moves.Kill, moves.PowerLoss}, p.faults...),
@@ -99,8 +102,10 @@ func DiskErrorScripts() (scripts []Rule) {
 // A diskError is one attempt of a script in which a single operation fails.
 type diskError struct {
 	*moves.Player
+	// operation is the kind of operation that fails, such as [faultspec.OnFsync].
 	operation string
-	fault     moves.Kind
+	// fault lets one operation of that kind fail.
+	fault moves.Kind
 }
 
 // procedureLimit is how long a procedure may take if it has to wait for an election or a connection, in elections.
@@ -144,7 +149,7 @@ func (s diskError) failOnlyCopy(leader, holder, absent string) {
 	trap := s.Disks.SetTrap(s.fault, holder, 1)
 	s.Clients.TryWrite(leader, 0.5)
 	s.confirmError(trap, 0.1)
-	s.mayContinue(trap, leader)
+	s.sometimesWriteAgain(trap, leader)
 	s.restartAfter(trap, holder)
 	s.readWith(holder, absent)
 }
@@ -158,7 +163,7 @@ func (s diskError) inTruncation() {
 	s.Links.Connect(a, b)
 	s.Clients.TryWrite(b, procedureLimit/2)
 	s.confirmError(trap, 0.1)
-	s.mayContinue(trap, b)
+	s.sometimesWriteAgain(trap, b)
 	s.restartAfter(trap, a)
 	s.readWith(a, c)
 }
@@ -193,7 +198,6 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 	// Write until the node begins a snapshot, and hold it there. A trap for a creation must be set first, because an
 	// operation that is already held can no longer fail.
 	var trap moves.Trap
-	// The trap for a creation is set first, because an operation that is already held can no longer fail.
 	if s.operation == faultspec.OnCreate {
 		trap = s.Disks.SetTrap(s.fault, node, procedureLimit)
 	}
@@ -221,11 +225,11 @@ func (s diskError) failSnapshot(leader, node string, write func(count int)) {
 // inInstallation lets the operation fail while C installs a snapshot.
 func (s diskError) inInstallation() {
 	a, b, c := beginWithThree(s.Player)
-	catchUp := s.leaveBehind(a, b, c)
+	catchUp := s.missBacklog(a, b, c)
 	trap := s.Disks.SetTrap(s.fault, c, procedureLimit)
 	s.Links.Connect(a, b, c)
 	s.confirmErrorIn(catchUp, trap)
-	s.mayContinue(trap, a)
+	s.sometimesWriteAgain(trap, a)
 	s.restartAfter(trap, c)
 	s.Leaders.Inspect(c, b)
 	s.Snapshots.ConfirmSnapshot(catchUp)
@@ -234,7 +238,7 @@ func (s diskError) inInstallation() {
 // inNeededInstallation lets C acknowledge a write that follows its snapshot. C must then pass that write on to B.
 func (s diskError) inNeededInstallation() {
 	a, b, c := beginWithThree(s.Player)
-	catchUp := s.leaveBehind(a, b, c)
+	catchUp := s.missBacklog(a, b, c)
 	trap := s.Disks.SetTrap(s.fault, c, procedureLimit)
 	s.Links.Connect(a, c)
 	s.confirmErrorIn(catchUp, trap)
@@ -244,8 +248,8 @@ func (s diskError) inNeededInstallation() {
 	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
-// leaveBehind lets a node miss so many writes that it needs a snapshot. The node then runs, but has no link.
-func (s diskError) leaveBehind(leader, follower, node string) moves.CatchUp {
+// missBacklog lets a node miss so many writes that it needs a snapshot. The node then runs, but has no link.
+func (s diskError) missBacklog(leader, follower, node string) moves.CatchUp {
 	down := s.Faults.Inject(moves.Kill, node)
 	s.Links.ConnectAndReset(leader, follower)
 	missed := s.Clients.Write(leader, backlog)
@@ -289,9 +293,9 @@ func (s diskError) inElection(role electionRole) {
 	// Let B campaign, and cut the links before its first entry arrives. C is paused until then, so that it does not
 	// campaign first.
 	trap := s.Disks.SetTrap(s.fault, node, procedureLimit)
-	waiting := s.Faults.Inject(moves.Pause, c)
+	pause := s.Faults.Inject(moves.Pause, c)
 	s.Leaders.AwaitCampaign(0, term, b)
-	s.Faults.End(waiting)
+	s.Faults.End(pause)
 	s.Watch(procedureLimit, func() bool { return s.Nodes.Leads(b) || s.Disks.Affected(trap).IsSeen() })
 	hasWon := s.Watch(s.Delays(3), func() bool { return s.Nodes.Leads(b) })
 	s.Links.IsolateAllAndReset()
@@ -299,20 +303,20 @@ func (s diskError) inElection(role electionRole) {
 	s.Faults.End(delay)
 
 	// Restart the node. If B has won, the node has answered in B's term, and must still know that term.
-	used := s.Nodes.AwaitRecordedTerm(b)
+	usedTerm := s.Nodes.AwaitRecordedTerm(b)
 	s.Clients.Offer(b)
 	s.restartAfter(trap, node)
 	after := s.Nodes.AwaitRecordedTerm(node)
 	if hasWon && after > 0 {
-		s.Nodes.ForbidLowerTerm(node, used, after)
+		s.Nodes.ForbidLowerTerm(node, usedTerm, after)
 	}
 
 	// Let A campaign in the same term. The node is paused until then, so that it does not move on to a later one.
 	s.Links.Connect(a, node)
-	waiting = s.Faults.Inject(moves.Pause, node)
+	pause = s.Faults.Inject(moves.Pause, node)
 	restartAndAwait(s.Player, down, a)
 	s.Leaders.AwaitCampaign(0, term, a)
-	s.Faults.End(waiting)
+	s.Faults.End(pause)
 	s.readWith(node, a)
 }
 
@@ -321,10 +325,10 @@ func (s diskError) confirmError(trap moves.Trap, elections float64) {
 	s.Confirm(s.AwaitSeen(elections, func() moves.Observation { return s.Disks.Affected(trap) }))
 }
 
-// mayContinue sends another write in half of the tests in which the operation has failed, because a node may store it
-// behind the gap that the error has left. It sends none after a failed fsync, because the next fsync would save the
-// earlier write too.
-func (s diskError) mayContinue(trap moves.Trap, leader string) {
+// sometimesWriteAgain sends another write in half of the tests in which the operation has failed, because a node may
+// store it behind the gap that the error has left. It sends none after a failed fsync, because the next fsync would
+// save the earlier write too.
+func (s diskError) sometimesWriteAgain(trap moves.Trap, leader string) {
 	if s.operation != faultspec.OnFsync && s.Disks.Affected(trap).IsSeen() && s.Random.IntN(2) == 0 {
 		s.Clients.TryWrite(leader, 0.5)
 	}

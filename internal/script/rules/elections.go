@@ -111,23 +111,25 @@ func leaderIsReplaced(s *moves.Player) {
 func minorityElectsNobody(s *moves.Player) {
 	s.NeedMajorities()
 	n := s.Begin()
+	firstPair, secondPair := n[1:3], n[3:5]
 	firstTerm := s.Nodes.Term(n[0])
 
 	// Isolate the leader, split its followers into two pairs, and give both pairs time to campaign.
-	s.Links.Split(n[1:3], n[3:5])
+	s.Links.Split(firstPair, secondPair)
 	earlier := s.Leaders.ElectionsOf(n...)
 	s.Confirm(s.Clients.Acknowledged())
 	s.Wait(campaignWait)
 	s.Confirm(
-		s.Leaders.AwaitCampaign(campaignWait, firstTerm, n[1:3]...),
-		s.Leaders.AwaitCampaign(campaignWait, firstTerm, n[3:5]...),
+		s.Leaders.AwaitCampaign(campaignWait, firstTerm, firstPair...),
+		s.Leaders.AwaitCampaign(campaignWait, firstTerm, secondPair...),
 	)
 
 	// Neither pair may commit a write or elect a leader.
-	one, other := s.Clients.Offer(n[1:3]...), s.Clients.Offer(n[3:5]...)
+	firstWrites := s.Clients.Offer(firstPair...)
+	secondWrites := s.Clients.Offer(secondPair...)
 	s.Wait(commitWait)
-	s.Logs.ForbidCommits(one, n[0], n[3], n[4])
-	s.Logs.ForbidCommits(other, n[:3]...)
+	s.Logs.ForbidCommits(firstWrites, n[0], n[3], n[4])
+	s.Logs.ForbidCommits(secondWrites, n[:3]...)
 	s.Leaders.ForbidLeaders(earlier, n[1:]...)
 }
 
@@ -186,8 +188,9 @@ func voteSurvivesTimeout(s *moves.Player) {
 
 	// Let B time out, and let C campaign in the term of B's vote. B must not vote a second time.
 	s.Nodes.TimeOutWithPreVote(b)
-	isBehind := s.Nodes.Term(b) == firstTerm+1 && s.Nodes.Term(c) == firstTerm
-	s.Confirm(moves.Saw(isBehind, "the voter was still in the term of its vote, and another node in the term before"))
+	areTermsUnchanged := s.Nodes.Term(b) == firstTerm+1 && s.Nodes.Term(c) == firstTerm
+	s.Confirm(moves.Saw(areTermsUnchanged,
+		"the voter was still in the term of its vote, and another node in the term before"))
 	s.Leaders.Elect(c, b)
 	s.Clients.Read(c)
 }
@@ -344,13 +347,13 @@ func candidateLearnsTerm(s *moves.Player) {
 func oldLeaderIsRejected(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(b, c)
-	tail := leaveTail(s, a, shortTail, 1, b, c)
-	pause := new(moves.Fault)
+	hasTail := leaveTail(s, a, shortTail, 1, b, c)
+	pause := new(moves.Fault) // Ending the zero fault does nothing.
 	if s.Round == 0 {
 		pause = s.Faults.Inject(moves.Pause, a)
 	}
 	follower := followerAfterElection(s, b, c)
-	s.Confirm(tail, s.Clients.Acknowledged())
+	s.Confirm(hasTail, s.Clients.Acknowledged())
 
 	// Let A reach only the follower of the new leader, which must reject A's entries.
 	s.Links.Connect(a, follower)

@@ -100,7 +100,7 @@ func removedLeaderRetires(s *moves.Player) {
 	a, b, c, d := n[0], n[1], n[2], n[3]
 	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.RemoveRunning, a)))
 	s.Leaders.Serve(b, c, d)
-	s.Wait(0.5)
+	s.Wait(0.5) // Wait for the followers to learn of the commits.
 
 	// Connect A only to B. These two must commit no write and serve no read, while C and D go on.
 	s.Links.Split([]string{a, b}, []string{c, d})
@@ -178,13 +178,14 @@ func newLeaderCommitsFirst(s *moves.Player) {
 	isUncommitted := appends()
 
 	// As soon as a successor wins, leave it only D, and ask it to remove C. If C wins, it swaps its part with B.
-	keepsLog := map[string]func() moves.Observation{b: s.Logs.KeepsLog(b), c: s.Logs.KeepsLog(c)}
+	bKeepsLog, cKeepsLog := s.Logs.KeepsLog(b), s.Logs.KeepsLog(c)
 	if s.Leaders.AwaitVictory(b, c, d) == c {
 		b, c = c, b
+		cKeepsLog = bKeepsLog
 	}
 	s.Links.ConnectAndReset(b, d)
 	s.Members.Propose(proposals, c)
-	s.Confirm(isUncommitted, keepsLog[c]())
+	s.Confirm(isUncommitted, cKeepsLog())
 
 	// A correct leader has not begun the removal, so it cannot commit with D alone.
 	if s.Leaders.TryServe(1, b, d) == "" {

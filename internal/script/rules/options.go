@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
-// Sequel is a further round of a rule, which a test plays only if its schedule names it as an option. So it can need
-// more of a system than the rule does, and a saved test keeps the moves with which it has found its bug.
+// Sequel is a further round of a rule, which a test plays only if its schedule names it as an option. This lets a
+// sequel need faults that the rule itself does not, and leaves the moves of tests that were saved without it unchanged.
 type Sequel struct {
 	stages.Option
 	// Promise is what a system file must list under the key "survives" for this round to be played, or "".
@@ -39,7 +39,7 @@ func (r Rule) With(options []string) Rule {
 			r.faults = append(r.faults, o.Fault)
 		}
 	}
-	rounds := slices.Repeat([]func(*moves.Player){r.Script}, max(r.Rounds, 1))
+	rounds := slices.Repeat([]func(*moves.Player){r.Script}, r.roundCount())
 	for _, sequel := range r.Sequels {
 		if slices.Contains(options, sequel.Name) {
 			rounds = append(rounds, sequel.script)

@@ -33,7 +33,9 @@ var persistence = []Rule{
 		Statement: "A follower syncs before it acknowledges",
 		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
-		Sequels:   []Sequel{{Option: stages.Option{Name: "stalled-sync", Fault: moves.StalledSync}, script: stallPastRetry}},
+		Sequels: []Sequel{
+			{Option: stages.Option{Name: "stalled-sync", Fault: moves.StalledSync}, script: stallPastRetry},
+		},
 	},
 	{
 		Name:      "leader-syncs-first",
@@ -88,7 +90,7 @@ var persistence = []Rule{
 		Name:      "crash-in-term-write",
 		Section:   "paper, figure 2",
 		Script:    crashInElection(asCandidate),
-		Rounds:    crashPoints,
+		Rounds:    crashRounds,
 		Statement: "A crash while a candidate stores its term keeps the old one",
 		Situation: "A follower loses its leader, and crashes at one of its next writes or fsyncs",
 		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
@@ -97,7 +99,7 @@ var persistence = []Rule{
 		Name:      "crash-in-vote-write",
 		Section:   "paper, figure 2",
 		Script:    crashInElection(asVoter),
-		Rounds:    crashPoints,
+		Rounds:    crashRounds,
 		Statement: "A crash while a node stores its vote keeps its term",
 		Situation: "A leader restarts, and crashes at one of its next writes or fsyncs",
 		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
@@ -225,11 +227,11 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 		delay := s.Links.Delay()
 		down := s.Faults.Inject(moves.Kill, a)
 		s.Wait(0.1)
-		pause := s.Faults.Inject(moves.Pause, c)
-		waiting := s.Faults.Inject(moves.Pause, b)
+		pauseOfC := s.Faults.Inject(moves.Pause, c)
+		pauseOfB := s.Faults.Inject(moves.Pause, b)
 		s.Links.Connect(a, b)
 		restartAndAwait(s, down, a)
-		s.Faults.End(waiting)
+		s.Faults.End(pauseOfB)
 
 		// Let A and B elect a leader in the next term, and cut the link before its first entry arrives.
 		winner, voter := s.Leaders.StopAtVictory(a, b)
@@ -239,10 +241,11 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 
 		// Crash the voter, and let C ask it for its vote in the same term.
 		failure := s.Faults.Inject(crash, voter)
-		s.Confirm(moves.Seen("%s won term %d with the vote of %s", winner, firstTerm+1, voter), s.Faults.TookEffect(failure))
+		hasVoted := moves.Seen("%s won term %d with the vote of %s", winner, firstTerm+1, voter)
+		s.Confirm(hasVoted, s.Faults.TookEffect(failure))
 		s.Links.Connect(voter, c)
 		restartAndAwait(s, failure, voter)
-		campaignFirst(s, c, pause, voter, firstTerm+1)
+		campaignFirst(s, c, pauseOfC, voter, firstTerm+1)
 		s.Clients.Read(s.Leaders.Serve(c, voter))
 	}
 }
@@ -252,11 +255,11 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 // candidate reaches it only after the voter has answered, so there is a second wait.
 func campaignFirst(s *moves.Player, candidate string, pause *moves.Fault, voter string, term uint64) {
 	s.Expect(s.Nodes.Term(voter) <= term, "%s campaigned before %s could", voter, candidate)
-	waiting := s.Faults.Inject(moves.Pause, voter)
+	pauseOfVoter := s.Faults.Inject(moves.Pause, voter)
 	s.Faults.End(pause)
 	isInTerm := func() bool { return s.Nodes.Term(candidate) == term }
 	s.Watch(0.75, isInTerm)
-	s.Faults.End(waiting)
+	s.Faults.End(pauseOfVoter)
 	s.Expect(s.Watch(2, isInTerm), "%s was not seen in the term of the vote", candidate)
 	s.Wait(0.05) // Wait for its request to arrive.
 	areInTerm := isInTerm() && s.Nodes.Term(voter) == term
@@ -283,14 +286,14 @@ func restartLatecomer(s *moves.Player) {
 	leader := s.Leaders.Serve(a, b)
 	s.Faults.End(down)
 	s.Links.Connect(leader, c)
-	used := s.Nodes.Term(s.Leaders.Serve(leader, c))
+	usedTerm := s.Nodes.Term(s.Leaders.Serve(leader, c))
 	s.Links.IsolateAll()
-	restartAlone(s, c, used)
+	restartAlone(s, c, usedTerm)
 }
 
-// restartAlone restarts a node that hears from no other one, and records its term before and after that. used is a term
-// in which the node has answered another node, and so must not forget.
-func restartAlone(s *moves.Player, node string, used uint64) {
+// restartAlone restarts a node that hears from no other one, and records its term before and after that. The node has
+// answered another node in usedTerm, so it must not return to an earlier term.
+func restartAlone(s *moves.Player, node string, usedTerm uint64) {
 	s.Nodes.KeepTerm(node)
 	before := s.Nodes.AwaitRecordedTerm(node)
 	down := s.Faults.Inject(moves.Kill, node)
@@ -300,7 +303,7 @@ func restartAlone(s *moves.Player, node string, used uint64) {
 	s.Watch(4, func() bool { return s.Nodes.Status(node).Up })
 	if after := s.Nodes.AwaitRecordedTerm(node); after > 0 {
 		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
-		s.Nodes.ForbidLowerTerm(node, used, after)
+		s.Nodes.ForbidLowerTerm(node, usedTerm, after)
 	} else {
 		s.Confirm(moves.Hidden("a status that a node gives without a quorum would show its term after the restart"))
 	}
@@ -316,12 +319,12 @@ func restartVoter(s *moves.Player) {
 	pause := s.Faults.Inject(moves.Pause, a)
 	s.Links.Connect(b, c)
 	winner, voter := s.Leaders.StopAtVictory(b, c)
-	used := s.Nodes.Term(winner)
+	usedTerm := s.Nodes.Term(winner)
 	s.Clients.Tail(winner, 1)
 	s.Faults.End(delay)
 
 	// Restart the voter, and connect it to A, which still takes itself for the leader.
-	restartAlone(s, voter, used)
+	restartAlone(s, voter, usedTerm)
 	s.Links.Connect(a, voter)
 	s.Faults.End(pause)
 	s.Leaders.Serve(a, voter)
@@ -339,19 +342,23 @@ const (
 	asVoter
 )
 
-// crashPoints is the number of rounds of [crashPoint].
-const crashPoints = 5
+const (
+	// fixedWrites is the number of a node's first writes that each have a round of their own in [crashPoint].
+	fixedWrites = 3
+	// crashRounds is the number of rounds of [crashPoint]. One more is for the first fsync, and one for a random point.
+	crashRounds = fixedWrites + 2
+)
 
 // crashPoint returns the crash of a round: at each of the first three writes, at the first fsync, and at a later write
 // or fsync, which differs when a search repeats the rule.
 func crashPoint(s *moves.Player) moves.Kind {
 	switch {
-	case s.Round < 3:
+	case s.Round < fixedWrites:
 		return moves.CrashAtWrite.With("writes", s.Round+1)
-	case s.Round == 3:
+	case s.Round == fixedWrites:
 		return moves.PowerLossAtSync
 	case s.Random.IntN(2) == 0:
-		return moves.CrashAtWrite.With("writes", 4+s.Random.IntN(9))
+		return moves.CrashAtWrite.With("writes", fixedWrites+1+s.Random.IntN(9))
 	}
 	return moves.PowerLossAtSync.With("fsyncs", 2+s.Random.IntN(5))
 }
@@ -367,33 +374,33 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		pause := s.Faults.Inject(moves.Pause, a)
 		s.Links.ConnectAndReset(b, c)
 		leader := s.Leaders.Serve(b, c)
-		victim := leader
-		other := s.Nodes.Others(a, leader)[0]
+		follower := s.Nodes.Others(a, leader)[0]
+		victim, other := leader, follower
 		if role == asCandidate {
-			victim, other = other, victim
+			victim, other = follower, leader
 		}
-		used := s.Nodes.Term(victim)
+		usedTerm := s.Nodes.Term(victim)
 		s.Nodes.KeepTerm(victim)
 
 		// Restart their leader in order to cause an election. The node that has restarted is the last to time out, so
 		// it is the voter.
 		down := s.Faults.Inject(moves.Kill, leader)
 		if role == asVoter {
-			waiting := s.Faults.Inject(moves.Pause, other)
+			pauseOfOther := s.Faults.Inject(moves.Pause, other)
 			restartAndAwait(s, down, victim)
-			s.Faults.End(waiting)
+			s.Faults.End(pauseOfOther)
 		}
-		s.Faults.End(down)
+		s.Faults.End(down) // This does nothing if the leader has been restarted above.
 		crash := s.Disks.InjectInElection(crashPoint(s), victim, other)
 		s.Confirm(s.Faults.TookEffect(crash))
 
 		// Restart the victim without any link, so that it can know its term only from its disk.
 		s.Links.IsolateAllAndReset()
 		s.Faults.End(crash)
-		// The victim may report term 0 while it is still starting. If used is 0, the system reports no terms at all.
-		s.Watch(3, func() bool { return used == 0 || s.Nodes.Term(victim) > 0 })
+		// The victim may report term 0 while it is still starting. If usedTerm is 0, the system reports no terms at all.
+		s.Watch(3, func() bool { return usedTerm == 0 || s.Nodes.Term(victim) > 0 })
 		if after := s.Nodes.AwaitRecordedTerm(victim); after > 0 {
-			s.Nodes.ForbidLowerTerm(victim, used, after)
+			s.Nodes.ForbidLowerTerm(victim, usedTerm, after)
 		}
 
 		// Let A, which is still in the first term, reach only the victim.

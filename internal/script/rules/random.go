@@ -2,8 +2,8 @@ package rules
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
-// Random has the scripts that draw their moves from the seed, for the bugs that no rule foresees. Each needs more of a
-// system than the one before.
+// Random has the scripts that draw their moves from the seed, for the bugs that no rule foresees. Each uses the faults
+// of the one before, and one more.
 var Random = []Rule{
 	randomRule("random-moves"),
 	randomRule("random-moves-with-restarts", moves.Kill),
@@ -42,14 +42,16 @@ func randomRule(name string, crashes ...moves.Kind) Rule {
 	}
 }
 
-// randomTurn leaves out one node, most often the leader, and returns the leader of the other two.
+// randomTurn isolates one of the three nodes of the script, most often the leader, and returns the leader of the other
+// two. It may crash one of those two with a fault from crashes.
 func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 	oneIn := func(n int) bool { return s.Random.IntN(n) == 0 }
+	eitherOf := func(pair []string) string { return pair[s.Random.IntN(2)] }
 
 	// Isolate one node, and leave it a few writes that it cannot commit.
 	absent := leader
 	if oneIn(3) {
-		absent = s.Nodes.Others(leader)[s.Random.IntN(2)]
+		absent = eitherOf(s.Nodes.Others(leader))
 	}
 	quorum := s.Nodes.Others(absent)
 	if oneIn(2) {
@@ -61,10 +63,10 @@ func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 		s.Clients.Offer(absent)
 	}
 
-	// Sometimes restart a node of the quorum, and read while the quorum recovers.
+	// Sometimes restart a node of the quorum, and sometimes read before the quorum has committed a write.
 	var crash *moves.Fault
 	if len(crashes) > 0 && oneIn(3) {
-		crash = s.Faults.Inject(crashes[s.Random.IntN(len(crashes))], quorum[s.Random.IntN(2)])
+		crash = s.Faults.Inject(crashes[s.Random.IntN(len(crashes))], eitherOf(quorum))
 		s.Faults.End(crash)
 	}
 	if oneIn(2) {

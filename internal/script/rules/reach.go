@@ -43,7 +43,8 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 		}
 	}
 
-	// Forbidden behaviour or a stall in any attempt keeps the rule from holding, even if another attempt went well.
+	// Forbidden behaviour in any attempt keeps the rule from holding, even if another attempt went well. So does a
+	// stall, if the rule promises progress.
 	if seen := r.forbiddenIn(attempts, history); seen != nil {
 		return Reach{Why: "the script saw what the rule forbids: " + seen.Text, Forbidden: true, Serial: reach.Serial}
 	}
@@ -55,8 +56,9 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 	}
 
 	// The rule is confirmed only if each round has an attempt that observed all of its situation.
-	for round := range max(r.Rounds, 1) {
-		found, missing := r.evidenceOf(lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round }))
+	for round := range r.roundCount() {
+		ofRound := lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round })
+		found, missing := evidenceOf(ofRound)
 		if missing != "" {
 			reach.Evidence = nil
 			reach.Unobserved = missing
@@ -81,13 +83,14 @@ func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event
 func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
 	reach := Reach{Why: "the run ended first"}
 	for _, attempt := range attempts {
+		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
 		switch {
 		case attempt.Outcome == "":
 			// The run ended during this attempt, so it says nothing.
-		case attempt.Outcome == evidence.ScriptReached && (!r.Snapshots || attempt.Has(evidence.ScriptSnapshot)):
+		case attempt.Outcome == evidence.ScriptReached && !lacksSnapshot:
 			return Reach{Story: attempt.Moves}
 		case attempt.Outcome == evidence.ScriptReached:
-			reach = Reach{Why: noSnapshot, NoSnapshot: true}
+			reach = Reach{Why: whyNoSnapshot, NoSnapshot: true}
 		case !reach.NoSnapshot:
 			// A miss does not replace the reason of an earlier attempt that lacked only the snapshot.
 			reach = Reach{Why: attempt.Why, Unfit: attempt.Outcome == evidence.ScriptUnfit}
@@ -97,12 +100,12 @@ func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
 	return reach
 }
 
-// noSnapshot is the reason for a script that has reached its end, but lacks the evidence of a snapshot.
-var noSnapshot = fmt.Sprintf("no log line and no file shows a snapshot for a node that missed %d writes", backlog)
+// whyNoSnapshot is the reason for a script that has reached its end, but lacks the evidence of a snapshot.
+var whyNoSnapshot = fmt.Sprintf("no log line and no file shows a snapshot for a node that missed %d writes", backlog)
 
 // evidenceOf returns the evidence of the first attempt of a round that has observed all of its situation, or else what
 // is missing.
-func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing string) {
+func evidenceOf(attempts []evidence.Attempt) (found []string, missing string) {
 	var unobserved, missed string
 	for _, attempt := range attempts {
 		gaps := attempt.With(evidence.ScriptUnobserved, evidence.ScriptNoSnapshot)
@@ -127,7 +130,8 @@ func (r Rule) evidenceOf(attempts []evidence.Attempt) (found []string, missing s
 func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapshots bool) Reach {
 	reach := Reach{Why: "the script had not come that far"}
 	for _, attempt := range evidence.Attempts(history) {
-		observed := attempt.With(evidence.ScriptConfirmed, evidence.ScriptUnobserved)
+		// A script checks a condition when it comes to its situation, even if it cannot observe that condition.
+		checked := attempt.With(evidence.ScriptConfirmed, evidence.ScriptUnobserved)
 		contrary := attempt.With(evidence.ScriptRefuted, evidence.ScriptNoSnapshot)
 		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
 		switch {
@@ -135,7 +139,7 @@ func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapsh
 			// The attempt began after the failure, so it cannot have caused it.
 		case len(contrary) > 0:
 			reach.Why = contrary[0].Text
-		case len(observed) == 0 || observed[0].At > at:
+		case len(checked) == 0 || checked[0].At > at:
 			reach.Why = cmp.Or(attempt.Why, reach.Why)
 		case lacksSnapshot && !mayHaveSnapshots:
 			reach.Why = "nothing shows a snapshot"

@@ -122,6 +122,7 @@ func lateAppend(s *moves.Player) {
 	// Repair A's log while its link to C stays cut.
 	s.Links.Connect(a, b)
 	s.Leaders.Serve(b, a)
+
 	// Connecting A to C delivers the old appends. Then make C the leader, so that the reads show its log.
 	s.Leaders.Elect(a, c)
 	s.Leaders.Elect(c, b)

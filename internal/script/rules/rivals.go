@@ -12,13 +12,14 @@ import (
 // prevent that. Otherwise it returns nil.
 //
 // It looks only at loose statuses, whose role and term may have been read at different moments. Such statuses do not
-// prove a second leader, so no checker judges them. The rule must not count as held nevertheless, because a node that
-// has voted twice often leaves no other sign.
+// prove a second leader, so no checker judges them. They still keep the rule from counting as held, because a node
+// that has voted twice often leaves no other sign.
 func (r Rule) unjudgedRivals(history []histories.Event) *evidence.Move {
-	if !slices.Contains(slices.Concat(rulesOf[evidence.TwoLeaders], rulesOf[evidence.ForgottenVote]), r.Name) {
+	rulesOfVotes := slices.Concat(rulesAgainst[evidence.TwoLeaders], rulesAgainst[evidence.ForgottenVote])
+	if !slices.Contains(rulesOfVotes, r.Name) {
 		return nil
 	}
-	leaders := make(map[uint64]string)
+	leaderOfTerm := make(map[uint64]string)
 	for i := range history {
 		node, status := history[i].Node, history[i].Status
 		if status == nil || !status.Loose {
@@ -28,12 +29,12 @@ func (r Rule) unjudgedRivals(history []histories.Event) *evidence.Move {
 		if status.Role != "leader" || !hasRealTerm {
 			continue
 		}
-		if first, has := leaders[status.Term]; has && first != node {
+		if first, has := leaderOfTerm[status.Term]; has && first != node {
 			text := fmt.Sprintf("%s and %s both claimed to lead term %d, which is a violation if `status` has "+
 				"`consistent: true`", first, node, status.Term)
 			return &evidence.Move{At: history[i].Time, Key: evidence.ScriptForbidden, Node: node, Text: text}
 		}
-		leaders[status.Term] = node
+		leaderOfTerm[status.Term] = node
 	}
 	return nil
 }

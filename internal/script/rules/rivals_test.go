@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -10,24 +9,46 @@ import (
 
 func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 	for _, c := range []struct {
-		// n1 always claims to lead term 2. The node second then reports status.
-		rule, second string
-		status       histories.Status
-		confirmed    bool
+		name, rule string
+		// n1 always claims to lead term 2. The reporter then reports status.
+		reporter  string
+		status    histories.Status
+		confirmed bool
 	}{
-		{"vote-survives-power-loss", "n2", histories.Status{Term: 2, Role: "leader"}, false},
-		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader"}, false},
-		{"one-vote-per-term", "n1", histories.Status{Term: 2, Role: "leader"}, true},
-		{"one-vote-per-term", "n2", histories.Status{Term: 3, Role: "leader"}, true},
-		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "follower"}, true},
-		{"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader", AppliedTerm: true}, true},
-		{"lost-append", "n2", histories.Status{Term: 2, Role: "leader"}, true},
+		{
+			"a rule against a forgotten vote",
+			"vote-survives-power-loss", "n2", histories.Status{Term: 2, Role: "leader"}, false,
+		},
+		{
+			"a rule against two leaders",
+			"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader"}, false,
+		},
+		{
+			"the same leader",
+			"one-vote-per-term", "n1", histories.Status{Term: 2, Role: "leader"}, true,
+		},
+		{
+			"another term",
+			"one-vote-per-term", "n2", histories.Status{Term: 3, Role: "leader"}, true,
+		},
+		{
+			"a follower",
+			"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "follower"}, true,
+		},
+		{
+			"the term of the last applied entry",
+			"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader", AppliedTerm: true}, true,
+		},
+		{
+			"a rule that is not about votes",
+			"lost-append", "n2", histories.Status{Term: 2, Role: "leader"}, true,
+		},
 	} {
-		t.Run(fmt.Sprintf("%s: %s is %s in term %d", c.rule, c.second, c.status.Role, c.status.Term), func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			c.status.Loose = true
 			history := append(storyOf("0 confirmed reached"),
 				histories.Event{Node: "n1", Status: &histories.Status{Term: 2, Role: "leader", Loose: true}},
-				histories.Event{Node: c.second, Status: &c.status},
+				histories.Event{Node: c.reporter, Status: &c.status},
 			)
 			rule := ruleNamed(t, c.rule)
 			reach := rule.ReachIn(history)

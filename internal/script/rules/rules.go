@@ -25,7 +25,8 @@ import (
 
 // Rule is a rule of Raft with its script. Saved runs have its name, so that must not change.
 type Rule struct {
-	Name  string
+	Name string
+	// Topic names the group of [All] to which the rule belongs. It is empty for all other scripts.
 	Topic string
 	// Section says where the rule is stated.
 	Section string
@@ -33,7 +34,8 @@ type Rule struct {
 	Statement string
 	// Situation says in the same form what the script passes to [moves.Player.Confirm].
 	Situation string
-	Script    func(*moves.Player)
+	// Script plays one attempt of one round.
+	Script func(*moves.Player)
 	// Rounds counts the situations, one for each [moves.Player].Round. The default is one.
 	Rounds int
 	// Repeats is how often each round is played, if a bug shows only by chance. The default is once.
@@ -77,6 +79,7 @@ var All = slices.Concat(
 	withTopic("transfers", transfers),
 )
 
+// withTopic returns copies of the rules that have the given topic.
 func withTopic(topic string, rules []Rule) []Rule {
 	return lists.Map(rules, func(r Rule) Rule {
 		r.Topic = topic
@@ -84,6 +87,7 @@ func withTopic(topic string, rules []Rule) []Rule {
 	})
 }
 
+// byName returns every script by its name.
 var byName = sync.OnceValue(func() map[string]Rule {
 	named := make(map[string]Rule)
 	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells(), DiskErrorScripts()) {
@@ -118,6 +122,9 @@ func (r Rule) Describe(c *moves.Cluster) {
 // Size returns the number of nodes for which the script is written.
 func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
 
+// roundCount returns the number of rounds of the script.
+func (r Rule) roundCount() int { return max(r.Rounds, 1) }
+
 // Sizes returns the sizes of the clusters on which the script can play, the best one first. A single further node is
 // the worst case, because it cannot form a group with others, so that more attempts miss their situation.
 func (r Rule) Sizes() []int {
@@ -138,7 +145,8 @@ const maxNodes = 7
 func (r Rule) SizesText() string {
 	sizes := slices.Sorted(slices.Values(r.Sizes()))
 	least, most := sizes[0], sizes[len(sizes)-1]
-	if len(sizes) > 1 && len(sizes) == most-least+1 {
+	hasNoGap := len(sizes) == most-least+1
+	if len(sizes) > 1 && hasNoGap {
 		return fmt.Sprintf("%d to %d", least, most)
 	}
 	return strings.Join(lists.Map(sizes, strconv.Itoa), " or ")
@@ -152,6 +160,7 @@ func (r Rule) Faults() []schedule.Step {
 
 // These are the numbers of entries that scripts write.
 const (
+	// shortTail is for scripts in which a few entries suffice.
 	shortTail = 4
 	// longTail is more than a new leader appends until a script has seen its first commit.
 	longTail = 20
@@ -194,17 +203,18 @@ func leaveTail(s *moves.Player, leader string, count, least int, others ...strin
 	return moves.All(s.Logs.Has(leader, tail, least), s.Logs.Lacks(tail, others...))
 }
 
-// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. A gets tail
-// writes, and diverged observes that A has stored no fewer than least of them and that B and C have none. connect is
-// the move that isolates A, and so decides whether the messages of that time arrive later or never.
-func diverge(s *moves.Player, tail, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
+// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. A gets
+// count writes. diverged observes that A has stored no fewer than least of them, that B and C have none, and that a
+// later write was acknowledged. connect is the move that isolates A, and so decides whether the messages of that time
+// arrive later or never.
+func diverge(s *moves.Player, count, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
 	a, b, c = beginWithThree(s)
-	s.Clients.OpenClients(a, tail)
+	s.Clients.OpenClients(a, count)
 	leaveBehind(s, a, c)
 	connect(b, c)
-	diverged = leaveTail(s, a, tail, least, b, c)
+	hasTail := leaveTail(s, a, count, least, b, c)
 	s.Leaders.AwaitElected(b, c)
-	return a, b, c, moves.All(diverged, s.Clients.Acknowledged())
+	return a, b, c, moves.All(hasTail, s.Clients.Acknowledged())
 }
 
 // unseenArrival is the observation that a message has arrived late. A correct node ignores it, so it leaves no trace,

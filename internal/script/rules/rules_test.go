@@ -49,9 +49,9 @@ func ruleNamed(t *testing.T, name string) Rule {
 }
 
 // These rules stand for the scripts with one round, with two rounds, and with a snapshot.
-const oneRound, twoRounds, snapshot = "late-vote", "failed-sync", "snapshot-is-complete"
+const oneRound, twoRounds, withSnapshot = "late-vote", "failed-sync", "snapshot-is-complete"
 
-func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
+func TestAScriptIsValidOnlyIfAnAttemptHasReachedItsSituation(t *testing.T) {
 	for _, c := range []struct {
 		rule, story string
 		want        checkers.Verdict
@@ -61,10 +61,11 @@ func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
 		{oneRound, "0 missed 0 refuted missed", checkers.Unknown},
 		{oneRound, "0 unfit", checkers.Unknown},
 		{oneRound, "0 missed 0 unobserved reached", checkers.Valid},
+		// An older release recorded neither rounds nor observations.
 		{oneRound, "began reached began missed", checkers.Valid},
-		{snapshot, "0 confirmed no-snapshot reached", checkers.Unknown},
-		{snapshot, "0 confirmed snapshot reached", checkers.Valid},
-		{snapshot, "0 confirmed snapshot missed", checkers.Unknown},
+		{withSnapshot, "0 confirmed no-snapshot reached", checkers.Unknown},
+		{withSnapshot, "0 confirmed snapshot reached", checkers.Valid},
+		{withSnapshot, "0 confirmed snapshot missed", checkers.Unknown},
 	} {
 		t.Run(c.rule+": "+c.story, func(t *testing.T) {
 			run := &checkers.Run{History: storyOf(c.story)}
@@ -75,21 +76,22 @@ func TestOnlyRecordedEvidenceMakesAScriptValid(t *testing.T) {
 	}
 }
 
-func TestOnlyAnOlderRunOfSnapshotsIsJudgedByItsWholeLogs(t *testing.T) {
+func TestOnlyAnOlderRunOfSnapshotsIsJudgedByItsLogs(t *testing.T) {
 	for _, c := range []struct {
 		story, log string
 		want       checkers.Verdict
 	}{
+		// An older release recorded no observations, so its log must show a transfer. The node's own snapshot is none.
 		{"began reached", "took a snapshot\nrestored from snapshot 7", checkers.Unknown},
 		{"began reached", "Installed remote snapshot", checkers.Valid},
 		{"0 confirmed no-snapshot reached", "Installed remote snapshot", checkers.Unknown},
 	} {
-		t.Run(c.story, func(t *testing.T) {
+		t.Run(c.story+": "+c.log, func(t *testing.T) {
 			run := &checkers.Run{History: storyOf(c.story), Logs: map[string]string{"n1": filepath.Join(t.TempDir(), "log")}}
 			if err := os.WriteFile(run.Logs["n1"], []byte(c.log), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			if got := (Checker{&schedule.Script{Rule: snapshot}}).Check(t.Context(), run); got.Verdict != c.want {
+			if got := (Checker{&schedule.Script{Rule: withSnapshot}}).Check(t.Context(), run); got.Verdict != c.want {
 				t.Errorf("with the log %q the verdict is %s (%s), want %s", c.log, got.Verdict, got.Summary, c.want)
 			}
 		})
@@ -136,11 +138,12 @@ func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
 		{oneRound, "0 moved missed", time.Hour, false},
 		{oneRound, "0 moved confirmed missed", time.Hour, true},
 		{oneRound, "0 moved unobserved", time.Hour, true},
+		// The failure comes a second before the situation is confirmed.
 		{oneRound, "0 moved confirmed reached", time.Second, false},
 		{oneRound, "0 confirmed refuted missed", time.Hour, false},
-		{snapshot, "0 confirmed no-snapshot reached", time.Hour, false},
-		{snapshot, "0 confirmed missed", time.Hour, false},
-		{snapshot, "0 confirmed snapshot missed", time.Hour, true},
+		{withSnapshot, "0 confirmed no-snapshot reached", time.Hour, false},
+		{withSnapshot, "0 confirmed missed", time.Hour, false},
+		{withSnapshot, "0 confirmed snapshot missed", time.Hour, true},
 	} {
 		t.Run(c.rule+": "+c.story, func(t *testing.T) {
 			rule := ruleNamed(t, c.rule)
@@ -186,8 +189,8 @@ func TestTheManualHasEveryRule(t *testing.T) {
 	}
 	for _, r := range All {
 		row := fmt.Sprintf("| `%s` | %s | %s |", r.Name, r.Statement, r.Section)
-		if strings.Count(string(page), row) != 1 {
-			t.Errorf("docs/rules.md must have this once: %s", row)
+		if got := strings.Count(string(page), row); got != 1 {
+			t.Errorf("docs/rules.md has the row %q %d times, want once", row, got)
 		}
 	}
 }

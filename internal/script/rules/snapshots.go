@@ -76,9 +76,10 @@ var snapshots = []Rule{
 	},
 }
 
-// catchUpBySnapshot lets a node miss more entries than the leader keeps, and returns when only these two have committed
-// a later write. The node is down meanwhile, because a link that is only cut would deliver the entries later. The
-// observations in earlier are confirmed as a part of the situation.
+// catchUpBySnapshot lets a node miss the given number of entries, which should be more than the leader keeps. The node
+// is down meanwhile, because a link that is only cut would deliver the entries later. It returns when the node and the
+// leader have committed a later write on their own. The observations in earlier are confirmed as a part of the
+// situation.
 func catchUpBySnapshot(s *moves.Player, leader, node string, entries int, earlier ...moves.Observation) {
 	s.Faults.Inject(moves.Kill, node)
 	catchUp := s.Snapshots.BeginCatchUp(node, leader, s.Clients.Write(leader, entries))
@@ -102,9 +103,9 @@ func snapshotIsComplete(s *moves.Player) {
 	s.Clients.Read(c)
 }
 
-// snapshotReplacesLog tests that a snapshot replaces a conflicting log. After the first round A's tail goes past the
-// snapshot, if the threshold is low enough. The restart shows whether the conflicting entries are gone from the disk
-// too.
+// snapshotReplacesLog tests that a snapshot replaces a conflicting log. In the first round the snapshot covers
+// all of A's tail. In the later rounds A misses fewer writes, so its tail goes past the snapshot if the threshold is
+// low enough. The restart shows whether the conflicting entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Player) {
 	leastTail, missed := 1, backlog
 	if s.Round > 0 {
@@ -145,7 +146,7 @@ func snapshotIsSentAgain(s *moves.Player) {
 // with replacing its snapshot for much of the time, and the broken connections let it begin a transfer again and again.
 // Only a snapshot has the answers to the reads of C.
 func snapshotUnderLoad(s *moves.Player) {
-	const mostReads, changesPerRead = 12, 8
+	const maxReads, changesPerRead = 12, 8
 	a, _, c := beginWithThree(s)
 	breaking := s.Faults.Inject(moves.BreakConnections, c)
 	down := s.Faults.Inject(moves.Kill, c)
@@ -156,7 +157,10 @@ func snapshotUnderLoad(s *moves.Player) {
 	slow := s.Disks.SlowDownSoon(a)
 	s.Registers.Change(a, changesPerRead)
 	s.Faults.End(down)
-	for reads := 0; reads < mostReads && !s.Snapshots.HasCaughtUp(catchUp).IsSeen(); reads++ {
+	for range maxReads {
+		if s.Snapshots.HasCaughtUp(catchUp).IsSeen() {
+			break
+		}
 		s.Clients.AskSoon(c)
 		s.Registers.Change(a, changesPerRead)
 	}
@@ -190,7 +194,7 @@ func crashDuringSnapshot(s *moves.Player) {
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 
-	// Restart C without links, and cut its power at the first, second and third fsync after they return.
+	// Restart C without links, and cut its power at the first, second and third fsync after the links return.
 	for fsyncs := 1; fsyncs <= 3; fsyncs++ {
 		s.Links.ConnectAndReset(a, b)
 		s.Clients.Write(a, longTail)

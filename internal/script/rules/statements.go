@@ -11,38 +11,40 @@ import (
 
 // A script can meet any bug on its way, so a failure in its situation need not contradict the statement of its rule.
 
-// electsLeader names the rules that promise an election, so that only a cluster without a leader violates them.
-var electsLeader = []string{"leader-is-replaced", "candidate-learns-term"}
+// promisingElection names the rules that promise an election. Only a cluster without a leader violates them.
+var promisingElection = []string{"leader-is-replaced", "candidate-learns-term"}
 
-// onlySafety has the rules outside of elections, commitment and reads whose statements promise no progress.
-var onlySafety = []string{
+// promisingOnlySafety names the rules outside of elections, commitment and reads that promise no progress.
+var promisingOnlySafety = []string{
 	"overwritten-request", "follower-syncs-first", "leader-syncs-first", "failed-sync", "vote-survives-restart",
 	"vote-survives-power-loss", "term-survives-restart", "one-change-at-a-time", "new-leader-commits-first",
 }
 
-// stalls are the kinds of failures in which a cluster does not serve.
-var stalls = []string{"no-service", "no-recovery", "progress"}
+// stallSymptoms are the symptoms of the failures in which a cluster does not serve.
+var stallSymptoms = []string{"no-service", "no-recovery", "progress"}
 
-// promisesProgress reports whether a cluster that does not serve violates the statement of the rule.
+// promisesProgress reports whether this is a rule of Raft whose statement a cluster violates by not serving.
 func (r Rule) promisesProgress() bool {
-	isSafetyTopic := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic)
-	isOnlySafety := isSafetyTopic || slices.Contains(onlySafety, r.Name)
-	if slices.Contains(electsLeader, r.Name) {
+	if slices.Contains(promisingElection, r.Name) {
 		return true
 	}
-	isRuleOfRaft := r.Topic != ""
-	return isRuleOfRaft && !isOnlySafety
+	isSafetyTopic := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic)
+	isOnlySafety := isSafetyTopic || slices.Contains(promisingOnlySafety, r.Name)
+	return r.isRuleOfRaft() && !isOnlySafety
 }
+
+// isRuleOfRaft reports whether the rule is one of [All].
+func (r Rule) isRuleOfRaft() bool { return r.Topic != "" }
 
 // IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement.
 func (r Rule) IsViolatedBy(f Failure) bool {
-	isStall := slices.Contains(stalls, f.Symptom)
-	isReadBug := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
+	isStall := slices.Contains(stallSymptoms, f.Symptom)
+	isUnconfirmedRead := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
 	switch {
-	case r.Topic == "":
-		// The statement of a cell or a walk is only that the cluster survives.
+	case !r.isRuleOfRaft():
+		// The statement of every other script is only that the cluster survives.
 		return true
-	case slices.Contains(electsLeader, r.Name):
+	case slices.Contains(promisingElection, r.Name):
 		// Without a known mechanism, only a cluster that does not serve at all points to a missing leader.
 		mayLackLeader := f.Mechanism != "" || f.Symptom == "no-service"
 		return isStall && f.Mechanism != evidence.StalledReplication && mayLackLeader
@@ -52,7 +54,7 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 		// A crash does not say which rule was broken. It only contradicts the promise that a node goes on or comes back.
 		return r.promisesProgress() || r.Topic == "persistence"
 	case r.Reads:
-		return isReadBug || f.Mechanism == evidence.EarlyRead || isWrongRead(f.Symptom) && mayExplainRead(f.Mechanism)
+		return isUnconfirmedRead || f.Mechanism == evidence.EarlyRead || isWrongRead(f.Symptom) && mayExplainRead(f.Mechanism)
 	case r.Topic == "membership" || r.Topic == "transfers":
 		// Even a stale read violates these rules, because a read must count the right members for its quorum, and a
 		// transfer must end the former leader's lease.
@@ -63,7 +65,7 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	case slices.Contains(lostState, f.Mechanism):
 		return r.Topic == "persistence" || r.Topic == "snapshots"
 	}
-	return !isReadBug
+	return !isUnconfirmedRead
 }
 
 // lostState has the mechanisms in which a node loses what it had stored. They contradict no rule about the messages of

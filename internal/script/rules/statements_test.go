@@ -45,7 +45,7 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 }
 
 func TestTheListsOfStatementsNameOnlyExistingRules(t *testing.T) {
-	for _, name := range slices.Concat(electsLeader, onlySafety) {
+	for _, name := range slices.Concat(promisingElection, promisingOnlySafety) {
 		if _, known := Named(name); !known {
 			t.Errorf("the lists name the unknown rule %s, want only existing rules", name)
 		}
@@ -54,14 +54,16 @@ func TestTheListsOfStatementsNameOnlyExistingRules(t *testing.T) {
 
 func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 	for _, c := range []struct {
-		rule, key string
-		want      checkers.Verdict
+		rule, key     string
+		want          checkers.Verdict
+		wantUndecided bool
 	}{
-		{"half-commits-nothing", evidence.ScriptMoved, checkers.Valid},
-		{"half-commits-nothing", evidence.ScriptForbidden, checkers.Unknown},
-		{"half-commits-nothing", evidence.ScriptViolated, checkers.Invalid},
-		{"half-commits-nothing", evidence.ScriptStalled, checkers.Valid},
-		{"follower-catches-up", evidence.ScriptStalled, checkers.Unknown},
+		{"half-commits-nothing", evidence.ScriptMoved, checkers.Valid, false},
+		{"half-commits-nothing", evidence.ScriptForbidden, checkers.Unknown, true},
+		{"half-commits-nothing", evidence.ScriptViolated, checkers.Invalid, false},
+		// A stall counts only against a rule that promises progress.
+		{"half-commits-nothing", evidence.ScriptStalled, checkers.Valid, false},
+		{"follower-catches-up", evidence.ScriptStalled, checkers.Unknown, false},
 	} {
 		t.Run(c.rule+": "+c.key, func(t *testing.T) {
 			history := append(storyOf("0 confirmed reached"), histories.Event{
@@ -78,8 +80,8 @@ func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 			if got.Verdict != c.want {
 				t.Errorf("the verdict is %s (%s), want %s", got.Verdict, got.Summary, c.want)
 			}
-			if want := c.key == evidence.ScriptForbidden; got.HasUndecidedFinding() != want {
-				t.Errorf("there is an undecided finding: %t, want %t", !want, want)
+			if undecided := got.HasUndecidedFinding(); undecided != c.wantUndecided {
+				t.Errorf("HasUndecidedFinding() = %t, want %t", undecided, c.wantUndecided)
 			}
 		})
 	}

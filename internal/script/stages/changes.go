@@ -11,8 +11,8 @@ type memberChange struct {
 	member  string
 	kind    moves.Kind
 	request *moves.Fault
-	// changed reports whether a bystander lists other members than before.
-	changed func() follow.Answer
+	// listsOthers reports whether a bystander lists other members than before.
+	listsOthers func() follow.Answer
 	// priorRemoval is the fault that has taken the member out, so that this change can add it. It is nil unless the
 	// change is an addition.
 	priorRemoval *moves.Fault
@@ -25,16 +25,16 @@ func (c *memberChange) isRemoval() bool {
 	return c.kind.Is(moves.Remove) || c.kind.Is(moves.RemoveRunning)
 }
 
-// leavesVoter reports whether the member votes after the change has taken effect, or was given up.
-func (c *memberChange) leavesVoter(tookEffect bool) bool {
+// endsAsVoter reports whether the member votes after the change has taken effect, or was given up.
+func (c *memberChange) endsAsVoter(tookEffect bool) bool {
 	if c.isRemoval() || c.kind.Is(moves.Demote) {
 		return !tookEffect
 	}
 	return tookEffect && !c.kind.Is(moves.AddLearner)
 }
 
-// leavesLearner reports whether the member is a learner after the change has taken effect.
-func (c *memberChange) leavesLearner() bool {
+// endsAsLearner reports whether the member is a learner after the change has taken effect.
+func (c *memberChange) endsAsLearner() bool {
 	return c.kind.Is(moves.Demote) || c.kind.Is(moves.AddLearner)
 }
 
@@ -73,10 +73,11 @@ func toPromote(sc *scene) *memberChange {
 // toDemote returns the demotion of the node, which needs no preparation.
 func toDemote(sc *scene) *memberChange { return &memberChange{member: sc.node, kind: moves.Demote} }
 
-// toRemove removes the node, or a leader that the interruption strikes.
+// toRemove prepares the removal of the node. If the interruption strikes the leader, half of the tests remove the
+// leader instead.
 func toRemove(sc *scene) *memberChange {
 	c := &memberChange{member: sc.node, kind: moves.Remove}
-	if sc.by.strikesLeader && sc.oneIn(2) {
+	if sc.interruption.strikesLeader && sc.oneIn(2) {
 		c.member = sc.leader
 	}
 	if sc.May(moves.RemoveRunning) && !sc.oneIn(3) {
@@ -97,7 +98,7 @@ func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
 // requestChange requests the change of the scene, and repeats the request for the given number of elections. It does
 // not wait.
 func (sc *scene) requestChange(elections float64) {
-	sc.change.changed = sc.Members.MembersChange(sc.bystander())
+	sc.change.listsOthers = sc.Members.MembersChange(sc.bystander())
 	sc.change.request = sc.Members.Request(sc.change.kind, sc.change.member, elections)
 }
 
@@ -110,7 +111,6 @@ func (sc *scene) requestChangeAfter(elections float64, before func()) {
 // the same name.
 func (sc *scene) rejoin() {
 	c := sc.change
-	hasTakenEffect := func() bool { return sc.Faults.TookEffect(sc.change.request).IsSeen() }
 	removesNode := c != nil && c.isRemoval() && c.member == sc.node
 	if !removesNode || sc.isQuorumUnknown {
 		return
@@ -119,6 +119,8 @@ func (sc *scene) rejoin() {
 	if sc.oneIn(3) {
 		return
 	}
+	// This reads sc.change at each call, so it applies first to the removal and then to the addition.
+	hasTakenEffect := func() bool { return sc.Faults.TookEffect(sc.change.request).IsSeen() }
 	if !sc.Watch(1, hasTakenEffect) {
 		return
 	}
@@ -138,7 +140,7 @@ func (sc *scene) settle() {
 		tookEffect = sc.Members.Settle(c.request)
 		sc.Expect(tookEffect, "the members may have changed after the change of %s was given up", c.member)
 	}
-	if !c.leavesVoter(tookEffect) {
+	if !c.endsAsVoter(tookEffect) {
 		sc.nonvoters = append(sc.nonvoters, c.member)
 	}
 }
@@ -150,7 +152,7 @@ func mayHaveChanged(sc *scene) bool {
 	sc.Leaders.TryServe(serveLimit, sc.Nodes.Others(sc.change.member)...)
 	latest := follow.Unknown
 	sc.Watch(1, func() bool {
-		if answer := sc.change.changed(); answer != follow.Unknown {
+		if answer := sc.change.listsOthers(); answer != follow.Unknown {
 			latest = answer
 		}
 		return latest == follow.Yes
@@ -162,7 +164,7 @@ func mayHaveChanged(sc *scene) bool {
 // the addition would otherwise remove the member again.
 func (sc *scene) restoreMembers() {
 	if removal := sc.change.priorRemoval; removal != nil {
-		sc.finish(removal)
+		sc.endAndAwait(removal)
 	}
 	if sc.change.kind.Is(moves.Learners) {
 		sc.Members.MakeVoters(sc.change.member)

@@ -29,9 +29,9 @@ var takeSnapshot = procedure{
 			when:     "just after a node has compacted its log",
 			reach:    ownSnapshotAt(moves.FileReplaces),
 			faults:   []moves.Kind{moves.Delay},
-			likely:   []string{newLeaders},
+			likely:   []string{severalElections},
 			repeats:  6,
-			reachFor: map[string]func(*scene){newLeaders: compactedAfterLeader},
+			reachFor: map[string]func(*scene){severalElections: compactedBeforeElections},
 		},
 		{
 			name:     "overtaken",
@@ -44,27 +44,28 @@ var takeSnapshot = procedure{
 	},
 }
 
-// ownSnapshotAt returns the way to a stage of a snapshot that a node takes while changes continue. That node is the one
-// that crashes, or else the follower. It is slow, so that it takes its snapshots at other entries than the others do.
-func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
+// ownSnapshotAt returns a [stage].reach function that interrupts when a snapshot is at the given step. The snapshot is
+// taken by the leader if the interruption crashes that, and otherwise by the node. The taker is slowed down, so that it
+// takes its snapshots at other entries than the others do.
+func ownSnapshotAt(step moves.SnapshotFile) func(*scene) {
 	return func(sc *scene) {
-		sc.loseMember(sc.leader)
+		sc.removeBystander()
 		sc.exposed = sc.struck()
-		sc.restartsFirst = sc.by.kind != electsOften && sc.May(moves.Kill) && sc.oneIn(2)
+		sc.restartsFirst = sc.interruption.kind != electsOften && sc.May(moves.Kill) && sc.oneIn(2)
 		taker := sc.node
-		if sc.by.crashesLeader() {
+		if sc.interruption.crashesLeader() {
 			taker = sc.leader
 		}
-		if stage == moves.FileReplaces {
+		if step == moves.FileReplaces {
 			sc.addHold(sc.Links.DelayLinks(taker, shortDelay))
 		} else {
 			sc.slowDisk = sc.Disks.SlowDownSoon(taker)
 		}
 		leaveBareQuorum(sc)
 		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
-		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.StoresOwn(taker, stage))
+		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.StoresOwn(taker, step))
 		// Without this write the log of the node may be empty, which half of the tests are to cover.
-		if stage == moves.FileReplaces && sc.oneIn(2) {
+		if step == moves.FileReplaces && sc.oneIn(2) {
 			sc.Clients.Write(sc.leader, 1)
 		}
 		sc.interrupt(reached)
@@ -74,23 +75,23 @@ func ownSnapshotAt(stage moves.SnapshotFile) func(*scene) {
 // shortDelay is the share of the usual delay with which a round trip is shorter than a heartbeat.
 const shortDelay = 0.3
 
-// compactedAfterLeader replaces [ownSnapshotAt] for the interruption by several elections. It leaves all voters
+// compactedBeforeElections replaces [ownSnapshotAt] for the interruption by several elections. It leaves all voters
 // connected, because those elections need them.
-func compactedAfterLeader(sc *scene) {
-	sc.loseMember(sc.leader)
+func compactedBeforeElections(sc *scene) {
+	sc.removeBystander()
 	sc.exposed = sc.struck()
 	sc.addHold(sc.Links.DelayLinks(sc.node, shortDelay))
 	sc.Wait(0.15) // Wait for the node to apply the earlier writes.
-	sc.interrupt(compactAfterLeader(sc))
+	sc.interrupt(staggerCompactions(sc))
 }
 
-// compactAfterLeader lets the node compact its log at a later entry than the leader has, and commits one more write. If
+// staggerCompactions lets the node compact its log at a later entry than the leader has, and commits one more write. If
 // the node leads next, its snapshot is newer than the former leader's snapshot, but older than the former leader's
 // state.
 //
 // It sends one or two writes at a time. The node learns of the commits of two quick writes at once, which shifts its
 // snapshots against the leader's.
-func compactAfterLeader(sc *scene) moves.Observation {
+func staggerCompactions(sc *scene) moves.Observation {
 	compacts := func(node string) func() moves.Observation { return sc.Snapshots.StoresOwn(node, moves.FileReplaces) }
 	sc.Registers.Change(sc.leader, fewChanges)
 	sc.Wait(0.15) // Wait for the node to apply them.
@@ -125,10 +126,10 @@ func ownSnapshotOvertaken(sc *scene) {
 	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 	catchUp := sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
 	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
-	sc.followLeader()
+	sc.updateLeader()
 	sc.Wait(0.1) // Wait for the node to complete the snapshot of the leader.
 	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
-	sc.finish(stall)
+	sc.endAndAwait(stall)
 	sc.Disks.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
 	sc.interrupt(isWriting, isOvertaken)
 }
@@ -137,7 +138,7 @@ func ownSnapshotOvertaken(sc *scene) {
 // the snapshot is written but not synced. The node gets several committed entries at once, so its first fsync is for
 // its log, and one of the next few is for its snapshot. Each try lets one more fsync pass before the stall.
 func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observation) {
-	const mostPassing = 3
+	const maxPassing = 3
 	for passing := 1; ; passing++ {
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 		sc.Registers.Change(sc.leader, someChanges/2)
@@ -147,18 +148,19 @@ func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observatio
 		sc.AwaitSeen(connectLimit, stores)
 		sc.Wait(0.05) // Wait for an fsync that does not stall to end.
 		isWriting = stores()
-		sc.followLeader()
-		if isWriting.IsSeen() || passing == mostPassing {
+		sc.updateLeader()
+		if isWriting.IsSeen() || passing == maxPassing {
 			return stall, isWriting
 		}
-		sc.finish(stall)
+		sc.endAndAwait(stall)
 	}
 }
 
 // leaveBareQuorum holds the links of the voters that the leader and the node do not need. So the leader cannot outrun a
 // slow node, and the others lack the entries of its snapshot.
 func leaveBareQuorum(sc *scene) {
-	for _, spare := range sc.votersExcept(sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))...) {
+	quorum := sc.quorumOf(sc.node, append(only(sc.leader), sc.voters()...))
+	for _, spare := range sc.votersExcept(quorum...) {
 		sc.holdLinks(spare)
 	}
 }

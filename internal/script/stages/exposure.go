@@ -53,7 +53,7 @@ func (sc *scene) awaitChangedMember() {
 
 	// No quorum needs a learner, so nothing else would notice one that is stuck before its promotion repairs it. It can
 	// be expected to catch up only if the voters serve.
-	isLearner := sc.change.leavesLearner() && sc.Faults.TookEffect(sc.change.request).IsSeen()
+	isLearner := sc.change.endsAsLearner() && sc.Faults.TookEffect(sc.change.request).IsSeen()
 	if isLearner && sc.Leaders.TryServe(serveLimit, sc.voters()...) != "" {
 		sc.Members.NeedCatchUp(member)
 	}
@@ -90,7 +90,8 @@ func expose(sc *scene, node string) {
 	// Make the present leader depend on the node first, because a new leader would repair a neglected follower.
 	quorum := sc.quorumOf(node, append(only(leader), sc.voters()...))
 	sc.Links.ConnectAndReset(quorum...)
-	leader = sc.Leaders.Need(node, append(slices.Clone(quorum[1:]), node)...)
+	nodeLast := append(slices.Clone(quorum[1:]), node)
+	leader = sc.Leaders.Need(node, nodeLast...)
 
 	// Make the node the leader, and read its state.
 	if leader != node {
@@ -131,7 +132,8 @@ func readAtChangedMember(sc *scene, leader string, quorum []string) {
 func (sc *scene) quorumOf(node string, others []string) []string {
 	quorum := only(node)
 	for _, other := range schedule.Without(others, sc.nonvoters) {
-		if 2*len(quorum) <= len(sc.voters()) && !slices.Contains(quorum, other) {
+		isMajority := 2*len(quorum) > len(sc.voters())
+		if !isMajority && !slices.Contains(quorum, other) {
 			quorum = append(quorum, other)
 		}
 	}

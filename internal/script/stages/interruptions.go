@@ -6,7 +6,7 @@ import "github.com/capsize-raft/capsize/internal/script/moves"
 type interruption struct {
 	// name is a part of the names of the cells, and what describes the interruption in their statements.
 	name, what string
-	kind       kind
+	kind       interruptionKind
 	// strikesLeader is true if the interruption strikes the leader instead of the node.
 	strikesLeader bool
 	// strike begins the interruption, releases the holds of the scene, and ends its own faults other than cuts.
@@ -14,12 +14,12 @@ type interruption struct {
 	faults []moves.Kind
 }
 
-// kind is what an interruption does to the side that it strikes.
-type kind int
+// interruptionKind is what an interruption does to the side that it strikes.
+type interruptionKind int
 
 const (
 	// deposes replaces the leader.
-	deposes kind = iota
+	deposes interruptionKind = iota
 	// electsOften causes several elections, and so needs all voters.
 	electsOften
 	// reelects lets the same leader win a later term.
@@ -39,6 +39,7 @@ func (by interruption) movesLeader() bool {
 	return by.strikesLeader || by.kind == delays || by.kind == timesOut
 }
 
+// crashesLeader reports whether the interruption ends the process of the leader.
 func (by interruption) crashesLeader() bool { return by.kind == crashes && by.strikesLeader }
 
 // forgetsRequests reports whether a change of the members that only the leader has is not requested again.
@@ -46,25 +47,25 @@ func (by interruption) forgetsRequests() bool { return by.kind == deposes || by.
 
 // These are the names of the interruptions.
 const (
-	newLeader     = "new-leader"
-	newLeaders    = "new-leaders"
-	reelection    = "reelection"
-	leaderRestart = "leader-restart"
-	nodeRestart   = "node-restart"
-	leaderPower   = "leader-power"
-	nodePower     = "node-power"
-	breakToNode   = "break-to-node"
-	breakToLeader = "break-to-leader"
-	lateToNode    = "late-to-node"
-	lateToLeader  = "late-to-leader"
-	nodeTimeout   = "node-timeout"
+	newLeader        = "new-leader"
+	severalElections = "new-leaders"
+	reelection       = "reelection"
+	leaderRestart    = "leader-restart"
+	nodeRestart      = "node-restart"
+	leaderPower      = "leader-power"
+	nodePower        = "node-power"
+	breakToNode      = "break-to-node"
+	breakToLeader    = "break-to-leader"
+	lateToNode       = "late-to-node"
+	lateToLeader     = "late-to-leader"
+	nodeTimeout      = "node-timeout"
 )
 
 // interruptions lists all interruptions in the order of the table.
 var interruptions = []interruption{
 	{name: newLeader, what: "a new leader", kind: deposes, strikesLeader: true, strike: replaceLeader},
 	{
-		name:          newLeaders,
+		name:          severalElections,
 		what:          "several elections",
 		kind:          electsOften,
 		strikesLeader: true,
@@ -123,7 +124,7 @@ func replaceLeader(sc *scene) {
 // node of the procedure has won that. The first leader then returns with a log that conflicts with theirs, but is
 // hardly behind. It is paused meanwhile, so that it does not campaign.
 func electRepeatedly(sc *scene) {
-	const least, most = 2, 3
+	const minElections, maxElections = 2, 3
 	depose(sc, sc.Links.ConnectAndReset)
 	sc.Wait(0.05) // Wait for the writes to be stored.
 	pause := new(moves.Fault)
@@ -134,8 +135,8 @@ func electRepeatedly(sc *scene) {
 	for elections := 1; ; elections++ {
 		winner := sc.Leaders.TryVictory(serveLimit, others...)
 		sc.Wait(0.1) // Wait for its first entry to arrive.
-		mayStopEarly := elections >= least && winner == sc.node
-		isLast := elections == most || mayStopEarly
+		mayStopEarly := elections >= minElections && winner == sc.node
+		isLast := elections == maxElections || mayStopEarly
 		if winner == "" || isLast {
 			if sc.exposed == sc.leader && sc.change == nil {
 				sc.successor = winner
@@ -190,7 +191,7 @@ func breakConnection(sc *scene, from, to string) {
 	if sc.change == nil {
 		sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
 	}
-	sc.finish(broken)
+	sc.endAndAwait(broken)
 	// Send a second read while the first one may still wait for its answer.
 	sc.Clients.Ask(sc.node)
 }
@@ -214,7 +215,7 @@ func delayRequests(sc *scene) {
 		sc.rejoin()
 	}
 	sc.Links.Connect(sc.nodes...)
-	sc.finish(late)
+	sc.endAndAwait(late)
 	sc.Clients.Ask(sc.node)
 	sc.Wait(0.25)
 }
@@ -232,7 +233,7 @@ func delayAnswers(sc *scene) {
 		sc.Leaders.TryServe(serveLimit, sc.votersExcept(sc.node)...)
 		sc.Links.Connect(sc.nodes...)
 	}
-	sc.finish(late)
+	sc.endAndAwait(late)
 	sc.Clients.Offer(sc.leader)
 	sc.Wait(0.25)
 }
@@ -245,13 +246,13 @@ func timeOutNode(sc *scene) {
 	var faults []*moves.Fault
 	if sc.slowDisk != nil {
 		faults = append(faults, sc.Disks.Stall(sc.node))
-		silence++
+		silence++ // Leave the time for a stalled fsync.
 	}
 	faults = append(faults, sc.Links.Block(moves.Partition, sc.Nodes.Others(sc.node), only(sc.node)))
 	sc.release()
 	sc.Clients.Ask(sc.node)
 	sc.Wait(silence)
-	sc.finish(faults...)
+	sc.endAndAwait(faults...)
 	sc.releaseAll()
 }
 

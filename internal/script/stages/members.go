@@ -20,7 +20,7 @@ var addMember = procedure{
 			name:     "appended",
 			when:     "while only the leader has a new member",
 			reach:    appended(toAdd, mostlyByAppend),
-			likely:   []string{newLeaders},
+			likely:   []string{severalElections},
 			keepsLog: true,
 		},
 		{name: "replicated", when: "before a new member is committed", reach: replicated(toAdd)},
@@ -69,7 +69,7 @@ var removeMember = procedure{
 	name:     "remove-member",
 	minNodes: 4,
 	faults:   []moves.Kind{moves.Remove, moves.AddVoter},
-	options:  []Option{learners, lingers},
+	options:  []Option{learners, runningRemoved},
 	overlaps: overlapsOfChange,
 	stages: []stage{
 		{
@@ -173,8 +173,9 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
 		patience := float64(lastingRequest)
+		// The loss is drawn even if it is not used. Saved tests depend on the order of the random draws.
 		loss := pick(sc, losses...)
-		if sc.by.forgetsRequests() {
+		if sc.interruption.forgetsRequests() {
 			sc.loss = loss
 			patience = briefRequest
 		}
@@ -182,20 +183,20 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 		// Just before the request, let the followers store some writes whose acknowledgements are held back. Then hold
 		// the leader's messages, so that the change reaches nobody.
 		followers := sc.Nodes.Others(sc.leader)
-		var unacknowledged *moves.Fault
+		var heldAnswers *moves.Fault
 		var earlier moves.Writes
 		var appends func() moves.Observation
 		sc.requestChangeAfter(patience, func() {
-			unacknowledged = sc.Links.Block(moves.Partition, followers, only(sc.leader))
+			heldAnswers = sc.Links.Block(moves.Partition, followers, only(sc.leader))
 			earlier = sc.Clients.Offer(slices.Repeat(only(sc.leader), fewChanges/2)...)
 			sc.Logs.Has(sc.bystander(), earlier, 1)
-			sc.hold(only(sc.leader), followers)
+			sc.holdMessages(only(sc.leader), followers)
 			appends = sc.Members.Appends(sc.leader)
 		})
 		hasAppended := sc.AwaitSeen(appendLimit, appends)
 
 		// Deliver the acknowledgements, so that the leader commits the earlier writes while it has the change.
-		sc.finish(unacknowledged)
+		sc.endAndAwait(heldAnswers)
 		sc.Watch(releaseLimit, func() bool { return sc.Clients.Open(earlier).Count() == 0 })
 		sc.interrupt(hasAppended)
 	}
@@ -207,7 +208,7 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 func holdRemoval(sc *scene, hasTail bool) {
 	prepareChange(sc, toRemove)
 	patience := float64(lastingRequest)
-	if sc.by.forgetsRequests() {
+	if sc.interruption.forgetsRequests() {
 		sc.loss = replacedByAppend
 		patience = briefRequest
 	} else {
@@ -216,7 +217,7 @@ func holdRemoval(sc *scene, hasTail bool) {
 	}
 	var appends func() moves.Observation
 	sc.requestChangeAfter(patience, func() {
-		sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader))
+		sc.holdMessages(only(sc.leader), sc.Nodes.Others(sc.leader))
 		if hasTail {
 			sc.Clients.Offer(sc.leader)
 			sc.Wait(0.03) // Wait for the leader to append them.
@@ -254,30 +255,31 @@ func demotionInSnapshot(sc *scene) {
 	sc.interrupt(isCommitted, sc.AwaitSeen(catchUpLimit, gotSnapshot))
 }
 
-// replicate lets the followers append a change, and holds back their acknowledgements. It adds no other hold.
-func replicate(sc *scene, prepare func(*scene) *memberChange) moves.Observation {
+// holdUncommitted lets the followers append a change, and holds back their acknowledgements. It returns the
+// observation that a bystander has appended the change.
+func holdUncommitted(sc *scene, prepare func(*scene) *memberChange) moves.Observation {
 	prepareChange(sc, prepare)
 	sc.leaderMayHaveLeft = sc.change.member == sc.leader
 	appends := sc.Members.Appends(sc.bystander())
-	sc.requestChangeAfter(lastingRequest, func() { sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader)) })
+	sc.requestChangeAfter(lastingRequest, func() { sc.holdMessages(sc.Nodes.Others(sc.leader), only(sc.leader)) })
 	return sc.AwaitSeen(appendLimit, appends)
 }
 
-// replicated returns the way to the stage at which the followers have a change that is not committed.
+// replicated returns a [stage].reach function for the stage at which the followers have an uncommitted change.
 func replicated(prepare func(*scene) *memberChange) func(*scene) {
-	return func(sc *scene) { sc.interrupt(replicate(sc, prepare)) }
+	return func(sc *scene) { sc.interrupt(holdUncommitted(sc, prepare)) }
 }
 
 // removalAcknowledged lets the leader commit a removal while it has later writes that reach nobody.
 func removalAcknowledged(sc *scene) {
-	isReplicated := replicate(sc, toRemove)
+	isReplicated := holdUncommitted(sc, toRemove)
 	sc.Wait(0.05) // Wait for the other followers.
 	commits := sc.Logs.CommitsChange(sc.leader)
-	unheard := sc.Links.Block(moves.Partition, only(sc.leader), sc.Nodes.Others(sc.leader))
+	heldAppends := sc.Links.Block(moves.Partition, only(sc.leader), sc.Nodes.Others(sc.leader))
 	sc.Clients.Offer(sc.leader)
 	sc.Wait(0.05) // Wait for the leader to append them.
 	sc.release()
-	sc.addHold(unheard)
+	sc.addHold(heldAppends)
 	sc.interrupt(isReplicated, sc.AwaitSeen(releaseLimit, commits))
 }
 
@@ -293,7 +295,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 		known := sc.AwaitSeen(2, listed)
 		if sc.change.member != sc.leader {
 			hasWritten := sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
-			isDeposedInPromotion := sc.change.kind.Is(moves.Learners) && sc.by.kind == deposes
+			isDeposedInPromotion := sc.change.kind.Is(moves.Learners) && sc.interruption.kind == deposes
 			sc.mustServe = known.IsSeen() && hasWritten && isDeposedInPromotion
 		}
 		sc.interrupt(known)
@@ -309,7 +311,7 @@ func newMemberCatchingUp(sc *scene) {
 	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
 	sc.requestChangeAfter(lastingRequest, func() {
 		if sc.Nodes.Status(sc.node).Up {
-			sc.hold(only(sc.leader), only(sc.node))
+			sc.holdMessages(only(sc.leader), only(sc.node))
 		}
 	})
 	sc.AwaitSeen(serveLimit, func() moves.Observation { return sc.Faults.TookEffect(sc.change.request) })
@@ -321,13 +323,13 @@ func newMemberCatchingUp(sc *scene) {
 		return sc.Nodes.SawUp(sc.node, follow.Yes, "the new member %s runs")
 	}
 	beginning := sc.awaitBeginning(catchUp, catchUpLimit, runs)
-	if sc.by.movesLeader() {
+	if sc.interruption.movesLeader() {
 		sc.awaitCatchUp(catchUp, sc.someParts())
 		sc.interrupt(beginning, sc.Snapshots.Lags(catchUp))
 	} else {
 		sc.interruptRepeatedly(catchUp, runs)
 	}
-	sc.finish(delay)
+	sc.endAndAwait(delay)
 }
 
 // newMemberUnknown adds the node while a voter is cut off, and gives it the longest log. Without the leader it then
@@ -346,8 +348,8 @@ func newMemberUnknown(sc *scene) {
 	sc.Wait(0.15) // Wait for the others to learn of the commit.
 
 	// Send the last writes only to the new member, so that no other follower can win.
-	sc.hold(only(sc.leader), sc.Nodes.Others(sc.leader, sc.node, sc.exposed))
+	sc.holdMessages(only(sc.leader), sc.Nodes.Others(sc.leader, sc.node, sc.exposed))
 	sc.Logs.Has(sc.node, sc.Clients.Offer(sc.leader), 1)
-	sc.mustServe = sc.by.kind == deposes
+	sc.mustServe = sc.interruption.kind == deposes
 	sc.interrupt(moves.Seen("%s has joined as a voter", sc.node), sc.Logs.Lacks(missed, sc.exposed))
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Most systems test each procedure alone, so many bugs need two at once. One of the two is always a change of the
-// members, because that changes what all others rest on. A restart needs no row here, since it is an interruption.
+// members, because that changes what all others rest on. A restart is no overlap, since it is an interruption.
 
 // overlap is a second procedure, which a test has if it has the option.
 type overlap struct {
@@ -36,7 +36,7 @@ var (
 	// This overlap needs five nodes, because the two changes must leave three voters.
 	withSecondChange = overlap{
 		Option: Option{Name: "second-change", Fault: moves.RemoveRunning, MinNodes: 5},
-		begin:  (*scene).overlapWithRemoval,
+		begin:  (*scene).overlapWithProposal,
 	}
 )
 
@@ -74,11 +74,11 @@ func (sc *scene) beginOverlap() {
 // overlapWithChange takes the vote from the node or from a bystander. The interruption strikes when that is requested,
 // or when it is replicated but not committed.
 func overlapWithChange(sc *scene, kind moves.Kind) {
-	sc.change = &memberChange{member: pick(sc, sc.node, lastBystander(sc)), kind: kind}
+	sc.change = &memberChange{member: pick(sc, sc.node, sc.lastBystander()), kind: kind}
 	isCommitHeld := !sc.oneIn(3)
 	sc.requestChangeAfter(lastingRequest, func() {
 		if isCommitHeld {
-			sc.hold(sc.Nodes.Others(sc.leader), only(sc.leader))
+			sc.holdMessages(sc.Nodes.Others(sc.leader), only(sc.leader))
 		}
 	})
 	sc.Wait(0.1) // Wait for the followers to get the entry.
@@ -90,17 +90,18 @@ func (sc *scene) overlapWithTransfer() {
 	sc.Wait(0.1) // Wait for the request to arrive.
 }
 
-// overlapWithRemoval requests the removal of a bystander as a second change. It asks the leader directly, because the
+// overlapWithProposal requests the removal of a bystander as a second change. It asks the leader directly, because the
 // nemesis makes only one change at a time. The bystander is paused meanwhile. It could otherwise learn of its removal
 // and exit, and an exit counts as a crash unless the nemesis has caused it.
-func (sc *scene) overlapWithRemoval() {
-	leaving := lastBystander(sc)
+func (sc *scene) overlapWithProposal() {
+	leaving := sc.lastBystander()
 	sc.leavingPause = sc.Faults.Inject(moves.Pause, leaving)
 	sc.nonvoters = append(sc.nonvoters, leaving)
 	sc.Members.Propose(sc.proposals, leaving)
 }
 
-// completeProposal makes the second change, which may or may not have taken effect.
+// completeProposal makes sure that the removal of [scene.overlapWithProposal] takes effect, because the interruption
+// may have lost it. It does nothing if no such removal is pending.
 func (sc *scene) completeProposal() {
 	if pause := sc.leavingPause; pause != nil {
 		sc.leavingPause = nil
@@ -121,21 +122,23 @@ func (sc *scene) missDemotion() {
 	sc.Expect(sc.Members.Settle(sc.change.request), "%s could not be demoted while it was absent", sc.node)
 }
 
-// loseMember removes a node that has no part in the procedure, if the test may remove nodes and the cluster has more
-// than three. It does nothing if the test has an overlap, because that changes the members itself.
-func (sc *scene) loseMember(leader string) {
+// removeBystander removes a node that has no part in the procedure, if the test may remove nodes and the cluster has
+// more than three. It does nothing if the test has an overlap, because that changes the members itself.
+func (sc *scene) removeBystander() {
 	if len(sc.nodes) <= 3 || !sc.May(moves.Remove) || sc.overlap.Name != "" {
 		return
 	}
-	bystanders := schedule.Without(sc.nodes, []string{leader, sc.leader, sc.node})
+	bystanders := schedule.Without(sc.nodes, []string{sc.leader, sc.node})
 	leaving := bystanders[len(bystanders)-1]
 	if sc.Members.Settle(sc.Members.Request(moves.Remove, leaving, serveLimit)) {
 		sc.nonvoters = append(sc.nonvoters, leaving)
 	}
 }
 
-// missedChanges returns how many changes an absent node misses: one of some numbers, or enough for a snapshot.
+// missedChanges returns how many changes an absent node misses: one of the counts at random, or a backlog if the test
+// has the overlap withSnapshot.
 func (sc *scene) missedChanges(counts ...int) int {
+	// The count is drawn even if it is not used. Saved tests depend on the order of the random draws.
 	count := pick(sc, counts...)
 	if sc.overlap.Name == withSnapshot.Name {
 		return backlog

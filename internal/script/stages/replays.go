@@ -12,7 +12,7 @@ var replay = procedure{
 	name:     "replay",
 	minNodes: 3,
 	faults:   []moves.Kind{moves.Kill},
-	options:  []Option{Removals, slowDisk},
+	options:  []Option{Removals, slowDisks},
 	overlaps: overlapsOfCatchUp,
 	stages: []stage{
 		{name: "starting", when: "while the node starts", reach: nodeStarting},
@@ -32,11 +32,11 @@ var replay = procedure{
 }
 
 // crashWithLog lets the node crash with changes in its log and with open requests, whose answers the leader sends too
-// late. The others then make further changes.
+// late. The others then make further changes. It returns the crash, and the writes that the node has missed.
 func crashWithLog(sc *scene) (down *moves.Fault, missed moves.Writes) {
-	sc.loseMember(sc.leader)
+	sc.removeBystander()
 	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
-	sc.hold(only(sc.leader), only(sc.node))
+	sc.holdMessages(only(sc.leader), only(sc.node))
 	sc.Clients.Offer(sc.node, sc.node, sc.node)
 	sc.Clients.Ask(sc.node)
 	down = sc.Faults.Inject(moves.Kill, sc.node)

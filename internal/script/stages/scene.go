@@ -24,8 +24,8 @@ const serveLimit = 5
 // A scene is the state of one attempt of a script.
 type scene struct {
 	*moves.Player
-	// by is the interruption of the cell.
-	by interruption
+	// interruption is what disturbs the procedure.
+	interruption interruption
 	// when describes the [stage] that is interrupted.
 	when string
 	// overlap is the zero value if there is no second procedure.
@@ -71,19 +71,19 @@ type scene struct {
 	restartsFirst bool
 }
 
-// newScene begins an attempt, which may have one of some overlaps.
+// newScene begins an attempt. The scene gets the first of the overlaps that the test has as an option, if any.
 func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 	nodes := s.Begin()
 	s.Registers.Prepare(nodes[0])
 	sc := &scene{
-		Player:    s,
-		by:        by,
-		overlap:   chooseOverlap(s, overlaps),
-		nodes:     nodes,
-		leader:    nodes[0],
-		node:      nodes[1],
-		exposed:   nodes[1],
-		mustServe: true,
+		Player:       s,
+		interruption: by,
+		overlap:      chooseOverlap(s, overlaps),
+		nodes:        nodes,
+		leader:       nodes[0],
+		node:         nodes[1],
+		exposed:      nodes[1],
+		mustServe:    true,
 	}
 	if sc.overlap.Name == withSecondChange.Name {
 		sc.proposals = s.Members.PrepareProposals()
@@ -98,20 +98,20 @@ func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 // interrupt records what was observed of the stage, and interrupts the procedure. All nodes are connected afterwards.
 func (sc *scene) interrupt(observed ...moves.Observation) {
 	sc.Confirm(observed...)
-	sc.strike()
+	sc.runInterruption()
 }
 
-// strike begins the overlap if there is one, interrupts the procedure, and connects all nodes again.
-func (sc *scene) strike() {
+// runInterruption begins the overlap if there is one, interrupts the procedure, and connects all nodes again.
+func (sc *scene) runInterruption() {
 	sc.beginOverlap()
-	sc.Interrupts(strings.ReplaceAll(sc.by.what+" "+sc.when, "the node", sc.node))
-	sc.by.strike(sc)
+	sc.Interrupts(strings.ReplaceAll(sc.interruption.what+" "+sc.when, "the node", sc.node))
+	sc.interruption.strike(sc)
 	sc.reunite(new(moves.Fault))
 }
 
 // struck returns the side of the procedure that the interruption strikes.
 func (sc *scene) struck() string {
-	if sc.by.strikesLeader {
+	if sc.interruption.strikesLeader {
 		return sc.leader
 	}
 	return sc.node
@@ -120,18 +120,20 @@ func (sc *scene) struck() string {
 // addHold adds a fault that keeps the procedure at its stage.
 func (sc *scene) addHold(f *moves.Fault) { sc.holds = append(sc.holds, f) }
 
-// hold holds back the messages from some nodes to others, until the scene is released.
-func (sc *scene) hold(from, to []string) { sc.addHold(sc.Links.Block(moves.Partition, from, to)) }
+// holdMessages holds back the messages from some nodes to others, until the scene is released.
+func (sc *scene) holdMessages(from, to []string) {
+	sc.addHold(sc.Links.Block(moves.Partition, from, to))
+}
 
 // holdLinks holds back all messages from and to a node, so that its campaigns disturb nobody.
 func (sc *scene) holdLinks(node string) {
-	sc.hold(sc.Nodes.Others(node), only(node))
-	sc.hold(only(node), sc.Nodes.Others(node))
+	sc.holdMessages(sc.Nodes.Others(node), only(node))
+	sc.holdMessages(only(node), sc.Nodes.Others(node))
 }
 
 // release ends the holds.
 func (sc *scene) release() {
-	sc.finish(sc.holds...)
+	sc.endAndAwait(sc.holds...)
 	sc.holds = nil
 }
 
@@ -144,8 +146,8 @@ func (sc *scene) releaseAll() {
 	sc.release()
 }
 
-// finish ends some faults, and waits until they are healed.
-func (sc *scene) finish(faults ...*moves.Fault) {
+// endAndAwait ends some faults, and waits until they are healed.
+func (sc *scene) endAndAwait(faults ...*moves.Fault) {
 	for _, f := range faults {
 		sc.Faults.End(f)
 	}
@@ -154,7 +156,7 @@ func (sc *scene) finish(faults ...*moves.Fault) {
 	}
 }
 
-// restart lets a node start that a fault has ended, and waits a moment for its first answer.
+// restart ends the crash of a node, and waits for at most one election until the node reports a status again.
 func (sc *scene) restart(crash *moves.Fault, node string) {
 	sc.Faults.End(crash)
 	sc.Watch(1, func() bool { return sc.Nodes.Status(node).Up })
@@ -211,8 +213,8 @@ func only(node string) []string { return []string{node} }
 // bystander returns a node that is neither side of the procedure.
 func (sc *scene) bystander() string { return sc.Nodes.Others(sc.leader, sc.node)[0] }
 
-// lastBystander returns another node than [scene.bystander], in a cluster of four nodes or more.
-func lastBystander(sc *scene) string {
+// lastBystander is like [scene.bystander], but returns a different node if the cluster has four or more.
+func (sc *scene) lastBystander() string {
 	others := sc.Nodes.Others(sc.leader, sc.node)
 	return others[len(others)-1]
 }

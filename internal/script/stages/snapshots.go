@@ -68,6 +68,7 @@ func (sc *scene) fallBehind() moves.Writes {
 	}
 
 	// A link that is only cut would deliver the entries later, so the node must be down unless connections are reset.
+	// Where they are, it is still down in a quarter of the tests.
 	down := new(moves.Fault)
 	if sc.May(moves.Kill) {
 		mustBeDown := !sc.Links.ResetsConnections()
@@ -75,7 +76,7 @@ func (sc *scene) fallBehind() moves.Writes {
 			down = sc.Faults.Inject(moves.Kill, sc.node)
 		}
 	}
-	sc.loseMember(sc.leader)
+	sc.removeBystander()
 	sc.missDemotion()
 	missed := sc.Registers.Change(sc.leader, backlog)
 	sc.Expect(missed.Count() > backlog/4, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
@@ -86,7 +87,7 @@ func (sc *scene) fallBehind() moves.Writes {
 // isolateWithRequests isolates the node just after it has forwarded some requests, so that it waits for answers which
 // only a snapshot will bring.
 func isolateWithRequests(sc *scene) {
-	sc.hold(only(sc.leader), only(sc.node))
+	sc.holdMessages(only(sc.leader), only(sc.node))
 	sc.Registers.OfferUpdates(sc.node)
 	sc.Wait(0.05) // Wait for the node to forward them.
 	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
@@ -100,8 +101,8 @@ func (sc *scene) beginCatchUp(missed moves.Writes) moves.CatchUp {
 	return catchUp
 }
 
-// followLeader notes who leads now, because a node that returns with a higher term causes an election.
-func (sc *scene) followLeader() {
+// updateLeader notes who leads now, because a node that returns with a higher term causes an election.
+func (sc *scene) updateLeader() {
 	for _, node := range sc.Nodes.Others(sc.node) {
 		if !sc.Nodes.Leads(sc.leader) && sc.Nodes.Leads(node) {
 			sc.leader = node
@@ -125,27 +126,27 @@ func snapshotOnItsWay(sc *scene) {
 		return sc.Snapshots.Sends(c)
 	}
 	catchUp := sc.beginCatchUp(missed)
-	if sc.by.movesLeader() {
-		interruptTransfer(sc, catchUp, isOnItsWay)
+	if sc.interruption.movesLeader() {
+		interruptOnce(sc, catchUp, isOnItsWay)
 	} else {
 		sc.interruptRepeatedly(catchUp, isOnItsWay)
 	}
-	sc.finish(slow...)
+	sc.endAndAwait(slow...)
 }
 
-// A part of a snapshot arrives after an odd number of delays of its link. betweenMessages is added to that number, so
-// that a cut falls just after one part and before its answer.
+// betweenMessages is added to the number of link delays after which a part of a snapshot arrives, which is always odd,
+// so that a cut falls just after one part and before its answer.
 const betweenMessages = 0.2
 
-// interruptTransfer interrupts the transfer of a snapshot once. The moment is hard to find, because a leader may log
+// interruptOnce interrupts the transfer of a snapshot once. The moment is hard to find, because a leader may log
 // the beginning several round trips before the first part arrives, and many systems show no transfer until it has
 // ended. So it waits for a number of link delays after isOnItsWay has seen the beginning.
-func interruptTransfer(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
+func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
 	sc.mustServe = false
 	began := sc.Elapsed()
 	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
 	delays := pick(sc, 1.0, 3.0)
-	if sc.by.kind == deposes {
+	if sc.interruption.kind == deposes {
 		// Deposing the leader loses the parts that are on their way, so more must have arrived.
 		delays = pick(sc, 7.0, 9.0)
 	}
@@ -161,12 +162,12 @@ func interruptTransfer(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp
 	sc.interrupt(beginning, sc.Snapshots.Lags(c))
 }
 
-// changeDuring lets a node catch up for the time of some elections, and reports whether it has. The other nodes take
-// newer snapshots meanwhile, so that a new leader sends another one.
+// changeDuring lets a node catch up for the time of some elections, and reports whether it has. If the
+// interruption deposes the leader, it makes changes meanwhile, so that the next leader has a newer snapshot to send.
 func changeDuring(sc *scene, c moves.CatchUp, elections float64) (hasCaughtUp bool) {
 	end := sc.Elapsed() + elections
 	isDone := func() bool { return sc.Snapshots.HasCaughtUp(c).IsSeen() }
-	if sc.by.kind == deposes && !isDone() {
+	if sc.interruption.kind == deposes && !isDone() {
 		sc.Registers.Change(sc.leader, someChanges)
 	}
 	return isDone() || sc.Watch(end-sc.Elapsed(), isDone)
@@ -181,7 +182,7 @@ func (sc *scene) awaitBeginning(
 	c moves.CatchUp, elections float64, hasBegun func(moves.CatchUp) moves.Observation,
 ) (beginning moves.Observation) {
 	sc.Watch(elections, func() bool {
-		sc.followLeader()
+		sc.updateLeader()
 		beginning = hasBegun(c.From(sc.leader))
 		return beginning.IsSeen() || sc.Snapshots.HasCaughtUp(c).IsSeen()
 	})
@@ -196,37 +197,38 @@ func (sc *scene) awaitCatchUp(c moves.CatchUp, delays float64) bool {
 // someParts returns the number of delays after which none, one or two parts of a snapshot have arrived.
 func (sc *scene) someParts() float64 { return pick(sc, 0, 1+betweenMessages, 3+betweenMessages) }
 
-// catchUpSlices are the times for which a node may catch up between two interruptions, in delays of a link. They grow
-// slowly, so that one of them ends during the transfer, however long the leader takes to connect.
-var catchUpSlices = []float64{4.5, 7, 10, 14, 20, 28}
+// catchUpIntervals are the times for which a node may catch up between two interruptions, in delays of a link. They
+// grow slowly, so that one of them ends during the transfer, however long the leader takes to connect.
+var catchUpIntervals = []float64{4.5, 7, 10, 14, 20, 28}
 
 // interruptRepeatedly interrupts a node that catches up over slow links until it has caught up, because nothing shows
 // how many parts of a snapshot have arrived. It does not wait long for the beginning, because many systems do not show
 // that.
 func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchUp) moves.Observation) {
 	sc.mustServe = false
-	var stage moves.Observation
-	for turn, delays := range catchUpSlices {
+	var atStage moves.Observation
+	for turn, delays := range catchUpIntervals {
 		beginning := sc.awaitBeginning(c, sc.Delays(delays), hasBegun)
 		if beginning.IsSeen() {
+			// Each turn waits for one more round trip, which takes two delays.
 			sc.awaitCatchUp(c, sc.someParts()+2*float64(turn))
 		}
 		if turn > 0 && sc.Snapshots.HasCaughtUp(c).IsSeen() {
 			break
 		}
 		// Confirm the stage at the first turn that shows it.
-		if !stage.IsSeen() {
-			stage = moves.All(beginning, sc.Snapshots.Lags(c))
-			if stage.IsSeen() {
-				sc.Confirm(stage)
+		if !atStage.IsSeen() {
+			atStage = moves.All(beginning, sc.Snapshots.Lags(c))
+			if atStage.IsSeen() {
+				sc.Confirm(atStage)
 			}
 		}
-		sc.strike()
+		sc.runInterruption()
 	}
 
 	// If no turn has shown the stage, record what was missing.
-	if !stage.IsSeen() {
-		sc.Confirm(stage)
+	if !atStage.IsSeen() {
+		sc.Confirm(atStage)
 	}
 }
 
@@ -238,15 +240,15 @@ func snapshotBeingStored(sc *scene) {
 	stores := sc.Snapshots.Stores(sc.node, moves.FileWritten)
 	sc.beginCatchUp(missed)
 	sc.Confirm(sc.AwaitSeen(catchUpLimit, stores))
-	sc.followLeader()
+	sc.updateLeader()
 	// Only the snapshot has the answer to this read.
 	sc.Clients.AskSoon(sc.node)
 	// Strike during the first, second or third fsync. An election timeout strikes at once, because it needs a further
 	// fsync that it can stall.
-	if sc.by.kind != timesOut {
+	if sc.interruption.kind != timesOut {
 		sc.Disks.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
 	}
-	sc.strike()
+	sc.runInterruption()
 }
 
 // snapshotCutShort holds the node as it creates the file for a snapshot, and kills the sender. If the snapshot has
@@ -259,15 +261,15 @@ func snapshotCutShort(sc *scene) {
 	catchUp := sc.beginCatchUp(missed)
 	hasBegun := sc.awaitTrap(held, catchUpLimit)
 	sc.Expect(hasBegun.IsSeen(), "%s created no file while it caught up", sc.node)
-	sc.followLeader()
+	sc.updateLeader()
 	down := sc.Faults.Inject(moves.Kill, sc.leader)
-	sc.finish(held.Fault)
+	sc.endAndAwait(held.Fault)
 	sc.Wait(0.2) // Wait for the node to read what has arrived.
 	sc.Confirm(hasBegun, sc.Snapshots.Lags(catchUp))
 	sc.holdLinks(sc.node)
 	sc.restart(down, sc.leader)
 	sc.leader = sc.currentLeader(sc.votersExcept(sc.node)...)
-	sc.strike()
+	sc.runInterruption()
 }
 
 // awaitSnapshotOfLeader makes enough changes for another snapshot, and waits for it, because large ones are rare.
@@ -286,8 +288,8 @@ func snapshotStored(sc *scene) {
 	sc.addHold(sc.Links.DelayLinks(sc.node, 1))
 	catchUp := sc.beginCatchUp(missed)
 	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
-	sc.followLeader()
-	sc.hold(only(sc.node), only(sc.leader))
+	sc.updateLeader()
+	sc.holdMessages(only(sc.node), only(sc.leader))
 	gotSnapshot := func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp.From(sc.leader)) }
 	sc.interrupt(sc.AwaitSeen(0.2, gotSnapshot))
 }
@@ -298,7 +300,7 @@ func snapshotStalled(sc *scene) {
 	stall := sc.Disks.SetTrap(moves.StalledSync, sc.node, catchUpLimit)
 	catchUp := sc.beginCatchUp(missed)
 	isStalled := sc.awaitTrap(stall, catchUpLimit)
-	sc.followLeader()
+	sc.updateLeader()
 	sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
 	sc.Wait(0.25) // Wait for the leader to send them.
 	interruptStalled(sc, sc.node, stall, isStalled)

@@ -22,7 +22,8 @@ type Cell struct {
 	Procedure, Stage, Interruption string
 	// Statement is a sentence without its full stop.
 	Statement string
-	Play      func(*moves.Player)
+	// Play plays one attempt of the script.
+	Play func(*moves.Player)
 	// Repeats is how often a test plays the script. The default is once.
 	Repeats int
 
@@ -32,6 +33,7 @@ type Cell struct {
 	Options []Option
 	// Overlaps has the second procedures, of which a test may have one.
 	Overlaps []Option
+	// MinNodes is the size of the smallest cluster that is suitable.
 	MinNodes int
 	// Snapshots is true if the script needs frequent snapshots.
 	Snapshots bool
@@ -57,21 +59,23 @@ func (c Cell) Name() string { return c.Procedure + "." + c.Stage + "." + c.Inter
 type Option struct {
 	Name string
 	// Fault is the fault that the option needs.
-	Fault    moves.Kind
+	Fault moves.Kind
+	// MinNodes is the size of the smallest cluster that is suitable.
 	MinNodes int
 	// Snapshots is true if the script needs frequent snapshots.
 	Snapshots bool
 }
 
-// These are the options of the scripts. With Removals, a script that changes no members lets a node miss or replay the
-// removal of another one, if the cluster has more than three nodes.
+// These are the options of the scripts.
 var (
-	Removals = Option{Name: "removals", Fault: moves.Remove}
-	restarts = Option{Name: "restarts", Fault: moves.Kill}
-	learners = Option{Name: "learners", Fault: moves.AddLearner}
-	lingers  = Option{Name: "running-removed", Fault: moves.RemoveRunning}
-	slowDisk = Option{Name: "slow-disks", Fault: moves.SlowSync}
-	throttle = Option{Name: "rate-limits", Fault: moves.LimitRate}
+	// Removals lets a node miss or replay the removal of another one, in a script that otherwise changes no members. It
+	// has an effect only if the cluster has more than three nodes.
+	Removals       = Option{Name: "removals", Fault: moves.Remove}
+	restarts       = Option{Name: "restarts", Fault: moves.Kill}
+	learners       = Option{Name: "learners", Fault: moves.AddLearner}
+	runningRemoved = Option{Name: "running-removed", Fault: moves.RemoveRunning}
+	slowDisks      = Option{Name: "slow-disks", Fault: moves.SlowSync}
+	throttle       = Option{Name: "rate-limits", Fault: moves.LimitRate}
 
 	bareQuorum     = Option{Name: "bare-quorum", Fault: moves.Reset}
 	slowGoroutines = Option{Name: "slow-goroutines", Fault: moves.DelayGoroutines}
@@ -82,7 +86,8 @@ var (
 // AllOptions returns the options, the overlaps and the hardships of the cell.
 func (c Cell) AllOptions() []Option { return slices.Concat(c.Options, c.Overlaps, Hardships) }
 
-// procedure is a long procedure between a leader and one other node.
+// procedure is a long procedure between a leader and one other node. Its fields other than stages apply to each of
+// its cells, and are described at [Cell].
 type procedure struct {
 	name      string
 	stages    []stage
@@ -100,7 +105,7 @@ type stage struct {
 	name string
 	// when completes a sentence such as "The cluster survives a new leader".
 	when string
-	// reach leads a scene to the stage, and calls [scene.interrupt] there.
+	// reach leads a scene to the stage, confirms that, and runs the interruption there.
 	reach func(*scene)
 	// reachFor replaces reach for some interruptions, by their names.
 	reachFor map[string]func(*scene)
@@ -110,7 +115,8 @@ type stage struct {
 	habit    string
 	// likely names the interruptions for [Cell].IsLikely, or with a habit for IsLikelyWithHabit.
 	likely []string
-	// repeats is how often a test plays such a cell, if the stage is quickly reached and its bugs show only by chance.
+	// repeats is how often a test plays a likely cell of the stage. It is set if the stage is quickly reached and its
+	// bugs show only by chance.
 	repeats int
 }
 

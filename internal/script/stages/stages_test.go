@@ -10,6 +10,7 @@ import (
 
 func TestTheTableHasEachCombinationOnce(t *testing.T) {
 	names := slices.Sorted(slices.Values(lists.Map(Table(), Cell.Name)))
+	// Saved runs refer to cells by name, so these numbers are fixed here in order to notice a cell that disappears.
 	const stageCount, interruptionCount = 35, 12
 	const want = stageCount * interruptionCount
 	if got := len(names); got != want {
@@ -28,13 +29,20 @@ func TestEachProcedureHasALikelyCell(t *testing.T) {
 	}
 }
 
-func TestAQuorumHasTheFormerLeaderOnlyIfThatStillVotes(t *testing.T) {
+func TestAQuorumHasThePreferredNodeOnlyIfThatStillVotes(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3", "n4"}
-	for removed, want := range map[string][]string{"n4": {"n3", "n1"}, "n2": {"n3", "n4"}} {
-		t.Run("without "+removed, func(t *testing.T) {
-			sc := &scene{Player: moves.New(moves.Cluster{Nodes: nodes}), nonvoters: only(removed)}
-			if got := sc.quorumOf("n3", append(only("n4"), sc.voters()...)); !slices.Equal(got, want) {
-				t.Errorf("without %s the quorum is %q, want %q", removed, got, want)
+	// Three voters remain, so a quorum has n3 and one more node, for which n4 is preferred.
+	for _, c := range []struct {
+		name, removed string
+		want          []string
+	}{
+		{"the preferred node is removed", "n4", []string{"n3", "n1"}},
+		{"another node is removed", "n2", []string{"n3", "n4"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			sc := &scene{Player: moves.New(moves.Cluster{Nodes: nodes}), nonvoters: only(c.removed)}
+			if got := sc.quorumOf("n3", append(only("n4"), sc.voters()...)); !slices.Equal(got, c.want) {
+				t.Errorf("without %s the quorum is %q, want %q", c.removed, got, c.want)
 			}
 		})
 	}

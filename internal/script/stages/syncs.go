@@ -19,7 +19,7 @@ var syncEntries = procedure{
 			keepsLog: true,
 			reach:    func(sc *scene) { stallEntries(sc, sc.leader) },
 			habit:    asyncWrites,
-			likely:   []string{newLeader, newLeaders},
+			likely:   []string{newLeader, severalElections},
 		},
 		{
 			name:     "follower",
@@ -54,11 +54,11 @@ func interruptStalled(sc *scene, node string, stall moves.Trap, observed moves.O
 	sc.mustServe = false
 	sc.isQuorumUnknown = true
 	// A node that crashes could not start again while its disk stalls, so the interruption must end the stall.
-	if sc.by.kind == crashes && sc.struck() == node {
+	if sc.interruption.kind == crashes && sc.struck() == node {
 		sc.addHold(stall.Fault)
 	}
 	sc.interrupt(observed)
 	sc.Wait(connectLimit)
-	sc.finish(stall.Fault)
+	sc.endAndAwait(stall.Fault)
 	sc.restartsFirst = sc.May(moves.Kill) && sc.oneIn(2)
 }

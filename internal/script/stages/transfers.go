@@ -35,19 +35,20 @@ var transfer = procedure{
 	},
 }
 
-// requestTransfer calls before, asks for a transfer to the node, and observes that the leader has not refused it.
-func requestTransfer(sc *scene, before func()) moves.Observation {
+// observeTransfer is like [beginTransfer], but waits a moment, and observes that the leader has not refused.
+func observeTransfer(sc *scene, before func()) moves.Observation {
 	accepted := beginTransfer(sc, before)
 	sc.Wait(0.1) // Wait for a refusal, if there is one.
 	return accepted()
 }
 
-// beginTransfer calls before, and then requests a transfer. The request is repeated until a leader that loses its
-// quorum has stepped down, because it may give up the first transfer before that.
+// beginTransfer requests a transfer to the node, and calls before just before the leader gets the request. It returns a
+// function that observes that the request was not refused. If the interruption takes the leader's quorum away, the
+// request is repeated until the leader has stepped down, because it may give up the first transfer before that.
 func beginTransfer(sc *scene, before func()) (accepted func() moves.Observation) {
 	sc.exposed = sc.struck()
 	elections := 1.0
-	if sc.by.strikesLeader && sc.by.kind != crashes {
+	if sc.interruption.strikesLeader && sc.interruption.kind != crashes {
 		elections = stepDownLimit
 	}
 	sc.Members.Intercept(sc.leader, func() { accepted = sc.Leaders.Transfer(sc.node, elections) }, before)
@@ -59,8 +60,8 @@ func beginTransfer(sc *scene, before func()) (accepted func() moves.Observation)
 func transferWaiting(sc *scene) {
 	sc.holdLinks(sc.node)
 	lags := sc.Logs.Lacks(sc.Registers.Change(sc.leader, fewChanges), sc.node)
-	sc.interrupt(lags, requestTransfer(sc, func() {
-		if sc.by.kind == reelects {
+	sc.interrupt(lags, observeTransfer(sc, func() {
+		if sc.interruption.kind == reelects {
 			sc.holdLinks(sc.leader)
 			sc.Wait(0.3 + sc.Random.Float64()/2)
 		}
@@ -71,7 +72,7 @@ func transferWaiting(sc *scene) {
 func transferRequested(sc *scene) {
 	isComplete := sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
 	sc.Wait(0.05) // Wait for its acknowledgement to arrive.
-	sc.interrupt(isComplete, requestTransfer(sc, func() { sc.hold(only(sc.leader), only(sc.node)) }))
+	sc.interrupt(isComplete, observeTransfer(sc, func() { sc.holdMessages(only(sc.leader), only(sc.node)) }))
 }
 
 // transferCampaigning interrupts while the node's requests for votes are on their way.
@@ -79,7 +80,7 @@ func transferCampaigning(sc *scene) {
 	sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
 	sc.Wait(0.05) // Wait for its acknowledgement to arrive.
 	term := sc.Nodes.Term(sc.node)
-	requestTransfer(sc, func() { sc.hold(only(sc.node), sc.Nodes.Others(sc.node)) })
+	observeTransfer(sc, func() { sc.holdMessages(only(sc.node), sc.Nodes.Others(sc.node)) })
 	campaigns := sc.AwaitSeen(0.3, func() moves.Observation {
 		return moves.Saw(sc.Nodes.Term(sc.node) > term, "%s campaigns after the request for a transfer", sc.node)
 	})
@@ -92,7 +93,7 @@ func transferUnheard(sc *scene) {
 	sc.Logs.Has(sc.node, sc.Clients.Write(sc.leader, 1), 1)
 	sc.Wait(0.05) // Wait for its acknowledgement to arrive.
 	beginTransfer(sc, func() {
-		sc.hold(only(sc.node), only(sc.leader))
+		sc.holdMessages(only(sc.node), only(sc.leader))
 		sc.Clients.Ask(sc.leader)
 		sc.addHold(sc.Links.BlockSoon(moves.Partition, sc.Nodes.Others(sc.leader, sc.node), only(sc.leader)))
 	})
