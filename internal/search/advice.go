@@ -62,7 +62,8 @@ func (c *conclusion) abilityAdvice() (advice []string) {
 // workloads.
 func (c *conclusion) variationAdvice() (advice []string) {
 	system := &c.subject.System
-	hasLeftOutSizes := system.MinNodes+system.MaxNodes > 0 && c.subject.Plan.Cluster != "ssh"
+	hasSizeLimit := system.MinNodes > 0 || system.MaxNodes > 0
+	hasLeftOutSizes := hasSizeLimit && c.subject.Plan.Cluster != "ssh"
 	if hasLeftOutSizes && len(system.Sizes) == 0 {
 		advice = append(advice,
 			"`cluster-sizes` in the system file, so that the search fails if one of these sizes does not start")
@@ -182,7 +183,9 @@ func (c *conclusion) performs(workload string) bool {
 
 // lifecycleAdvice returns what a system file lacks for changes of its Raft groups, and for a large state.
 func (c *conclusion) lifecycleAdvice() (advice []string) {
-	lacks := func(name string) bool { return c.hasGroups() && !c.subject.Described.Works(subject.WithDefaults(name)) }
+	lacks := func(fault string) bool {
+		return c.allowsGroups() && !c.subject.Described.Works(subject.WithDefaults(fault))
+	}
 	if lacks("move-group") {
 		advice = append(advice, "`members` with `.Group` in the system file, so that groups shrink, grow and move")
 	}
@@ -195,8 +198,8 @@ func (c *conclusion) lifecycleAdvice() (advice []string) {
 	return advice
 }
 
-// hasGroups reports whether tests can have several Raft groups.
-func (c *conclusion) hasGroups() bool {
+// allowsGroups reports whether tests can have several Raft groups.
+func (c *conclusion) allowsGroups() bool {
 	if c.subject.System.Groups == nil {
 		return false
 	}

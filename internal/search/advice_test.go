@@ -24,6 +24,7 @@ func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
 }
 
 func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
+	// Each key lists the faults and workloads that the system has, and the value is the first word of the advice.
 	for parts, want := range map[string]string{
 		"":                                       "`members`",
 		"transfer maintain watch":                "`members`",
@@ -34,11 +35,10 @@ func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 		"remove watch restore maintain transfer": "",
 	} {
 		t.Run(fmt.Sprintf("parts=%v", parts), func(t *testing.T) {
-			has := strings.Fields(parts)
-			performs := func(name string) bool { return slices.Contains(has, name) }
-			works := func(fault schedule.Fault, _ schedule.Params) bool { return performs(fault.About().Name) }
-			if got, _, _ := strings.Cut(missingAbility(works, performs), " "); got != want {
-				t.Errorf("with %q the advice begins with %q, want %q", has, got, want)
+			has := func(name string) bool { return slices.Contains(strings.Fields(parts), name) }
+			works := func(fault schedule.Fault, _ schedule.Params) bool { return has(fault.About().Name) }
+			if got, _, _ := strings.Cut(missingAbility(works, has), " "); got != want {
+				t.Errorf("the advice begins with %q, want %q", got, want)
 			}
 		})
 	}
@@ -51,10 +51,13 @@ func TestTheChangesOfGroupsAreAdvisedOnlyToASystemThatHasGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.subject.System = system
+	// The node has no ability, so no fault of the groups works.
 	s.subject.Described.Survey = schedule.Survey{"n1": nil}
 	advice := strings.Join(s.conclusion().lifecycleAdvice(), " ")
-	if !strings.Contains(advice, "`.Group`") || !strings.Contains(advice, "`recreate`") {
-		t.Errorf("with groups the advice is %q, want `.Group` and `recreate`", advice)
+	for _, want := range []string{"`.Group`", "`recreate`"} {
+		if !strings.Contains(advice, want) {
+			t.Errorf("with groups the advice is %q, want %s in it", advice, want)
+		}
 	}
 	s.subject.System.MaxGroups = 0
 	if advice := s.conclusion().lifecycleAdvice(); advice != nil {

@@ -102,12 +102,13 @@ func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	healthy := calm.Began() && len(calm.Judgement.Failures) == 0 && calm.Violation(nil) == nil
-	if !healthy || calm.Operations().OK >= minMeasured || calm.Interrupted {
+	isHealthy := calm.Began() && len(calm.Judgement.Failures) == 0 && calm.Violation(nil) == nil
+	if !isHealthy || calm.Operations().OK >= minMeasured || calm.Interrupted {
 		return calm, nil
 	}
 	discard(calm.Run.Dir)
-	t.Plan.TimeLimit *= 4
+	const timeLimitGrowth = 4
+	t.Plan.TimeLimit *= timeLimitGrowth
 	return c.runner.runWithRetry(ctx, t)
 }
 
@@ -171,9 +172,9 @@ func (c *calibrator) apply(measured reports.Calibration) {
 }
 
 // measureElection pauses the leader, or each node in turn if the leader is not known, and returns the longest time
-// until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node. The
-// length of the first pause is derived from start, which includes an election, and each further pause is three times as
-// long.
+// until the others served again. It returns 0 if they did not, if the cluster is too small to lose a node, or if the
+// plan allows no faults. The length of the first pause is derived from start, which includes an election, and each
+// further pause is pauseGrowth times as long.
 func (c *calibrator) measureElection(
 	ctx context.Context, plan harness.Plan, start time.Duration,
 ) (time.Duration, error) {
@@ -185,9 +186,9 @@ func (c *calibrator) measureElection(
 		// Neither the statuses nor the logs name the leader.
 		targets = explore.NodeNames(plan.Nodes)
 	}
-	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
+	firstPause := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
 	var waited time.Duration
-	for pause := first; pause <= maxPause; pause *= pauseGrowth {
+	for pause := firstPause; pause <= maxPause; pause *= pauseGrowth {
 		var faults schedule.Schedule
 		plan.Seed++
 		plan.TimeLimit = timeBeforePause
@@ -196,7 +197,8 @@ func (c *calibrator) measureElection(
 			faults.Steps = append(faults.Steps, step)
 			plan.TimeLimit += pause + timeAfterPause
 		}
-		if pause > first && plan.TimeLimit > c.subject.Left()/2 && c.subject.Timing.WallClock {
+		takesTooLong := c.subject.Timing.WallClock && plan.TimeLimit > c.subject.Left()/2
+		if pause > firstPause && takesTooLong {
 			c.ledger.note("no other node served within %s of a pause, and the budget was too short to wait longer", waited)
 			return 0, nil
 		}
@@ -205,7 +207,8 @@ func (c *calibrator) measureElection(
 			return 0, err
 		}
 		c.ledger.record(paused)
-		if election, recovered := longestOutage(coverage.AimedAt(paused.Run.History)); recovered || ctx.Err() != nil {
+		election, recovered := longestOutage(coverage.AimedAt(paused.Run.History))
+		if recovered || ctx.Err() != nil {
 			return election, nil
 		}
 		waited = pause
@@ -217,18 +220,22 @@ func (c *calibrator) measureElection(
 // slowElection says why a measured election is suspicious. It returns "" if it is not. The timeouts of a system are
 // known from its settings, or else from its start, which includes an election and is measured only in real time.
 func slowElection(measured reports.Calibration, settings []explore.Setting) string {
-	// An election is slow if it takes factor times as long as usual, and is not shorter than least.
-	const factor, least = 5, 3 * time.Second
+	// An election is slow if it takes slowFactor times as long as usual, and at least minSlowElection.
+	const (
+		slowFactor      = 5
+		minSlowElection = 3 * time.Second
+	)
 	usual := measured.Start
 	source := "a whole start of the cluster, with its election, took"
 	for _, setting := range settings {
+		// A value that is not a duration says nothing about the time of an election, so it is skipped.
 		timeout, err := time.ParseDuration(setting.Values[0])
 		if err == nil && timeout > 0 && strings.HasPrefix(setting.Name, "election-timeout") {
 			usual = 2 * timeout
 			source = "twice its " + setting.Name + " is"
 		}
 	}
-	if usual == 0 || measured.Election < max(factor*usual, least) {
+	if usual == 0 || measured.Election < max(slowFactor*usual, minSlowElection) {
 		return ""
 	}
 	return fmt.Sprintf("the system took %s to replace a paused leader, although %s %s. A candidate may wait for the "+
@@ -254,7 +261,8 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 		case e.Fault != nil && e.Fault.Phase == histories.Heal:
 			return 0, false
 		case e.Status != nil:
-			served = e.Status.Role == "leader" && e.Node != fault.Fault.Leader && fault.Fault.Leader != ""
+			oldLeader := fault.Fault.Leader
+			served = e.Status.Role == "leader" && oldLeader != "" && e.Node != oldLeader
 		case invoke != nil:
 			// Some systems answer reads without a leader.
 			served = e.Type == histories.OK && e.F != "read" && invoke.Time > fault.Time

@@ -28,11 +28,11 @@ func checkMemoryLimit(usual harness.Bytes, tests int) harness.Bytes {
 	return limit
 }
 
-// concurrentTests returns how many tests this machine has the memory for, up to a number for each processor.
+// concurrentTests returns how many tests this machine has the memory for, up to perProcessor for each processor.
+// If the free memory is unknown, it returns one test for each processor.
 func concurrentTests(perProcessor int) int {
 	available := memory.Available()
 	if available == 0 {
-		// The free memory is unknown.
 		return runtime.GOMAXPROCS(0)
 	}
 	return max(1, min(perProcessor*runtime.GOMAXPROCS(0), int(available/memoryPerTest)))
@@ -46,6 +46,7 @@ func busyTime() (time.Duration, error) {
 	}
 	busy, err := cgroupBusy(os.DirFS("/sys/fs/cgroup"))
 	if err != nil {
+		// Without a readable cgroup, the whole machine is the best estimate.
 		return machineBusy()
 	}
 	return busy, nil

@@ -19,11 +19,12 @@ const confirmations = 2
 // and so is the search unless a repetition has passed.
 func (r *runner) confirm(ctx context.Context) error {
 	for _, suspect := range r.ledger.suspects {
-		again, err := r.repeatAlone(ctx, suspect)
+		verdict, err := r.repeatAlone(ctx, suspect)
 		if err != nil {
 			return err
 		}
-		if again == tally.Violation {
+		if verdict == tally.Violation {
+			// The repetition has been recorded in place of the suspect.
 			discard(suspect.Run.Dir)
 			continue
 		}
@@ -34,7 +35,7 @@ func (r *runner) confirm(ctx context.Context) error {
 			Example: suspect.Title(),
 			Report:  suspect.Report(),
 		})
-		if again != tally.Passed {
+		if verdict != tally.Passed {
 			r.ledger.tally.Obstruct(harness.StatusUnknown,
 				"The system did not answer in time, but the machine was overloaded, which may be the cause")
 		}
@@ -61,8 +62,8 @@ func (r *runner) repeatAlone(ctx context.Context, suspect *trial.Outcome) (tally
 			return result, err
 		}
 		if again.HasFailed() {
-			first := r.ledger.addFailure(again, again.CountedViolation())
-			if !first {
+			isKept := r.ledger.addFailure(again, again.CountedViolation())
+			if !isKept {
 				discard(again.Run.Dir)
 			}
 			return tally.Violation, nil

@@ -15,15 +15,16 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// maxTemplates bounds the templates that a search remembers. A template is a pattern for the log lines that differ only
-// in their numbers. Further templates are not counted.
+// maxTemplates bounds the templates that a search remembers, so no more than that are read from one log either. A
+// template is a pattern for the log lines that differ only in their numbers. Further templates are not counted.
 const maxTemplates = 2000
 
 // eventCounter counts the states and events of all tests, so that later tests can aim their faults at the rare ones.
 type eventCounter struct {
 	*coverage.Counter
 	triggers map[schedule.Trigger]*frequency
-	// needs counts, for each input, the tests in which a check has lacked it.
+	// needs counts, for each input, the tests in which a check has lacked it. The empty need, which a check has if it
+	// lacks nothing, is counted too.
 	needs map[checkers.Need]int
 }
 
@@ -37,6 +38,7 @@ func newEventCounter() *eventCounter {
 
 // frequency says how often an event happens, and how well it serves as a trigger.
 type frequency struct {
+	// count is how often the event happened in all tests.
 	count int
 	// calm is how often the event happened in the test without faults.
 	calm int
@@ -60,10 +62,13 @@ func (f *frequency) addCause(cause []string, count, nodes int) {
 	perNode := (f.calm + subject.CalibrationNodes - 1) / subject.CalibrationNodes
 	atStart := min(perNode, maxStartLines) * max(nodes, subject.CalibrationNodes)
 	contains := func(all, some []string) bool { return len(schedule.Without(some, all)) == 0 }
-	if count <= atStart || slices.ContainsFunc(f.causes, func(known []string) bool { return contains(cause, known) }) {
+	hasSimplerCause := slices.ContainsFunc(f.causes, func(known []string) bool { return contains(cause, known) })
+	if count <= atStart || hasSimplerCause {
 		return
 	}
-	causes := append(lists.Filter(f.causes, func(known []string) bool { return !contains(known, cause) }), cause)
+	// The new cause replaces the known ones that contain it.
+	causes := lists.Filter(f.causes, func(known []string) bool { return !contains(known, cause) })
+	causes = append(causes, cause)
 	slices.SortStableFunc(causes, func(a, b []string) int { return len(a) - len(b) })
 	f.causes = causes[:min(len(causes), maxCauses)]
 }
@@ -131,6 +136,7 @@ func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, isCalm bool
 				known.calm = max(known.calm, count)
 			}
 			known.addCause(seen.causes, count, o.Plan.Nodes)
+			// A line that also appears without faults may only mention snapshots, for example in a list of settings.
 			if known.calm == 0 && strings.Contains(strings.ToLower(trigger.Log), "snapshot") {
 				c.Snapshots += count
 			}
@@ -160,9 +166,10 @@ const routineWeight = 10
 func (c *eventCounter) events() []explore.Event {
 	var events []explore.Event
 	for trigger, f := range c.triggers {
-		// Each step that has waited in vain quadruples the count, up to a limit.
+		// Each miss that no success makes up for quadruples the count, up to a limit.
 		const maxDoublings = 10
-		count := f.count << min(2*max(0, f.missed-f.fired), maxDoublings)
+		excessMisses := max(0, f.missed-f.fired)
+		count := f.count << min(2*excessMisses, maxDoublings)
 		if f.calm > 0 && trigger.Log != "" {
 			count *= routineWeight
 		}

@@ -74,7 +74,7 @@ func (d *driver) play(ctx, budget context.Context, p phase) {
 	}
 }
 
-// offer starts the next test of a source if its turn is due, and reports whether it has.
+// offer starts the next test of a source if its turn is due, and reports whether it has started one.
 func (d *driver) offer(ctx, budget context.Context, t *turn, round int) bool {
 	isDue := d.ledger.ask(func() bool { return t.isDue(round, t.begun) })
 	if !isDue || !d.awaitPlace(budget) || !d.hasTimeFor(t.elections) {
@@ -85,6 +85,7 @@ func (d *driver) offer(ctx, budget context.Context, t *turn, round int) bool {
 	if next == nil && err == nil {
 		return false
 	}
+	// An error of the source takes the place of its test, so that it ends the search as the error of a test does.
 	d.hasPlace = false
 	t.begun++
 	d.start(func() error {
@@ -104,14 +105,15 @@ func (d *driver) awaitPlace(budget context.Context) bool {
 	return d.hasPlace && budget.Err() == nil
 }
 
-// hasTimeFor reports whether a script that lasts some elections can end within the budget.
-func (d *driver) hasTimeFor(elections time.Duration) bool {
+// hasTimeFor reports whether a script that lasts the given number of election times can end within the budget.
+// In virtual time it always can, because election times are not real time there.
+func (d *driver) hasTimeFor(elections int) bool {
 	if elections == 0 || !d.subject.Timing.WallClock {
 		return true
 	}
 	d.ledger.mu.Lock()
 	defer d.ledger.mu.Unlock()
-	return d.subject.Left() >= d.ledger.MeanOverhead()+elections*d.subject.System.Election
+	return d.subject.Left() >= d.ledger.MeanOverhead()+time.Duration(elections)*d.subject.System.Election
 }
 
 // start runs a test in the background. Its error ends the search.

@@ -19,8 +19,8 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	defer close(calibrated)
 	var starting sync.WaitGroup
 	startEarlyRules := func() {
-		most := int(s.subject.Budget / budgetPerEarlyRule)
-		for range most {
+		maxEarlyRules := int(s.subject.Budget / budgetPerEarlyRule)
+		for range maxEarlyRules {
 			if !list.HasEarly() || !s.runner.testers.awaitRoom(calibrating) {
 				return
 			}
@@ -42,12 +42,13 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 
 	s.ledger.mu.Lock()
 	defer s.ledger.mu.Unlock()
-	isListed := err == nil && (s.subject.OnlyRules != nil || s.subject.HasScripts())
-	list.EndCalibration(isListed, hasServed)
-	if !isListed {
+	runsRules := err == nil && (s.subject.OnlyRules != nil || s.subject.HasScripts())
+	list.EndCalibration(runsRules, hasServed)
+	if !runsRules {
 		cancelScripts()
 		return err
 	}
+	// The early scripts outlive this function, so their context is released only when ctx ends.
 	context.AfterFunc(ctx, cancelScripts)
 	return nil
 }
@@ -66,6 +67,7 @@ func (s *search) testRuleEarly(ctx context.Context, name string, calibrated <-ch
 		return nil
 	}
 	o, err := s.runner.run(ctx, *t)
+	// Only the end of the calibration shows whether the outcome is wanted, and gives the limits for a second run.
 	<-calibrated
 	if err != nil {
 		return err

@@ -60,20 +60,20 @@ func failedTest(run *reports.Run, family string) contrast.Test {
 func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.Event, found bool) {
 	for _, node := range run.Nodes {
 		lines := timedLines(run, node, until)
-		at := forbiddenAt(lines, run.Results)
-		if at < 0 {
+		i := indexOfForbidden(lines, run.Results)
+		if i < 0 {
 			continue
 		}
-		if !found || lines[at].At < first.At {
-			first = lines[at]
+		if !found || lines[i].At < first.At {
+			first = lines[i]
 			found = true
 		}
 	}
 	return first, found
 }
 
-// forbiddenAt returns the position of the first line that the checker of the logs has reported, or -1.
-func forbiddenAt(lines []contrast.Event, results []checkers.Result) int {
+// indexOfForbidden returns the position of the first line that the checker of the logs has reported, or -1.
+func indexOfForbidden(lines []contrast.Event, results []checkers.Result) int {
 	findings := checkers.Reported(nil, results...)
 	return slices.IndexFunc(lines, func(e contrast.Event) bool {
 		return slices.ContainsFunc(findings, func(f checkers.Finding) bool {
@@ -95,11 +95,12 @@ func eventsBefore(run *reports.Run, began time.Duration) (events []contrast.Even
 }
 
 // linesBefore returns the last line of each template that a node has logged from the start of the clients until a time.
-// It omits the output of a crash, which is the violation itself, and what a fault causes in any system.
+// The lines end before the output of a crash or a forbidden line, which is the violation itself. Lines with secrets,
+// and lines that a fault causes in any system, are omitted.
 func linesBefore(run *reports.Run, node string, until time.Duration) (events []contrast.Event) {
 	lines := withoutCrash(timedLines(run, node, until), run.Results, node)
-	if at := forbiddenAt(lines, run.Results); at >= 0 {
-		lines = lines[:at]
+	if i := indexOfForbidden(lines, run.Results); i >= 0 {
+		lines = lines[:i]
 	}
 	// The empty template counts as seen, so that lines which are too short for a template are omitted.
 	seen := map[string]bool{"": true}
@@ -118,7 +119,8 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 // timedLines returns the lines of a node from the start of the clients until a time, without their kinds.
 func timedLines(run *reports.Run, node string, until time.Duration) (lines []contrast.Event) {
 	clock := logtime.Clock{Began: run.Started, Arrivals: logtime.LoadArrivals(run.Logs[node])}
-	// A line without a timestamp gets the time of the line before it.
+	// A line without a timestamp gets the time of the line before it. Until the first timestamp, the time is negative,
+	// so those lines are omitted like the ones that precede the clients.
 	at := time.Duration(-1)
 	eachLine(run.Logs[node], func(line string, offset int64) {
 		if now, isTimed := clock.Of([]byte(line), offset); isTimed {
@@ -139,9 +141,9 @@ func withoutCrash(lines []contrast.Event, results []checkers.Result, node string
 			continue
 		}
 		output := evidence.CrashOutputOf(end.Exit, end.Time)
-		at := slices.IndexFunc(lines, func(e contrast.Event) bool { return output.Has(e.Line, e.At) })
-		if at >= 0 {
-			return lines[:at]
+		i := slices.IndexFunc(lines, func(e contrast.Event) bool { return output.Has(e.Line, e.At) })
+		if i >= 0 {
+			return lines[:i]
 		}
 	}
 	return lines

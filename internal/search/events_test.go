@@ -1,7 +1,6 @@
 package search
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,7 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// runWithLog returns a run of one node that has logged a line in each second, beginning before the clients.
+// runWithLog returns a run of one node that has logged a line in each second. The first line precedes the clients by a
+// second, so "transferring to n2" is at 0 s, "compacted the log" at 4 s, and "panic: index is missing" at 6 s.
 func runWithLog(t *testing.T) *reports.Run {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db.log")
@@ -38,7 +38,10 @@ func runWithLog(t *testing.T) *reports.Run {
 		at := run.Started.Add(time.Duration(i-1) * time.Second)
 		arrivals.Add(int64(len(log)), at, at)
 	}
-	if err := errors.Join(os.WriteFile(path, log, 0o644), arrivals.Save(path)); err != nil {
+	if err := os.WriteFile(path, log, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := arrivals.Save(path); err != nil {
 		t.Fatal(err)
 	}
 	return run
@@ -50,10 +53,21 @@ func exitedAt(at time.Duration, exit *histories.Exit) []checkers.Result {
 	return []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: ends}}}
 }
 
+// lastComparedLine returns the last line of the whole log that [eventsBefore] keeps.
+func lastComparedLine(t *testing.T, run *reports.Run) string {
+	t.Helper()
+	events := eventsBefore(run, time.Minute)
+	if len(events) == 0 {
+		t.Fatal("the run has no events, want at least one")
+	}
+	return events[len(events)-1].Line
+}
+
 func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 	run := runWithLog(t)
 	tail := []string{"panic: index is missing", "goroutine 1 [running]:"}
 	run.Results = exitedAt(6*time.Second, &histories.Exit{Code: 2, Tail: tail})
+	// The lines about the connection, the password and the crash are omitted, and only the last transfer is kept.
 	for until, want := range map[time.Duration]string{
 		time.Second:     "transferring to n2",
 		9 * time.Second: "transferring to n3; compacted the log",
@@ -73,8 +87,8 @@ func TestTheLastLinesOfANodeAreOmittedUnlessItWasKilled(t *testing.T) {
 		t.Run(fmt.Sprintf("signal=%v", signal), func(t *testing.T) {
 			exit := &histories.Exit{Code: 1, Signal: signal, Tail: []string{"an earlier error", "compacted the log"}}
 			run.Results = exitedAt(4*time.Second, exit)
-			if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
-				t.Errorf("after an exit with the signal %q the events are %v, want %q last", signal, events, want)
+			if got := lastComparedLine(t, run); got != want {
+				t.Errorf("the last line is %q, want %q", got, want)
 			}
 		})
 	}
@@ -86,8 +100,8 @@ func TestTheEventsEndBeforeAForbiddenLineUnlessItIsExcused(t *testing.T) {
 		t.Run(fmt.Sprintf("excuse=%v", excuse), func(t *testing.T) {
 			found := []checkers.LogLine{{Node: "n1", Text: "PANIC index is missing", Excused: excuse}}
 			run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LogsEvidence{Found: found}}}
-			if events := eventsBefore(run, time.Minute); events[len(events)-1].Line != want {
-				t.Errorf("with the excuse %q the events are %v, want %q last", excuse, events, want)
+			if got := lastComparedLine(t, run); got != want {
+				t.Errorf("the last line is %q, want %q", got, want)
 			}
 		})
 	}

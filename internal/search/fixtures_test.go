@@ -8,12 +8,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 )
 
-// calibrated returns a search on a cluster that has every fault.
+// calibrated returns a search after its calibration, on a cluster that has every fault and keeps its data.
 func calibrated(t *testing.T, plan harness.Plan) *search {
 	t.Helper()
 	s := newSearchOf(Options{Parallel: 1}, subjecttest.Calibrated(plan, true))
 	s.ledger.stop = func() {}
 	s.ledger.result.Calibration = s.subject.Calibration
+	// The calibration has shown that its own size works.
 	count(s.ledger.reach.sizes, subject.CalibrationNodes, true)
 	return s
 }

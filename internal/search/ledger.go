@@ -31,10 +31,11 @@ type ledger struct {
 	collects bool
 	// hasCalibration is false in a search of variants.
 	hasCalibration bool
-	// progress is [Options].Progress.
-	progress func(tests, failures int)
+	// onProgress is [Options].Progress.
+	onProgress func(tests, failures int)
 	// stop ends the tests, including those that outlast the budget.
-	stop     context.CancelFunc
+	stop context.CancelFunc
+	// compared has the events of passed and failed tests, whose differences explain a failure.
 	compared comparedTests
 
 	// mu guards the fields below. While tests run, it also guards the subject and the sources, because an outcome
@@ -71,7 +72,7 @@ func newLedger(s *subject.Subject, o Options) *ledger {
 		subject:        s,
 		collects:       o.Collect,
 		hasCalibration: !o.Near,
-		progress:       o.Progress,
+		onProgress:     o.Progress,
 		line:           &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
 		compared:       comparedTests{failed: make(map[string]*contrast.Tests)},
 		coverage:       newEventCounter(),
@@ -153,13 +154,14 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
 }
 
-// hasFoundEnough reports whether the search has a failure, and was not asked to collect more.
+// hasFoundEnough reports whether the search has a failure, and was not asked to collect more. It does not take the
+// lock.
 func (l *ledger) hasFoundEnough() bool { return !l.collects && len(l.result.Failures) > 0 }
 
 // reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set.
 func (l *ledger) reportProgress() {
-	if l.progress != nil {
-		l.progress(l.tally.Tests(), len(l.result.Failures))
+	if l.onProgress != nil {
+		l.onProgress(l.tally.Tests(), len(l.result.Failures))
 	}
 }
 

@@ -10,7 +10,8 @@ const (
 	// interval between them is the start time of a cluster divided by intervalsPerStart, and at least minLoadInterval.
 	minLoadInterval   = 125 * time.Millisecond
 	intervalsPerStart = 16
-	// averagedIntervals is about how far back the average load looks. Tests wait for elections without using a processor.
+	// averagedIntervals is about how far back the average load looks. One interval would not do, because a test that
+	// waits for an election uses no processor for a while.
 	averagedIntervals = 5
 	// spareShare is the share of the processors below which they have time for a further test.
 	spareShare = 0.9
@@ -34,11 +35,12 @@ type load struct {
 	// interval is the time between two measurements.
 	interval time.Duration
 
-	measured time.Time
-	// worked is the result of busy at the last measurement.
-	worked time.Duration
-	// average is the moving average of the share of the time in which the processors were busy.
-	average float64
+	// measuredAt is the time of the last measurement.
+	measuredAt time.Time
+	// busyBefore is the result of busy at the last measurement.
+	busyBefore time.Duration
+	// busyShare is the moving average of the share of the time in which the processors were busy.
+	busyShare float64
 	// lateBefore is the result of late at the last measurement.
 	lateBefore time.Duration
 	// lateShare is the moving average of the share of the time in which timers were late.
@@ -46,7 +48,7 @@ type load struct {
 }
 
 // newLoad begins to measure the load. start is the time that a cluster takes to start, and the other arguments become
-// the fields of the same names. Two thirds of the memory that is free now are reserved.
+// the fields of the same names. Two thirds of the memory that is free now are reserved, and at least memoryPerTest.
 func newLoad(
 	busy func() (time.Duration, error), late func() time.Duration, available func() int64, start time.Duration,
 ) *load {
@@ -58,32 +60,34 @@ func newLoad(
 		available:  available,
 		reserve:    max(memoryPerTest, 2*available()/3),
 		interval:   max(minLoadInterval, start/intervalsPerStart),
-		measured:   time.Now(),
-		worked:     worked,
+		measuredAt: time.Now(),
+		busyBefore: worked,
 		lateBefore: late(),
 	}
 }
 
 // untilDue returns the time until the next measurement.
-func (l *load) untilDue() time.Duration { return l.interval - time.Since(l.measured) }
+func (l *load) untilDue() time.Duration { return l.interval - time.Since(l.measuredAt) }
 
 // hasRoom takes a measurement, updates the averages, and reports whether the load allows a further test. It returns
 // false if the load cannot be measured.
 func (l *load) hasRoom() bool {
 	worked, err := l.busy()
 	if err != nil {
-		l.measured = time.Now()
+		l.measuredAt = time.Now()
 		return false
 	}
-	elapsed := time.Since(l.measured)
-	share := float64(worked-l.worked) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
-	l.average = movingAverage(l.average, share, elapsed, averagedIntervals*l.interval)
+	elapsed := time.Since(l.measuredAt)
+	share := float64(worked-l.busyBefore) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
+	l.busyShare = movingAverage(l.busyShare, share, elapsed, averagedIntervals*l.interval)
 	late := l.late()
 	l.lateShare = movingAverage(l.lateShare, float64(late-l.lateBefore)/float64(elapsed), elapsed, latePeriod)
-	l.measured = time.Now()
-	l.worked = worked
+	l.measuredAt = time.Now()
+	l.busyBefore = worked
 	l.lateBefore = late
-	return max(share, l.average) < spareShare && l.lateShare <= maxLateShare && l.available() > l.reserve
+	hasSpareTime := max(share, l.busyShare) < spareShare
+	areTimersPunctual := l.lateShare <= maxLateShare
+	return hasSpareTime && areTimersPunctual && l.available() > l.reserve
 }
 
 // movingAverage updates an average with a sample that covers the elapsed time. The average looks back about one period.

@@ -21,28 +21,32 @@ type observation struct {
 	states map[string]bool
 	// events counts the changes of roles and the log lines, by the trigger that would wait for them.
 	events map[schedule.Trigger]int
-	// began says for each step that was due, by its number, whether its event happened.
+	// began says for each step that was due, by its number, whether its fault began. It does not begin if the step has
+	// waited for an event in vain.
 	began map[int]bool
 
 	// templates counts the log lines of each node by their templates.
 	templates map[string]map[string]int
 }
 
-// observe reads the history and the logs of a test.
+// observe reads the history and the logs of a test. lowSettings has its settings that make snapshots frequent.
 func observe(o *trial.Outcome, lowSettings []string) observation {
 	history := coverage.AimedAt(o.Run.History)
 	seen := observation{
-		length: lengthOf(o.Run.History),
-		states: coverage.States(o.Run.Nodes, history),
-		events: make(map[schedule.Trigger]int),
-		began:  make(map[int]bool),
-		causes: append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
+		length:    lengthOf(o.Run.History),
+		states:    coverage.States(o.Run.Nodes, history),
+		events:    make(map[schedule.Trigger]int),
+		began:     make(map[int]bool),
+		templates: make(map[string]map[string]int),
+		causes:    append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
 	}
 	leaders := make(schedule.Leaders)
 	for i := range history {
-		switch e := &history[i]; {
+		e := &history[i]
+		switch {
 		case e.Status != nil:
-			for _, event := range leaders.Report(e.Node, e.Status.Up && e.Status.Role == "leader", e.Status.Term) {
+			isLeader := e.Status.Up && e.Status.Role == "leader"
+			for _, event := range leaders.Report(e.Node, isLeader, e.Status.Term) {
 				seen.events[schedule.Trigger{State: event.State}]++
 			}
 		case e.Fault != nil:
@@ -50,7 +54,6 @@ func observe(o *trial.Outcome, lowSettings []string) observation {
 			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || began
 		}
 	}
-	seen.templates = make(map[string]map[string]int)
 	for node, path := range o.Run.Logs {
 		seen.templates[node] = countTemplates(path)
 		for template, count := range seen.templates[node] {

@@ -15,7 +15,7 @@ func TestOnlyASearchWithACalibrationSaysThatItCalibrates(t *testing.T) {
 			s := newSearch(Options{Plan: harness.DefaultPlan(), Budget: time.Hour, Near: isNear})
 			s.subject.Started = time.Now()
 			if got := s.ledger.progressLine(); !strings.Contains(got, want) {
-				t.Errorf("the progress is %q, want %q", got, want)
+				t.Errorf("the progress is %q, want %q in it", got, want)
 			}
 		})
 	}

@@ -51,7 +51,7 @@ func count[K comparable](all map[K]*attempts, value K, decided bool) {
 	}
 }
 
-// add counts a test without a violation. A start test shows only that the system starts.
+// add counts a test without a violation. It ignores a start test, which shows only that the system starts.
 func (r *reach) add(o *trial.Outcome) {
 	if o.Role == trial.StartTest {
 		return
@@ -84,12 +84,20 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 		// The violation does not count in this search, but it explains why the test is undecided.
 		return false
 	}
+	if o.Began() {
+		// If the disk faults have missed the data, that explains the test, and the size of the values does not.
+		return !o.MissesData() && l.narrowValueSize(o.Plan.ValueSize)
+	}
+	return l.narrowCluster(o)
+}
+
+// narrowCluster keeps later tests from using the number of groups or nodes that has kept the cluster of a test from
+// starting. It reports whether it has left out such a number.
+func (l *ledger) narrowCluster(o *trial.Outcome) bool {
 	plan := &o.Plan
 	// A size may be left out only if nobody has asked for it, and no test has worked with it.
 	mayAvoidSize := !l.subject.Set[plankey.Nodes] && len(l.subject.System.Sizes) == 0 && !l.reach.worksWith(plan.Nodes)
 	switch {
-	case o.Began():
-		return !o.MissesData() && l.narrowValueSize(plan.ValueSize)
 	case o.Culprit == trial.GroupsCulprit && plan.Groups > max(1, l.reach.groups):
 		l.subject.System.MaxGroups = min(l.subject.System.MaxGroups, plan.Groups-1)
 		l.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))
@@ -109,7 +117,7 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 		return false
 	}
 	if mayAvoidSize {
-		// The verdict names the cause already.
+		// The verdict names the cause already, so the attempts are reset, or it would also name the size as undecided.
 		l.reach.sizes[plan.Nodes] = new(attempts)
 	}
 	return true
@@ -121,8 +129,8 @@ func (l *ledger) sizesAbove(nodes int) []int {
 }
 
 // narrowValueSize lowers the size of values for later tests, after an undecided test that had larger ones than any
-// decided test. The new limit is a quarter of size, or the largest size that has worked. It reports whether size was to
-// blame.
+// decided test. The new limit is a quarter of size, or the largest size that has worked if that is more. It reports
+// whether size was to blame.
 func (l *ledger) narrowValueSize(size harness.Bytes) bool {
 	if size <= l.reach.valueSize || l.subject.Set[plankey.ValueSize] {
 		return false
@@ -136,10 +144,11 @@ func (l *ledger) narrowValueSize(size harness.Bytes) bool {
 // maxUndecided is the number of tests with a promised value after which the search is unknown if none was decided.
 const maxUndecided = 3
 
-// nameUndecidedValues adds the sizes and settings to the tally with which tests ran, but none was decided.
+// nameUndecidedValues adds the sizes and settings to the tally with which tests ran, but none was decided. If the
+// system has promised such a value, maxUndecided tests with it make the search unknown.
 func (l *ledger) nameUndecidedValues() {
 	var undecided []string
-	name := func(value string, a *attempts, promised bool) {
+	judge := func(value string, a *attempts, promised bool) {
 		switch {
 		case a.decided > 0 || a.tests == 0:
 			// The value has worked, or no test counts against it.
@@ -150,12 +159,12 @@ func (l *ledger) nameUndecidedValues() {
 		}
 	}
 	for _, size := range slices.Sorted(maps.Keys(l.reach.sizes)) {
-		name(trial.ClustersOf(size), l.reach.sizes[size], slices.Contains(l.subject.System.Sizes, size))
+		judge(trial.ClustersOf(size), l.reach.sizes[size], slices.Contains(l.subject.System.Sizes, size))
 	}
 	for _, setting := range slices.Sorted(maps.Keys(l.reach.settings)) {
 		if !slices.Contains(l.subject.Plan.Settings, setting) {
 			// A setting of the plan explains nothing, because all tests have it.
-			name(setting, l.reach.settings[setting], true)
+			judge(setting, l.reach.settings[setting], true)
 		}
 	}
 	if len(undecided) > 0 {

@@ -14,6 +14,7 @@ import (
 
 // unstarted returns a test whose cluster did not start.
 func unstarted(t *testing.T, nodes int) *trial.Outcome {
+	t.Helper()
 	o := subjecttest.Ran(t, "")
 	o.Plan.Nodes = nodes
 	o.Culprit = trial.SizeCulprit
@@ -23,6 +24,7 @@ func unstarted(t *testing.T, nodes int) *trial.Outcome {
 
 // concluded records the tests among a majority of valid ones, and returns the status and the headline of the search.
 func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status, string) {
+	t.Helper()
 	s.ledger.record(subjecttest.Ran(t, ""))
 	for _, o := range tests {
 		s.ledger.record(o)
@@ -42,12 +44,17 @@ func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.
 			if isAvoided := s.subject.System.MinNodes == 2; isAvoided == wasOverloaded {
 				t.Errorf("overloaded %t: the size is avoided: %t, want %t", wasOverloaded, isAvoided, !wasOverloaded)
 			}
-			if status != harness.StatusValid || strings.Count(headline, "of 1 node,") != 1 {
-				t.Errorf("overloaded %t: got %s and %q, want a valid search that names the size once",
-					wasOverloaded, status, headline)
+			if status != harness.StatusValid {
+				t.Errorf("the status is %s, want %s", status, harness.StatusValid)
+			}
+			if got := strings.Count(headline, "of 1 node,"); got != 1 {
+				t.Errorf("the headline %q names the size %d times, want once", headline, got)
 			}
 		})
 	}
+}
+
+func TestNothingIsLeftOutIfEveryTestPasses(t *testing.T) {
 	if _, headline := concluded(t, calibrated(t, harness.DefaultPlan())); strings.Contains(headline, "left out") {
 		t.Errorf("the headline is %q, want nothing left out", headline)
 	}
@@ -58,15 +65,16 @@ func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
 	large := startValues{sizeAndSettings: "7 nodes"}
 	withGroups := startValues{sizeAndSettings: "7 nodes", groups: 4}
 	for _, c := range []struct {
+		name   string
 		starts []startValues
 		want   string
 	}{
-		{[]startValues{withGroups, large, usual}, "clusters of 7 nodes, with which no test was decided"},
-		{[]startValues{large, usual}, "4 or more Raft groups, which did not start"},
-		{[]startValues{usual}, "clusters of 7 nodes or more, which did not start"},
-		{nil, "clusters of 7 nodes, with which no test was decided"},
+		{"all start", []startValues{withGroups, large, usual}, "clusters of 7 nodes, with which no test was decided"},
+		{"the groups fail", []startValues{large, usual}, "4 or more Raft groups, which did not start"},
+		{"the size fails", []startValues{usual}, "clusters of 7 nodes or more, which did not start"},
+		{"none starts", nil, "clusters of 7 nodes, with which no test was decided"},
 	} {
-		t.Run(c.want, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			s := calibrated(t, harness.DefaultPlan())
 			s.ledger.reach.starts = map[startValues]bool{withGroups: false, large: false, usual: false}
 			for _, values := range c.starts {
@@ -92,8 +100,8 @@ func TestAPromisedValueIsNeverAvoided(t *testing.T) {
 		return o
 	}
 	withSize := func() *trial.Outcome { return unstarted(t, 1) }
-	for says, undecided := range map[string]func() *trial.Outcome{"batch=0": withSetting, "1 node": withSize} {
-		t.Run(says, func(t *testing.T) {
+	for value, undecided := range map[string]func() *trial.Outcome{"batch=0": withSetting, "1 node": withSize} {
+		t.Run(value, func(t *testing.T) {
 			for tests, want := range map[int]harness.Status{1: harness.StatusValid, maxUndecided: harness.StatusUnknown} {
 				s := calibrated(t, harness.DefaultPlan())
 				s.subject.System.Sizes = []int{1, 3, 5}
@@ -102,8 +110,14 @@ func TestAPromisedValueIsNeverAvoided(t *testing.T) {
 					all = append(all, undecided())
 				}
 				status, headline := concluded(t, s, all...)
-				if status != want || !strings.Contains(headline, says) || s.subject.System.MinNodes > 0 {
-					t.Errorf("%d tests with %s give %s and %q, want %s and the value named", tests, says, status, headline, want)
+				if status != want {
+					t.Errorf("after %d tests the status is %s, want %s", tests, status, want)
+				}
+				if !strings.Contains(headline, value) {
+					t.Errorf("after %d tests the headline is %q, want %q in it", tests, headline, value)
+				}
+				if got := s.subject.System.MinNodes; got != 0 {
+					t.Errorf("after %d tests MinNodes is %d, want 0", tests, got)
 				}
 			}
 		})
@@ -116,8 +130,11 @@ func TestAFailedStartTestIsAFailure(t *testing.T) {
 	o.AccuseOfNoStart()
 	s := calibrated(t, harness.DefaultPlan())
 	status, _ := concluded(t, s, o)
-	if status != harness.StatusInvalid || !strings.HasSuffix(s.ledger.result.Failures[0].Title, "1 node") {
-		t.Errorf("the result is %+v, want a failure that names 1 node", s.ledger.result)
+	if status != harness.StatusInvalid {
+		t.Fatalf("the status is %s, want %s", status, harness.StatusInvalid)
+	}
+	if got, want := s.ledger.result.Failures[0].Title, "1 node"; !strings.HasSuffix(got, want) {
+		t.Errorf("the title is %q, want it to end in %q", got, want)
 	}
 }
 
@@ -131,10 +148,11 @@ func TestValuesAreMadeSmallerOnlyIfTheHarnessWorked(t *testing.T) {
 			o.Judgement.Failures = problems
 			_, headline := concluded(t, s, o)
 			want := problems == nil
-			isLowered := s.subject.System.MaxValueSize < 1<<20
-			if isLowered != want || strings.Contains(headline, "values above") != want {
-				t.Errorf("after %v, values have up to %d bytes and the headline is %q, want smaller values: %t",
-					problems, s.subject.System.MaxValueSize, headline, want)
+			if got := s.subject.System.MaxValueSize; (got < 1<<20) != want {
+				t.Errorf("values have up to %d bytes, want less than 1 MiB: %t", got, want)
+			}
+			if strings.Contains(headline, "values above") != want {
+				t.Errorf("the headline is %q, want it to name the large values: %t", headline, want)
 			}
 		})
 	}

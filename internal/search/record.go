@@ -16,7 +16,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// record adds a test to the result, and removes its directory unless it is the first of its kind.
+// record adds a test to the result, and removes its directory unless it is the first of its kind. A test that was
+// interrupted before it had any result is not counted.
 func (l *ledger) record(o *trial.Outcome) {
 	violation := o.CountedViolation()
 	// In real time, the interruption itself can break a connection.
@@ -89,7 +90,7 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 	if !keepsRun && !showsKnown && !showsWarning {
 		return false, false
 	}
-	// The run of a failure has been kept already.
+	// [ledger.addFailure] writes the reports of a new failure itself, and makes its run the last one.
 	hasReports = l.lastRun == o.Run.Dir
 	l.lastRun = o.Run.Dir
 	return true, hasReports
@@ -143,8 +144,13 @@ func discard(dir string) {
 	_ = os.Remove(filepath.Dir(dir))
 }
 
-// maxKept bounds the failures, and the undecided tests, whose runs are kept.
-const maxKept = 20
+const (
+	// maxCollectedFailures is the number of different failures at which a search stops although it collects them. A
+	// search of rules may have one more for each rule.
+	maxCollectedFailures = 20
+	// maxKeptUndecided bounds the undecided tests whose runs are kept.
+	maxKeptUndecided = 20
+)
 
 // addPassed counts a valid test, and reports whether its run is kept as an example. The examples are the very first
 // run, and the first drawn test in which a fault took effect.
@@ -191,7 +197,7 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 			l.say("its report is %s", added.Report)
 		}
 	}
-	if !l.collects || len(l.result.Failures) >= maxKept+len(l.subject.OnlyRules) {
+	if !l.collects || len(l.result.Failures) >= maxCollectedFailures+len(l.subject.OnlyRules) {
 		l.stop()
 	}
 	return true
@@ -224,7 +230,8 @@ func (l *ledger) addSuspect(o *trial.Outcome) bool {
 	return true
 }
 
-// addUndecided counts a test without a result, and reports whether it is the first with its reason.
+// addUndecided counts a test without a result, and reports whether its run is kept. The first test with each reason
+// is kept, up to maxKeptUndecided.
 func (l *ledger) addUndecided(o *trial.Outcome) bool {
 	narrowed := l.narrow(o)
 	if o.HarnessFailed() && !narrowed {
@@ -235,5 +242,5 @@ func (l *ledger) addUndecided(o *trial.Outcome) bool {
 	group := tally.UndecidedOf(o.Judgement, o.Waived()...)
 	group.Report = o.Report()
 	isNew := tally.CollectUndecided(&l.result, group) != nil
-	return isNew && len(l.result.Undecided) <= maxKept
+	return isNew && len(l.result.Undecided) <= maxKeptUndecided
 }

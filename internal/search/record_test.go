@@ -1,6 +1,7 @@
 package search
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,10 +15,11 @@ import (
 
 func TestASearchKeepsAndNamesTheFirstRunOfEachKindOfWarning(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
-	// These runs are kept as examples.
+	// A first run is kept as an example whatever its warnings are, so tests without warnings come first.
 	s.ledger.record(subjecttest.Ran(t, ""))
 	s.ledger.record(subjecttest.Ran(t, ""))
-	for _, c := range []struct {
+	// The cases are consecutive tests of one search.
+	for i, c := range []struct {
 		kind   string
 		isKept bool
 	}{
@@ -29,9 +31,11 @@ func TestASearchKeepsAndNamesTheFirstRunOfEachKindOfWarning(t *testing.T) {
 		o.Judgement.Warnings = []rundir.Warning{{Kind: c.kind, Text: "something is alarming"}}
 		s.ledger.record(o)
 		isNamed := strings.Contains(strings.Join(s.ledger.result.Notes, "\n"), o.Report())
-		if files.Exists(o.Run.Dir) != c.isKept || isNamed != c.isKept {
-			t.Errorf("%+v: the run exists: %t, and the notes are %q, want it kept and named: %t",
-				c, files.Exists(o.Run.Dir), s.ledger.result.Notes, c.isKept)
+		if got := files.Exists(o.Run.Dir); got != c.isKept {
+			t.Errorf("test %d (%s): the run is kept: %t, want %t", i, c.kind, got, c.isKept)
+		}
+		if isNamed != c.isKept {
+			t.Errorf("test %d (%s): the notes are %q, want its report in them: %t", i, c.kind, s.ledger.result.Notes, c.isKept)
 		}
 	}
 }
@@ -44,8 +48,11 @@ func TestUndecidedTestsWithAKnownFindingDoNotHideOneWithout(t *testing.T) {
 		o.Judgement.Known = []known.Count{{Entry: known.Entry{Kind: known.Outage}, Count: findings}}
 		s.ledger.record(o)
 	}
-	groups := s.ledger.result.Undecided
-	if len(groups) != 2 || groups[0].Reason != "sessions after a known finding" || groups[1].Reason != "sessions" {
-		t.Errorf("the groups are %+v, want one with a known finding and one without", groups)
+	var got []string
+	for _, group := range s.ledger.result.Undecided {
+		got = append(got, group.Reason)
+	}
+	if want := []string{"sessions after a known finding", "sessions"}; !slices.Equal(got, want) {
+		t.Errorf("the reasons are %q, want %q", got, want)
 	}
 }

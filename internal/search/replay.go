@@ -24,21 +24,21 @@ func (s *shrinker) replayAll(ctx context.Context) {
 			// A cluster that did not start has no history.
 			continue
 		}
-		comparison, err := replayFailure(ctx, f)
+		replayed, err := replayFailure(ctx, f)
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
 			f.Repeated = reports.Lines("the test could not be repeated: " + err.Error())
-		case !comparison.Exact:
-			f.Repeated = comparison.Text + seeTroubleshooting
+		case !replayed.Exact:
+			f.Repeated = replayed.Text + seeTroubleshooting
 		default:
-			f.Repeated = comparison.Text
+			f.Repeated = replayed.Text
 		}
 	}
 }
 
-// replayFailure runs the saved plan of a failure, as its printed command does.
+// replayFailure runs the saved plan of a failure, as its printed command does, and compares the two histories.
 func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
 	dir := harness.Directory(f.Run.Dir)
 	saved, err := trial.LoadTest(dir)

@@ -42,6 +42,7 @@ func CheckRuleNames(names []string) error {
 
 // runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil.
 func runRules(ctx context.Context, o Options, selected []rules.Rule) (*reports.Exploration, error) {
+	// The keys that the scripts choose themselves no longer count as fixed by the user.
 	set := o.userSet()
 	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
 		return key == plankey.Nodes || key.Is(plankey.ExcludesScripts)
@@ -80,7 +81,8 @@ func selectRules(names []string) ([]rules.Rule, error) {
 }
 
 // concludeRules adds the failures to the checklist. If the rules are all that the search has tested, too few that held
-// make it unknown.
+// make it unknown. If a calibrated search has neither a checklist nor a failure, it counts the rules that could have
+// been tested.
 func (c *conclusion) concludeRules() {
 	result := &c.ledger.result
 	c.blameRules()
@@ -88,17 +90,18 @@ func (c *conclusion) concludeRules() {
 		applies := func(rule rules.Rule) bool { return c.subject.WhyUntestable(rule) == "" }
 		result.RulesLeftOut = len(lists.Filter(rules.All, applies))
 	}
-	var count checklist.Count
+	var counted checklist.Count
 	for _, line := range result.Rules {
 		switch {
 		case isOnlySetAside(line):
-			// A correct system must be able to pass, even if its habit shows in every script.
-			count.Add(checklist.Line{Result: checklist.Held})
+			// A correct system must be able to pass, even if something is set aside in every script.
+			counted.Add(checklist.Line{Result: checklist.Held})
 		case line.Lack == "":
-			count.Add(checklist.Line{Result: checklist.Result(line.Result)})
+			// A rule for which the system or its cluster lacks something does not count at all.
+			counted.Add(checklist.Line{Result: checklist.Result(line.Result)})
 		}
 	}
-	if c.subject.OnlyRules != nil && !count.IsEnough() && len(result.Failures) == 0 {
+	if c.subject.OnlyRules != nil && !counted.IsEnough() && len(result.Failures) == 0 {
 		c.ledger.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
 	}
 }

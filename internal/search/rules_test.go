@@ -17,17 +17,27 @@ import (
 )
 
 func TestRulesAreSelectedByNameOrTopic(t *testing.T) {
-	if selected, err := selectRules([]string{"transfers", "late-vote", "failed-transfer-ends"}); len(selected) != 3 {
-		t.Errorf("got %d rules and the error %v, want 3 rules", len(selected), err)
+	// The topic has two rules. One of them is also selected by its name, and must not be returned twice.
+	selected, err := selectRules([]string{"transfers", "late-vote", "failed-transfer-ends"})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if _, err := selectRules([]string{"late-voet"}); err == nil || !strings.Contains(err.Error(), `"late-vote"`) {
-		t.Errorf("got %v, want a suggestion", err)
+	if len(selected) != 3 {
+		t.Errorf("%d rules are selected, want 3", len(selected))
+	}
+}
+
+func TestAMisspelledRuleGetsASuggestion(t *testing.T) {
+	const want = `"late-vote"`
+	if _, err := selectRules([]string{"late-voet"}); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v, want one that suggests %s", err, want)
 	}
 }
 
 func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
 	s.subject.OnlyRules = rules.All
+	// "blocked" has the symptom of "simple", but in more circumstances. "outside" has failed outside of its situation.
 	for _, f := range []scriptFailure{
 		{Failure: rules.Failure{Rule: "blocked", InSituation: true, Symptom: "lost", Circumstances: []string{"kill"}}},
 		{Failure: rules.Failure{Rule: "outside", Symptom: "exit"}, reach: rules.Reach{Why: "no snapshot"}},
@@ -39,19 +49,30 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 		s.ledger.result.Rules = append(s.ledger.result.Rules, reports.Rule{Name: f.Rule})
 	}
 	s.conclusion().concludeRules()
-	f := s.ledger.result.Failures
-	if len(f) != 2 || f[0].Rule != "simple" || f[0].Tests != 2 || f[1].Rule != "outside" {
-		t.Errorf("the failures are %+v, want simple with 2 tests, and then outside", f)
+	var failures []string
+	for _, f := range s.ledger.result.Failures {
+		failures = append(failures, fmt.Sprintf("%s: %d", f.Rule, f.Tests))
+	}
+	if want := []string{"simple: 2", "outside: 1"}; !slices.Equal(failures, want) {
+		t.Errorf("the failures and their numbers of tests are %q, want %q", failures, want)
 	}
 	blocked, outside, simple := s.ledger.result.Rules[0], s.ledger.result.Rules[1], s.ledger.result.Rules[2]
-	if blocked.Result != reports.RuleNotReached || blocked.BlockedBy != "simple" || blocked.Report != "blocked.html" {
-		t.Errorf("got %+v, want it blocked by simple, with its own report", blocked)
+	for _, line := range []reports.Rule{blocked, outside} {
+		if line.Result != reports.RuleNotReached {
+			t.Errorf("the result of %s is %q, want %q", line.Name, line.Result, reports.RuleNotReached)
+		}
 	}
-	if outside.Result != reports.RuleNotReached || !strings.Contains(outside.Why, "no snapshot") {
-		t.Errorf("got %+v, want it not reached for lack of a snapshot", outside)
+	if want := "simple"; blocked.BlockedBy != want {
+		t.Errorf("the rule is blocked by %q, want %q", blocked.BlockedBy, want)
+	}
+	if want := "blocked.html"; blocked.Report != want {
+		t.Errorf("the report of the blocked rule is %q, want %q", blocked.Report, want)
+	}
+	if want := "no snapshot"; !strings.Contains(outside.Why, want) {
+		t.Errorf("the reason of outside is %q, want %q in it", outside.Why, want)
 	}
 	if simple.Result != reports.RuleViolated {
-		t.Errorf("got %+v, want it violated", simple)
+		t.Errorf("the result of simple is %q, want %q", simple.Result, reports.RuleViolated)
 	}
 }
 
@@ -110,10 +131,12 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 			s.conclusion().concludeRules()
 			s.ledger.tally.Conclude(&s.ledger.result)
 			s.conclusion().summarizeRules()
-			isNamed := strings.Contains(s.ledger.result.Headline, habit)
-			if s.ledger.result.Status != int(want) || isNamed != (want == harness.StatusValid) {
-				t.Errorf("got the status %d and %q, want %s, and the habit named only if valid",
-					s.ledger.result.Status, s.ledger.result.Headline, want)
+			if got := harness.Status(s.ledger.result.Status); got != want {
+				t.Errorf("the status is %s, want %s", got, want)
+			}
+			wantsNamed := want == harness.StatusValid
+			if got := s.ledger.result.Headline; strings.Contains(got, habit) != wantsNamed {
+				t.Errorf("the headline is %q, want %q in it: %t", got, habit, wantsNamed)
 			}
 		})
 	}

@@ -21,7 +21,9 @@ type runner struct {
 	subject *subject.Subject
 	ledger  *ledger
 	testers *testers
-	stalls  *clock.StallMeter
+	// stalls measures how late the timers of this process are, which shows an overloaded machine. It has nothing to do
+	// with a test that has stalled.
+	stalls *clock.StallMeter
 	// by and counts select the violations that count. See [Options].
 	by     []string
 	counts func(dir string) bool
@@ -34,25 +36,28 @@ type runner struct {
 	startTests sync.Map
 	// ignoresIndexes is set once a test has refuted the indexes in the statuses.
 	ignoresIndexes atomic.Bool
-	indexWarning   sync.Once
+	// indexWarning limits the warning about doubtful indexes to one in a search.
+	indexWarning sync.Once
 }
 
 // test runs and records the test of a source, which ends early with the budget. The start test after a failed start
 // ends only with ctx, because without it a bug would pass as an undecided test.
 func (r *runner) test(ctx, budget context.Context, source sources.Source, t trial.Test) error {
+	testCtx := budget
 	if t.OutlastsBudget {
-		budget = ctx
+		testCtx = ctx
 	}
-	o, err := r.runWithRetry(budget, t)
+	o, err := r.runWithRetry(testCtx, t)
 	if err != nil {
 		return err
 	}
 	if t.HasDrawnValues && !o.Began() && !o.Interrupted && !o.Lost() {
-		if len(r.subject.System.Settings)+len(r.subject.System.Sizes) == 0 {
+		culpritCtx := ctx
+		if len(r.subject.System.Settings) == 0 && len(r.subject.System.Sizes) == 0 {
 			// The system promises no value, so the failed start cannot be a violation.
-			ctx = budget
+			culpritCtx = testCtx
 		}
-		if err := r.findCulprit(ctx, o); err != nil {
+		if err := r.findCulprit(culpritCtx, o); err != nil {
 			return err
 		}
 	}
@@ -82,7 +87,8 @@ func (r *runner) execute(ctx context.Context, t trial.Test) (o *trial.Outcome, e
 	ctx, stopWatching := r.watchStall(ctx)
 	defer stopWatching()
 	result, err := t.Options().Run(ctx, t.Plan)
-	if err != nil && (result.Judgement == nil || result.Judgement.Status != harness.StatusInvalid) {
+	isInvalid := result.Judgement != nil && result.Judgement.Status == harness.StatusInvalid
+	if err != nil && !isInvalid {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.Plan.Seed, err)
 	}
 	if result.HasNewLimits {
@@ -117,6 +123,7 @@ func (r *runner) runWithRetry(ctx context.Context, t trial.Test) (*trial.Outcome
 		return nil, err
 	}
 	if second.Interrupted && !second.Decided() && second.Violation(nil) == nil {
+		// The second run was ended before it had a result, so the first one says more.
 		discard(second.Run.Dir)
 		return first, nil
 	}

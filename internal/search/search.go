@@ -221,10 +221,10 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	if err := s.ledger.tally.Absorb(&s.ledger.result, c.save()); err != nil {
 		return nil, err
 	}
-	failures := s.shrinker()
-	failures.shrinkAll(ctx)
-	failures.explainAll()
-	failures.replayAll(ctx)
+	shrinking := s.shrinker()
+	shrinking.shrinkAll(ctx)
+	shrinking.explainAll()
+	shrinking.replayAll(ctx)
 	for i, f := range s.ledger.result.Failures {
 		s.ledger.result.Failures[i].Release = OnRelease(ctx, harness.Directory(f.Run.Dir), s.options.Out)
 	}
@@ -300,8 +300,8 @@ func (s *search) concurrency() (least int, followsLoad bool) {
 		return s.options.Parallel, false
 	}
 	// The local load says nothing about nodes in pods, and a simulation never leaves its processor idle.
-	waitsHere := s.subject.Plan.Cluster != "kubernetes" && s.subject.Timing.WallClock
-	return concurrentTests(1), waitsHere
+	followsLoad = s.subject.Plan.Cluster != "kubernetes" && s.subject.Timing.WallClock
+	return concurrentTests(1), followsLoad
 }
 
 // open builds the system and creates the directory of the search.

@@ -38,6 +38,7 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		return o
 	}
 	faultless := subjecttest.Ran(t, "")
+	// The first result is the one that reports the kill.
 	faultless.Judgement.Results = faultless.Judgement.Results[1:]
 	undecided := func() *trial.Outcome {
 		return subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
@@ -130,8 +131,11 @@ func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.conclusion().conclude(false)
-	if s.ledger.result.Status != int(harness.StatusUnknown) || !files.Exists(suspect.Run.Dir) {
-		t.Errorf("got %+v, want unknown, with the run kept", s.ledger.result)
+	if got := harness.Status(s.ledger.result.Status); got != harness.StatusUnknown {
+		t.Errorf("the status is %s, want %s", got, harness.StatusUnknown)
+	}
+	if !files.Exists(suspect.Run.Dir) {
+		t.Error("the run of the suspect was removed, want it kept")
 	}
 }
 
@@ -148,8 +152,14 @@ func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 			}
 			s.ledger.record(subjecttest.Ran(t, "crash", invalid("exits")))
 			result, err := s.finish(t.Context(), ended)
-			if err != nil || result.Status != int(harness.StatusInvalid) || len(result.Notes) == 0 {
-				t.Errorf("after %v: got %+v and the error %v, want invalid with a note", ended, result, err)
+			if err != nil {
+				t.Fatalf("with a violation the error is %v, want none", err)
+			}
+			if got := harness.Status(result.Status); got != harness.StatusInvalid {
+				t.Errorf("the status is %s, want %s", got, harness.StatusInvalid)
+			}
+			if len(result.Notes) == 0 {
+				t.Error("the result has no notes, want one about the error")
 			}
 		})
 	}
@@ -165,13 +175,14 @@ func TestANodeThatASimulationHasLostCountsInAnInterruptedTest(t *testing.T) {
 			last.Interrupted = true
 			last.Judgement.Failures = []rundir.Problem{{Kind: rundir.HostLost}}
 			if status, headline := concluded(t, s, last); status != want {
-				t.Errorf("the headline is %q, want the status %s", headline, want)
+				t.Errorf("the status is %s (%s), want %s", status, headline, want)
 			}
 		})
 	}
 }
 
 func TestANamedFaultMustTakeEffect(t *testing.T) {
+	// Only a kill takes effect in the test that is recorded.
 	for named, want := range map[string]harness.Status{"kill": harness.StatusValid, "kill,clock": harness.StatusUnknown} {
 		t.Run(named, func(t *testing.T) {
 			plan := harness.DefaultPlan()
@@ -179,8 +190,8 @@ func TestANamedFaultMustTakeEffect(t *testing.T) {
 			s := calibrated(t, plan)
 			s.ledger.record(subjecttest.Ran(t, ""))
 			s.conclusion().conclude(false)
-			if s.ledger.result.Status != int(want) {
-				t.Errorf("the headline is %q, want the status %s", s.ledger.result.Headline, want)
+			if got := harness.Status(s.ledger.result.Status); got != want {
+				t.Errorf("the status is %s (%s), want %s", got, s.ledger.result.Headline, want)
 			}
 		})
 	}
@@ -188,9 +199,7 @@ func TestANamedFaultMustTakeEffect(t *testing.T) {
 
 func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
-	stops := 0
 	s.ledger.collects = true
-	s.ledger.stop = func() { stops++ }
 	var kept []bool
 	for _, o := range []*trial.Outcome{
 		subjecttest.Ran(t, ""),
@@ -208,13 +217,20 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 	if f := s.ledger.result.Failures; len(f) != 2 || f[0].Tests != 2 {
 		t.Errorf("the failures are %+v, want two, the first with 2 tests", f)
 	}
-	if stops > 0 {
-		t.Errorf("a search that collects failures was stopped %d times, want never", stops)
-	}
-	s.ledger.collects = false
-	s.ledger.record(subjecttest.Ran(t, "lost-write", invalid("linearizability")))
-	if stops != 1 {
-		t.Errorf("the search was stopped %d times after a violation, want once", stops)
+}
+
+func TestAViolationStopsASearchUnlessItCollectsFailures(t *testing.T) {
+	for collects, want := range map[bool]int{false: 1, true: 0} {
+		t.Run(fmt.Sprintf("collects=%v", collects), func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			stops := 0
+			s.ledger.collects = collects
+			s.ledger.stop = func() { stops++ }
+			s.ledger.record(subjecttest.Ran(t, "lost-write", invalid("linearizability")))
+			if stops != want {
+				t.Errorf("the search was stopped %d times, want %d", stops, want)
+			}
+		})
 	}
 }
 
@@ -251,9 +267,14 @@ func TestAnIgnoredViolationIsUndecidedAndNarrowsNothing(t *testing.T) {
 	other.Ignored = true
 	other.Plan.ValueSize = 1 << 20
 	s.ledger.record(other)
-	if len(s.ledger.result.Failures) > 0 || len(s.ledger.result.Undecided) != 1 || s.subject.System.MaxValueSize != 1<<20 {
-		t.Errorf("got %+v and values of %d bytes, want one undecided test and unchanged values",
-			s.ledger.result, s.subject.System.MaxValueSize)
+	if got := s.ledger.result.Failures; len(got) != 0 {
+		t.Errorf("the failures are %+v, want none", got)
+	}
+	if got := s.ledger.result.Undecided; len(got) != 1 {
+		t.Errorf("the undecided tests are %+v, want one", got)
+	}
+	if got := s.subject.System.MaxValueSize; got != 1<<20 {
+		t.Errorf("values have up to %d bytes, want %d as before", got, 1<<20)
 	}
 }
 
@@ -269,6 +290,7 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 		status := &histories.Status{Role: "leader"}
 		return []histories.Event{{Time: 400 * ms, Process: histories.Observer, Node: node, Status: status}}
 	}
+	// The fault lasts from 100 ms to 1 s. A want of 0 means that the cluster does not recover during it.
 	for name, c := range map[string]struct {
 		during []histories.Event
 		want   time.Duration
@@ -282,8 +304,11 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.TookEffect)}, c.during,
 				[]histories.Event{fault(time.Second, histories.Heal)}))
-			if got != c.want || recovered != (c.want > 0) {
-				t.Errorf("the longest outage is %s, and it has ended: %t, want %s", got, recovered, c.want)
+			if got != c.want {
+				t.Errorf("the longest outage is %s, want %s", got, c.want)
+			}
+			if want := c.want > 0; recovered != want {
+				t.Errorf("the cluster has recovered: %t, want %t", recovered, want)
 			}
 		})
 	}
@@ -306,8 +331,14 @@ func TestLinesThatDifferInNumbersHaveOneTemplate(t *testing.T) {
 	} {
 		template := templateOf(lines[0])
 		pattern := regexp.MustCompile(template)
-		if template != templateOf(lines[1]) || !pattern.MatchString(lines[1]) || pattern.MatchString(lines[2]) {
-			t.Errorf("%q has the template %q, want one that matches %q but not %q", lines[0], template, lines[1], lines[2])
+		if got := templateOf(lines[1]); got != template {
+			t.Errorf("%q has the template %q, want %q", lines[1], got, template)
+		}
+		if !pattern.MatchString(lines[1]) {
+			t.Errorf("%q does not match %q, want a match", template, lines[1])
+		}
+		if pattern.MatchString(lines[2]) {
+			t.Errorf("%q matches %q, want no match", template, lines[2])
 		}
 	}
 }
@@ -338,11 +369,19 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 		{Trigger: rare, Count: 1, Causes: causes},
 		{Trigger: schedule.Trigger{Log: "sent.+heartbeat"}, Count: 50, Causes: causes},
 	}
-	if got := c.events(); !reflect.DeepEqual(got, want) || c.Snapshots != 1 {
-		t.Errorf("got %+v and %d snapshots, want %+v and 1", got, c.Snapshots, want)
+	if got := c.events(); !reflect.DeepEqual(got, want) {
+		t.Errorf("the events are %+v, want %+v", got, want)
 	}
+	if c.Snapshots != 1 {
+		t.Errorf("%d snapshots were counted, want 1", c.Snapshots)
+	}
+}
 
-	o.Run.Logs = nil
+func TestAnEventCountsAsMoreFrequentAfterAStepHasWaitedForItInVain(t *testing.T) {
+	rare := schedule.Trigger{Log: "installing.+snapshot"}
+	c := newEventCounter()
+	c.triggers[rare] = &frequency{count: 1, causes: [][]string{{"kill"}}}
+	o := subjecttest.Ran(t, "")
 	o.Faults.Steps = []schedule.Step{{When: &rare}}
 	o.Run.History = []histories.Event{{Fault: &histories.Fault{ID: 1, Phase: histories.Missed}}}
 	c.add(o, observe(o, nil), time.Second)
@@ -354,7 +393,9 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 func TestALineHasTheFewestCausesThatWereSeenAndAStartIsNone(t *testing.T) {
 	// Each node logs the line once when it starts.
 	f := frequency{calm: subject.CalibrationNodes}
+	// The start of five nodes explains five lines.
 	f.addCause([]string{"pause"}, 5, 5)
+	// A kill alone replaces the first of these causes, and makes the third redundant.
 	f.addCause([]string{"clock", "kill"}, 6, 5)
 	f.addCause([]string{"kill"}, 4, 3)
 	f.addCause([]string{"kill", "packet"}, 9, 3)

@@ -35,7 +35,7 @@ type shrinker struct {
 // shrinkConfidence is lower than the default of "checker shrink", since a search has little time for many cases.
 const shrinkConfidence = 0.75
 
-// At least one part in variantsShare of the time for a failure remains for its variants.
+// variantsShare divides the time for a failure. Shrinking leaves at least one of these parts to the variants.
 const variantsShare = 4
 
 // shrinkAll repeats and shrinks the failures, each in an equal part of the time that is left. A failure that does not
@@ -66,9 +66,9 @@ func (s *shrinker) shrinkAll(ctx context.Context) {
 			options.Parallel = 1
 		}
 		varying, cancel := context.WithTimeout(ctx, budget)
-		first := f.Run.Dir
+		original := f.Run.Dir
 		f.Repeated = s.shrink(ctx, f, options)
-		made := s.runsBeside(first)
+		made := s.runsBeside(original)
 		s.compareShrunk(f, made)
 		for _, dir := range made {
 			if dir != f.Run.Dir {
@@ -81,7 +81,8 @@ func (s *shrinker) shrinkAll(ctx context.Context) {
 	}
 }
 
-// runsBeside returns the directories of the runs that shrinking has made of a test.
+// runsBeside returns the directories of the runs that shrinking has made of a test, whose original run is in
+// first. It omits the runs that the result needs as examples of known findings.
 func (s *shrinker) runsBeside(first string) (dirs []string) {
 	// After an error the runs are merely neither compared nor removed.
 	others, _ := os.ReadDir(filepath.Dir(first))
@@ -90,8 +91,8 @@ func (s *shrinker) runsBeside(first string) (dirs []string) {
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
 		isKept := dir == first || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
 		// A name that is not a time gives the zero time, so its directory counts as older than the search.
-		made, _ := harness.DirectoryTime(other.Name())
-		isFromThisSearch := !made.Before(s.subject.Started.Truncate(time.Second))
+		createdAt, _ := harness.DirectoryTime(other.Name())
+		isFromThisSearch := !createdAt.Before(s.subject.Started.Truncate(time.Second))
 		if isFromThisSearch && !isKept {
 			dirs = append(dirs, dir)
 		}

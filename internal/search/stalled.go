@@ -25,8 +25,8 @@ const (
 	// A test in virtual time has stalled if it has taken twice as long as any other, and minVirtualStall at least. Its
 	// time hardly advances while the nodes exchange messages in an endless loop.
 	minVirtualStall = 10 * time.Second
-	// maxProof is how long a test that has stalled may continue after the budget. It is enough for the default of
-	// --serve-within, and for the recovery after it.
+	// maxProof is how long a test that has stalled may continue after the budget, to prove that its cluster is stuck. It
+	// is enough for the default of --serve-within, and for the recovery after it.
 	maxProof = 45 * time.Second
 	// maxVirtualStall is when a simulation that has stalled is given up within the budget. It would otherwise keep its
 	// processor, and a search for a number of tests would never end.
@@ -70,12 +70,14 @@ func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() boo
 		}
 		if budget.Err() != nil {
 			// Only a stalled test may go on, and only if the time is up, and not because the search was stopped.
-			if !stalled || r.subject.Left() > 0 || wait.Closed(r.stopped) {
+			wasStopped := r.subject.Left() > 0 || wait.Closed(r.stopped)
+			if !stalled || wasStopped {
 				return nil
 			}
 			if r.subject.Left() < -maxProof {
 				return trial.ErrStuck
 			}
+			// The channel of the budget is closed, so waiting for it again would make this loop spin.
 			ended = r.stopped
 		}
 		select {

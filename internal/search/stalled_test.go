@@ -25,13 +25,16 @@ func startedSearch(cluster string, budget time.Duration) *search {
 func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 	const budget, never = time.Minute, time.Hour
 	// The cases give the times at which the cluster stalls and recovers, the search stops, and the test must end.
-	for name, c := range map[string]struct{ stalls, recovers, stopped, want time.Duration }{
-		"it serves":           {never, never, never, budget},
-		"it has just paused":  {budget - time.Second, never, never, budget},
-		"it stays stuck":      {budget / 2, never, never, budget + maxProof},
-		"it recovers":         {budget / 2, budget + 5*time.Second, never, budget + 5*time.Second},
-		"the search ends":     {budget / 2, never, budget + 9*time.Second, budget + 9*time.Second},
-		"it ends before then": {budget / 2, never, budget - 9*time.Second, budget - 9*time.Second},
+	for name, c := range map[string]struct {
+		stalls, recovers, stopped, want time.Duration
+		isStuck                         bool
+	}{
+		"it serves":           {never, never, never, budget, false},
+		"it has just paused":  {budget - time.Second, never, never, budget, false},
+		"it stays stuck":      {budget / 2, never, never, budget + maxProof, true},
+		"it recovers":         {budget / 2, budget + 5*time.Second, never, budget + 5*time.Second, false},
+		"the search ends":     {budget / 2, never, budget + 9*time.Second, budget + 9*time.Second, false},
+		"it ends before then": {budget / 2, never, budget - 9*time.Second, budget - 9*time.Second, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -50,8 +53,8 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 					counted = max(counted, s.runner.testers.stalled.Load())
 				}
 				done()
-				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != (name == "it stays stuck") {
-					t.Errorf("stuck is %t, want %t", stuck, !stuck)
+				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != c.isStuck {
+					t.Errorf("stuck is %t, want %t", stuck, c.isStuck)
 				}
 				if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
 					t.Errorf("the test ended after %s, want %s", took, c.want)
@@ -78,8 +81,11 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 				running, done := s.runner.watchStall(ctx)
 				<-running.Done()
 				done()
-				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != want || (s.subject.Left() < 0) != want {
-					t.Errorf("after tests of up to %s: stuck is %t with %s left, want %t", longest, stuck, s.subject.Left(), want)
+				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != want {
+					t.Errorf("stuck is %t, want %t", stuck, want)
+				}
+				if left := s.subject.Left(); (left < 0) != want {
+					t.Errorf("the test ended with %s left, want it to outlast the budget: %t", left, want)
 				}
 			})
 		})
@@ -87,6 +93,7 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 }
 
 func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
+	// A test is given up after maxVirtualStall, but not before it has taken twice as long as the longest other one.
 	for longest, want := range map[time.Duration]time.Duration{time.Second: maxVirtualStall, time.Hour: 2 * time.Hour} {
 		t.Run(fmt.Sprintf("longest=%v", longest), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -96,9 +103,11 @@ func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 				<-running.Done()
 				done()
 				took := time.Since(s.subject.Started)
-				if !errors.Is(context.Cause(running), trial.ErrStuck) || took.Round(time.Second) != want {
-					t.Errorf("after tests of up to %s: got %v after %s, want it stuck after %s",
-						longest, context.Cause(running), took, want)
+				if cause := context.Cause(running); !errors.Is(cause, trial.ErrStuck) {
+					t.Errorf("the test ended with %v, want %v", cause, trial.ErrStuck)
+				}
+				if took.Round(time.Second) != want {
+					t.Errorf("the test ended after %s, want %s", took, want)
 				}
 			})
 		})
@@ -119,9 +128,11 @@ func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 			last.Run.Command = command
 			s.ledger.record(last)
 			isNamed := strings.Contains(strings.Join(s.ledger.tally.Warnings(), ""), command)
-			if got := s.ledger.tally.Verdict(); got.Status != want || isNamed != stuck {
-				t.Errorf("stuck is %t: got %v and the warnings %q, want %s, and the command only if stuck",
-					stuck, got, s.ledger.tally.Warnings(), want)
+			if got := s.ledger.tally.Verdict(); got.Status != want {
+				t.Errorf("the verdict is %v, want %s", got, want)
+			}
+			if isNamed != stuck {
+				t.Errorf("the warnings are %q, want the command in them: %t", s.ledger.tally.Warnings(), stuck)
 			}
 		})
 	}

@@ -33,8 +33,9 @@ func (r *runner) testSizes(ctx context.Context) error {
 func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	r.ledger.mu.Lock()
 	usual := r.subject.CalibrationPlan()
-	hasWorkedWithSettings := r.ledger.reach.worksWith(o.Plan.Nodes) && len(r.subject.System.Settings) > 0
-	isSizePromised := slices.Contains(r.subject.System.Sizes, o.Plan.Nodes) || hasWorkedWithSettings
+	// If the size has worked before, it fails only together with the settings, and the system has promised those.
+	failsWithSettings := r.ledger.reach.worksWith(o.Plan.Nodes) && len(r.subject.System.Settings) > 0
+	isSizePromised := slices.Contains(r.subject.System.Sizes, o.Plan.Nodes) || failsWithSettings
 	r.ledger.mu.Unlock()
 	usual.Seed = o.Plan.Seed
 	usual.ReadyLimit = o.Plan.ReadyLimit
@@ -46,6 +47,10 @@ func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	withGroups.Groups = o.Plan.Groups
 
 	first, err := r.firstThatStarts(ctx, &withGroups, &withSize, &withSettings, &usual)
+	if err != nil {
+		return err
+	}
+	// The value to blame is the one that was reset last. If the test's own values start, or none do, there is none.
 	switch {
 	case first == &withSize:
 		o.Culprit = trial.GroupsCulprit
@@ -56,7 +61,7 @@ func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	case first == &usual:
 		return r.testStart(ctx, withSettings)
 	}
-	return err
+	return nil
 }
 
 // startValues are what decides whether a cluster without faults starts.
@@ -69,7 +74,7 @@ type startValues struct {
 // ended. The result for the same values is remembered, so they are tried only once.
 func (r *runner) firstThatStarts(ctx context.Context, plans ...*harness.Plan) (*harness.Plan, error) {
 	for _, plan := range plans {
-		values := startValues{trial.ValuesOf(plan), plan.Groups}
+		values := startValues{sizeAndSettings: trial.ValuesOf(plan), groups: plan.Groups}
 		r.ledger.mu.Lock()
 		starts, known := r.ledger.reach.starts[values]
 		r.ledger.mu.Unlock()
@@ -97,17 +102,17 @@ func (r *runner) firstThatStarts(ctx context.Context, plans ...*harness.Plan) (*
 // startPatience multiplies the time that a cluster has to start, because a failed start test accuses the system.
 const startPatience = 2
 
-// testStart starts a cluster without faults, and records a failure if it does not start twice. The same values are
-// tested only once.
+// testStart starts a cluster without faults, and records a failure if it does not start. In real time it gets a
+// second attempt. The same values are tested only once.
 func (r *runner) testStart(ctx context.Context, plan harness.Plan) error {
 	if _, isTested := r.startTests.LoadOrStore(trial.ValuesOf(&plan), true); isTested {
 		return nil
 	}
-	first := trial.Test{Plan: plan, Role: trial.StartTest}
+	t := trial.Test{Plan: plan, Role: trial.StartTest}
 	if !r.subject.Set[plankey.ReadyLimit] {
-		first.Plan.ReadyLimit *= startPatience
+		t.Plan.ReadyLimit *= startPatience
 	}
-	o, err := r.runWithRetry(ctx, first)
+	o, err := r.runWithRetry(ctx, t)
 	if err != nil {
 		return err
 	}

@@ -53,10 +53,15 @@ func eachLine(path string, do func(line string, offset int64)) {
 	defer func() { _ = file.Close() }()
 	lines := bufio.NewReader(io.LimitReader(file, maxLogBytes))
 	var offset int64
-	for err == nil {
-		var line string
-		line, err = lines.ReadString('\n')
-		do(strings.TrimRight(line, "\r\n"), offset)
+	for {
+		line, err := lines.ReadString('\n')
+		// The last line may lack its line end, and then comes together with io.EOF.
+		if line != "" {
+			do(strings.TrimRight(line, "\r\n"), offset)
+		}
+		if err != nil {
+			return
+		}
 		offset += int64(len(line))
 	}
 }

@@ -63,7 +63,8 @@ func (t *testers) replacements() int64 {
 	return min(stalled, int64(t.least))
 }
 
-// noteStall records whether a test had stalled before, and whether it has now. It is safe for concurrent use.
+// noteStall updates the number of stalled tests. before and now say whether a test was stalled at its previous call,
+// and whether it is at this one. It is safe for concurrent use.
 func (t *testers) noteStall(before, now bool) {
 	switch {
 	case now && !before:
@@ -73,7 +74,8 @@ func (t *testers) noteStall(before, now bool) {
 	}
 }
 
-// awaitRoom is like [testers.await] for a test that must not disturb the calibration, which runs beside it.
+// awaitRoom is like [testers.await] for a test that must not disturb the calibration, which runs beside it. It
+// admits a test only if the load allows one, so it reports false at once if the load is not measured.
 func (t *testers) awaitRoom(ctx context.Context) bool {
 	for t.load != nil && wait.Sleep(ctx, t.load.untilDue()) {
 		if t.load.hasRoom() {

@@ -52,10 +52,14 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		start                   time.Duration
 		want, besideCalibration int64
 	}{
-		"tests that mostly wait":  {machine{share: 0.03}, 0, 31, 31},
+		// Tests begin until they use more than spareShare of the processors, which takes 31 of them.
+		"tests that mostly wait": {machine{share: 0.03}, 0, 31, 31},
+		// The load is measured twice in five seconds. Beside the calibration, the two fixed places are not used.
 		"tests that start slowly": {machine{share: 0.03}, 32 * time.Second, 4, 2},
-		"tests that compute":      {machine{share: 0.9}, 0, 2, 1},
-		"tests that need memory":  {machine{memory: memoryPerTest}, 0, 4, 4},
+		// One test uses up the spare time.
+		"tests that compute": {machine{share: 0.9}, 0, 2, 1},
+		// Two thirds of the memory for twelve tests are reserved.
+		"tests that need memory": {machine{memory: memoryPerTest}, 0, 4, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, calibrating := range []bool{false, true} {
@@ -94,6 +98,7 @@ func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 }
 
 func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
+	// Two tests run in any case, and at most as many again replace stalled ones.
 	for _, c := range []struct {
 		stalled, want int64
 		isFixed       bool
@@ -121,22 +126,23 @@ func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
 }
 
 func TestAnIdleMomentOfAnOverloadedMachineAdmitsNoTest(t *testing.T) {
-	const busyTime = 10 * time.Second
+	const busyPeriod = 10 * time.Second
 	for _, c := range []struct {
 		late, idle time.Duration
 		want       bool
 	}{
-		{late: busyTime / 10, idle: time.Second, want: true},
-		{late: busyTime / 2, idle: time.Second, want: false},
-		{late: busyTime / 2, idle: latePeriod, want: true},
+		{late: busyPeriod / 10, idle: time.Second, want: true},
+		{late: busyPeriod / 2, idle: time.Second, want: false},
+		{late: busyPeriod / 2, idle: latePeriod, want: true},
 	} {
 		t.Run(fmt.Sprintf("late=%v,idle=%v", c.late, c.idle), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var late time.Duration
 				m := machine{testers: newTesters(2)}
 				load := newLoad(m.busy, func() time.Duration { return late }, m.available, 0)
-				time.Sleep(busyTime)
+				time.Sleep(busyPeriod)
 				late = c.late
+				// This measurement only adds the late timers to the average.
 				load.hasRoom()
 				time.Sleep(c.idle)
 				if got := load.hasRoom(); got != c.want {

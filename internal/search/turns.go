@@ -29,14 +29,17 @@ type turn struct {
 	isDue func(round, begun int) bool
 	// elections is the duration of a test in election times. In real time a test does not begin if the budget would end
 	// first.
-	elections time.Duration
+	elections int
 
 	// begun counts the tests that this turn has started.
 	begun int
 }
 
 // The scripts of rules and of cells last about this many election times.
-const ruleElections, cellElections = 6, 12
+const (
+	ruleElections = 6
+	cellElections = 12
+)
 
 // phases is the table of the sources of a calibrated search, with their order and their shares.
 func (d *driver) phases() []phase {
@@ -93,13 +96,13 @@ func oneIn(n int) func(round, begun int) bool {
 // afterRounds makes a turn due when a number of rounds has passed since it last was, also across phases. While the
 // distance is 0, the turn is not due.
 func afterRounds(distance func() int) func(round, begun int) bool {
-	passed := 0
+	elapsed := 0
 	return func(int, int) bool {
-		passed++
-		if wanted := distance(); wanted == 0 || passed < wanted {
+		elapsed++
+		if wanted := distance(); wanted == 0 || elapsed < wanted {
 			return false
 		}
-		passed = 0
+		elapsed = 0
 		return true
 	}
 }
@@ -129,10 +132,12 @@ func (d *driver) lifecycleDistance(pass int) int {
 	return min(pass, testsPerLifecycle)
 }
 
-// After its first pass, a series of disk errors only tries other habits, so it gets a test after this many others.
+// testsPerRepeatedDiskError is the number of rounds between two tests of disk errors after their first pass. These
+// tests only vary earlier ones, so they can be rare.
 const testsPerRepeatedDiskError = 10
 
-// diskErrorDistance returns the rounds between the tests of disk errors in a pass.
+// diskErrorDistance returns the rounds between the tests of disk errors in a pass. The passes count from 1, and
+// for pass 0 no test is due.
 func (d *driver) diskErrorDistance(pass int) int {
 	switch pass {
 	case 0:
@@ -146,9 +151,11 @@ func (d *driver) diskErrorDistance(pass int) int {
 
 // The rules could take all of a short budget, so their share grows with it.
 const (
-	// The first drawn tests have what no script has, such as watches and a large state.
+	// The number of rules between two drawn tests begins at firstRulesPerDrawnTest, and grows by as much each time. It
+	// begins low because drawn tests have what no script has, such as watches and a large state.
 	firstRulesPerDrawnTest = 3
-	maxRulesPerDrawnTest   = 12
+	// maxRulesPerDrawnTest bounds that number, however long the budget is.
+	maxRulesPerDrawnTest = 12
 	// For each budgetPerRule of the budget, one rule begins between two drawn tests.
 	budgetPerRule = 5 * time.Second
 	// For each budgetPerEarlyRule, one rule begins during the calibration, when its duration is still unknown.

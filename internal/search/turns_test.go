@@ -17,11 +17,11 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// A fakeSource proposes a limited number of tests. For each one it appends its letter to order.
+// A fakeSource proposes a limited number of tests. For each one it appends its name to order.
 type fakeSource struct {
-	letter string
-	left   int
-	order  *[]string
+	name  string
+	left  int
+	order *[]string
 
 	observed, reported int
 }
@@ -31,7 +31,7 @@ func (f *fakeSource) Next() (*trial.Test, error) {
 		return nil, nil
 	}
 	f.left--
-	*f.order = append(*f.order, f.letter)
+	*f.order = append(*f.order, f.name)
 	return new(trial.Test), nil
 }
 
@@ -48,32 +48,46 @@ func withoutCluster(t *testing.T, s *search) *driver {
 	s.driver.test = func(_, _ context.Context, source sources.Source, test trial.Test) error {
 		o := subjecttest.Ran(t, "")
 		o.Test = test
-		s.ledger.ask(func() bool { return source.Observe(o) == sources.Count })
+		s.ledger.mu.Lock()
+		defer s.ledger.mu.Unlock()
+		source.Observe(o)
 		return nil
 	}
 	return s.driver
 }
 
-func TestAFollowerGetsItsShareAndALeaderTakesOverFromAnEmptyOne(t *testing.T) {
+func TestEachSourceStartsATestWhenItsTurnIsDueAndItHasOne(t *testing.T) {
 	var order []string
-	first := &fakeSource{letter: "a", left: 2, order: &order}
-	second := &fakeSource{letter: "b", left: 4, order: &order}
-	follower := &fakeSource{letter: "c", left: 9, order: &order}
+	preferred := &fakeSource{name: "preferred", left: 2, order: &order}
+	fallback := &fakeSource{name: "fallback", left: 4, order: &order}
+	extra := &fakeSource{name: "extra", left: 9, order: &order}
 	p := phase{
 		continues: func(int) bool { return true },
-		leaders:   []turn{{source: first, isDue: oneIn(2)}, {source: second, isDue: always}},
-		followers: []turn{{source: follower, isDue: afterRounds(func() int { return 3 })}},
+		leaders:   []turn{{source: preferred, isDue: oneIn(2)}, {source: fallback, isDue: always}},
+		followers: []turn{{source: extra, isDue: afterRounds(func() int { return 3 })}},
 	}
 	d := withoutCluster(t, calibrated(t, harness.DefaultPlan()))
+	// The phase is given twice, to show that a source reports only once even if several phases have it.
 	if err := d.run(t.Context(), t.Context(), p, p); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := strings.Join(order, ""), "babcabbc"; got != want {
-		t.Errorf("the sources had the turns %s, want %s", got, want)
+	// Each line is a round. The preferred source is due in every second one, and the extra source in every third.
+	want := []string{
+		"fallback",
+		"preferred",
+		"fallback", "extra",
+		"preferred",
+		"fallback",
+		"fallback", "extra", // The preferred source is due, but has no test left.
 	}
-	if follower.observed != 2 || follower.reported != 1 {
-		t.Errorf("the follower has observed %d tests and reported %d times, want 2 and 1",
-			follower.observed, follower.reported)
+	if !slices.Equal(order, want) {
+		t.Errorf("the sources had the turns %q, want %q", order, want)
+	}
+	if extra.observed != 2 {
+		t.Errorf("the extra source has observed %d tests, want 2", extra.observed)
+	}
+	if extra.reported != 1 {
+		t.Errorf("the extra source has reported %d times, want once", extra.reported)
 	}
 }
 
@@ -108,13 +122,15 @@ func TestTheDrawnTestsBetweenTheRulesBecomeRarer(t *testing.T) {
 			rounds = append(rounds, round)
 		}
 	}
+	// The distance grows by firstRulesPerDrawnTest until it reaches maxRulesPerDrawnTest.
 	if want := []int{0, 3, 9, 18, 30, 42}; !slices.Equal(rounds, want) {
 		t.Errorf("drawn tests follow the rules %v, want %v", rounds, want)
 	}
 }
 
 func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
-	for isOver, want := range map[bool]string{true: "the budget was too short for 2 rules: ", false: ""} {
+	note := "the budget was too short for 2 rules: " + rules.All[0].Name + " " + rules.All[1].Name
+	for isOver, want := range map[bool]string{true: note, false: ""} {
 		t.Run(fmt.Sprintf("isOver=%v", isOver), func(t *testing.T) {
 			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
 			of.OnlyRules = rules.All[:2]
@@ -124,7 +140,6 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 			if isOver {
 				of.Budget = 0
 				expire()
-				want += rules.All[0].Name + " " + rules.All[1].Name
 			}
 			s.driver.rules.EndCalibration(true, true)
 			s.estimateRules()
@@ -139,8 +154,11 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 				t.Errorf("the notes are %q, want %q", got, want)
 			}
 			estimate := strings.Join(strings.Fields(out.String()), " ")
-			if !strings.Contains(estimate, "will take about") || strings.Contains(estimate, "the budget may end") != isOver {
-				t.Errorf("the estimate is %q, want a time, and a warning only without enough budget", estimate)
+			if !strings.Contains(estimate, "will take about") {
+				t.Errorf("the estimate is %q, want a time in it", estimate)
+			}
+			if strings.Contains(estimate, "the budget may end") != isOver {
+				t.Errorf("the estimate is %q, want a warning about the budget: %t", estimate, isOver)
 			}
 		})
 	}

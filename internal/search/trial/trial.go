@@ -32,7 +32,7 @@ type Test struct {
 type Role int
 
 const (
-	// Drawn is the role of every test that looks for a bug.
+	// Drawn is the role of every test that looks for a bug, whether its faults are drawn or come from a script.
 	Drawn Role = iota
 	// Calibration measures the system.
 	Calibration
@@ -74,7 +74,8 @@ func (t *Test) Options() harness.RunOptions {
 // SnapshotSetting matches the names of the settings that decide how often a system takes snapshots.
 var SnapshotSetting = lazy.Compile(`(?i)snap|compact|keep|retain|trail`)
 
-// LowersSnapshots reports whether the test has a setting that makes snapshots frequent.
+// LowersSnapshots reports whether the test has a setting that [SnapshotSetting] matches. It does not look at the
+// value, but assumes that such a setting is there to make snapshots frequent.
 func (t *Test) LowersSnapshots() bool {
 	return slices.ContainsFunc(t.Plan.Settings, SnapshotSetting.MatchString)
 }

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -39,6 +38,8 @@ func (o *Outcome) Decided() bool {
 // situation. That is true for a test that has passed, has a violation or was spoiled by the harness. It is also true
 // for an undecided test that was stuck, has a warning or a known finding, or keeps the search from being valid.
 func (o *Outcome) AffectsResult() bool {
+	// Unlike [Outcome.Decided], this waives nothing. Otherwise a script whose faults had no effect would count as a
+	// passed test, although it has missed its situation.
 	test := tally.Classify(o.Judgement)
 	// The warnings of an interrupted test do not count.
 	hasWarning := len(test.Warnings) > 0 && !o.Interrupted
@@ -82,7 +83,9 @@ func ViolationTime(o *Outcome) time.Duration {
 	at := time.Duration(math.MaxInt64)
 	for _, v := range checkers.Conflicts(o.Judgement.Results...) {
 		// A time of zero means that the checker does not know the time.
-		at = min(at, cmp.Or(v.At, at))
+		if v.At != 0 {
+			at = min(at, v.At)
+		}
 	}
 	return at
 }
