@@ -56,7 +56,9 @@ func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
 	failed := o.HasFailed()
 	reach := script.ReachIn(o.Run.History)
 	if failed {
-		reach = script.ReachAt(o.Run.History, trial.ViolationTime(o), true)
+		// Only what happened before the violation can have caused it.
+		const mayHaveSnapshots = true
+		reach = script.ReachAt(o.Run.History, trial.ViolationTime(o), mayHaveSnapshots)
 	}
 	switch {
 	case failed && reach.Why == "":

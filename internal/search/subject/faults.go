@@ -54,6 +54,7 @@ func (s *Subject) Works(fault schedule.Fault, params schedule.Params) bool {
 func (s *Subject) Support(fault schedule.Fault, params schedule.Params) schedule.Support {
 	about := fault.About()
 	support := s.survey().Support(about, params)
+	// A missing claim takes precedence over a lack of the machine or the cluster, because another one would not help.
 	if support.Lack != faultspec.SystemLacks && !s.claims(&about, params) {
 		why := "the system " + phases.LacksData
 		if s.Plan.System == "maelstrom" {
@@ -90,15 +91,15 @@ func (s *Subject) worksCached(fault schedule.Fault, params schedule.Params) bool
 }
 
 // claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the
-// end of a process, unless the user asks for such a fault by its name or its group.
+// end of a process or about its disk, unless the user asks for such a fault by its name or its group.
 func (s *Subject) claims(about *schedule.About, params schedule.Params) bool {
 	mayEnd := about.MayEnd != nil && about.MayEnd(params)
 	hitsDisk := slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
-	ends := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
+	needsData := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
 	asked := s.Set[plankey.Nemesis] && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})
-	return s.Described.Durable || !ends || asked
+	return s.Described.Durable || !needsData || asked
 }
 
 // Survivable returns the entries of --nemesis that a run can be given, because a run demands that each entry takes

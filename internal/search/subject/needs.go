@@ -30,7 +30,7 @@ func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 // supportOfFaults says whether all faults in the script of a rule work. If several do not, it prefers to name one that
 // the system lacks, because another machine or cluster would not help then.
 func (s *Subject) supportOfFaults(rule rules.Rule) schedule.Support {
-	first := schedule.Support{Works: true}
+	firstLack := schedule.Support{Works: true}
 	for _, step := range rule.Faults() {
 		fault := builtIn(step.Fault)
 		support := s.Support(fault, fault.About().WithDefaults(step.Params))
@@ -39,12 +39,13 @@ func (s *Subject) supportOfFaults(rule rules.Rule) schedule.Support {
 			continue
 		case support.Lack == faultspec.SystemLacks:
 			return support
-		case first.Works:
-			first = support
-			first.Why = fmt.Sprintf("it needs the fault %s: %s", s.lackingKind(fault, step.Params), support.Why)
+		case firstLack.Works:
+			firstLack = support
+			needed := s.describeUnsupported(fault, step.Params)
+			firstLack.Why = fmt.Sprintf("it needs the fault %s: %s", needed, support.Why)
 		}
 	}
-	return first
+	return firstLack
 }
 
 // sizeFor returns the first of the rule's cluster sizes that this search can start. If it can start none, sizeFor
@@ -72,9 +73,9 @@ func (s *Subject) supportOfSize(rule rules.Rule, size int) schedule.Support {
 	return schedule.Support{Works: true}
 }
 
-// lackingKind describes a fault that does not work with the given parameters. If the fault works with its defaults, the
-// description includes the parameter that it cannot take, in the form "FAULT with NAME=VALUE".
-func (s *Subject) lackingKind(fault schedule.Fault, params map[string]string) string {
+// describeUnsupported names a fault that does not work with the given parameters. If the fault works with its defaults,
+// the description includes the parameter that it cannot take, in the form "FAULT with NAME=VALUE".
+func (s *Subject) describeUnsupported(fault schedule.Fault, params map[string]string) string {
 	about := fault.About()
 	if !s.Works(fault, about.WithDefaults(nil)) {
 		return about.Name

@@ -13,7 +13,7 @@ const (
 	// CalibrationNodes is the size of the smallest cluster that can lose a node.
 	CalibrationNodes = 3
 	// calibrationClients gives each of the CalibrationNodes three clients.
-	calibrationClients = 9
+	calibrationClients = 3 * CalibrationNodes
 	// calibrationLength is how long the clients of the calibration run.
 	calibrationLength = 1500 * time.Millisecond
 )
@@ -50,6 +50,7 @@ func (s *Subject) CalibrationPlan() harness.Plan {
 	resized := plan
 	resized.Nodes = s.calibrationSize()
 	if resized.Validate() != nil {
+		// Another value of the plan rules out this size, so the calibration keeps the nodes of the plan.
 		return plan
 	}
 	return resized
@@ -82,6 +83,7 @@ func (s *Subject) calibrationSize() int {
 func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	election := s.System.ElectionOf(seed).Round(time.Millisecond)
 	plan := s.Plan
+	// Three elections between faults leave the cluster time to replace its leader and to serve clients again.
 	plan.NemesisInterval = 3 * election
 	plan.NemesisOverlap = 1
 	if !s.Set[plankey.Nodes] {

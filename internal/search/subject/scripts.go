@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	// minScriptElection is the shortest election during which a script can make several moves, and minTimedElection
-	// the shortest one in which a real fault fits between two messages.
+	// minScriptElection is the shortest election during which a script can make several moves.
 	minScriptElection = 250 * time.Millisecond
-	minTimedElection  = 500 * time.Millisecond
+	// minTimedElection is the shortest election in which a real fault fits between two messages.
+	minTimedElection = 500 * time.Millisecond
 	// MinThreshold is the number of entries at which a script aims when it lowers a threshold. With fewer, a node would
 	// take a snapshot for nearly every entry, and would hardly use its log.
 	MinThreshold = 5
@@ -119,9 +119,9 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
 	reset := moves.Reset.Step()
 	partition := builtIn(reset.Fault)
-	resets := s.Works(partition, partition.About().WithDefaults(reset.Params))
+	canReset := s.Works(partition, partition.About().WithDefaults(reset.Params))
 	t = trial.Test{Role: trial.Drawn}
-	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, resets)
+	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, canReset)
 	t.Faults.Script.May = sequels
 	t.Plan = plan
 	if err := t.Options().Validate(plan); err != nil {
@@ -184,12 +184,12 @@ func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value 
 	return value, election
 }
 
-// LowThreshold returns the positive number among the values that is nearest to [MinThreshold], or else the shortest
-// duration, or "" if there is neither.
+// LowThreshold returns the positive value that is nearest to [MinThreshold], or "" if there is none. A duration counts
+// as its number of nanoseconds, so among durations the shortest one wins.
 func LowThreshold(values []string) (best string) {
 	var bestDistance int64
 	for _, value := range values {
-		// Both functions return 0 for another kind of value.
+		// The errors are not needed, because both functions return 0 for another kind of value.
 		number, _ := strconv.ParseInt(value, 10, 64)
 		duration, _ := time.ParseDuration(value)
 		size := cmp.Or(number, int64(duration))

@@ -15,6 +15,8 @@ func TestAScriptGetsTheSettingsThatSuitIt(t *testing.T) {
 		{Name: "snapshot-every", Values: []string{"0", "100", "10", "1"}},
 		{Name: "batch", Values: []string{"64", "1"}},
 	}}
+	// An election of 50ms is below minScriptElection, 10 is the nearest value to MinThreshold, and the rule does not ask
+	// for small batches.
 	settings, election := scriptSettings(rules.Rule{Snapshots: true}, system)
 	if want := []string{"election-timeout=300ms", "snapshot-every=10"}; !slices.Equal(settings, want) {
 		t.Errorf("the settings are %q, want %q", settings, want)

@@ -55,6 +55,7 @@ type Subject struct {
 	Described harness.Description
 	// System is the space from which tests are drawn.
 	System explore.System
+	// Timing has the parameters for the kind of time in which the tests run.
 	Timing Timing
 	// Calibration is nil until the system has been measured.
 	Calibration *reports.Calibration
@@ -128,7 +129,7 @@ func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
 	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
 	// A start or a recovery may take many times as long as an election, a slow operation or the measured start.
 	limit := max(MinLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
-	limit *= s.Timing.patience
+	limit *= time.Duration(s.Timing.limitFactor)
 	if !s.Set[plankey.RecoveryLimit] {
 		s.Plan.RecoveryLimit = limit
 	}
@@ -140,8 +141,9 @@ func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
 // NextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
 // random number so that searches with similar seeds share no tests.
 func (s *Subject) NextSeed() uint64 {
+	const firstSeedBound = 1 << 31
 	s.DrawnTests++
-	first := rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1 << 31)
+	first := rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(firstSeedBound)
 	return first + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
 }
 
@@ -153,8 +155,10 @@ func ChangedKeys(plan harness.Plan) plankey.Set {
 	changed := make(plankey.Set)
 	usual := reflect.ValueOf(harness.DefaultPlan())
 	for field, value := range reflect.ValueOf(plan).Fields() {
+		// The values are compared as text, so that a nil list equals an empty one.
 		changed[plankey.OfField(field)] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
 	}
+	// The default workload depends on the other values of the plan.
 	changed[plankey.Workload] = plan.Workload != plan.DefaultWorkload()
 	return changed
 }

@@ -53,8 +53,14 @@ func TestARuleSaysWhoLacksWhatForIt(t *testing.T) {
 			s.Described.Survey["n1"] = slices.Concat(c.missing, s.Described.Survey["n1"])
 			rule, _ := rules.Named(c.rule)
 			got := s.SupportOfRule(rule)
-			if got.Lack != c.lack || !strings.Contains(got.Why, c.says) || got.Works != (c.lack == "") {
-				t.Errorf("the support of the rule is %+v, want the lack %q and a reason with %q", got, c.lack, c.says)
+			if want := c.lack == ""; got.Works != want {
+				t.Errorf("the rule works: %t, want %t", got.Works, want)
+			}
+			if got.Lack != c.lack {
+				t.Errorf("the lack is %q, want %q", got.Lack, c.lack)
+			}
+			if !strings.Contains(got.Why, c.says) {
+				t.Errorf("the reason is %q, want it to contain %q", got.Why, c.says)
 			}
 		})
 	}
@@ -87,21 +93,36 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rule, _ := rules.Named(name)
-			if _, lack := s.ScriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
-				t.Errorf("the support of the rule is %+v, want the reason %q", lack, want)
+			_, support := s.ScriptTest(rule, 1)
+			if wantWorks := want == ""; support.Works != wantWorks {
+				t.Errorf("the rule works: %t, want %t", support.Works, wantWorks)
+			}
+			if !strings.Contains(support.Why, want) {
+				t.Errorf("the reason is %q, want it to contain %q", support.Why, want)
 			}
 		})
 	}
 }
 
-func TestAScriptOfThreeNodesRunsOnTheSmallestClusterThatItCanDivide(t *testing.T) {
+func TestAScriptOfThreeNodesRunsOnTheBestDeclaredSize(t *testing.T) {
 	s := subjecttest.Calibrated(harness.DefaultPlan(), true)
 	rule, _ := rules.Named("log-survives-restart")
-	for want, sizes := range map[int][]int{3: {3, 5}, 5: {4, 5, 7}, 7: {7}, 4: {2, 4}, 0: {2, 8}} {
-		t.Run(fmt.Sprintf("sizes=%v", sizes), func(t *testing.T) {
-			s.System.Sizes = sizes
-			if test, _ := s.ScriptTest(rule, 1); test.Plan.Nodes != want {
-				t.Errorf("of %v it gets %d nodes, want %d", sizes, test.Plan.Nodes, want)
+	for _, c := range []struct {
+		name  string
+		sizes []int
+		want  int
+	}{
+		{"its own size", []int{3, 5}, 3},
+		{"the smallest odd size", []int{4, 5, 7}, 5},
+		{"the only size", []int{7}, 7},
+		{"an even size", []int{2, 4}, 4},
+		{"no suitable size", []int{2, 8}, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s.System.Sizes = c.sizes
+			// A rule that is not supported gets an empty test, which has no nodes.
+			if test, _ := s.ScriptTest(rule, 1); test.Plan.Nodes != c.want {
+				t.Errorf("of %v it gets %d nodes, want %d", c.sizes, test.Plan.Nodes, c.want)
 			}
 		})
 	}
@@ -125,8 +146,11 @@ func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T
 				t.Fatalf("the rule does not apply: %s", support.Why)
 			}
 			may := scripted.Faults.Script.May
-			if rounds := rule.With(may).Rounds; strings.Join(may, " ") != c.want || rounds != 1+len(may) {
-				t.Errorf("got %d rounds with %q, want the first round and %q", rounds, may, c.want)
+			if got := strings.Join(may, " "); got != c.want {
+				t.Errorf("the further rounds are %q, want %q", got, c.want)
+			}
+			if got, want := rule.With(may).Rounds, 1+len(may); got != want {
+				t.Errorf("the rule has %d rounds, want %d", got, want)
 			}
 		})
 	}

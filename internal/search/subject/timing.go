@@ -16,9 +16,9 @@ type Timing struct {
 	BacklogRate float64
 	// minOperations is the least number of operations in a test, or 0 for the default.
 	minOperations int
-	// patience multiplies the timeouts for a start and a recovery.
-	patience time.Duration
-	// ShortestTest is the rest of the budget below which no drawn test begins.
+	// limitFactor multiplies the timeouts for a start and a recovery.
+	limitFactor int
+	// ShortestTest is the least remaining budget with which a drawn test still begins.
 	ShortestTest time.Duration
 	// TestsPowerAlone is true if some tests have only power failures.
 	TestsPowerAlone bool
@@ -37,7 +37,7 @@ type Timing struct {
 
 var realTime = Timing{
 	WallClock:    true,
-	patience:     1,
+	limitFactor:  1,
 	ShortestTest: time.Second,
 	// The processors limit the number of tests, and requests take most of their time.
 	minOperations: 100,
@@ -56,11 +56,12 @@ var virtualTime = Timing{
 	// A system is never too slow, but each operation takes the processor from further faults.
 	calibrationRate: 50,
 	BacklogRate:     1000,
-	// This is low for the same reason, and because logs that differ in only a few entries have bugs of their own.
+	// Few operations leave more processor time to faults, and logs that differ in only a few entries have bugs of their
+	// own.
 	minOperations: 50,
-	// TCP doubles its pauses during a partition, so a connection can stay silent for as long again after it. The proxies
-	// of a local cluster deliver at once.
-	patience: 3,
+	// TCP doubles the pauses between its retries during a partition, so after the partition a connection can stay silent
+	// for as long as the partition has lasted. Real time needs no factor, because its proxies deliver at once.
+	limitFactor: 3,
 	// Nothing else reveals a missing fsync, and only one drawn fault in fifty is a power failure. In real time the rounds
 	// have more of them.
 	TestsPowerAlone: true,

@@ -14,6 +14,7 @@ import (
 
 // Test is what a judged run means for its search. It is plain data, so that another process can send it.
 type Test struct {
+	// Outcome says how the test is counted.
 	Outcome Outcome
 	// Obstacle says why the search cannot be valid, however many other tests pass. Its status is valid if there is no
 	// such reason.
@@ -22,7 +23,7 @@ type Test struct {
 	Caveats []string
 	// SetAside has the observations that the verdict must name although they are no violation.
 	SetAside []string
-	// Warnings say what was alarming in it.
+	// Warnings describe what was alarming in the test.
 	Warnings []rundir.Warning
 	// Features says which parts of the system file have worked, and which are in doubt. They are judged for the whole
 	// search.
@@ -145,12 +146,14 @@ func describeUnproven(result checkers.Result) string {
 
 // mayBeViolation reports whether a result has a finding that is neither proven nor explained.
 func mayBeViolation(result checkers.Result) bool {
-	undecided := lists.Filter(result.Findings(), func(f checkers.Finding) bool {
+	unproven := lists.Filter(result.Findings(), func(f checkers.Finding) bool {
 		return f.Excuse != nil && f.Excuse.Verdict == checkers.Unknown
 	})
-	if len(undecided) == 0 {
+	if len(unproven) == 0 {
+		// No excuse leaves a finding open, but the result may be undecided for another reason, such as a fault that is
+		// beyond the model of Raft.
 		return result.HasUndecidedFinding()
 	}
 	isUnusual := func(f checkers.Finding) bool { return !slices.Contains(routineExcuses, f.Excuse.Rule) }
-	return slices.ContainsFunc(undecided, isUnusual)
+	return slices.ContainsFunc(unproven, isUnusual)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-func TestWhichTestsOthersCanOutvote(t *testing.T) {
+func TestTheOutcomeOfATestAndItsEffectOnASearch(t *testing.T) {
 	with := func(r checkers.Result) rundir.Judgement { return rundir.Judgement{Results: []checkers.Result{r}} }
 	unknown := func(name string, evidence checkers.Evidence) rundir.Judgement {
 		return with(checkers.Result{Checker: name, Verdict: checkers.Unknown, Evidence: evidence})
@@ -23,8 +23,8 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		finding := checkers.Finding{Excuse: &checkers.Excuse{Rule: rule, Verdict: checkers.Unknown}}
 		return with(checkers.Result{Verdict: checkers.Unknown}.WithFindings(finding))
 	}
-	outage := unknown(rundir.NeedAfterFault, nil)
-	outage.Missing = []string{rundir.NeedAfterFault}
+	tooShort := unknown(rundir.NeedAfterFault, nil)
+	tooShort.Missing = []string{rundir.NeedAfterFault}
 	mistaken := unknown(rundir.NeedSystemFile, nil)
 	mistaken.Mistake = "a template fails"
 	violation := with(checkers.Result{Verdict: checkers.Invalid})
@@ -46,7 +46,7 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		"a step that did not begin":  {missedStep, Passed, rundir.StatusValid},
 		"a killed node that answers": {escapedNode, Undecided, rundir.StatusUnknown},
 		"a wrong setup":              {mistaken, Undecided, rundir.StatusUnknown},
-		"a test that was too short":  {outage, Calm, rundir.StatusValid},
+		"a test that was too short":  {tooShort, Calm, rundir.StatusValid},
 		"a checker that gave up":     {unknown("linearizability", nil), Undecided, rundir.StatusValid},
 		"a node that did not start":  {failed(rundir.NodeFailed), Undecided, rundir.StatusValid},
 		"a bug of a checker":         {failed(rundir.CheckerBug), Failed, rundir.StatusFailed},
@@ -105,9 +105,12 @@ func TestADoubtAboutTheSystemFileIsJudgedOnTheWholeSearch(t *testing.T) {
 			all := throughJSON(t, doubting)
 			all.Merge(throughJSON(t, working))
 			got := all.Verdict()
+			if got.Status != c.want {
+				t.Errorf("the verdict is %+v, want %s", got, c.want)
+			}
 			namesDoubt := strings.HasSuffix(got.Reason, "why")
-			if got.Status != c.want || namesDoubt != (c.want != rundir.StatusValid) {
-				t.Errorf("the verdict is %+v, want %s, with the doubt named unless it is valid", got, c.want)
+			if want := c.want != rundir.StatusValid; namesDoubt != want {
+				t.Errorf("the reason %q names the doubt: %t, want %t", got.Reason, namesDoubt, want)
 			}
 		})
 	}

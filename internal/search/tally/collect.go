@@ -13,12 +13,12 @@ import (
 // This file groups the tests that are not valid. Real searches, simulations and the results of workers all use it, so
 // that the same tests give the same groups.
 
-// ViolationOf returns a violation that one of the checkers in by has found, or nil. If by is empty, all checkers count.
-// It prefers a violation that does not depend on time.
-func ViolationOf(j *rundir.Judgement, by []string) (found *checkers.Result) {
+// ViolationOf returns a violation that one of the named checkers has found, or nil. If names is empty, all checkers
+// count. It prefers a violation that does not depend on time.
+func ViolationOf(j *rundir.Judgement, names []string) (found *checkers.Result) {
 	for i, result := range j.Results {
-		counts := len(by) == 0 || slices.Contains(by, result.Checker)
-		if !counts || result.EffectiveVerdict() != checkers.Invalid {
+		isNamed := len(names) == 0 || slices.Contains(names, result.Checker)
+		if !isNamed || result.EffectiveVerdict() != checkers.Invalid {
 			continue
 		}
 		replacesTimed := found != nil && found.Timed && !result.Timed
@@ -67,8 +67,8 @@ func groupByReason(j *rundir.Judgement, waived []string) reports.Undecided {
 func CollectFailure(e *reports.Exploration, f reports.Failure) *reports.Failure {
 	i := slices.IndexFunc(e.Failures, func(other reports.Failure) bool {
 		// In a search of rules each rule needs a report of its own, so only the failures of one rule are merged.
-		sharesRun := !e.OnlyRules || other.Rule == f.Rule
-		return sharesRun && other.Kind == f.Kind && other.Cause == f.Cause
+		mayMerge := !e.OnlyRules || other.Rule == f.Rule
+		return mayMerge && other.Kind == f.Kind && other.Cause == f.Cause
 	})
 	if i >= 0 {
 		e.Failures[i].Tests += f.Tests

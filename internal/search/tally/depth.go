@@ -40,8 +40,8 @@ func depthOf(e *reports.Exploration) string {
 
 // budgetFor estimates the budget with which a search at the same pace would also try the given number of further rules.
 // It is at least twice the time of this search.
-func budgetFor(e *reports.Exploration, rules int) time.Duration {
+func budgetFor(e *reports.Exploration, untried int) time.Duration {
 	spent := max(e.Budget, e.Spent)
 	perTest := spent / time.Duration(max(1, e.Tests))
-	return spent + max(spent, perTest*time.Duration(testsPerRule*rules))
+	return spent + max(spent, perTest*time.Duration(testsPerRule*untried))
 }

@@ -1,7 +1,6 @@
 package tally
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -11,13 +10,27 @@ import (
 )
 
 func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {
-	for want, c := range map[string]struct{ held, missed, untried, leftOut int }{
-		"": {held: 17, missed: 2, untried: 1},
-		", but only 3 of 20 applicable rules were tested; --budget 4m should try them all": {held: 3, untried: 17},
-		", but only 3 of 20 applicable rules were tested; checker rules says why":          {held: 3, missed: 17},
-		", but 0 of 20 applicable rules were tested; checker rules tries them":             {leftOut: 20},
+	for _, c := range []struct {
+		name                           string
+		held, missed, untried, leftOut int
+		wantClause                     string
+	}{
+		{name: "most rules held", held: 17, missed: 2, untried: 1},
+		{
+			// A test has taken 3s, so the untried rules need 17*testsPerRule*3s beside the 30s of this search.
+			name: "most rules untried", held: 3, untried: 17,
+			wantClause: ", but only 3 of 20 applicable rules were tested; --budget 4m should try them all",
+		},
+		{
+			name: "most rules missed", held: 3, missed: 17,
+			wantClause: ", but only 3 of 20 applicable rules were tested; checker rules says why",
+		},
+		{
+			name: "all rules left out", leftOut: 20,
+			wantClause: ", but 0 of 20 applicable rules were tested; checker rules tries them",
+		},
 	} {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			e := reports.Exploration{Budget: 30 * time.Second, RulesLeftOut: c.leftOut, Rules: slices.Concat(
 				reports.Checklist{{Result: reports.RuleNotApplicable}},
 				slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, c.held),
@@ -27,15 +40,17 @@ func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {
 			var counted Tally
 			counted.Add(Passed, 10)
 			counted.Conclude(&e)
-			if e.Status != 0 || e.Headline != "No violation in 10 tests with 0 faults"+want {
-				t.Errorf("got the status %d and %q, want a valid search whose headline ends with %q",
-					e.Status, e.Headline, want)
+			if got := rundir.Status(e.Status); got != rundir.StatusValid {
+				t.Errorf("the status is %s, want %s", got, rundir.StatusValid)
+			}
+			if want := "No violation in 10 tests with 0 faults" + c.wantClause; e.Headline != want {
+				t.Errorf("the headline is %q, want %q", e.Headline, want)
 			}
 		})
 	}
 }
 
-func TestEachKindOfWarningReachesTheSummaryOfAllWorkers(t *testing.T) {
+func TestEachCaveatAndKindOfWarningOfAWorkerReachesTheSummaryOnce(t *testing.T) {
 	var worker Tally
 	worker.Heed(Test{Caveats: []string{"not compared"}, Warnings: []rundir.Warning{
 		{Kind: "slow", Text: "a"}, {Kind: "slow", Text: "b"}, {Kind: "states", Text: "c"},
@@ -45,10 +60,15 @@ func TestEachKindOfWarningReachesTheSummaryOfAllWorkers(t *testing.T) {
 	all := reports.Exploration{Notes: part.Notes}
 	sum := Of(&part)
 	sum.Conclude(&all)
-	if len(all.FirstWarnings) != 2 || all.FirstWarnings[1].Text != "c" {
-		t.Errorf("the first warnings are %v, want a and c", all.FirstWarnings)
+	wantWarnings := []rundir.Warning{{Kind: "slow", Text: "a"}, {Kind: "states", Text: "c"}}
+	if !slices.Equal(all.FirstWarnings, wantWarnings) {
+		t.Errorf("the first warnings are %v, want %v", all.FirstWarnings, wantWarnings)
 	}
-	if len(all.Caveats) != 1 || len(all.Notes) != 1 {
-		t.Errorf("the caveats are %q and the notes %q, want the caveat once in each", all.Caveats, all.Notes)
+	wantCaveats := []string{"not compared"}
+	if !slices.Equal(all.Caveats, wantCaveats) {
+		t.Errorf("the caveats are %q, want %q", all.Caveats, wantCaveats)
+	}
+	if !slices.Equal(all.Notes, wantCaveats) {
+		t.Errorf("the notes are %q, want %q", all.Notes, wantCaveats)
 	}
 }

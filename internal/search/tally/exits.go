@@ -13,7 +13,7 @@ import (
 func ExitCause(results []checkers.Result) string {
 	for _, f := range checkers.Reported(nil, results...) {
 		if end := f.Exit; end != nil && end.Exit != nil {
-			// The reason counts whether or not it is a crash.
+			// The second result says whether the exit was a crash, which does not matter for grouping.
 			cause, _ := checkers.CauseOf(end.Exit.Tail)
 			return strings.Join(loglines.Words(reports.Lines(cause)), " ")
 		}

@@ -67,7 +67,7 @@ func (t *Tally) Absorb(e *reports.Exploration, err error) error {
 	return nil
 }
 
-// Of returns the tally with which an exploration was concluded.
+// Of returns the tally with which an exploration was concluded, except that it has only the first warning of each kind.
 func Of(e *reports.Exploration) Tally {
 	var t Tally
 	for _, failure := range e.Failures {

@@ -27,8 +27,8 @@ func (t *Tally) addFeatures(more rundir.Features) {
 	}
 }
 
-// doubt returns a doubt about the system file that the other tests do not outweigh, or "" if there is none. One test is
-// not enough, because its faults can starve an operation that works in thousands of others.
+// doubt returns a doubt about the system file that the other tests do not outweigh, or "" if there is none. A doubt is
+// weighed against the other tests, because the faults of one test can starve an operation that works in thousands.
 func (t *Tally) doubt() string {
 	for _, name := range slices.Sorted(maps.Keys(t.features)) {
 		f := t.features[name]

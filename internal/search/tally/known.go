@@ -11,17 +11,21 @@ import (
 func (t *Tally) AddKnown(counts []known.Count, report string) (isFirst bool) {
 	before := len(known.Occurred(t.known))
 	// A tally counts tests, however often each of them has met an entry.
-	tests := slices.Clone(counts)
-	for i := range tests {
-		if tests[i].Count > 0 {
-			tests[i].Count = 1
-			tests[i].Report = report
+	byEntry := slices.Clone(counts)
+	for i := range byEntry {
+		if byEntry[i].Count > 0 {
+			byEntry[i].Count = 1
+			byEntry[i].Report = report
 		}
 	}
 	if known.IsCutOff(counts) {
 		t.cutOffTests++
 	}
-	t.addKnown(min(len(known.Occurred(counts)), 1), tests)
+	testsWithFinding := 0
+	if len(known.Occurred(counts)) > 0 {
+		testsWithFinding = 1
+	}
+	t.addKnown(testsWithFinding, byEntry)
 	return len(known.Occurred(t.known)) > before
 }
 
@@ -37,6 +41,7 @@ func (t *Tally) addKnown(tests int, byEntry []known.Count) {
 			continue
 		}
 		if t.known[at].Count == 0 {
+			// The first test that meets an entry provides its example.
 			t.known[at].Example = c.Example
 			t.known[at].Report = c.Report
 		}

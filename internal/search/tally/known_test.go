@@ -27,9 +27,13 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 	var all reports.Exploration
 	sum.Conclude(&all)
 	const want = "No new violation in 3 tests with 0 faults; known findings in 2 tests"
-	if all.Status != int(rundir.StatusValid) || all.Headline != want {
-		t.Errorf("got %s (%s), want valid (%s)", all.Verdict, all.Headline, want)
+	if got := rundir.Status(all.Status); got != rundir.StatusValid {
+		t.Errorf("the status is %s, want %s", got, rundir.StatusValid)
 	}
+	if all.Headline != want {
+		t.Errorf("the headline is %q, want %q", all.Headline, want)
+	}
+	// The sum counts the two tests with crashes, and not their four crashes.
 	if !slices.Equal(all.Known, counts(2)) {
 		t.Errorf("the known findings are %v, want %v", all.Known, counts(2))
 	}
@@ -52,8 +56,8 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 			worker.Add(Passed, 10)
 			for i := range c.tests {
 				isKept := worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
-				if isKept != (i == 0) {
-					t.Errorf("test %d is kept: %t, want only the first one kept", i, isKept)
+				if want := i == 0; isKept != want {
+					t.Errorf("test %d is kept: %t, want %t", i, isKept, want)
 				}
 			}
 			var part reports.Exploration

@@ -3,8 +3,8 @@
 // merged.
 //
 // A violation makes a search invalid, whatever else has happened. Without one, a search is valid only if more than half
-// of its tests were decided, the harness has failed in none of them, and nothing else stands in the way. The verdict
-// does not depend on the order of the tests, or on how they were divided among workers.
+// of its tests were decided, the harness has failed in none of them, and nothing else stands in the way. The status of
+// the verdict does not depend on the order of the tests, or on how they were divided among workers.
 package tally
 
 import (
@@ -85,8 +85,8 @@ type Tally struct {
 // Add counts tests with an outcome.
 func (t *Tally) Add(outcome Outcome, tests int) { t.counts[outcome] += tests }
 
-// Heed records the obstacle, the caveats, the warnings and the features of a test. Its outcome is added separately,
-// because a search may first repeat the test.
+// Heed records everything about a test except its outcome. The outcome is added separately with [Tally.Add], because a
+// search may first repeat the test.
 func (t *Tally) Heed(test Test) {
 	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
 	t.caveats = lists.Union(t.caveats, test.Caveats)
@@ -103,7 +103,7 @@ func (t *Tally) Obstruct(status rundir.Status, reason string) {
 	}
 }
 
-// Obstacle returns why the search cannot be valid, however many tests pass. It returns "" if it can.
+// Obstacle returns the reason that [Tally.Obstruct] has recorded, or "" if there is none.
 func (t *Tally) Obstacle() string { return t.obstacle.Reason }
 
 // Interrupt records that the search was stopped before its end.
@@ -163,6 +163,7 @@ func (t *Tally) Verdict() Verdict { return t.qualified(t.decide()) }
 func (t *Tally) decide() Verdict {
 	tests := reports.Plural(t.Tests(), "test")
 	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })
+	doubt := t.doubt()
 	switch {
 	case t.counts[Violation] > 0:
 		return Verdict{rundir.StatusInvalid, fmt.Sprintf("A violation in %d of %s", t.counts[Violation], tests)}
@@ -173,8 +174,8 @@ func (t *Tally) decide() Verdict {
 			"hidden a violation", t.counts[Failed], tests)}
 	case t.obstacle.Status != rundir.StatusValid:
 		return t.obstacle
-	case t.doubt() != "":
-		return Verdict{rundir.StatusUnknown, "The system file tests less than it says: " + t.doubt()}
+	case doubt != "":
+		return Verdict{rundir.StatusUnknown, "The system file tests less than it says: " + doubt}
 	case 2*t.cutOffTests > t.Tests():
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too little was tested: known findings cut off %d of %s",
 			t.cutOffTests, tests)}

@@ -37,8 +37,12 @@ func TestTheVerdictOfATally(t *testing.T) {
 				tally.Add(outcome, tests)
 			}
 			tally.Obstruct(c.obstacle, "something")
-			if got := tally.Verdict(); got.Status != c.want || got.Reason == "" {
-				t.Errorf("the verdict is %+v, want %s with a reason", got, c.want)
+			got := tally.Verdict()
+			if got.Status != c.want {
+				t.Errorf("the verdict is %+v, want %s", got, c.want)
+			}
+			if got.Reason == "" {
+				t.Error("the verdict has no reason, want one")
 			}
 		})
 	}
@@ -52,9 +56,9 @@ func TestTheVerdictNamesWhatWasLeftOutOnce(t *testing.T) {
 	}
 	tally.LeaveOut("large values", "1 node")
 	tally.LeaveOut("1 node")
-	got := tally.Verdict()
-	if got.Status != rundir.StatusValid || !strings.HasSuffix(got.Reason, ": 1 node; large values") {
-		t.Errorf("got %+v, want valid, with 1 node and large values named once each", got)
+	want := Verdict{rundir.StatusValid, "No violation in 3 tests; left out: 1 node; large values"}
+	if got := tally.Verdict(); got != want {
+		t.Errorf("the verdict is %+v, want %+v", got, want)
 	}
 }
 
@@ -91,34 +95,33 @@ func throughJSON(t *testing.T, part Tally) Tally {
 }
 
 func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
+	events := []func(*Tally){
+		func(tally *Tally) { tally.Add(Passed, 1) },
+		func(tally *Tally) { tally.Add(Calm, 1) },
+		func(tally *Tally) { tally.Add(Violation, 1) },
+		func(tally *Tally) { tally.Add(Undecided, 1) },
+		func(tally *Tally) { tally.Add(Failed, 1) },
+		func(tally *Tally) { tally.Obstruct(rundir.StatusUnknown, "a doubt") },
+		func(tally *Tally) { tally.Obstruct(rundir.StatusFailed, "an error") },
+		func(tally *Tally) { tally.LeaveOut("1 node") },
+		func(tally *Tally) { tally.AddNamed("kill", true) },
+		func(tally *Tally) { tally.AddNamed("kill", false) },
+	}
 	seen := make(map[rundir.Status]bool)
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var whole, merged Tally
 		parts := make([]Tally, 1+random.IntN(4))
 		for range random.IntN(8) {
-			// An event is the outcome of a test, or one of the five other cases below.
-			event := random.IntN(int(outcomeCount) + 5)
-			for _, tally := range []*Tally{&whole, &parts[random.IntN(len(parts))]} {
-				switch event - int(outcomeCount) {
-				case 0:
-					tally.Obstruct(rundir.StatusUnknown, "a doubt")
-				case 1:
-					tally.Obstruct(rundir.StatusFailed, "an error")
-				case 2:
-					tally.LeaveOut("1 node")
-				case 3, 4:
-					tally.AddNamed("kill", event%2 == 0)
-				default:
-					tally.Add(Outcome(event), 1)
-				}
-			}
+			apply := events[random.IntN(len(events))]
+			apply(&whole)
+			apply(&parts[random.IntN(len(parts))])
 		}
 		for _, part := range parts {
 			merged.Merge(throughJSON(t, part))
 		}
 		if merged.Verdict() != whole.Verdict() {
-			t.Fatalf("seed %d: %+v, want %+v", seed, merged.Verdict(), whole.Verdict())
+			t.Fatalf("seed %d: the merged verdict is %+v, want %+v", seed, merged.Verdict(), whole.Verdict())
 		}
 		seen[whole.Verdict().Status] = true
 	}

@@ -35,7 +35,9 @@ func (t *Tally) Warnings() []string {
 // hasNewField reports whether a warning names a field that no earlier warning has named, or names none. Otherwise it is
 // only a further example.
 func hasNewField(w rundir.Warning, earlier []rundir.Warning) bool {
-	named := strings.Split(lists.Join(earlier, "\n", func(other rundir.Warning) string { return other.Fields }), "\n")
+	// Fields has one field per line.
+	lines := lists.Join(earlier, "\n", func(other rundir.Warning) string { return other.Fields })
+	named := strings.Split(lines, "\n")
 	isNew := func(field string) bool { return !slices.Contains(named, field) }
 	return w.Fields == "" || slices.ContainsFunc(strings.Split(w.Fields, "\n"), isNew)
 }

@@ -19,9 +19,10 @@ import (
 const (
 	// A cell in which public bugs were found gets likelyCellWeight tests for each test of another cell.
 	likelyCellWeight = 2
-	// A stage that unobservedTests tests have not observed is probably invisible in the system, or does not occur. Its
-	// cells then get fewer tests.
-	unobservedTests = 3
+	// A stage that unobservedTests tests have not observed is probably invisible in the system, or does not occur. The
+	// weight of its cells is then divided by unobservedPenalty.
+	unobservedTests   = 3
+	unobservedPenalty = 2
 )
 
 // Source chooses the cells, and draws their tests.
@@ -33,7 +34,7 @@ type Source struct {
 	cells []*cell
 	// byName also has the cells that were given up, because their tests may still run.
 	byName map[string]*cell
-	// hadLargeEntries is true once a cell has had large values together with small messages.
+	// hadLargeEntries is true once a test has been chosen to have large values together with small messages.
 	hadLargeEntries bool
 }
 
@@ -79,7 +80,8 @@ func (s *Source) Next() (*trial.Test, error) {
 	return &t, nil
 }
 
-// Observe counts a test in the line of its cell.
+// Observe counts a test in the line of its cell. If the test shows that followers do not forward writes, Observe gives
+// up all cells that need this instead.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	c := s.byName[o.Rule()]
 	reach := c.ReachIn(o.Run.History)
@@ -104,12 +106,11 @@ func (s *Source) HasUntriedLikelyCell() bool {
 // NeighbourOf returns the test of a cell that shares either the stage or the interruption with the named script, but
 // not both. It returns false if there is no such cell, or if the script is not a cell.
 func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
-	// An unknown name gives a rule without a cell.
-	own, _ := rules.Named(script)
+	own, isKnown := rules.Named(script)
+	if !isKnown || own.Cell == nil {
+		return t, false
+	}
 	neighbours := lists.Filter(s.cells, func(c *cell) bool {
-		if own.Cell == nil {
-			return false
-		}
 		sharesStage := c.Cell.Procedure == own.Cell.Procedure && c.Cell.Stage == own.Cell.Stage
 		sharesInterruption := c.Cell.Interruption == own.Cell.Interruption
 		return sharesStage != sharesInterruption
@@ -131,21 +132,22 @@ type cell struct {
 }
 
 // nextCell returns the cell that has had the fewest tests for its weight, or nil if there is none. Ties are broken in
-// this order: the procedure with the fewest tests for each of its likely cells, the longest script, and the
-// interruption with the fewest tests in its procedure.
+// this order: the procedure with the fewest tests for each of its likely cells, the script that is repeated most often
+// within a test, and the interruption with the fewest tests in its procedure.
 func (s *Source) nextCell() *cell {
 	if len(s.cells) == 0 {
 		return nil
 	}
-	columnOf := func(c *cell) string { return c.Cell.Procedure + "." + c.Cell.Interruption }
-	// begun counts the tests by procedure and by column, and likely counts the likely cells by procedure.
-	begun := make(map[string]int)
-	likely := make(map[string]int)
+	type column struct{ procedure, interruption string }
+	columnOf := func(c *cell) column { return column{c.Cell.Procedure, c.Cell.Interruption} }
+	testsByProcedure := make(map[string]int)
+	testsByColumn := make(map[column]int)
+	likelyByProcedure := make(map[string]int)
 	for _, c := range s.cells {
-		begun[c.Cell.Procedure] += c.begun
-		begun[columnOf(c)] += c.begun
+		testsByProcedure[c.Cell.Procedure] += c.begun
+		testsByColumn[columnOf(c)] += c.begun
 		if c.Cell.IsLikely {
-			likely[c.Cell.Procedure]++
+			likelyByProcedure[c.Cell.Procedure]++
 		}
 	}
 	unobserved := s.table.Unobserved(unobservedTests)
@@ -155,19 +157,19 @@ func (s *Source) nextCell() *cell {
 			weight = likelyCellWeight
 		}
 		if unobserved[c.line.Row()] {
-			weight /= likelyCellWeight
+			weight /= unobservedPenalty
 		}
 		return float64(c.begun+1) / weight
 	}
-	share := func(c *cell) float64 {
-		return float64(begun[c.Cell.Procedure]) / float64(max(likely[c.Cell.Procedure], 1))
+	testsPerLikelyCell := func(c *cell) float64 {
+		return float64(testsByProcedure[c.Cell.Procedure]) / float64(max(likelyByProcedure[c.Cell.Procedure], 1))
 	}
 	return slices.MinFunc(s.cells, func(a, b *cell) int {
 		return cmp.Or(
 			cmp.Compare(cost(a), cost(b)),
-			cmp.Compare(share(a), share(b)),
-			b.Repeats-a.Repeats,
-			begun[columnOf(a)]-begun[columnOf(b)],
+			cmp.Compare(testsPerLikelyCell(a), testsPerLikelyCell(b)),
+			cmp.Compare(b.Repeats, a.Repeats),
+			cmp.Compare(testsByColumn[columnOf(a)], testsByColumn[columnOf(b)]),
 		)
 	})
 }

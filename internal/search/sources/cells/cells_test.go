@@ -38,7 +38,22 @@ func TestAnOutcomeCountsInTheLineOfItsCell(t *testing.T) {
 	}
 }
 
-// playCells returns the next cells of a search.
+// countLikely returns the number of likely cells that a source can test.
+func countLikely(s *Source) int {
+	return len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
+}
+
+// cellNamed returns the cell of a source that has the given name.
+func cellNamed(t *testing.T, s *Source, name string) *cell {
+	t.Helper()
+	c := s.byName[name]
+	if c == nil {
+		t.Fatalf("the source has no cell %s", name)
+	}
+	return c
+}
+
+// playCells counts a test for each of the next cells of a search, and returns these cells.
 func playCells(s *Source, count int) (played []*cell) {
 	for range count {
 		c := s.nextCell()
@@ -49,12 +64,13 @@ func playCells(s *Source, count int) (played []*cell) {
 }
 
 func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
+	const procedureCount = 8
 	procedures := make(map[string]bool)
-	for _, c := range playCells(withCells(true), 8) {
+	for _, c := range playCells(withCells(true), procedureCount) {
 		procedures[c.Cell.Procedure] = c.Cell.IsLikely
 	}
-	if len(procedures) != 8 {
-		t.Errorf("the first cells have the procedures %v, want 8 different ones", procedures)
+	if len(procedures) != procedureCount {
+		t.Errorf("the first cells have the procedures %v, want %d different ones", procedures, procedureCount)
 	}
 	for procedure, isLikely := range procedures {
 		if !isLikely {
@@ -65,31 +81,32 @@ func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
 
 func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
 	s := withCells(true)
-	likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
-	playCells(s, len(rules.Cells())+likely)
+	playCells(s, len(rules.Cells())+countLikely(s))
+	wantByLikelihood := map[bool]int{false: 1, true: likelyCellWeight}
 	for _, c := range s.cells {
-		want := 1
-		if c.Cell.IsLikely {
-			want = 2
-		}
-		if c.begun != want {
+		if want := wantByLikelihood[c.Cell.IsLikely]; c.begun != want {
 			t.Errorf("%s had %d tests, want %d", c.Name, c.begun, want)
 		}
 	}
 }
 
-func TestAStageThatNoTestObservesGetsFewerTests(t *testing.T) {
-	for reached, wantsFirst := range map[int]bool{0: false, 1: true} {
-		t.Run(fmt.Sprintf("reached=%v", reached), func(t *testing.T) {
-			s := withCells(true)
-			i := slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "replay.alone.late-to-node" })
-			s.cells[i].line.Add(reports.Interruption{Tests: unobservedTests, Reached: reached})
-			likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
-			if slices.Contains(playCells(s, likely-1+reached), s.cells[i]) != wantsFirst {
-				t.Errorf("after %d tests that reached it, it had %d, want an early one: %t",
-					reached, s.cells[i].begun, wantsFirst)
-			}
-		})
+func TestALikelyCellWaitsForTheOthersIfNoTestObservesItsStage(t *testing.T) {
+	s := withCells(true)
+	c := cellNamed(t, s, "replay.alone.late-to-node")
+	c.line.Add(reports.Interruption{Tests: unobservedTests})
+	playCells(s, countLikely(s)-1)
+	if c.begun != 0 {
+		t.Errorf("%s had %d tests before the other likely cells had theirs, want 0", c.Name, c.begun)
+	}
+}
+
+func TestALikelyCellKeepsItsPriorityIfOneTestObservesItsStage(t *testing.T) {
+	s := withCells(true)
+	c := cellNamed(t, s, "replay.alone.late-to-node")
+	c.line.Add(reports.Interruption{Tests: unobservedTests, Reached: 1})
+	playCells(s, countLikely(s))
+	if c.begun == 0 {
+		t.Errorf("%s had no test in the first turn of the likely cells, want one", c.Name)
 	}
 }
 
@@ -99,25 +116,36 @@ func TestNoCellForwardsWritesAfterFollowersHaveRefusedThem(t *testing.T) {
 	i := slices.IndexFunc(s.cells, forwards)
 	line := s.cells[i].line
 	others := len(s.cells) - len(lists.Filter(s.cells, forwards))
-	s.leaveOutForwarding("it needs followers that forward writes")
-	if len(s.cells) != others || slices.ContainsFunc(s.cells, forwards) || line.Why == "" {
-		t.Errorf("%d cells remain, want %d, and the reason is %q, want one", len(s.cells), others, line.Why)
+	const why = "it needs followers that forward writes"
+	s.leaveOutForwarding(why)
+	if len(s.cells) != others {
+		t.Errorf("%d cells remain, want %d", len(s.cells), others)
+	}
+	if got := len(lists.Filter(s.cells, forwards)); got != 0 {
+		t.Errorf("%d remaining cells forward writes, want 0", got)
+	}
+	if line.Why != why {
+		t.Errorf("the reason is %q, want %q", line.Why, why)
 	}
 }
 
-func TestTheRulesAlternateWithCellsOnlyUntilEachLikelyOneHasBegun(t *testing.T) {
+func TestALikelyCellIsUntriedUntilEachOneHasBegun(t *testing.T) {
 	s := withCells(true)
-	likely := len(lists.Filter(s.cells, func(c *cell) bool { return c.Cell.IsLikely }))
-	playCells(s, likely-1)
-	before := s.HasUntriedLikelyCell()
+	playCells(s, countLikely(s)-1)
+	if !s.HasUntriedLikelyCell() {
+		t.Error("before the last likely cell, HasUntriedLikelyCell() = false, want true")
+	}
 	playCells(s, 1)
-	if after := s.HasUntriedLikelyCell(); !before || after {
-		t.Errorf("a likely cell is untried before the last one: %t, and after it: %t, want only before", before, after)
+	if s.HasUntriedLikelyCell() {
+		t.Error("after the last likely cell, HasUntriedLikelyCell() = true, want false")
 	}
 }
 
 func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 	s := withCells(false)
+	if len(s.cells) == 0 {
+		t.Fatal("no cell remains, want some")
+	}
 	for _, c := range s.cells {
 		script := s.cellTest(c.Rule, 1, true).Faults.Script
 		for _, step := range c.With(script.May).Faults() {
@@ -127,9 +155,8 @@ func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 		}
 	}
 	i := slices.IndexFunc(s.table, func(c reports.Interruption) bool { return c.By == "node-restart" })
-	if len(s.cells) == 0 || !strings.Contains(s.table[i].Why, "data") {
-		t.Errorf("%d cells remain, and a restart is left out because %q, want some cells and `data`",
-			len(s.cells), s.table[i].Why)
+	if why := s.table[i].Why; !strings.Contains(why, "data") {
+		t.Errorf("a restart is left out because %q, want a reason that names `data`", why)
 	}
 }
 
@@ -172,7 +199,7 @@ func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 		}
 		large++
 		if !slices.Contains(plan.Settings, "message-bytes=256") {
-			t.Errorf("the seed %d has large values, want them only with message-bytes=256", seed)
+			t.Errorf("the seed %d has large values with %q, want message-bytes=256", seed, plan.Settings)
 		}
 	}
 	if large == 0 {
@@ -213,14 +240,19 @@ func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 		}
 		varied := s.cellTest(rule, seed, true)
 		overlaps := lists.Filter(varied.Faults.Script.May, isOverlap)
-		if len(overlaps) > 1 || len(overlaps) == 1 && varied.Plan.Nodes < 4 {
-			t.Errorf("the seed %d has %q on %d nodes, want at most one second procedure, on at least 4 nodes",
-				seed, overlaps, varied.Plan.Nodes)
+		if len(overlaps) > 1 {
+			t.Errorf("the seed %d has the second procedures %q, want at most one", seed, overlaps)
+		}
+		if len(overlaps) == 1 && varied.Plan.Nodes < 4 {
+			t.Errorf("the seed %d has %q on %d nodes, want at least 4 nodes", seed, overlaps, varied.Plan.Nodes)
 		}
 		drawn = lists.Union(drawn, varied.Faults.Script.May)
 	}
-	if len(lists.Filter(drawn, isOverlap)) != len(rule.Cell.Overlaps) || !slices.ContainsFunc(drawn, isHardship) {
-		t.Errorf("the varied tests had %q, want each second procedure and a hardship", drawn)
+	if got, want := lists.Filter(drawn, isOverlap), len(rule.Cell.Overlaps); len(got) != want {
+		t.Errorf("the varied tests had the second procedures %q, want all %d", got, want)
+	}
+	if !slices.ContainsFunc(drawn, isHardship) {
+		t.Errorf("the varied tests had %q, want a hardship among them", drawn)
 	}
 }
 
@@ -241,7 +273,7 @@ func TestACellDrawsTheEntriesThatACompactionKeepsToSuitItsStage(t *testing.T) {
 	}
 }
 
-func TestACellGetsItsHabitAndComesEarlyOnlyIfTheSystemHasThat(t *testing.T) {
+func TestACellGetsItsHabitAndIsLikelyOnlyIfTheSystemHasTheHabit(t *testing.T) {
 	for _, hasHabit := range []bool{false, true} {
 		t.Run(fmt.Sprintf("hasHabit=%v", hasHabit), func(t *testing.T) {
 			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
@@ -249,12 +281,14 @@ func TestACellGetsItsHabitAndComesEarlyOnlyIfTheSystemHasThat(t *testing.T) {
 				of.System.Habits = []explore.Setting{{Name: "joint", Values: []string{"auto", "explicit", "lasting"}}}
 			}
 			s := New(of)
-			c := s.cells[slices.IndexFunc(s.cells, func(c *cell) bool { return c.Name == "demote-member.committed.new-leader" })]
+			c := cellNamed(t, s, "demote-member.committed.new-leader")
+			if c.Cell.IsLikely != hasHabit {
+				t.Errorf("the cell is likely: %t, want %t", c.Cell.IsLikely, hasHabit)
+			}
 			for seed := range uint64(10) {
 				habits := s.habitsOf(c.Cell, seed, true)
-				if c.Cell.IsLikely != hasHabit || slices.Equal(habits, []string{"joint=lasting"}) != hasHabit {
-					t.Errorf("with the habit %t, it is likely: %t, and has %q, want both only with the habit",
-						hasHabit, c.Cell.IsLikely, habits)
+				if got := slices.Equal(habits, []string{"joint=lasting"}); got != hasHabit {
+					t.Errorf("the habits %q of the seed %d are joint=lasting: %t, want %t", habits, seed, got, hasHabit)
 				}
 			}
 		})

@@ -27,8 +27,8 @@ const (
 	soleProcedureChance = 3
 	// hardshipChance adds one of [stages.Hardships] to a varied test, and is drawn for each of them.
 	hardshipChance = 3
-	// repetitionChance chooses a workload that reveals every entry which is applied twice.
-	repetitionChance = 3
+	// nonIdempotentChance chooses a workload that reveals every entry which is applied twice.
+	nonIdempotentChance = 3
 	// largeValuesChance lets a snapshot have several chunks, or an entry exceed the limit of a message.
 	largeValuesChance = 3
 )
@@ -112,16 +112,17 @@ func (s *Source) allowOptions(t *trial.Test, rule rules.Rule, drawn []stages.Opt
 	}
 }
 
-// showRepetitions are the workloads in which a write that is applied twice has another result.
-var showRepetitions = []string{"list-append", "counter"}
+// nonIdempotentWorkloads are the workloads in which a write that is applied twice has another result.
+var nonIdempotentWorkloads = []string{"list-append", "counter"}
 
 // drawWorkload gives some plans a workload that reveals a write which is applied twice. The other plans keep their
 // workload, and may get deletes and large values.
 func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntries bool, random *rand.Rand) {
 	revealing := lists.Filter(s.subject.System.Workloads, func(name string) bool {
-		return slices.Contains(showRepetitions, name)
+		return slices.Contains(nonIdempotentWorkloads, name)
 	})
-	if len(revealing) > 0 && oneIn(random, repetitionChance) && !hasLargeEntries {
+	// The number is drawn even for a test with large entries. Skipping it would change the test of a seed.
+	if len(revealing) > 0 && oneIn(random, nonIdempotentChance) && !hasLargeEntries {
 		plan.Workload = revealing[random.IntN(len(revealing))]
 		return
 	}
@@ -134,7 +135,8 @@ func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntri
 	s.varyRegisters(plan, hasLargeValues)
 }
 
-// varyRegisters lets the registers of a plan be deleted, and have large values if that is wanted.
+// varyRegisters enables deletes if the system has them, and large values if hasLargeValues is true. It keeps the values
+// that the user has set.
 func (s *Source) varyRegisters(plan *harness.Plan, hasLargeValues bool) {
 	if !s.subject.Set[plankey.Deletes] {
 		plan.Deletes = s.subject.System.Deletes

@@ -16,8 +16,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// The thresholds that a cell draws are low enough for the changes that its script makes.
-const leastThreshold, mostThreshold = 2, 100
+const (
+	// minDrawnThreshold and maxDrawnThreshold bound the number of entries after which a node takes a snapshot. The upper
+	// bound is low enough for the changes that a script makes.
+	minDrawnThreshold = 2
+	maxDrawnThreshold = 100
+	// wholeLogEntries is the least number of kept entries with which a compaction leaves the changes of a script.
+	wholeLogEntries = 100
+	// maxKeptForCatchUp is the largest number of kept entries with which a lagging node still needs a snapshot.
+	maxKeptForCatchUp = 100
+)
 
 var (
 	// chunkSetting matches a setting that divides a snapshot into messages.
@@ -53,13 +61,13 @@ func thresholdsFor(rule rules.Rule, setting explore.Setting) []string {
 	case chunkSetting.MatchString(setting.Name):
 		return lists.Filter(setting.Values, func(value string) bool { return value == subject.LowThreshold(setting.Values) })
 	case keepSetting.MatchString(setting.Name) && rule.Cell.KeepsLog:
-		return within(mostThreshold, math.MaxInt)
+		return within(wholeLogEntries, math.MaxInt)
 	case keepSetting.MatchString(setting.Name) && !rule.Cell.CatchesUp:
 		return within(0, subject.MinThreshold)
 	case keepSetting.MatchString(setting.Name):
-		return within(0, mostThreshold)
+		return within(0, maxKeptForCatchUp)
 	case trial.SnapshotSetting.MatchString(setting.Name) && rule.Cell.CatchesUp:
-		return within(leastThreshold, mostThreshold)
+		return within(minDrawnThreshold, maxDrawnThreshold)
 	}
 	return nil
 }

@@ -86,6 +86,7 @@ func (s *Source) Next() (*trial.Test, error) {
 
 // Observe counts a test in the line of its series, and lets the series continue.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
+	// A series stays at its script while the test runs, so the search always finds it.
 	at := slices.IndexFunc(s.series, func(d *diskSeries) bool { return d.Scripts[d.next].Name == o.Rule() })
 	series := s.series[at]
 	script := series.Scripts[series.next]
@@ -117,10 +118,13 @@ func (s *Source) nextSeries() *diskSeries {
 type diskSeries struct {
 	rules.DiskSeries
 	line *reports.Interruption
-	// passes counts the passes that have ended, and next is the position of the next script.
-	passes, next int
+	// passes counts the passes that have ended.
+	passes int
+	// next is the index in Scripts of the running test, or else of the next one.
+	next int
 	// misses counts the tests in a row that have not reached the procedure.
-	misses    int
+	misses int
+	// isRunning is true from the start of a test until its outcome is observed.
 	isRunning bool
 }
 
@@ -132,7 +136,8 @@ func (d *diskSeries) cost() int {
 	return (d.next + 1) * fsyncWeight
 }
 
-// advance chooses the next script by how far the last one has come.
+// advance moves on to the next script if the last test has reached the procedure, and otherwise stays at the same one.
+// It starts a new pass if the error was not observed, after maxSeriesMisses misses, and after the last script.
 func (d *diskSeries) advance(reach rules.Reach) {
 	d.isRunning = false
 	if reach.Why == "" {

@@ -14,6 +14,8 @@ import (
 
 func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testing.T) {
 	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	// The simulated procedures have two fsyncs and one write, and create no file. The system takes no snapshots.
+	operations := map[string]int{"fsync": 2, "write": 1}
 	played := make(map[string][]string)
 	for s.NextPass() == 1 {
 		series := s.nextSeries()
@@ -26,14 +28,16 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 		switch {
 		case series.Procedure == "take-snapshot":
 			series.advance(rules.Reach{Why: "it takes none"})
-		case series.next < map[string]int{"fsync": 2, "write": 1}[series.Operation]:
+		case series.next < operations[series.Operation]:
 			series.advance(rules.Reach{Evidence: []string{"it has failed"}})
 		default:
 			series.advance(rules.Reach{Unobserved: "there is no such operation"})
 		}
 	}
 	for procedure, want := range map[string]string{
-		"vote":          "fsync-1 fsync-2 fsync-3 write-1 create-1 write-2",
+		// Each series ends with the first operation that does not exist.
+		"vote": "fsync-1 fsync-2 fsync-3 write-1 create-1 write-2",
+		// Each series ends after its first script has missed the procedure maxSeriesMisses times.
 		"take-snapshot": "fsync-1 fsync-1 write-1 write-1 create-1 create-1",
 	} {
 		if !slices.Equal(played[procedure], strings.Fields(want)) {
@@ -61,8 +65,11 @@ func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
 		s.Observe(o)
 	}
 	for _, series := range s.series {
-		if series.isRunning || series.line.Tests != 1 {
-			t.Errorf("the series %+v still runs: %t, want it to have ended one test", series.line, series.isRunning)
+		if series.isRunning {
+			t.Errorf("the series %+v still runs, want it to have ended", series.line)
+		}
+		if series.line.Tests != 1 {
+			t.Errorf("the series %+v has %d tests, want 1", series.line, series.line.Tests)
 		}
 	}
 }
@@ -71,7 +78,10 @@ func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
 	s := New(subjecttest.Calibrated(harness.DefaultPlan(), false))
 	var result reports.Exploration
 	s.Report(&result)
-	if why := result.DiskErrors[0].Why; s.NextPass() > 0 || !strings.Contains(why, "data") {
-		t.Errorf("%d series remain, and the first is left out because %q, want none because of `data`", len(s.series), why)
+	if got := s.NextPass(); got != 0 {
+		t.Errorf("NextPass() = %d, want 0", got)
+	}
+	if why := result.DiskErrors[0].Why; !strings.Contains(why, "data") {
+		t.Errorf("the first series is left out because %q, want a reason that names `data`", why)
 	}
 }

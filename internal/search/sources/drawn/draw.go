@@ -21,12 +21,17 @@ const (
 	minLength = 5 * time.Second
 	// minCheckTimeout is the shortest timeout that a checker gets.
 	minCheckTimeout = 10 * time.Second
-	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
+	// maxRejected is how many drawn plans in a row may be invalid. A plan is invalid if, for example, it has more nodes
+	// than the system file allows.
 	maxRejected = 100
+	// basicElections is the length of a basic test in elections, which leaves time for several faults.
+	basicElections = 20
+	// earlyTests is the number of drawn tests at the start of a search that avoid the most expensive features.
+	earlyTests = 2 * subject.BasicEvery
 )
 
 // In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after
-// the first ones, and only while they have had less than one part in manyGroupsShare of the search.
+// earlyTests, and only while they have had less than one part in manyGroupsShare of the search.
 const (
 	fewGroups       = 8
 	manyGroupsShare = 5
@@ -48,8 +53,7 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 
 	shortest, longest := s.lengthBounds(overhead)
 	plan, faults := s.drawPlan(seed, system)
-	// A basic test lasts about 20 elections, which leaves time for several faults.
-	basicLength := min(max(20*system.ElectionOf(seed), shortest), longest)
+	basicLength := min(max(basicElections*system.ElectionOf(seed), shortest), longest)
 	switch {
 	case s.isDue(basicAt):
 		plan, faults = s.subject.Basic(seed, system.Throughput, basicLength)
@@ -95,7 +99,8 @@ func (s *Source) lengthBounds(overhead time.Duration) (shortest, longest time.Du
 func (s *Source) adaptToPosition(system *explore.System, seed uint64) {
 	system.Events = s.progress.Events()
 	system.Covered = s.progress.Faults()
-	if s.subject.DrawnTests > 2*subject.BasicEvery && s.subject.Budget >= subject.MinBudgetForProbes {
+	isEarly := s.subject.DrawnTests <= earlyTests
+	if !isEarly && s.subject.Budget >= subject.MinBudgetForProbes {
 		// A short search has no time for a test in which a node misses a long backlog.
 		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
 	}
@@ -106,9 +111,9 @@ func (s *Source) adaptToPosition(system *explore.System, seed uint64) {
 		quietRate := max(subject.MinQuietRate, quietOperations/system.ElectionOf(seed).Seconds())
 		system.Throughput = min(system.Throughput, quietRate)
 	}
-	groupsHadTheirShare := s.withManyGroups > time.Since(s.subject.Started)/manyGroupsShare
-	isEarly := s.subject.DrawnTests <= 2*subject.BasicEvery
-	if !s.subject.Timing.WallClock && (isEarly || groupsHadTheirShare) {
+	groupsHadTheirShare := s.manyGroupsTook > time.Since(s.subject.Started)/manyGroupsShare
+	avoidsManyGroups := isEarly || groupsHadTheirShare
+	if !s.subject.Timing.WallClock && avoidsManyGroups {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
 	system.Workloads = withMoreWatches(system.Workloads)
@@ -119,7 +124,8 @@ func (s *Source) adaptToPosition(system *explore.System, seed uint64) {
 	}
 }
 
-// withMoreWatches lists the workload watch several times among many others, because those share most of their code.
+// withMoreWatches lists the workload watch several times among many others, because the others share most of their
+// code, so each of them needs fewer tests.
 func withMoreWatches(workloads []string) []string {
 	const workloadsPerCopy = 6
 	if !slices.Contains(workloads, "watch") {
@@ -135,7 +141,8 @@ func (s *Source) drawOnly(fault string, seed uint64, system explore.System) (har
 	return plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis).HasNamed)
 }
 
-// drawPlan draws the plan and the faults of the next test, unless that is a basic one.
+// drawPlan draws the plan and the faults of an ordinary test. At the positions that are reserved for orderly stops or
+// for power failures, the test has no other fault.
 func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
 	if s.hasOnlyStops() {
 		return s.drawOnly(orderlyStop, seed, system)
@@ -204,16 +211,20 @@ func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
 	return t, false
 }
 
-// scaleLimits adapts the limits of a test to the time of an election with its settings. The longer a stuck cluster is
-// given, the likelier a chance election repairs it. But not all timers of a system become shorter with its elections.
+// scaleLimits adapts the limits of a test in real time to the time of an election with its settings, because the longer
+// a stuck cluster is given, the likelier a chance election repairs it. The factor has a lower bound, because not all
+// timers of a system become shorter with its elections.
 func (s *Source) scaleLimits(plan *harness.Plan, seed uint64) {
+	if !s.subject.Timing.WallClock {
+		return
+	}
 	const leastFactor = 0.4
 	factor := max(float64(s.subject.System.ElectionOf(seed))/float64(s.subject.System.Election), leastFactor)
 	limits := map[*plankey.Key]*time.Duration{
 		plankey.RecoveryLimit: &plan.RecoveryLimit, plankey.ReadyLimit: &plan.ReadyLimit,
 	}
 	for key, limit := range limits {
-		if !s.subject.Set[key] && s.subject.Timing.WallClock {
+		if !s.subject.Set[key] {
 			*limit = max(subject.MinLimit, time.Duration(factor*float64(*limit))).Round(time.Second)
 		}
 	}

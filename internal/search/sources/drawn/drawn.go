@@ -29,9 +29,9 @@ type Progress interface {
 type Source struct {
 	subject  *subject.Subject
 	progress Progress
-	preloads preloads
-	// withManyGroups adds up the real time of the tests with more than fewGroups.
-	withManyGroups time.Duration
+	preloads preloadState
+	// manyGroupsTook adds up the real time of the tests with more than fewGroups.
+	manyGroupsTook time.Duration
 }
 
 // New returns the source of a search. The subject must be calibrated before the first test is drawn.
@@ -63,10 +63,10 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	}
 	s.measurePreload(o)
 	if o.Plan.Groups > fewGroups {
-		s.withManyGroups += o.Took
+		s.manyGroupsTook += o.Took
 	}
 	return sources.Count
 }
 
-// HasPreloaded reports whether a test has begun with a large state.
+// HasPreloaded reports whether a test with a large initial state has been drawn.
 func (s *Source) HasPreloaded() bool { return s.preloads.drawn > 0 }

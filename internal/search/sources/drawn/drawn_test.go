@@ -52,7 +52,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 		"turned off":     {func(s *Source) { s.subject.Set = s.subject.Set.With(plankey.Preload) }, 0},
 		"over its share": {func(s *Source) { s.preloads.took = time.Hour }, 0},
 		"accepted":       {afterTest(), 2 * firstPreload},
-		"refused":        {afterTest(rundir.Problem{Kind: rundir.PreloadFailed}), firstPreload / 4},
+		"refused":        {afterTest(rundir.Problem{Kind: rundir.PreloadFailed}), firstPreload / refusalDivisor},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSource(harness.DefaultPlan(), true)
@@ -81,8 +81,8 @@ func TestASearchDrawsEachDeclaredSizeAndNoOther(t *testing.T) {
 		}
 		seen[next.Plan.Nodes] = true
 	}
-	if len(seen) != 3 || !seen[1] || !seen[4] || !seen[9] {
-		t.Errorf("the sizes are %v, want 1, 4 and 9", seen)
+	if got, want := slices.Sorted(maps.Keys(seen)), []int{1, 4, 9}; !slices.Equal(got, want) {
+		t.Errorf("the sizes are %v, want %v", got, want)
 	}
 }
 
@@ -107,30 +107,50 @@ func drawnFaults(t *testing.T, s *Source) map[string]bool {
 	return drawn
 }
 
-func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
+// checkFaults checks that a source draws each of the wanted faults, and none of the unwanted ones.
+func checkFaults(t *testing.T, s *Source, wanted, unwanted []string) {
+	t.Helper()
+	drawn := drawnFaults(t, s)
+	for _, fault := range wanted {
+		if !drawn[fault] {
+			t.Errorf("the faults are %v, want %s among them", drawn, fault)
+		}
+	}
+	for _, fault := range unwanted {
+		if drawn[fault] {
+			t.Errorf("the faults are %v, want no %s", drawn, fault)
+		}
+	}
+}
+
+func TestASystemWithDataIsKilled(t *testing.T) {
 	testenv.Slow(t)
-	s := newSource(harness.DefaultPlan(), true)
-	if drawn := drawnFaults(t, s); !drawn["kill"] || !drawn["power-failure"] || drawn["upgrade"] {
-		t.Errorf("with data the faults are %v, want kill and power-failure, but no upgrade", drawn)
+	checkFaults(t, newSource(harness.DefaultPlan(), true), []string{"kill", "power-failure"}, []string{"upgrade"})
+}
+
+func TestASystemWithoutDataIsNotKilled(t *testing.T) {
+	testenv.Slow(t)
+	mayEndProcess := slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"})
+	checkFaults(t, newSource(harness.DefaultPlan(), false), []string{"partition"}, mayEndProcess)
+}
+
+func TestASwarmDoesNotKillASystemWithoutData(t *testing.T) {
+	testenv.Slow(t)
+	for name, entries := range map[string][]string{"default": harness.DefaultPlan().Nemesis, "all": {"all"}} {
+		t.Run(name, func(t *testing.T) {
+			plan := harness.DefaultPlan()
+			plan.Swarm = true
+			plan.Nemesis = entries
+			checkFaults(t, newSource(plan, false), []string{"partition", "pause"}, []string{"kill", "disk", "all"})
+		})
 	}
-	plan := harness.DefaultPlan()
-	drawn := drawnFaults(t, newSource(plan, false))
-	for _, fault := range slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"}) {
-		if drawn[fault] || !drawn["partition"] {
-			t.Errorf("without data, want partitions but no %s, got %v", fault, drawn)
-		}
-	}
-	for _, entries := range [][]string{plan.Nemesis, {"all"}} {
-		swarm := plan
-		swarm.Swarm = true
-		swarm.Nemesis = entries
-		drawn := drawnFaults(t, newSource(swarm, false))
-		if drawn["kill"] || drawn["disk"] || drawn["all"] || !drawn["partition"] || !drawn["pause"] {
-			t.Errorf("--swarm with %v has %v, want partition and pause, but nothing that ends a process", entries, drawn)
-		}
-	}
+}
+
+func TestASystemWithoutDataIsKilledOnlyIfTheUserNamesTheFault(t *testing.T) {
+	testenv.Slow(t)
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
 		t.Run(entry, func(t *testing.T) {
+			plan := harness.DefaultPlan()
 			plan.Nemesis = []string{entry}
 			if got := drawnFaults(t, newSource(plan, false))["kill"]; got != want {
 				t.Errorf("--nemesis %s has kills: %t, want %t", entry, got, want)
@@ -139,20 +159,35 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 	}
 }
 
-func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
-	first, err := newSource(harness.DefaultPlan(), true).Next()
+func TestTheFirstTestIsTheBasicOne(t *testing.T) {
+	s := newSource(harness.DefaultPlan(), true)
+	first, err := s.Next()
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := first.Plan
-	hasDefaultFaults := len(first.Faults.Steps) == 0 && slices.Equal(plan.Nemesis, harness.DefaultPlan().Nemesis)
-	if !hasDefaultFaults || plan.NemesisInterval != 900*time.Millisecond || plan.Nodes != 3 {
-		t.Errorf("got %+v, want the default faults on 3 nodes, every 900 ms", plan)
+	if len(first.Faults.Steps) != 0 {
+		t.Errorf("the steps are %+v, want none", first.Faults.Steps)
 	}
-	chosen := harness.DefaultPlan()
-	chosen.Nemesis = []string{"clock"}
-	if first, err := newSource(chosen, true).Next(); err != nil || !first.Faults.Uses("clock") {
-		t.Errorf("got %+v and the error %v, want a clock fault", first.Faults, err)
+	if got, want := first.Plan.Nemesis, harness.DefaultPlan().Nemesis; !slices.Equal(got, want) {
+		t.Errorf("the faults are %q, want %q", got, want)
+	}
+	if got, want := first.Plan.NemesisInterval, 3*s.subject.System.Election; got != want {
+		t.Errorf("the interval of the faults is %s, want three elections, or %s", got, want)
+	}
+	if got := first.Plan.Nodes; got != subject.CalibrationNodes {
+		t.Errorf("the test has %d nodes, want %d", got, subject.CalibrationNodes)
+	}
+}
+
+func TestTheFirstTestHasTheFaultsThatTheUserHasChosen(t *testing.T) {
+	plan := harness.DefaultPlan()
+	plan.Nemesis = []string{"clock"}
+	first, err := newSource(plan, true).Next()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !first.Faults.Uses("clock") {
+		t.Errorf("the faults are %+v, want a clock fault", first.Faults)
 	}
 }
 
@@ -166,9 +201,8 @@ func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *tes
 				t.Fatalf("got %+v and the error %v, want a test with steps", third, err)
 			}
 			for _, step := range third.Faults.Steps {
-				if (step.Fault == "term") != isDurable {
-					t.Errorf("with durable data %t, it has the fault %s, want term only and always with data",
-						isDurable, step.Fault)
+				if got := step.Fault == orderlyStop; got != isDurable {
+					t.Errorf("the fault %s is an orderly stop: %t, want %t", step.Fault, got, isDurable)
 				}
 			}
 		})
@@ -198,8 +232,11 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 	if !onlyPowerFailures(subject.TimingOf("virtual"), true) {
 		t.Error("the second test in virtual time differs, want only power failures, beginning with lost pages on all nodes")
 	}
-	if onlyPowerFailures(subject.TimingOf("virtual"), false) || onlyPowerFailures(subject.TimingOf("local"), true) {
-		t.Error("the second test has only power failures, want that neither without data nor in real time")
+	if onlyPowerFailures(subject.TimingOf("virtual"), false) {
+		t.Error("without data, the second test has only power failures, want other faults")
+	}
+	if onlyPowerFailures(subject.TimingOf("local"), true) {
+		t.Error("in real time, the second test has only power failures, want other faults")
 	}
 }
 
@@ -211,15 +248,18 @@ func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 		s.subject.Started = time.Now().Add(-10 * time.Minute)
 		s.subject.System.MaxGroups = 64
 		s.subject.System.Groups = func(int, string) explore.Groups { return explore.Groups{} }
-		s.withManyGroups = took
+		s.manyGroupsTook = took
 		for range 100 {
 			most = max(most, s.drawSeed(s.subject.NextSeed(), 0).Plan.Groups)
 		}
 		return most
 	}
-	if early, late := mostGroups(time.Minute), mostGroups(3*time.Minute); early <= fewGroups || late != fewGroups {
-		t.Errorf("at most %d groups after a tenth of the time, and %d after a third, want more than %d only at first",
-			early, late, fewGroups)
+	// The search has run for ten minutes, so the share of these tests is two minutes.
+	if got := mostGroups(time.Minute); got <= fewGroups {
+		t.Errorf("within their share, the tests have up to %d groups, want more than %d", got, fewGroups)
+	}
+	if got := mostGroups(3 * time.Minute); got != fewGroups {
+		t.Errorf("beyond their share, the tests have up to %d groups, want %d", got, fewGroups)
 	}
 }
 
@@ -233,8 +273,15 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 		return s.drawSeed(s.subject.NextSeed(), 0).Plan
 	}
 	plan := third(harness.DefaultPlan(), 6)
-	if plan.Groups != 6 || plan.ExtraClients || !slices.Equal(plan.Settings, []string{"snapshot-entries=8"}) {
-		t.Errorf("got %+v, want 6 groups with snapshot-entries=8 and no extra clients", plan)
+	if plan.Groups != 6 {
+		t.Errorf("the test has %d groups, want 6", plan.Groups)
+	}
+	if plan.ExtraClients {
+		t.Error("the test has extra clients, want none")
+	}
+	// Of the values of the setting, 8 is nearest to subject.MinThreshold.
+	if want := []string{"snapshot-entries=8"}; !slices.Equal(plan.Settings, want) {
+		t.Errorf("the settings are %q, want %q", plan.Settings, want)
 	}
 	if groups := third(harness.DefaultPlan(), 0).Groups; groups != 0 {
 		t.Errorf("a system with a fixed number of groups gets %d, want 0", groups)
@@ -276,6 +323,7 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 }
 
 func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
+	// The limit of a minute is multiplied by the pace, but by no less than 0.4.
 	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
 		t.Run(fmt.Sprintf("pace=%v", pace), func(t *testing.T) {
 			plan := harness.DefaultPlan()
@@ -285,15 +333,17 @@ func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 			s.subject.System.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
 			plan.RecoveryLimit = time.Minute
 			s.scaleLimits(&plan, 1)
-			if plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
-				t.Errorf("at a pace of %g the limits are %s and %s, want %s and 1s",
-					pace, plan.RecoveryLimit, plan.ReadyLimit, want)
+			if plan.RecoveryLimit != want {
+				t.Errorf("the recovery limit is %s, want %s", plan.RecoveryLimit, want)
+			}
+			if plan.ReadyLimit != time.Second {
+				t.Errorf("the ready limit is %s, want 1s", plan.ReadyLimit)
 			}
 		})
 	}
 }
 
-func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemHas(t *testing.T) {
+func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemSupportsThem(t *testing.T) {
 	for _, workloads := range [][]string{{"watch", "register", "set"}, {"register"}} {
 		t.Run(workloads[0], func(t *testing.T) {
 			s := newSource(harness.DefaultPlan(), true)

@@ -19,6 +19,8 @@ const (
 	groupsAt = 3
 	// randomMovesAt is the position of a test whose script draws its moves.
 	randomMovesAt = 4
+	// preloadAt is the position of a test with a preload. If one is due, it replaces the test at randomMovesAt.
+	preloadAt = randomMovesAt
 	// busyAt is the position of the test that has the full rate in real time. See quietOperations.
 	busyAt = 7
 )
@@ -41,19 +43,22 @@ func (s *Source) hasAbsences() bool {
 	return isUseful && slices.ContainsFunc(s.subject.Timing.AbsencesAt, s.isDue)
 }
 
-// hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
+// hasOnlyPowerFailures reports whether the next test has only power failures. If the timing of the search asks for
+// such tests, one follows each basic test.
 func (s *Source) hasOnlyPowerFailures() bool {
-	isDue := s.subject.Timing.TestsPowerAlone && s.isDue(powerFailuresAt)
-	return isDue && s.subject.System.Works(subject.WithDefaults(powerFailure))
+	hasTurn := s.subject.Timing.TestsPowerAlone && s.isDue(powerFailuresAt)
+	return hasTurn && s.subject.System.Works(subject.WithDefaults(powerFailure))
 }
 
 // hasOnlyStops reports whether the next test has only orderly stops. In real time a minute has too few faults to leave
 // it to chance whether the code for a shutdown runs, so the first test whose faults are not fixed is such a test.
 func (s *Source) hasOnlyStops() bool {
+	// The position groupsAt is free unless the system can have several groups.
 	position := uint64(groupsAt)
 	if s.subject.System.MaxGroups > 1 {
 		position = busyAt
 	}
-	isDue := s.subject.DrawnTests == position && s.isDue(position)
-	return isDue && s.subject.Timing.WallClock && s.subject.System.Works(subject.WithDefaults(orderlyStop))
+	// Only the first cycle has such a test.
+	hasTurn := s.subject.DrawnTests == position && s.isDue(position)
+	return hasTurn && s.subject.Timing.WallClock && s.subject.System.Works(subject.WithDefaults(orderlyStop))
 }

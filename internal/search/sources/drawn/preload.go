@@ -14,10 +14,10 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// preloads tracks the tests with a preload, which is a large state that is written before the faults begin. A search
-// cannot know how much a system accepts, so it begins with a moderate amount, and doubles it while such tests pass
-// quickly.
-type preloads struct {
+// preloadState tracks the tests with a preload, which is a large state that is written before the faults begin. A
+// search cannot know how much a system accepts, so it begins with a moderate amount, and doubles it while such tests
+// pass quickly.
+type preloadState struct {
 	// drawn counts these tests.
 	drawn int
 	// amount is the preload of the next test. It is 0 before the first one.
@@ -29,14 +29,14 @@ type preloads struct {
 }
 
 const (
-	// preloadAt is the position of such a test among each [subject.BasicEvery] tests.
-	preloadAt = 4
-	// These tests get at most one part in preloadShare of the time.
+	// The tests with a preload get at most one part in preloadShare of the time.
 	preloadShare = 4
+	// An amount that the system has refused is divided by refusalDivisor.
+	refusalDivisor = 4
 
-	// firstPreload is the most bytes of the first preload.
+	// firstPreload bounds the size of the first preload, in bytes.
 	firstPreload = 64 << 20
-	// Several clusters must fit into the memory of the machine.
+	// largestPreload bounds every preload, because several clusters must fit into the memory of the machine.
 	largestPreload = 256 << 20
 	// The first preload has as many keys as a test can write in this many seconds.
 	firstPreloadSeconds = 5
@@ -44,7 +44,8 @@ const (
 	fewestPreloadKeys = 256
 	mostPreloadKeys   = 1 << 20
 
-	// Most systems compact nothing before about 10,000 entries, so a preload may take longer to reach that number.
+	// Most systems compact nothing before about 10,000 entries, so the first preload has compactionKeys keys, or as
+	// many of them as the system can write in compactionSeconds.
 	compactionKeys    = 12_000
 	compactionSeconds = 15
 )
@@ -120,6 +121,6 @@ func (s *Source) measurePreload(o *trial.Outcome) {
 		p.amount = min(2*amount, largestPreload, harness.Bytes(mostPreloadKeys*s.subject.System.PreloadEntrySize))
 	case o.LacksPreload() && !o.Decided() && o.CountedViolation() == nil:
 		p.wasRefused = true
-		p.amount = amount / 4
+		p.amount = amount / refusalDivisor
 	}
 }

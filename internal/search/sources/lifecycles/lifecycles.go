@@ -9,13 +9,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// firstSeed keeps the seeds of these tests apart from the seeds of the scripts, because a run is named after its seed.
-const firstSeed = 1 << 24
+// seedOffset keeps the seeds of these tests apart from the seeds of the scripts, because a run is named after its seed.
+const seedOffset = 1 << 24
 
 // Source lets the kinds of promised faults take turns.
 type Source struct {
 	subject *subject.Subject
-	// turns counts the calls of Next, including those whose test did not fit.
+	// turns counts the turns of this shard, including those whose test did not fit.
 	turns int
 }
 
@@ -54,9 +54,10 @@ func (s *Source) Observe(*trial.Outcome) sources.Use { return sources.Count }
 func (s *Source) lifecycleTest(turn int) (t trial.Test, fits bool) {
 	nodes := s.subject.CalibrationPlan().Nodes
 	if nodes < subject.CalibrationNodes {
+		// A smaller cluster cannot lose a node.
 		return t, false
 	}
-	seed := s.subject.Plan.Seed + firstSeed + uint64(turn)
+	seed := s.subject.Plan.Seed + seedOffset + uint64(turn)
 	faults, length := s.subject.System.DrawLifecycle(seed, turn, nodes)
 	// The faults of the basic test are dropped, because this test must have no others than its own.
 	plan, _ := s.subject.Basic(seed, min(s.subject.System.Throughput, subject.MinQuietRate), length)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
+	// Each promise is mapped to the faults with which its tests begin, in alphabetical order.
 	for promise, want := range map[string]string{
 		"":                    "",
 		traits.LateNode:       "late-start",

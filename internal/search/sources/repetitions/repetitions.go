@@ -57,5 +57,6 @@ func (s *Source) Next() (*trial.Test, error) {
 	return &t, nil
 }
 
-// Observe leaves the line of the rule as it is. The conclusion changes that line if the test has failed.
+// Observe only says whether the test counts. It does not update the checklist, because the search does that at its end
+// for the tests that have failed.
 func (s *Source) Observe(o *trial.Outcome) sources.Use { return sources.CountIfTested(o) }

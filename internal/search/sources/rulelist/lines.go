@@ -24,12 +24,13 @@ func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
 	// This source has made the test from a rule, so the lookup cannot fail.
 	rule, _ := rules.Named(o.Rule())
 	for _, seen := range pairs.SetAsideIn(o.Run.History, o.Facts.Controls) {
+		isStaleRead := seen.Excuse == pairs.StaleRead.Name()
 		switch {
 		case seen.Question == aside.SameRun:
 			// No rule depends on a field of the state machines that no read shows.
-		case seen.Excuse == pairs.StaleRead.Name() && !rule.Reads:
+		case isStaleRead && !rule.Reads:
 			// A stale read matters only to the rules about reads.
-		case seen.Excuse == pairs.StaleRead.Name(), seen.QualifiesVerdict():
+		case isStaleRead, seen.QualifiesVerdict():
 			return checklist.Line{Result: checklist.NotApplicable, Why: aside.Prefix + seen.String()}
 		}
 	}
@@ -64,6 +65,7 @@ func ObserveSituation(line *reports.Rule, reach rules.Reach) {
 	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
 	switch {
 	case reach.Forbidden:
+		// Why describes the forbidden behaviour here, so it does not mean that the situation was absent.
 		line.Observed = reports.SituationUnobserved
 	case reach.Why != "":
 		line.Observed = reports.SituationAbsent
@@ -81,7 +83,7 @@ func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.R
 	case o.IsSuspect(violation):
 		return reports.RuleNotReached, "the machine was overloaded: " + o.Title()
 	case violation != nil:
-		// [conclusion.blameRules] corrects this if the test is the first with its bug.
+		// The search corrects this at its end if the test is the first with its bug.
 		return reports.RuleNotReached, "its run failed like an earlier test: " + o.Title()
 	case o.HasKnown():
 		return reports.RuleNotReached, "a known finding occurred"

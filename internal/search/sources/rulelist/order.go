@@ -20,6 +20,9 @@ func (s *Source) ownRules() (own []rules.Rule) {
 	return own
 }
 
+// orderlyStopRule is the only rule whose script stops a node in an orderly way.
+const orderlyStopRule = "open-request-not-denied"
+
 // item is a rule with its line of the checklist.
 type item struct {
 	rules.Rule
@@ -27,10 +30,9 @@ type item struct {
 }
 
 // isUrgent reports whether a rule must begin right after the calibration at the latest. Besides firstRules, these are
-// the rules with further rounds, which take long and which no drawn test reaches, and the only rule with an orderly
-// stop.
+// the rules with further rounds, which take long and which no drawn test reaches, and orderlyStopRule.
 func (it item) isUrgent() bool {
-	return slices.Contains(firstRules, it.Name) || len(it.Sequels) > 0 || it.Name == "open-request-not-denied"
+	return slices.Contains(firstRules, it.Name) || len(it.Sequels) > 0 || it.Name == orderlyStopRule
 }
 
 // newChecklist returns the lines of rules that have not run, and their items in the order in which they are to run.
@@ -66,7 +68,11 @@ var firstLateRules = []string{
 func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 	// The rules are sorted by group, then by their rounds with the longest first, and then by the turn of their topic.
 	type priority struct{ group, rounds, turn int }
-	const firstGroup, earlyGroup, lateGroup = 0, 1, 2
+	const (
+		firstGroup = iota // These are the rules in firstRules.
+		earlyGroup        // These rules need no calibration.
+		lateGroup         // These rules need the calibration.
+	)
 	var priorities []priority
 	turnsOfTopic := make(map[string]int)
 	// A rule in firstLateRules runs before its turn, so the other rules of its topic wait one turn longer.
@@ -86,7 +92,8 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 			p.group = lateGroup
 			p.rounds = max(rule.Rounds, 1) * max(rule.Repeats, 1)
 		case slices.Contains(firstLateRules, rule.Name):
-			p = priority{group: lateGroup}
+			p.group = lateGroup
+			p.turn = 0
 		default:
 			p.group = lateGroup
 		}

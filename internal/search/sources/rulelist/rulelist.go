@@ -19,8 +19,8 @@ type Source struct {
 	subject *subject.Subject
 	// note adds a remark to the result of the search.
 	note func(format string, args ...any)
-	// tested gets the result of each rule whose script has run.
-	tested func(rules.Rule, reports.RuleResult)
+	// onResult gets the result of each rule whose script has run.
+	onResult func(rules.Rule, reports.RuleResult)
 
 	lines  reports.Checklist
 	byName map[string]item
@@ -31,9 +31,9 @@ type Source struct {
 }
 
 // New returns the source of a search that is not calibrated yet. It passes remarks about the system to note, and the
-// result of each rule to tested.
-func New(of *subject.Subject, note func(string, ...any), tested func(rules.Rule, reports.RuleResult)) *Source {
-	s := &Source{subject: of, note: note, tested: tested, byName: make(map[string]item)}
+// result of each rule to onResult.
+func New(of *subject.Subject, note func(string, ...any), onResult func(rules.Rule, reports.RuleResult)) *Source {
+	s := &Source{subject: of, note: note, onResult: onResult, byName: make(map[string]item)}
 	s.lines, s.waiting = newChecklist(s.ownRules(), of.OnlyRules != nil)
 	for _, it := range s.waiting {
 		s.byName[it.Name] = it
@@ -105,7 +105,8 @@ func (s *Source) TestOf(name string) *trial.Test {
 	return nil
 }
 
-// Observe fills in the line of a rule.
+// Observe fills in the line of a rule. A test that has missed its situation counts only if it affects the result of the
+// search. In a search of rules its run is kept, so that the user can see why the rule was not reached.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	it := s.byName[o.Rule()]
 	line := it.line
@@ -123,7 +124,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
 	}
 	s.learnFrom(o, reach)
-	s.tested(it.Rule, line.Result)
+	s.onResult(it.Rule, line.Result)
 	switch {
 	case reach.Why == "" || o.AffectsResult():
 		return sources.Count

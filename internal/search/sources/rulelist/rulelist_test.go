@@ -1,7 +1,6 @@
 package rulelist
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -20,19 +19,22 @@ func newSource(of *subject.Subject) *Source {
 	return New(of, func(string, ...any) {}, func(rules.Rule, reports.RuleResult) {})
 }
 
-func TestASearchHasTheRulesUnlessTheUserHasChosenItsTests(t *testing.T) {
+func TestTheShardsDivideTheRules(t *testing.T) {
 	of := subjecttest.Calibrated(harness.DefaultPlan(), true)
 	of.Shards = 3
-	shared := 0
+	total := 0
 	for of.Shard = 1; of.Shard <= of.Shards; of.Shard++ {
-		shared += len(newSource(of).waiting)
+		total += len(newSource(of).waiting)
 	}
-	if shared != len(rules.All) {
-		t.Errorf("the shards have %d rules, want %d", shared, len(rules.All))
+	if total != len(rules.All) {
+		t.Errorf("the shards have %d rules, want %d", total, len(rules.All))
 	}
-	of.Shard = 1
+}
+
+func TestASearchHasNoRulesIfTheUserHasChosenItsTests(t *testing.T) {
 	for _, set := range []string{"workload", "nemesis", "schedule"} {
 		t.Run(set, func(t *testing.T) {
+			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
 			of.Set = plankey.SetOf(func(key string) bool { return key == set })
 			if got := len(newSource(of).waiting); got > 0 {
 				t.Errorf("a search with --%s has %d rules, want none", set, got)
@@ -78,21 +80,22 @@ func TestASearchThatHasTimeForHalfOfTheRulesHasSeveralOfEachTopic(t *testing.T) 
 	}
 }
 
-func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) {
+func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) {
 	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), true))
 	for _, c := range []struct {
+		name    string
 		verdict checkers.Verdict
 		reach   rules.Reach
 		want    reports.RuleResult
 	}{
-		{checkers.Valid, rules.Reach{}, reports.RuleHeld},
-		{checkers.Unknown, rules.Reach{}, reports.RuleNotReached},
-		{checkers.Valid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
-		{checkers.Valid, rules.Reach{Why: "no status", Unfit: true}, reports.RuleNotApplicable},
-		{checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, reports.RuleHeld},
-		{checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
+		{"reached", checkers.Valid, rules.Reach{}, reports.RuleHeld},
+		{"undecided", checkers.Unknown, rules.Reach{}, reports.RuleNotReached},
+		{"missed", checkers.Valid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
+		{"unfit", checkers.Valid, rules.Reach{Why: "no status", Unfit: true}, reports.RuleNotApplicable},
+		{"unobserved", checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, reports.RuleHeld},
+		{"failed elsewhere", checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
 	} {
-		t.Run(fmt.Sprintf("verdict=%v,want=%v", c.verdict, c.want), func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			if got, _ := s.resultOf(subjecttest.Ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
 				t.Errorf("the result is %s, want %s", got, c.want)
 			}
@@ -103,13 +106,14 @@ func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) 
 func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 	s := newSource(&subject.Subject{Plan: harness.Plan{SystemFile: "mine.yaml"}, Shard: 1, Shards: 1})
 	for setting, want := range map[string]string{
-		"compact-after=8": "although the test had compact-after=8; log a line", "tick=1ms": "`vary` has no threshold",
+		"compact-after=8": "although the test had compact-after=8; log a line",
+		"tick=1ms":        "`vary` has no threshold",
 	} {
 		t.Run(setting, func(t *testing.T) {
 			o := &trial.Outcome{Judgement: new(harness.Judgement), Run: new(reports.Run)}
 			o.Plan.Settings = []string{setting}
 			if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
-				t.Errorf("with %s the reason is %q, want %q", setting, why, want)
+				t.Errorf("with %s the reason is %q, want it to contain %q", setting, why, want)
 			}
 		})
 	}

@@ -17,7 +17,8 @@ const SimilarShare = 3
 type Source struct {
 	subject  *subject.Subject
 	original trial.Test
-	begun    int
+	// begun counts the variants that Next has returned.
+	begun int
 }
 
 // New returns the source of a search. It fails if the schedule of the plan cannot be read.
@@ -46,17 +47,20 @@ func (s *Source) Next() (*trial.Test, error) {
 func (s *Source) Observe(*trial.Outcome) sources.Use { return sources.Count }
 
 // Of returns the next variant of a test. With keepsSeed, the variant has the seed of the original, and only slightly
-// different times. If the variant would be an invalid plan, Of returns the original with new seeds.
+// different times, provided that the original has faults. If the variant would be an invalid plan, Of returns the
+// original with new seeds.
 func Of(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Test {
+	seed := s.NextSeed()
 	reseeded := trial.Test{Plan: original.Plan, Faults: original.Faults, Role: trial.Drawn}
-	reseeded.Plan.Seed = s.NextSeed()
-	reseeded.Faults.Seed = reseeded.Plan.Seed
-	varied := nearby.Test{Faults: original.Faults, TimeLimit: original.Plan.TimeLimit}
-	variant := varied.Variant(reseeded.Plan.Seed)
+	reseeded.Plan.Seed = seed
+	reseeded.Faults.Seed = seed
+	base := nearby.Test{Faults: original.Faults, TimeLimit: original.Plan.TimeLimit}
+	variant := base.Variant(seed)
 	next := reseeded
 	if keepsSeed && original.Faults.HasFaults() {
-		variant = varied.Similar(reseeded.Plan.Seed)
-		next.Number = reseeded.Plan.Seed
+		variant = base.Similar(seed)
+		// The seed of the plan no longer tells the variants apart, so the new seed becomes the number of the test.
+		next.Number = seed
 		next.Plan.Seed = original.Plan.Seed
 	}
 	next.Faults = variant.Faults

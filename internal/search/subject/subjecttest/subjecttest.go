@@ -15,7 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Calibrated returns a system in real time with an hour of budget, on a cluster that has every fault.
+// Calibrated returns a system with an hour of budget, on a cluster that has every fault. The values of plan that differ
+// from the defaults count as set by the user.
 func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 	var abilities []faultspec.Ability
 	for _, fault := range schedule.Faults() {
@@ -46,6 +47,7 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 // given kind and findings, and its run has a temporary directory.
 func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome {
 	t.Helper()
+	// The verdict is unknown, which a search waives because it checks the faults of all its tests together.
 	faults := checkers.Result{
 		Checker:  "faults",
 		Verdict:  checkers.Unknown,
