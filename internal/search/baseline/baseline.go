@@ -25,6 +25,8 @@ const (
 	// significance is the highest p-value at which a finding is new. It is low because a search checks several findings
 	// after each variant. It takes seven failures in seven variants, or about ten in many.
 	significance = 0.001
+	// maxInitialVariants bounds the variants that a finding gets before the working copy has failed in any of them.
+	maxInitialVariants = 10
 	// variantsPerFailure is the number of further variants that each failure of the working copy earns.
 	variantsPerFailure = 10
 	// minOwnFailures is the number of failures of the working copy that make a finding new when the comparison ends, if
@@ -39,9 +41,11 @@ func (e Evidence) IsNew() bool {
 
 // IsSuspicious reports whether further variants may soon show that the finding is new.
 func (e Evidence) IsSuspicious() bool {
+	// The repeated tests count here, unlike in IsNew, because a suspicion only gives the comparison more time. Each of
+	// them has failed with the working copy.
 	isFarMore := e.InCopy+e.Repeated >= minFailureRatio*(e.InRelease+e.Shared)
 	// Each failure of the working copy earns further variants, beyond the few that every finding gets.
-	allowedVariants := variantsPerFailure*e.InCopy + min(1+e.Repeated, variantsPerFailure)
+	allowedVariants := variantsPerFailure*e.InCopy + min(1+e.Repeated, maxInitialVariants)
 	return isFarMore && e.Variants < allowedVariants
 }
 

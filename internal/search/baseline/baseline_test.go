@@ -30,7 +30,7 @@ func shareOfNew(inCopy, inRelease float64) float64 {
 	return float64(found) / comparisons
 }
 
-func TestOnlyAWorkingCopyThatFailsFarMoreOftenIsAccused(t *testing.T) {
+func TestEqualProgramsSeldomGiveANewFinding(t *testing.T) {
 	for _, both := range []float64{0, 0.02, 0.1, 0.3, 0.6, 1} {
 		t.Run(fmt.Sprintf("probability=%v", both), func(t *testing.T) {
 			if share := shareOfNew(both, both); share > 0.005 {
@@ -39,6 +39,9 @@ func TestOnlyAWorkingCopyThatFailsFarMoreOftenIsAccused(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAWorkingCopyThatFailsFarMoreOftenGivesANewFinding(t *testing.T) {
 	for _, c := range []struct{ inCopy, inRelease float64 }{{1, 0}, {0.3, 0}, {0.8, 0.05}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			if share := shareOfNew(c.inCopy, c.inRelease); share < 0.9 {
@@ -56,7 +59,7 @@ func TestAFewFailuresSufficeAtTheEndOnlyIfTheReleaseNeverFailed(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%+v", e), func(t *testing.T) {
 			if got := e.IsOnlyInCopy(); got != want {
-				t.Errorf("%+v is new: %t, want %t", e, got, want)
+				t.Errorf("IsOnlyInCopy() = %t, want %t", got, want)
 			}
 		})
 	}

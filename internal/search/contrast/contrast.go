@@ -33,13 +33,14 @@ const (
 	minWeightedShare = 0.7
 	// maxPassedShare is the share of the passed tests that may have the event too.
 	maxPassedShare = 0.6
-	// maxChance is the highest probability that the counts are so uneven by accident.
-	maxChance = 0.01
+	// maxPValue is the highest probability that the counts are so uneven by accident.
+	maxPValue = 0.01
 	// maxExcess is how far an event's share of the passed tests may exceed the share of the best event.
 	maxExcess = 0.3
 	// maxShown is the number of events that are shown.
 	maxShown = 3
-	// An event that only a part of the failed tests has must be minRatio times as frequent in them as in the others.
+	// An event that not nearly all failed tests have must be in minPartialShare of them, and minRatio times as frequent
+	// in them as in the passed ones.
 	minPartialShare, minRatio = 0.5, 5
 	// Two events count as one if they are within maxDistance in the failed run, and if minOverlap of the tests with
 	// either have both.
@@ -58,6 +59,7 @@ func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 		candidates = append(candidates, candidatesOf(e, test.Affected, failed, passed)...)
 	}
 	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score(), a.score()) })
+	// An event that nearly all failed tests have precedes one that only most of them have, whatever their scores are.
 	candidates = append(lists.Filter(candidates, candidate.separates),
 		lists.Filter(candidates, candidate.separatesPartly)...)
 	var shared []evidence.SharedEvent
@@ -72,8 +74,9 @@ func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 		return e.Passed.Fraction() <= shared[0].Passed.Fraction()+maxExcess
 	})
 	// A procedure logs many lines, which must leave room for the event that says in plain words what it is.
-	if named := slices.IndexFunc(shared, func(e evidence.SharedEvent) bool { return e.Kind != "" }); named >= maxShown {
-		shared[maxShown-1] = shared[named]
+	isOfTimeline := func(e evidence.SharedEvent) bool { return e.Kind != "" }
+	if first := slices.IndexFunc(shared, isOfTimeline); first >= maxShown {
+		shared[maxShown-1] = shared[first]
 	}
 	return shared[:min(len(shared), maxShown)]
 }
@@ -98,7 +101,7 @@ func lastOfEachKind(events []Event, node string) (last []Event) {
 type candidate struct {
 	Event
 	failed, passed evidence.Share
-	// weighted is the share of the failed tests, in which each family weighs as much as the root of its size.
+	// weighted is the share of the failed tests with the event, if each family weighs the square root of its size.
 	weighted float64
 	// ofFamilies is that share if all families weigh the same.
 	ofFamilies float64
@@ -132,14 +135,15 @@ func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
 // separates reports whether nearly all failed tests have the event, and significantly fewer of the passed ones.
 func (c candidate) separates() bool {
 	isInFailed := c.failed.Fraction() >= minFailedShare && c.weighted >= minWeightedShare
-	return isInFailed && c.passed.Fraction() <= maxPassedShare && c.chance() <= maxChance
+	return isInFailed && c.passed.Fraction() <= maxPassedShare && c.pValue() <= maxPValue
 }
 
 // separatesPartly reports whether an event is rare, and most of the failed tests have it, but not nearly all. A system
 // can reach a situation unobserved, as a leader does that hands over without being asked.
 func (c candidate) separatesPartly() bool {
 	share := min(c.failed.Fraction(), c.ofFamilies)
-	return !c.separates() && share >= minPartialShare && share >= minRatio*c.passed.Fraction() && c.chance() <= maxChance
+	isRareInPassed := share >= minRatio*c.passed.Fraction()
+	return !c.separates() && share >= minPartialShare && isRareInPassed && c.pValue() <= maxPValue
 }
 
 // score returns the Ochiai coefficient. Both sets of tests weigh the same in it, however many a search has of each.
@@ -147,8 +151,8 @@ func (c candidate) score() float64 {
 	return c.weighted / math.Sqrt(c.weighted+c.passed.Fraction())
 }
 
-// chance returns the probability that the event is so much more frequent in the failed tests by accident.
-func (c candidate) chance() float64 { return Fisher(c.failed, c.passed) }
+// pValue returns the probability that the event is so much more frequent in the failed tests by accident.
+func (c candidate) pValue() float64 { return Fisher(c.failed, c.passed) }
 
 // isSameAs reports whether two candidates tell of the same thing, as the lines of one procedure do.
 func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
@@ -156,6 +160,7 @@ func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {
 		// These are a general and a special kind of the same event.
 		return true
 	}
+	// count returns the number of tests with both kinds. Given one kind twice, it counts the tests with that kind.
 	count := func(a, b string) int { return failed.withBoth(a, b) + passed.withBoth(a, b) }
 	both := count(c.Kind, other.Kind)
 	either := count(c.Kind, c.Kind) + count(other.Kind, other.Kind) - both

@@ -82,6 +82,7 @@ func TestAtMostThreeEventsAreShownAndOneIsOfTheTimeline(t *testing.T) {
 	passed := tests(100, map[string]int{"a": 2, "b": 1, "c": 3, "d": 4, "e": 20})
 	shared := Shared(Test{Events: events}, failed, passed)
 	got := lists.Join(shared, "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
+	// The lines b and a are the rarest in the passed tests, and the event e takes the place of the line c.
 	if want := "bae"; got != want {
 		t.Errorf("the events are %q, want %q", got, want)
 	}
@@ -113,15 +114,23 @@ func TestACommonEventIsShownOnlyIfItIsAlwaysOnTheAffectedNode(t *testing.T) {
 }
 
 func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T) {
-	for families, isShown := range map[[3]string]bool{{}: true, {"a", "b", "c"}: false} {
-		t.Run(fmt.Sprintf("families=%q", families), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		// families has the family of each further failed test, which lacks the event.
+		families []string
+		isShown  bool
+	}{
+		"variants of the same failure": {families: []string{"", "", ""}, isShown: true},
+		"independent failures":         {families: []string{"a", "b", "c"}, isShown: false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// These tests all belong to the family "".
 			failed := tests(25, map[string]int{"pause": 25})
-			for _, family := range families {
+			for _, family := range c.families {
 				failed.Add(Test{Family: family})
 			}
 			got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, tests(50, nil))
-			if (len(got) > 0) != isShown {
-				t.Errorf("with the families %q: got %v, want the event shown: %t", families, got, isShown)
+			if (len(got) > 0) != c.isShown {
+				t.Errorf("got %v, want the event shown: %t", got, c.isShown)
 			}
 		})
 	}
@@ -134,22 +143,30 @@ func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) 
 	}
 	test := Test{Events: []Event{event("a", "n1", 1), event("b", "n1", 2)}}
 	failed := tests(20, map[string]int{"a": 20, "b": 20})
-	for passed, want := range map[[2]int]result{
-		{5, 50}: {1, true}, {5, 6}: {2, true}, {30, 50}: {2, true}, {35, 40}: {2, false},
+	for name, c := range map[string]struct {
+		// passedWithA and passedWithB say how many of the 100 passed tests have each event.
+		passedWithA, passedWithB int
+		want                     result
+	}{
+		"far worse":            {5, 50, result{shown: 1, isDecisive: true}},
+		"as good and rare":     {5, 6, result{shown: 2, isDecisive: true}},
+		"somewhat worse":       {30, 50, result{shown: 2, isDecisive: true}},
+		"as good and frequent": {35, 40, result{shown: 2, isDecisive: false}},
 	} {
-		t.Run(fmt.Sprintf("passed=%v", passed), func(t *testing.T) {
-			shared := Shared(test, failed, tests(100, map[string]int{"a": passed[0], "b": passed[1]}))
+		t.Run(name, func(t *testing.T) {
+			shared := Shared(test, failed, tests(100, map[string]int{"a": c.passedWithA, "b": c.passedWithB}))
 			_, isDecisive := evidence.DecisiveEvent(shared)
-			if got := (result{len(shared), isDecisive}); got != want {
-				t.Errorf("if %v passed tests have the events: got %+v, want %+v", passed, got, want)
+			if got := (result{len(shared), isDecisive}); got != c.want {
+				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 		})
 	}
 }
 
 func TestTheChanceIsThatOfFishersExactTest(t *testing.T) {
+	// Of the 70 ways to choose the 4 tests with the event among 8, 16 include three failed tests, and one all four.
 	c := candidate{failed: evidence.Share{With: 3, Of: 4}, passed: evidence.Share{With: 1, Of: 4}}
-	if got := c.chance(); math.Abs(got-17.0/70) > 1e-9 {
-		t.Errorf("%f, want 17/70", got)
+	if got := c.pValue(); math.Abs(got-17.0/70) > 1e-9 {
+		t.Errorf("the p-value is %f, want 17/70", got)
 	}
 }

@@ -23,8 +23,8 @@ type Test struct {
 // for concurrent use.
 type Tests struct {
 	count int
-	// with has the set of tests for each feature, with one bit for each test.
-	with map[feature]*big.Int
+	// byFeature has the set of tests for each feature, with one bit for each test.
+	byFeature map[feature]*big.Int
 	// families has the set of tests for each family, in the same form.
 	families map[string]*big.Int
 }
@@ -35,7 +35,7 @@ type feature struct{ kind, node string }
 // anyNode and affectedNode replace the name in a feature that is not about one particular node.
 const anyNode, affectedNode = "(any)", "(affected)"
 
-// These bound the memory of a long search. A test that would exceed them is left out.
+// These bound the memory of a long search. Once either is reached, further tests are left out.
 const (
 	maxTests    = 1000
 	maxFeatures = 200_000
@@ -46,15 +46,15 @@ func (t *Tests) Add(test Test) {
 	if t.IsFull() {
 		return
 	}
-	if t.with == nil {
-		t.with = make(map[feature]*big.Int)
+	if t.byFeature == nil {
+		t.byFeature = make(map[feature]*big.Int)
 		t.families = make(map[string]*big.Int)
 	}
 	for _, e := range test.Events {
-		include(t.with, feature{e.Kind, anyNode}, t.count)
-		include(t.with, feature{e.Kind, e.Node}, t.count)
+		include(t.byFeature, feature{e.Kind, anyNode}, t.count)
+		include(t.byFeature, feature{e.Kind, e.Node}, t.count)
 		if e.Node == test.Affected {
-			include(t.with, feature{e.Kind, affectedNode}, t.count)
+			include(t.byFeature, feature{e.Kind, affectedNode}, t.count)
 		}
 	}
 	include(t.families, test.Family, t.count)
@@ -68,16 +68,16 @@ func (t *Tests) Len() int { return t.count }
 func (t *Tests) Families() int { return len(t.families) }
 
 // IsFull reports whether further tests are left out.
-func (t *Tests) IsFull() bool { return t.count >= maxTests || len(t.with) >= maxFeatures }
+func (t *Tests) IsFull() bool { return t.count >= maxTests || len(t.byFeature) >= maxFeatures }
 
 // share returns how many of the tests have a feature.
 func (t *Tests) share(f feature) evidence.Share {
-	return evidence.Share{With: sizeOf(t.with[f]), Of: t.count}
+	return evidence.Share{With: sizeOf(t.byFeature[f]), Of: t.count}
 }
 
 // withBoth counts the tests that have two kinds of events, which may be the same.
 func (t *Tests) withBoth(a, b string) int {
-	return inBoth(t.with[feature{a, anyNode}], t.with[feature{b, anyNode}])
+	return inBoth(t.byFeature[feature{a, anyNode}], t.byFeature[feature{b, anyNode}])
 }
 
 // weightedShare returns the share of the tests with a feature, where weigh gives each family a weight from its size.
@@ -89,7 +89,7 @@ func (t *Tests) weightedShare(f feature, weigh func(size float64) float64) float
 		family := t.families[name]
 		size := float64(sizeOf(family))
 		weight := weigh(size)
-		with += weight * float64(inBoth(family, t.with[f])) / size
+		with += weight * float64(inBoth(family, t.byFeature[f])) / size
 		all += weight
 	}
 	return with / all

@@ -19,12 +19,13 @@ const (
 	// resolution bounds the points in the curve of states. A point replaces the previous one if the last two intervals
 	// together are shorter than the elapsed time divided by resolution.
 	resolution = 500
-	// The list of tests takes any test until it has maxListed entries. After that it takes only tests that are not
-	// valid, until it is twice as long.
-	maxListed = 500
+	// The list of tests takes any test until it has maxListedAny entries. After that it takes only tests that are not
+	// valid, until it has maxListedTotal.
+	maxListedAny   = 500
+	maxListedTotal = 2 * maxListedAny
 )
 
-// Counter adds up tests. Its zero value is not usable, and it is not safe for concurrent use.
+// Counter adds up tests. It must be created with [New], and is not safe for concurrent use.
 type Counter struct {
 	reports.Coverage
 	states map[string]bool
@@ -86,12 +87,12 @@ func (c *Counter) Add(t Test, at time.Duration) {
 	c.addStates(t.States, at.Round(time.Millisecond))
 }
 
-// withListed returns the list with the test appended, or unchanged if it has no room. See maxListed. A valid test is
-// listed without its title.
+// withListed returns the list with the test appended, or unchanged if it has no room. A valid test is listed without
+// its title.
 func withListed(listed []reports.ListedTest, t reports.ListedTest) []reports.ListedTest {
-	room := 2 * maxListed
+	room := maxListedTotal
 	if t.Verdict == string(checkers.Valid) {
-		room = maxListed
+		room = maxListedAny
 		t.Title = ""
 	}
 	if len(listed) >= room {
@@ -140,6 +141,7 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 			sum.States = part.States
 			sum.Growth = part.Growth
 		}
+		// Something is untested only if every part says so, so the first part supplies the candidates.
 		if i == 0 {
 			sum.Untested = part.Untested
 		}

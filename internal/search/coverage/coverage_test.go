@@ -36,7 +36,7 @@ func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
 	}
 }
 
-// covered returns the coverage of one test with a workload and a fault, which has skipped one of two checkers.
+// covered returns the coverage of one test that has a workload, has a fault twice, and skips one of two checkers.
 func covered(workload, fault, skipped string) reports.Coverage {
 	results := []checkers.Result{{Evidence: &checkers.FaultsEvidence{ByName: map[string]int{fault: 2}}}}
 	for _, name := range []string{"traces", "states"} {
@@ -54,6 +54,7 @@ func covered(workload, fault, skipped string) reports.Coverage {
 	})
 }
 
+// whyUntested returns the reason why a fault, workload or check is untested, or "" if it is tested.
 func whyUntested(c reports.Coverage, name string) string {
 	if i := slices.IndexFunc(c.Untested, func(u reports.Untested) bool { return u.Name == name }); i >= 0 {
 		return c.Untested[i].Why
@@ -84,8 +85,13 @@ func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
 			t.Errorf("%s is untested because %q, want it tested", name, why)
 		}
 	}
-	if whyUntested(sum, "bank") == "" || whyUntested(sum, "clock") == "" || sum.FaultCount() != 4 {
-		t.Errorf("got %+v, want 4 faults, with bank and clock untested", sum)
+	for _, name := range []string{"bank", "clock"} {
+		if whyUntested(sum, name) == "" {
+			t.Errorf("%s is tested, want it untested because neither worker has had it", name)
+		}
+	}
+	if got := sum.FaultCount(); got != 4 {
+		t.Errorf("the workers have had %d faults, want 4", got)
 	}
 }
 
@@ -108,16 +114,19 @@ func TestTheCurveOfALongSearchHasFewPoints(t *testing.T) {
 
 func TestTheListOfTestsIsBoundedButKeepsRoomForFailures(t *testing.T) {
 	c := New()
-	for seed := range uint64(3 * maxListed) {
+	for seed := range uint64(3 * maxListedAny) {
 		c.Add(Test{ListedTest: reports.ListedTest{Seed: seed, Verdict: "valid"}}, time.Second)
 	}
 	c.Add(Test{ListedTest: reports.ListedTest{Verdict: "invalid", Report: "in/a/pod"}}, time.Second)
-	merged := Merge([]reports.Coverage{c.Coverage, c.Coverage}).Listed
-	if len(c.Listed) != maxListed+1 || len(merged) != maxListed+2 {
-		t.Fatalf("%d tests are listed, and %d of two workers, want %d and %d",
-			len(c.Listed), len(merged), maxListed+1, maxListed+2)
+	if got, want := len(c.Listed), maxListedAny+1; got != want {
+		t.Errorf("%d tests are listed, want %d", got, want)
 	}
-	if report := merged[maxListed].Report; report != "" {
+	// Of the second worker, only the failure finds room.
+	merged := Merge([]reports.Coverage{c.Coverage, c.Coverage}).Listed
+	if got, want := len(merged), maxListedAny+2; got != want {
+		t.Fatalf("%d tests of two workers are listed, want %d", got, want)
+	}
+	if report := merged[maxListedAny].Report; report != "" {
 		t.Errorf("the test of a worker has the report %q, want none", report)
 	}
 }

@@ -25,7 +25,8 @@ func States(nodes []string, history []histories.Event) map[string]bool {
 			delete(state.faults, e.Fault.ID)
 		}
 		// While the first statuses arrive, the state would only show in which order the nodes were polled.
-		if len(state.status) == 0 || len(state.status) == len(state.nodes) {
+		isPolledInPart := len(state.status) > 0 && len(state.status) != len(state.nodes)
+		if !isPolledInPart {
 			states[state.abstract()] = true
 		}
 	}
@@ -43,6 +44,8 @@ type cluster struct {
 // abstract returns the state without names and absolute numbers. For each node it has the active faults, the role,
 // whether the node is zero, one or more terms behind, and whether it knows a leader.
 func (c cluster) abstract() string {
+	// All nodes that are at least maxTermsBehind terms behind look the same.
+	const maxTermsBehind = 2
 	var newest uint64
 	for _, status := range c.status {
 		newest = max(newest, status.Term)
@@ -58,7 +61,7 @@ func (c cluster) abstract() string {
 		slices.Sort(faults)
 		nodes[i] = fmt.Sprint(slices.Compact(faults))
 		if status := c.status[node]; status.Up {
-			nodes[i] += fmt.Sprint(status.Role, min(newest-status.Term, 2), status.Leader != "")
+			nodes[i] += fmt.Sprint(status.Role, min(newest-status.Term, maxTermsBehind), status.Leader != "")
 		}
 	}
 	slices.Sort(nodes)

@@ -58,7 +58,7 @@ func (c *Counter) Result(scope Scope) reports.Coverage {
 	return result
 }
 
-// promiseOf has the faults that are drawn only for a system that promises to survive them.
+// promiseOf maps each fault that is drawn only for a system with a certain promise to that promise.
 var promiseOf = map[string]string{
 	faultspec.LateStart: traits.LateNode, faultspec.DNS: traits.UnresolvedNames, "amnesia": traits.EmptyNode,
 }
@@ -70,12 +70,13 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})
 	obstacle := s.Obstacle(fault, about.WithDefaults(nil))
+	// A fault that is impossible with its default parameters may be possible with those of one of its templates.
 	possible := obstacle == "" || slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 		return s.Obstacle(fault, about.WithDefaults(c.Params)) == ""
 	})
-	promised := promiseOf[about.Name]
+	neededPromise := promiseOf[about.Name]
 	// The changes of the members that have no template, such as add and promote, are drawn after other steps.
-	isNeverDrawn := len(about.Cards) == 0 && promised == "" && !about.ChangesMembers()
+	isNeverDrawn := len(about.Cards) == 0 && neededPromise == "" && !about.ChangesMembers()
 	switch {
 	case s.Scheduled:
 		return "all tests have the faults of your schedule"
@@ -83,8 +84,8 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return "not among the faults of --nemesis"
 	case !possible:
 		return obstacle
-	case promised != "" && !slices.Contains(s.Survives, promised):
-		return "drawn only with `survives: [" + promised + "]` in a system file"
+	case neededPromise != "" && !slices.Contains(s.Survives, neededPromise):
+		return "drawn only with `survives: [" + neededPromise + "]` in a system file"
 	case isNeverDrawn:
 		return "never drawn at random, so it needs a schedule"
 	case about.Upgrades():

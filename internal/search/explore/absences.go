@@ -20,8 +20,8 @@ func (f *faults) drawAbsences(t *Test, fixed Test, seed uint64) bool {
 	if slices.ContainsFunc(f.templates, needsFourthNode) {
 		sizes = nodesOfChanges
 	}
-	nodes := f.pickNodes(sizes)
-	fixed.Nodes = cmp.Or(fixed.Nodes, nodes)
+	// fixed is a copy. The size and the rate are set in it, so that drawRounds keeps them.
+	fixed.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
 	if fixed.Nodes < 3 {
 		return false
 	}

@@ -44,14 +44,14 @@ func TestAbsencesKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
 	system := withAbsences()
 	system.Leaderless = true
 	system.Works = func(f schedule.Fault, _ schedule.Params) bool { return f.About().Name == "pause" }
+	isImpossible := func(s schedule.Step) bool { return s.Fault != "pause" || s.Target == schedule.Leader }
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprintf("nodes=%v", nodes), func(t *testing.T) {
 			for _, test := range drawn(system, Test{Nodes: nodes, Rate: 7, Keys: 2, Workload: "set"}) {
-				isOther := func(s schedule.Step) bool { return s.Fault != "pause" || s.Target == schedule.Leader }
 				if test.Nodes != nodes || test.Rate != 7 || test.Keys != 2 || test.Workload != "set" {
 					t.Fatalf("got %+v, want %d nodes, the rate 7, 2 keys and the workload set", test, nodes)
 				}
-				if slices.ContainsFunc(test.Schedule.Steps, isOther) {
+				if slices.ContainsFunc(test.Schedule.Steps, isImpossible) {
 					t.Fatalf("the steps are %+v, want only pauses that do not target the leader", test.Schedule.Steps)
 				}
 			}

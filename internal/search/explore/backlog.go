@@ -51,7 +51,8 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 		return false
 	}
 	step := pick(d, templates).step()
-	// The node leaves after one election time, stays away two longer than the backlog needs, and gets four to catch up.
+	// The node leaves after one election time. It stays away for two election times more than the backlog needs, and
+	// then has four election times to catch up.
 	step.At = f.election
 	step.Duration = absence + 2*f.election
 	step.Entry = f.entry

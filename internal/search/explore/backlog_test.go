@@ -1,9 +1,6 @@
 package explore
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -12,7 +9,7 @@ func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
 		wantsBacklog bool
 	}{
 		"a fast system":      {1000, Test{}, true},
-		"a short search":     {0, Test{}, false},
+		"no backlog rate":    {0, Test{}, false},
 		"a slow system":      {300, Test{}, false},
 		"a rate that is set": {1000, Test{Rate: 10}, false},
 		"a single node":      {1000, Test{Nodes: 1}, false},
@@ -30,9 +27,12 @@ func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
 				if len(steps) != 1 {
 					t.Fatalf("seed %d: the steps are %+v, want one", seed, steps)
 				}
-				if absence := steps[0]; absence.Duration < 24*time.Second || absence.At+absence.Duration >= test.TimeLimit {
-					t.Errorf("seed %d: the step is %+v, want at least 24 s that end before %s",
-						seed, absence, test.TimeLimit)
+				absence := steps[0]
+				if missed := test.Rate * absence.Duration.Seconds(); missed < backlogOperations {
+					t.Errorf("seed %d: the node misses %v operations, want at least %d", seed, missed, backlogOperations)
+				}
+				if end := absence.At + absence.Duration; end >= test.TimeLimit {
+					t.Errorf("seed %d: the node returns at %s, want it back before %s", seed, end, test.TimeLimit)
 				}
 				if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
 					t.Errorf("seed %d: %v", seed, err)

@@ -7,12 +7,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// maxDelay is the longest delay that the fault accepts.
+// maxDelay is the longest delay that the fault cpu accepts.
 const maxDelay = time.Minute
-
-// undelayedShare divides the time limit of a test. The delays begin after the first such part, or with the first fault
-// if that is earlier.
-const undelayedShare = 10
 
 // addDelays lets one kind of goroutine on each node fall behind in some tests, for nearly all of their time. A
 // backlog needs time to grow, and does harm only if another fault meets it. The clients get a moment without delays
@@ -20,7 +16,8 @@ const undelayedShare = 10
 func (f *faults) addDelays(t *Test, seed uint64) {
 	f.dice = newDice(seed, delaysStream)
 	longest := f.duration(f.election/2, 4*f.election)
-	begin := t.TimeLimit / undelayedShare
+	// The delays begin after a tenth of the test, or with the first fault if that is earlier.
+	begin := t.TimeLimit / 10
 	for _, other := range t.Schedule.Steps {
 		begin = min(begin, other.At)
 	}
@@ -33,7 +30,7 @@ func (f *faults) addDelays(t *Test, seed uint64) {
 		Params:   schedule.Params{"delay": min(longest, maxDelay).String()},
 	}
 	hasEmergency := slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
-	isPossible := f.system.HidesRaces && !hasEmergency && f.permits(step)
+	isPossible := f.system.HidesRaces && !hasEmergency && f.mayAdd(step)
 	if isPossible && f.chance(delaysOdds) {
 		t.Schedule.Steps = slices.Insert(t.Schedule.Steps, 0, step)
 		t.normalizeSchedule()

@@ -32,8 +32,8 @@ func newDice(seed, stream uint64) dice { return dice{rand.New(rand.NewPCG(seed, 
 // chance returns true with the given odds.
 func (d dice) chance(o odds) bool { return d.IntN(o.m) < o.n }
 
-// magnitude returns a number from least to most, which is at least 1. Each doubling has the same probability, so that
-// small values are tested as well as large ones.
+// magnitude returns a number from least to most. Each doubling has the same probability, so that small values are
+// tested as well as large ones. A least below 1 counts as 1, and an empty range gives least.
 func (d dice) magnitude(least, most int64) int64 {
 	least = max(least, 1)
 	if most <= least {
@@ -55,6 +55,7 @@ func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
 
 // some returns about half of the choices, and at least one.
 func some[T any](d dice, choices []T) (chosen []T) {
+	// The coin is tossed for the certain choice too, because skipping it would change all later draws.
 	certain := d.IntN(len(choices))
 	for i, choice := range choices {
 		if d.chance(halfOfAGroupOdds) || i == certain {

@@ -34,7 +34,9 @@ func (s Setting) lowEntry() string { return s.Name + "=" + s.Low }
 func (f *faults) eventsUnder(steps []schedule.Step) []Event {
 	present := lists.Set(f.lowSettings)
 	for _, step := range steps {
-		present[step.Fault] = present[step.Fault] || step.When == nil
+		if step.When == nil {
+			present[step.Fault] = true
+		}
 	}
 	isPresent := func(cause []string) bool {
 		return !slices.ContainsFunc(cause, func(name string) bool { return !present[name] })
@@ -49,8 +51,9 @@ func (f *faults) eventsUnder(steps []schedule.Step) []Event {
 func (f *faults) event(events []Event) *schedule.Trigger {
 	for {
 		event := pick(f.dice, events)
-		digits := bits.Len(uint(max(event.Count, 1))) + 1
-		if f.chance(odds{rarestEventCases, digits * digits}) {
+		digits := bits.Len(uint(max(event.Count, 1)))
+		// An event that was seen once has one digit, and is always accepted.
+		if f.chance(odds{rarestEventCases, (digits + 1) * (digits + 1)}) {
 			return &event.Trigger
 		}
 	}

@@ -23,9 +23,12 @@ func TestAStepWaitsOnlyForALineThatItsTestCanCause(t *testing.T) {
 				continue
 			}
 			waiting++
-			if step.When.Log != "restored" || !kills || test.Settings[0] != "snapshot=1" {
-				t.Fatalf("seed %d with %s waits for %s, want only the line restored, after a kill with snapshot=1",
-					test.Schedule.Seed, test.Settings, step.When)
+			if step.When.Log != "restored" {
+				t.Fatalf("seed %d waits for %s, want only the line restored", test.Schedule.Seed, step.When)
+			}
+			if !kills || test.Settings[0] != "snapshot=1" {
+				t.Fatalf("seed %d waits with the settings %s and the steps %+v, want snapshot=1 and a timed kill",
+					test.Schedule.Seed, test.Settings, steps)
 			}
 		}
 	}

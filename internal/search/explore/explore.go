@@ -159,11 +159,10 @@ type Test struct {
 }
 
 const (
-	// maxNodes is the default of System.MaxNodes.
-	maxNodes = 7
 	// maxBytesPerSecond limits the writes of large values, so that a test does not fill the disk.
 	maxBytesPerSecond = 4 << 20
-	// defaultThroughput and defaultMinOperations replace the fields of a [System] that are zero.
+	// These replace the fields of a [System] that are zero.
+	defaultMaxNodes      = 7
 	defaultThroughput    = 200
 	defaultMinOperations = 300
 	// maxKeys is the most keys that are drawn for the clients of an ordinary test.
@@ -212,34 +211,37 @@ func draw(seed uint64, system System, fixed Test) Test {
 		t.Keys = cmp.Or(fixed.Keys, max(t.Keys, 2))
 	}
 
-	faults := newFaults(d, &system, election, &t)
-	mayChooseFaults := len(t.Nemesis) == 0 && !faults.corrupts
+	f := newFaults(d, &system, election, &t)
+	// One of each two consecutive seeds gets rounds, and the other one lanes.
+	isTurnOfRounds := inTurn(seed, []bool{false, true})
+	mayChooseFaults := len(t.Nemesis) == 0 && !f.corrupts
 	switch {
-	case mayChooseFaults && faults.drawBacklog(&t, fixed, seed):
+	case mayChooseFaults && f.drawBacklog(&t, fixed, seed):
 		// The absence of one node is the only fault of such a test.
 		return t
-	case mayChooseFaults && system.WantsAbsences && faults.drawAbsences(&t, fixed, seed):
+	case mayChooseFaults && system.WantsAbsences && f.drawAbsences(&t, fixed, seed):
 		// drawAbsences has drawn the rounds of the test.
-	case mayChooseFaults && system.AwaitsRecovery && inTurn(seed, []bool{false, true}):
-		faults.drawRounds(&t, fixed, seed)
+	case mayChooseFaults && system.AwaitsRecovery && isTurnOfRounds:
+		f.drawRounds(&t, fixed, seed)
 	default:
-		faults.drawLanes(&t, fixed, seed)
+		f.drawLanes(&t, fixed, seed)
 	}
 	if len(groups.Names) <= 1 {
-		faults.addEmergency(&t, fixed, seed)
-		faults.changeOneOfThree(&t, fixed, seed)
-		faults.addJoins(&t, seed)
+		f.addEmergency(&t, fixed, seed)
+		f.changeOneOfThree(&t, fixed, seed)
+		f.addJoins(&t, seed)
 	}
-	faults.addDelays(&t, seed)
+	f.addDelays(&t, seed)
 	if system.Probes {
-		t.ProbeFaults = faults.drawProbeFaults(seed)
+		t.ProbeFaults = f.drawProbeFaults(seed)
 	}
 	if len(groups.Names) > 1 && !system.Leaderless {
-		aim(groupDice, t.Schedule.Steps, groups)
+		aimAtGroups(groupDice, t.Schedule.Steps, groups)
 	}
 	return t
 }
 
+// mainDice returns the dice from which a test draws everything that has no random stream of its own.
 func mainDice(seed uint64) dice { return newDice(seed, mainStream) }
 
 // ElectionOf returns the time of an election with the settings of a seed's test.
@@ -250,6 +252,7 @@ func (s *System) ElectionOf(seed uint64) time.Duration {
 
 // settings returns a value for each setting of a system, and the time of an election with them.
 func (d dice) settings(system *System) (settings []string, election time.Duration) {
+	const minElection = 20 * time.Millisecond
 	election = cmp.Or(system.Election, time.Second)
 	for _, setting := range system.Settings {
 		i := d.IntN(len(setting.Values))
@@ -258,16 +261,16 @@ func (d dice) settings(system *System) (settings []string, election time.Duratio
 			election = time.Duration(float64(election) * setting.Pace[i])
 		}
 	}
-	return settings, max(election, 20*time.Millisecond)
+	return settings, max(election, minElection)
 }
 
-// drawLanes gives a test the faults of [faults.schedule]. Some tests also have waiting clients or a lasting fault.
+// drawLanes gives a test the faults of [faults.phases]. Some tests also have waiting clients or a lasting fault.
 func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
-	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, maxNodes))
+	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, defaultMaxNodes))
 	// With fewer clients than nodes, the leader might have none.
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes))
 	f.lowSettings = f.system.LowSettings(t.Settings)
-	t.Schedule = f.schedule(seed, NodeNames(t.Nodes))
+	t.Schedule = f.phases(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || f.chance(probeEachNodeOdds)
 	f.dice = newDice(seed, endingStream)
 	switch kind := f.IntN(endingCases); {
@@ -327,7 +330,7 @@ func (t *Test) normalizeSchedule() {
 }
 
 // inTurn returns each choice once for as many consecutive seeds, so that a short search misses none. The order changes
-// from round to round, because a shard takes only every nth seed.
+// after every len(choices) seeds, because a shard takes only every nth seed.
 func inTurn[T any](seed uint64, choices []T) (choice T) {
 	n := uint64(len(choices))
 	if n == 0 {

@@ -33,7 +33,6 @@ func drawn(system System, fixed Test) (tests []Test) {
 
 func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 	seen := make(map[string]bool)
-	triggers := make(map[string]int)
 	for _, test := range drawn(described, Test{}) {
 		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
 			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
@@ -49,7 +48,7 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 			seen[feature] = true
 		}
 		for _, step := range test.Schedule.Steps {
-			fault, _ := schedule.Named(step.Fault)
+			fault := builtIn(step.Fault)
 			if about := fault.About(); about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
 				t.Fatalf("seed %d: got %+v, want only steps that a correct system survives", test.Schedule.Seed, step)
 			}
@@ -57,9 +56,6 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 			seen[step.Entry] = true
 			seen["short"] = seen["short"] || step.Duration < 10*time.Millisecond
 			seen["long"] = seen["long"] || step.Duration > 8*time.Second
-			if step.When != nil {
-				triggers[step.When.Log]++
-			}
 		}
 	}
 	for _, want := range append(schedule.ScenarioNames(), "1 nodes", "2 nodes", "7 nodes", "set", "bank", "zipfian",
@@ -67,6 +63,17 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 		"delay true", "delay false", "clock", "power-failure", "demote", "short", "long") {
 		if !seen[want] {
 			t.Errorf("no test has %s, want at least one", want)
+		}
+	}
+}
+
+func TestStepsPreferToWaitForRareEvents(t *testing.T) {
+	triggers := make(map[string]int)
+	for _, test := range drawn(described, Test{}) {
+		for _, step := range test.Schedule.Steps {
+			if step.When != nil {
+				triggers[step.When.Log]++
+			}
 		}
 	}
 	if triggers["common"] == 0 || triggers["rare"] < 10*triggers["common"] {
@@ -153,8 +160,11 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 		}
 		corrupts := func(s schedule.Step) bool { return s.Fault == "file" || s.Params["kind"] == "garble" }
 		for _, step := range test.Schedule.Steps {
-			if corrupts(step) != corrupts(test.Schedule.Steps[0]) || corrupts(step) && step.Lane != 1 {
-				t.Fatalf("seed %d has the step %+v, want either only corruptions in lane 1, or none", test.Schedule.Seed, step)
+			if first := test.Schedule.Steps[0]; corrupts(step) != corrupts(first) {
+				t.Fatalf("seed %d has %+v and %+v, want only corruptions or none", test.Schedule.Seed, first, step)
+			}
+			if corrupts(step) && step.Lane != 1 {
+				t.Fatalf("seed %d has a corruption in lane %d, want lane 1", test.Schedule.Seed, step.Lane)
 			}
 			seen[step.Params["kind"]]++
 		}
@@ -185,8 +195,11 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 				}
 				nodes := NodeNames(test.Nodes)
 				planned, err := test.Schedule.Plan(at+1, schedule.View{Nodes: nodes, Leader: "n2"})
-				if err != nil || !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
-					t.Fatalf("seed %d: %s leaves no quorum: %v", test.Schedule.Seed, planned, err)
+				if err != nil {
+					t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
+				}
+				if !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
+					t.Fatalf("seed %d: %s leaves no quorum, want one", test.Schedule.Seed, planned)
 				}
 				seen[planned.Fault] = true
 				seen[planned.Params["kind"]] = true
@@ -202,6 +215,7 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 }
 
 func TestInSomeTestsClientsWaitThroughSeveralElections(t *testing.T) {
+	// Waiting clients have a timeout of at least six election times, and the others one of at most four.
 	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool { return test.OpTimeout >= 6*time.Second })
 	if len(waiting) < 10 || len(waiting) > 40 {
 		t.Errorf("the clients wait in %d of 200 tests, want 10 to 40", len(waiting))

@@ -40,15 +40,15 @@ type faults struct {
 	emergencies []template
 	// corrupts is true if templates has only corruptions.
 	corrupts bool
-	// groups has the faults of the present phase.
+	// groups has the faults of the present phase, or of all rounds.
 	groups    []group
 	scenarios []schedule.Scenario
 	nodes     []string
 	// lowSettings has the settings of the test that make snapshots frequent.
 	lowSettings []string
 
-	// from and until are the bounds of the present phase.
-	from, until time.Duration
+	// phaseStart and phaseEnd are the bounds of the present phase.
+	phaseStart, phaseEnd time.Duration
 	// triggeredLanes counts the lanes so far whose steps wait for events.
 	triggeredLanes int
 }
@@ -60,7 +60,7 @@ type group [][]template
 // about describes the first fault of the group, which stands for all of them.
 func (g group) about() *schedule.About { return g[0][0].about }
 
-// isCommon reports whether a group is drawn twice as often as the others.
+// isCommon reports whether a group is drawn more often than the others.
 func (g group) isCommon() bool {
 	name := g.about().GroupName()
 	return name == "partition" || name == "kill"
@@ -130,27 +130,27 @@ func (f *faults) chooseNodes(least, most int) int {
 // pickNodes draws one of the sizes, and moves it into the range that the system supports.
 func (f *faults) pickNodes(sizes []int) int {
 	nodes := max(pick(f.dice, sizes), f.system.MinNodes)
-	return min(nodes, cmp.Or(f.system.MaxNodes, maxNodes))
+	return min(nodes, cmp.Or(f.system.MaxNodes, defaultMaxNodes))
 }
 
-// schedule sets f.nodes, and returns the faults of a test. A long test has several phases, each with other faults. The
+// phases sets f.nodes, and returns the faults of a test. A long test has several phases, each with other faults. The
 // faults of the first phase must have been chosen by [faults.chooseNodes].
-func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
+func (f *faults) phases(seed uint64, nodes []string) schedule.Schedule {
 	f.nodes = nodes
 	s := schedule.Schedule{Seed: seed}
 	// The clients begin without faults for one or two election times, but for at most a tenth of the test. Up to
 	// another tenth at the end has no faults either.
 	begin := f.duration(min(f.timeLimit/20, f.election), min(f.timeLimit/10, 2*f.election))
 	end := f.timeLimit - f.duration(time.Millisecond, f.timeLimit/10)
-	phases := min(max(1, f.timeLimit/(phaseElections*f.election)), maxPhases)
-	length := ((end - begin) / phases).Truncate(time.Millisecond)
-	for phase := range phases {
+	count := min(max(1, f.timeLimit/(phaseElections*f.election)), maxPhases)
+	length := ((end - begin) / count).Truncate(time.Millisecond)
+	for phase := range count {
 		if phase > 0 {
 			f.chooseFaults(len(nodes))
 		}
-		f.from = begin + phase*length
-		f.until = f.from + length
-		s.Steps = append(s.Steps, f.phase(phase == phases-1)...)
+		f.phaseStart = begin + phase*length
+		f.phaseEnd = f.phaseStart + length
+		s.Steps = append(s.Steps, f.phase(phase == count-1)...)
 	}
 	// Expand sorts the steps, and limits their number.
 	return s.Expand(schedule.Circumstances{})
@@ -218,17 +218,17 @@ func (f *faults) phaseScenarios(isLast bool, planned laneCounts) (steps []schedu
 // groupsFor returns the templates that need no more than most nodes, arranged by their groups and faults.
 func (f *faults) groupsFor(most int) (groups []group) {
 	for _, c := range lists.Filter(f.templates, func(c template) bool { return c.Least <= most }) {
-		g := slices.IndexFunc(groups, func(g group) bool { return g.about().GroupName() == c.about.GroupName() })
-		if g < 0 {
+		i := slices.IndexFunc(groups, func(g group) bool { return g.about().GroupName() == c.about.GroupName() })
+		if i < 0 {
 			groups = append(groups, group{{c}})
 			continue
 		}
 		// The templates of one fault are adjacent, so only the last list of the group can be for this fault.
-		last := len(groups[g]) - 1
-		if groups[g][last][0].about == c.about {
-			groups[g][last] = append(groups[g][last], c)
+		last := len(groups[i]) - 1
+		if groups[i][last][0].about == c.about {
+			groups[i][last] = append(groups[i][last], c)
 		} else {
-			groups[g] = append(groups[g], []template{c})
+			groups[i] = append(groups[i], []template{c})
 		}
 	}
 	return groups
@@ -263,13 +263,14 @@ func (f *faults) chooseFaults(most int) (least int) {
 // neglected returns the templates of a fault that has had less than its share of the search. It compares only a few
 // random faults, because otherwise a fault that seldom takes effect would get all tests.
 func (f *faults) neglected(g group) []template {
-	load := func(templates []template) int {
+	// countPerShare returns how often a fault has taken effect, relative to its share.
+	countPerShare := func(templates []template) int {
 		name := templates[0].about.Name
 		return f.system.Covered[name] / cmp.Or(faultShares[name], 1)
 	}
 	best := pick(f.dice, g)
 	for range comparedFaults - 1 {
-		if other := pick(f.dice, g); load(other) < load(best) {
+		if other := pick(f.dice, g); countPerShare(other) < countPerShare(best) {
 			best = other
 		}
 	}
@@ -283,10 +284,11 @@ func (f *faults) scenario(name string) []schedule.Step {
 	}
 	seed := f.Uint64()
 	interval := f.scenarioInterval()
-	random := schedule.RandomSteps{From: []string{name}, Interval: interval, At: f.from, Duration: f.until - f.from}
+	length := f.phaseEnd - f.phaseStart
+	random := schedule.RandomSteps{From: []string{name}, Interval: interval, At: f.phaseStart, Duration: length}
 	s := schedule.Schedule{Seed: seed, Random: []schedule.RandomSteps{random}}
 	s = s.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
-	if !f.takes(name, s.Steps) {
+	if !f.canRunScenario(name, s.Steps) {
 		return nil
 	}
 	return s.Steps
@@ -295,8 +297,8 @@ func (f *faults) scenario(name string) []schedule.Step {
 // scenarioInterval draws the interval of a scenario. It is always longer than an election.
 func (f *faults) scenarioInterval() time.Duration { return f.duration(3*f.election/2, 3*f.election) }
 
-// takes reports whether the system can take all steps of a scenario.
-func (f *faults) takes(scenario string, steps []schedule.Step) bool {
+// canRunScenario reports whether the system can take all steps of a scenario.
+func (f *faults) canRunScenario(scenario string, steps []schedule.Step) bool {
 	return !slices.ContainsFunc(steps, func(step schedule.Step) bool {
 		c := templateOf(step)
 		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.

@@ -32,15 +32,16 @@ func (t *Test) drawGroups(d dice, system *System) Groups {
 	}
 	move := builtIn("move-group")
 	changesOneGroup := works(move, move.About().WithDefaults(nil))
-	conflicts := asksForMembers
+	// needsChanges reports whether an entry of t.Nemesis is impossible if the members of the cluster are fixed.
+	needsChanges := asksForMembers
 	if changesOneGroup {
-		conflicts = AsksForNodes
+		needsChanges = AsksForNodes
 	}
 	count := min(pick(d, raftGroupChoices), system.MaxGroups)
 	wantsGroups := d.chance(severalGroupsOdds) || slices.ContainsFunc(t.Nemesis, asksForGroups)
 	if wantsGroups && count > 1 {
 		g := system.Groups(count, t.Workload)
-		preventsNamedFault := g.FixedMembers && slices.ContainsFunc(t.Nemesis, conflicts)
+		preventsNamedFault := g.FixedMembers && slices.ContainsFunc(t.Nemesis, needsChanges)
 		if t.Groups == 0 && !g.Refused && !preventsNamedFault {
 			t.Groups = count
 		}
@@ -76,10 +77,15 @@ func suitsOneGroup(fault string) bool {
 	return schedule.Planned{Fault: fault}.About().Effect.TransfersLeadership || asksForGroups(fault)
 }
 
-// AsksForNodes is like [asksForMembers], but false for an entry that the changes of one Raft group can satisfy.
+// AsksForNodes reports whether an entry of Test.Nemesis needs to change the members of the whole cluster, so that the
+// changes of a single Raft group cannot satisfy it.
 func AsksForNodes(entry string) bool {
 	isScenario := slices.Contains(schedule.ScenarioNames(), entry)
-	return asksForMembers(entry) && (isScenario || !slices.ContainsFunc(schedule.FaultsIn(entry), suitsOneGroup))
+	if !asksForMembers(entry) {
+		return false
+	}
+	// A scenario needs all of its faults, whereas any one of them satisfies another entry.
+	return isScenario || !slices.ContainsFunc(schedule.FaultsIn(entry), suitsOneGroup)
 }
 
 // asksForMembers reports whether an entry of Test.Nemesis names a fault that needs to change the members.
@@ -89,8 +95,9 @@ func asksForMembers(entry string) bool {
 	})
 }
 
-// aim lets half of the lanes aim at other groups than the main one, which may be idle.
-func aim(d dice, steps []schedule.Step, groups Groups) {
+// aimAtGroups lets half of the lanes aim at a random Raft group instead of the main one, which may be idle. Some steps
+// against the leader then aim at the node that leads the most groups.
+func aimAtGroups(d dice, steps []schedule.Step, groups Groups) {
 	// lanes has the group of each lane. The steps of scenarios all have lane 0, so they aim at the same group.
 	lanes := make(map[int]string)
 	for i := range steps {

@@ -57,9 +57,12 @@ func TestOnlyGroupsWithKeysMoveAndOnlyIfTheSystemCan(t *testing.T) {
 	unable.Works = func(fault schedule.Fault, _ schedule.Params) bool { return !fault.About().ChangesGroup() }
 	for seed := range uint64(40) {
 		test := Draw(seed, system, Test{Nemesis: []string{"move-group"}})
-		misses := func(step schedule.Step) bool { return step.Group == "n1" || step.Target == schedule.Busiest }
-		if test.Groups < 2 || !test.Schedule.Uses("move-group") || slices.ContainsFunc(test.Schedule.Steps, misses) {
-			t.Errorf("seed %d: got %+v, want several groups, and moves that aim at a group with keys", seed, test)
+		if test.Groups < 2 || !test.Schedule.Uses("move-group") {
+			t.Errorf("seed %d: got %+v, want several groups and a move", seed, test)
+		}
+		isMisaimed := func(step schedule.Step) bool { return step.Group == "n1" || step.Target == schedule.Busiest }
+		if steps := test.Schedule.Steps; slices.ContainsFunc(steps, isMisaimed) {
+			t.Errorf("seed %d: the steps are %+v, want none at the keyless group n1 or the busiest node", seed, steps)
 		}
 		if Draw(seed, unable, Test{Groups: 4}).Schedule.Needs(schedule.Membership) {
 			t.Errorf("seed %d changes the members, want no change of fixed members", seed)

@@ -39,12 +39,12 @@ func (f *faults) lane(number int, main group, events []Event) (steps []schedule.
 	usualGap := f.duration(f.election/16, 2*f.election)
 
 	// The first step begins within the first quarter of the phase.
-	at := f.from + f.duration(time.Millisecond, min(usualGap, (f.until-f.from)/4))
-	for at < f.until && len(steps) < maxSteps {
+	at := f.phaseStart + f.duration(time.Millisecond, min(usualGap, (f.phaseEnd-f.phaseStart)/4))
+	for at < f.phaseEnd && len(steps) < maxSteps {
 		c := pick(f.dice, templates)
 		step := c.step()
 		step.At = at
-		step.Duration = min(f.adapt(c, f.durationNear(usualDuration)), f.until-at)
+		step.Duration = min(f.durationOf(c, f.durationNear(usualDuration)), f.phaseEnd-at)
 		step.When = when
 		step.Until = until
 		if isTriggered && f.chance(delayAfterEventOdds) {
@@ -83,8 +83,8 @@ func (f *faults) durationNear(usual time.Duration) time.Duration {
 	return f.duration(usual/2, 2*usual)
 }
 
-// adapt returns the duration of a template's step, given the usual one.
-func (f *faults) adapt(c template, usual time.Duration) time.Duration {
+// durationOf returns the duration of a template's step, given the usual one.
+func (f *faults) durationOf(c template, usual time.Duration) time.Duration {
 	interruptsProcess := c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers()
 	switch {
 	case interruptsProcess && f.chance(quickRestartOdds):

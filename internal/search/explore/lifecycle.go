@@ -32,16 +32,16 @@ var lifecycleKinds = []lifecycleKind{
 	{traits.EarlyCrash, "kill", lifecycle.earlyKill},
 }
 
-// A node gives up waiting for its peers after a time that has nothing to do with its elections. So every second round
-// has a fault of longWait, and the others have any length up to longestWait.
-const longWait, longestWait = 15 * time.Second, 40 * time.Second
+// A node gives up waiting for its peers after a time that has nothing to do with its elections. So every second test of
+// a kind has a fault of at least fixedWait, and the others draw its length up to maxDrawnWait.
+const fixedWait, maxDrawnWait = 15 * time.Second, 40 * time.Second
 
 // A lifecycle draws the steps of one test for a promise.
 type lifecycle struct {
 	dice
-	// round counts the earlier tests of the same kind.
-	round int
-	nodes []string
+	// repetition counts the earlier tests of the same kind.
+	repetition int
+	nodes      []string
 	// node is the target. The nodes take turns, beginning with the first one, which often founds the cluster.
 	node     string
 	election time.Duration
@@ -66,15 +66,15 @@ func (s *System) LifecycleKinds() int { return len(s.promisedKinds()) }
 func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Schedule, timeLimit time.Duration) {
 	kinds := s.promisedKinds()
 	l := lifecycle{
-		dice:     newDice(seed, lifecycleStream),
-		round:    turn / len(kinds),
-		nodes:    NodeNames(nodes),
-		election: s.ElectionOf(seed).Round(time.Millisecond),
+		dice:       newDice(seed, lifecycleStream),
+		repetition: turn / len(kinds),
+		nodes:      NodeNames(nodes),
+		election:   s.ElectionOf(seed).Round(time.Millisecond),
 	}
-	l.node = l.nodes[l.round%nodes]
-	l.wait = max(longWait, 4*l.election)
-	if l.round%2 == 1 {
-		l.wait = l.duration(l.election, longestWait)
+	l.node = l.nodes[l.repetition%nodes]
+	l.wait = max(fixedWait, 4*l.election)
+	if l.repetition%2 == 1 {
+		l.wait = l.duration(l.election, maxDrawnWait)
 	}
 	faults.Seed = seed
 	for _, step := range kinds[turn%len(kinds)].steps(l) {
@@ -104,10 +104,10 @@ func (l lifecycle) isolation(at time.Duration) schedule.Step {
 	}
 }
 
-// earlyPartition leaves every node alone in the first round, and later one node, which may have met the others.
+// earlyPartition leaves every node alone in the first test, and later one node, which may have met the others.
 func (l lifecycle) earlyPartition() []schedule.Step {
 	step := l.isolation(0)
-	if l.round == 0 {
+	if l.repetition == 0 {
 		step.Target = ""
 		step.Params = schedule.Params{
 			"kind": "links", "pairs": strings.Join(schedule.PairNames(schedule.AllPairs(l.nodes)), ","),
@@ -121,7 +121,8 @@ func (l lifecycle) earlyPartition() []schedule.Step {
 // lateNodes starts one node long before the others, or long after them.
 func (l lifecycle) lateNodes() []schedule.Step {
 	late := []string{l.node}
-	startsFirst := l.round%4 == 0 || l.round%4 == 3
+	// The length of the wait alternates between repetitions, and this pattern combines each order with both lengths.
+	startsFirst := l.repetition%4 == 0 || l.repetition%4 == 3
 	if startsFirst {
 		late = schedule.Without(l.nodes, late)
 	}
@@ -132,10 +133,10 @@ func (l lifecycle) lateNodes() []schedule.Step {
 func (l lifecycle) crashAtFirstWrites() []schedule.Step {
 	// points is the number of writes or fsyncs at which the crash is tried.
 	const points = 8
-	// Even rounds crash at a write and odd rounds at an fsync, so each number serves for two rounds.
-	number := strconv.Itoa(1 + l.round/2%points)
+	// Even repetitions crash at a write and odd ones at an fsync, so each number is used twice.
+	number := strconv.Itoa(1 + l.repetition/2%points)
 	params := schedule.Params{"fsyncs": "0", "writes": number, "lost": "none"}
-	if l.round%2 == 1 {
+	if l.repetition%2 == 1 {
 		params = schedule.Params{"fsyncs": number, "lost": pick(l.dice, []string{"none", faultspec.PowerPages})}
 	}
 	return duringStart(schedule.Step{Duration: l.downtime(), Fault: "kill-at", Target: l.node, Params: params})
@@ -147,6 +148,7 @@ func (l lifecycle) earlyKill() []schedule.Step {
 	return duringStart(schedule.Step{At: at, Duration: l.downtime(), Fault: "kill", Target: l.node})
 }
 
+// downtime draws how long a killed node stays down.
 func (l lifecycle) downtime() time.Duration { return l.duration(l.election/8, 2*l.election) }
 
 // startWithoutNames lets the names of the peers fail to resolve during the first start.
@@ -163,11 +165,12 @@ func (l lifecycle) restartWithoutNames() []schedule.Step {
 	}
 }
 
-// emptyNode prefers a follower, because its leader still believes that it has the log.
+// emptyNode lets a node lose its data. Every second test takes a follower, because its leader still believes that it
+// has the log.
 func (l lifecycle) emptyNode() []schedule.Step {
 	target := schedule.Follower
-	if l.round%2 == 1 {
-		target = l.nodes[l.round/2%len(l.nodes)]
+	if l.repetition%2 == 1 {
+		target = l.nodes[l.repetition/2%len(l.nodes)]
 	}
 	return []schedule.Step{{At: 2 * l.election, Duration: l.election, Fault: "amnesia", Target: target}}
 }

@@ -118,7 +118,7 @@ func (f *faults) sequelOf(before schedule.Step) (step schedule.Step, follows boo
 	case target == schedule.Learner && f.chance(promotionOdds):
 		choices = append(choices, schedule.Step{Fault: "promote", Params: schedule.Params{}})
 	}
-	choices = lists.Filter(choices, f.permits)
+	choices = lists.Filter(choices, f.mayAdd)
 	if len(choices) == 0 {
 		return step, false
 	}
@@ -133,7 +133,7 @@ func (f *faults) sequelOf(before schedule.Step) (step schedule.Step, follows boo
 	return step, true
 }
 
-// permits reports whether the user allows the fault of a step, and the system can take the step.
-func (f *faults) permits(step schedule.Step) bool {
+// mayAdd reports whether the user allows the fault of a step, and the system can take the step.
+func (f *faults) mayAdd(step schedule.Step) bool {
 	return slices.Contains(f.allowed, step.Fault) && f.works(templateOf(step))
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// leavesTwoVoters reports whether a step is the one that [faults.changeOneOfThree] adds.
 func leavesTwoVoters(step schedule.Step) bool {
-	return step.Params["voters"] == "2" && step.Entry == "all"
+	return step.Params["voters"] == "2" && step.Entry == schedule.AllGroups
 }
 
 func isJoin(step schedule.Step) bool { return step.Fault == "add" || step.Fault == "promote" }
@@ -37,6 +38,9 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 	if seen["remove"] < 10 || seen["remove-running"] == 0 || seen["demote"] == 0 {
 		t.Errorf("200 tests have the changes %v, want at least 10 of remove, and some of remove-running and demote", seen)
 	}
+}
+
+func TestTestsOfThreeNodesKeepTheirMembersIfTheNemesisCannotWait(t *testing.T) {
 	for _, test := range drawn(described, Test{Nodes: 3}) {
 		if slices.ContainsFunc(test.Schedule.Steps, leavesTwoVoters) {
 			t.Fatalf("seed %d changes the members, although its nemesis cannot wait", test.Schedule.Seed)
@@ -62,18 +66,23 @@ func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 				for i, step := range steps {
 					needed := map[string]string{"add": "remove", "promote": "add"}[step.Fault]
 					isActive := func(s schedule.Step) bool { return s.Fault == needed && s.At+s.Duration > step.At }
-					if needed != "" && (step.AfterRecovery || !slices.ContainsFunc(steps[:i], isActive)) {
+					isDuringNeeded := !step.AfterRecovery && slices.ContainsFunc(steps[:i], isActive)
+					if isJoin(step) && !isDuringNeeded {
 						t.Fatalf("seed %d: step %d is %s, want it during a step of %s", test.Schedule.Seed, i+1, step.Fault, needed)
 					}
 					seen[step.Fault+step.Params["as"]] = true
 				}
 			}
-			if !seen["addvoter"] || seen["addlearner"] != hasLearners || seen["promote"] != hasLearners {
-				t.Errorf("the tests have %v, want an added voter, and learners that are added and promoted: %t",
-					seen, hasLearners)
+			for name, want := range map[string]bool{"addvoter": true, "addlearner": hasLearners, "promote": hasLearners} {
+				if seen[name] != want {
+					t.Errorf("some test has %s: %t, want %t", name, seen[name], want)
+				}
 			}
 		})
 	}
+}
+
+func TestNoNodeIsAddedIfTheUserHasNamedOnlyRemovals(t *testing.T) {
 	system := described
 	system.AwaitsRecovery = true
 	for _, test := range drawn(system, Test{Nemesis: []string{"remove"}}) {

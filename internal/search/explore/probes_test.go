@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -26,8 +27,11 @@ func TestSomeTestsProbeWithTheFaultsThatTheyMayHave(t *testing.T) {
 			seen[fault]++
 		}
 	}
-	if len(seen) != 5 || seen["kill"] > 0 {
-		t.Errorf("the tests probe with %v, want 5 faults and no kill", seen)
+	if seen["kill"] > 0 {
+		t.Errorf("%d tests probe with a kill, want none", seen["kill"])
+	}
+	if want := len(faultspec.ProbeFaults()) - 1; len(seen) != want {
+		t.Errorf("the tests probe with %v, want all %d other faults", seen, want)
 	}
 	if seen["pause"] > 20 {
 		t.Errorf("%d of %d tests probe with a pause, want at most 20", seen["pause"], probedSeeds)

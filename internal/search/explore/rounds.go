@@ -24,6 +24,7 @@ const (
 func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	sizes := nodesOfRounds
 	if !slices.ContainsFunc(f.templates, template.endsProcess) {
+		// A single node is drawn to see what it loses in a crash, which is pointless if nothing can end its process.
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
@@ -85,12 +86,13 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 	templates := lists.Filter(f.templates, func(c template) bool {
 		return c.Target == schedule.Minority && f.leavesQuorum(c)
 	})
-	healsByQuorum := slices.ContainsFunc(round, func(s schedule.Step) bool {
+	// A step that needs a quorum to finish must not meet an absent minority.
+	needsQuorum := slices.ContainsFunc(round, func(s schedule.Step) bool {
 		fault := builtIn(s.Fault)
 		about := fault.About()
 		return about.ChangesMembers() || about.Upgrades() || about.Effect.Rejoins
 	})
-	if len(templates) == 0 || healsByQuorum || until >= f.timeLimit {
+	if len(templates) == 0 || needsQuorum || until >= f.timeLimit {
 		return
 	}
 	step := pick(f.dice, templates).step()
@@ -103,15 +105,15 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }
 
-// weighted returns the groups with further copies of the common ones and of the power failures, so that these are drawn
-// more often.
+// weighted returns the groups with further copies of the common ones, and of the other faults that end a process,
+// such as power failures, so that these are drawn more often. The requests of an operator get no copies.
 func weighted(groups []group) []group {
 	more := slices.Clone(groups)
-	endProcess := func(templates []template) bool { return templates[0].endsProcess() }
+	endsProcess := func(templates []template) bool { return templates[0].endsProcess() }
 	for _, g := range groups {
 		if g.isCommon() {
 			more = append(more, g)
-		} else if ending := lists.Filter(g, endProcess); len(ending) > 0 && !g.isRequest() {
+		} else if ending := lists.Filter(g, endsProcess); len(ending) > 0 && !g.isRequest() {
 			more = append(more, ending)
 		}
 	}
@@ -151,13 +153,13 @@ func (f *faults) round() (steps []schedule.Step) {
 		if sameNode && canAim {
 			aimed := c
 			aimed.Target = node
-			if f.allows(aimed, nil) {
+			if f.isValid(aimed, nil) {
 				c = aimed
 			}
 		}
 		step := c.step()
 		step.At = at
-		step.Duration = f.adapt(c, f.duration(f.election/3, 3*f.election))
+		step.Duration = f.durationOf(c, f.duration(f.election/3, 3*f.election))
 		step.Entry = f.entry
 		step.Lane = lane + 1
 		if c.about.Crashes && f.chance(crashAtAcknowledgementOdds) {
@@ -176,7 +178,7 @@ func (f *faults) scenarioRound() []schedule.Step {
 	s := pick(f.dice, f.scenarios)
 	// The length of the round is not needed, because the next round begins after the last of these steps has ended.
 	steps, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
-	if s.Last || !f.takes(s.Name, steps) {
+	if s.Last || !f.canRunScenario(s.Name, steps) {
 		return nil
 	}
 	return lists.Map(steps, func(step schedule.Step) schedule.Step {
@@ -200,9 +202,9 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 		limit.Target = schedule.Leader
 		limit.Params["cores"] = pick(f.dice, coresOfLeader)
 	}
-	lead := f.duration(f.election/4, f.election)
+	headStart := f.duration(f.election/4, f.election)
 	for i := range round {
-		round[i].At += lead
+		round[i].At += headStart
 		limit.Duration = max(limit.Duration, round[i].At+round[i].Duration)
 	}
 	return append(round, limit)

@@ -13,12 +13,13 @@ import (
 )
 
 func hasRounds(test Test) bool {
-	steps := withoutChangeOfThree(test.Schedule.Steps)
+	steps := withoutAdditions(test.Schedule.Steps)
 	return slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.AfterRecovery })
 }
 
-// withoutChangeOfThree returns the steps as they were before [faults.changeOneOfThree].
-func withoutChangeOfThree(steps []schedule.Step) []schedule.Step {
+// withoutAdditions returns the steps without those that are added to the lanes or rounds afterwards: the change of the
+// members of three nodes, the joins, and the delays of goroutines.
+func withoutAdditions(steps []schedule.Step) []schedule.Step {
 	isAdded := func(s schedule.Step) bool { return leavesTwoVoters(s) || isJoin(s) || s.DelaysGoroutines() }
 	steps = slices.DeleteFunc(slices.Clone(steps), isAdded)
 	if len(steps) > 0 {
@@ -47,7 +48,7 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 			// The nemesis postpones the rounds for an emergency.
 			continue
 		}
-		steps := withoutChangeOfThree(test.Schedule.Steps)
+		steps := withoutAdditions(test.Schedule.Steps)
 		for i, step := range steps[1:] {
 			before := steps[i]
 			if step.AfterRecovery && step.At < before.At+before.Duration {
@@ -66,9 +67,17 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 			t.Errorf("no test has %s, want at least one", want)
 		}
 	}
+}
+
+func TestNoTestHasRoundsIfTheNemesisCannotWait(t *testing.T) {
 	if slices.ContainsFunc(drawn(described, Test{}), hasRounds) {
 		t.Error("a test has rounds, want none if the nemesis cannot wait")
 	}
+}
+
+func TestNoTestHasRoundsIfTheUserHasNamedTheFaults(t *testing.T) {
+	system := described
+	system.AwaitsRecovery = true
 	if slices.ContainsFunc(drawn(system, Test{Nemesis: []string{"kill"}}), hasRounds) {
 		t.Error("a test has rounds, want none if the faults were named")
 	}
@@ -99,13 +108,16 @@ func featuresOfRounds(t *testing.T, system System) string {
 	return strings.Join(slices.Sorted(maps.Keys(seen)), ", ")
 }
 
-func TestRoundsHaveRacesAndNeedAReturningNodeOnlyInASystemThatAllowsIt(t *testing.T) {
-	const crashes = "power-failure when acknowledged"
-	want := "crash in work, kill when acknowledged, " + crashes
+func TestTheRoundsOfAPlainSystemAreAccompaniedOnlyByCrashes(t *testing.T) {
+	const want = "crash in work, kill when acknowledged, power-failure when acknowledged"
 	if got := featuresOfRounds(t, System{}); got != want {
 		t.Errorf("the rounds of a plain system have %q, want %q", got, want)
 	}
-	want = "crash in work, kill when acknowledged, minority, " + crashes + ", races on all, races on leader"
+}
+
+func TestRoundsHaveRacesAndAnAbsentMinorityIfTheSystemAllowsIt(t *testing.T) {
+	const want = "crash in work, kill when acknowledged, minority, power-failure when acknowledged, " +
+		"races on all, races on leader"
 	if got := featuresOfRounds(t, System{HidesRaces: true, ServeWithin: 15 * time.Second}); got != want {
 		t.Errorf("the rounds have %q, want %q", got, want)
 	}
@@ -128,7 +140,8 @@ func TestEachValueOfASettingGetsTheSameTime(t *testing.T) {
 	for i, value := range got.Values {
 		times[value] += got.Pace[i]
 	}
-	if len(times) != 3 || times["1s"] != 2 || times["250ms"] != 2 || times["2s"] != 2 {
-		t.Errorf("the values get the times %v, want 2 for each of the three", times)
+	// Each value is repeated until it takes as long as the slowest one.
+	if want := map[string]float64{"1s": 2, "250ms": 2, "2s": 2}; !maps.Equal(times, want) {
+		t.Errorf("the values get the times %v, want %v", times, want)
 	}
 }

@@ -79,12 +79,12 @@ func (f *faults) works(c template) bool {
 // freeParams are the parameters of faults with which a correct system is correct whatever their values are.
 var freeParams = []string{"direction", "clients", "lost", "up", "down"}
 
-// vary returns the template with some other parameters, and possibly another target: the node at which the event when
-// happens, or a minority instead of one node. when is nil for a step that begins at a fixed time. Changes that the
-// fault or the system rejects are omitted.
+// vary returns the template with some other parameters, and possibly another target: the node at which the awaited
+// event happens, or a minority instead of one node. when is that event, or nil for a step that begins at a fixed time.
+// Changes that the fault or the system rejects are omitted.
 func (f *faults) vary(c template, when *schedule.Trigger) template {
 	try := func(changed template) {
-		if f.allows(changed, when) {
+		if f.isValid(changed, when) {
 			c = changed
 		}
 	}
@@ -95,6 +95,8 @@ func (f *faults) vary(c template, when *schedule.Trigger) template {
 		changed := c
 		changed.Params = map[string]string{}
 		maps.Copy(changed.Params, c.Params)
+		// A free parameter is a duration or a choice. The duration is drawn for a choice too, because skipping it would
+		// change all later draws.
 		changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String()
 		if param.Kind == schedule.Choice {
 			changed.Params[param.Name] = pick(f.dice, param.Allowed)
@@ -116,8 +118,8 @@ func (f *faults) vary(c template, when *schedule.Trigger) template {
 	return c
 }
 
-// allows reports whether the fault and the system accept the step of a template.
-func (f *faults) allows(c template, when *schedule.Trigger) bool {
+// isValid reports whether the fault and the system accept the step of a template.
+func (f *faults) isValid(c template, when *schedule.Trigger) bool {
 	step := c.step()
 	// Validate needs a duration, but its value does not matter here.
 	step.Duration = time.Second

@@ -44,7 +44,7 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 		return
 	}
 	step := pick(f.dice, templates).step()
-	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
+	step.At = max(0, f.phaseEnd-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
 	step.Duration = f.timeLimit + overtime - step.At
 	step.Entry = f.entry
 	step.Lane = maxTimedLanes + f.triggeredLanes + 1
@@ -70,8 +70,12 @@ func (f *faults) leavesQuorum(c template) bool {
 	step.Duration = time.Second
 	view := schedule.View{Nodes: f.nodes, Leader: f.nodes[0]}
 	planned, err := schedule.Schedule{Steps: []schedule.Step{step}}.Plan(1, view)
+	if err != nil {
+		// The step is impossible with these nodes.
+		return false
+	}
 	flaps := planned.Params.Duration("period") > 0
-	if err != nil || flaps || !schedule.MajorityWorks(f.nodes, []schedule.Planned{planned}) {
+	if flaps || !schedule.MajorityWorks(f.nodes, []schedule.Planned{planned}) {
 		return false
 	}
 	return f.quorumMustServeDespite(planned.Pairs)

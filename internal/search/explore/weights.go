@@ -1,6 +1,6 @@
 package explore
 
-// This file has all probabilities of a search, in one table for each subject. In a list, a value that stands twice is
+// This file has the probabilities of a search, in one table for each subject. In a list, a value that appears twice is
 // drawn twice as often. Any change gives most seeds another test, so measure it with "checker power --blind".
 
 // odds are a probability of n in m cases.
@@ -69,7 +69,7 @@ var (
 	delayAfterEventOdds = odds{1, 2}
 	// A duration or a gap has any order of magnitude, in case the system has a timer that the calibration has not seen.
 	unusualTimeOdds = odds{1, 5}
-	// The node is back before it is missed, so the others still have their old view of it.
+	// After a quick restart the node is back before it is missed, so the others still have their old view of it.
 	quickRestartOdds = odds{1, 3}
 	// The templates of a fault have its most useful parameters and targets, so most steps keep them.
 	otherParameterOdds = odds{1, 3}
@@ -121,6 +121,7 @@ var (
 	faultShares = map[string]int{
 		"partition": 8, "kill": 4, "power-failure": 3, "packet": 3, "disk": 2, "remove": 4, "transfer": 3, "demote": 2,
 	}
+	// The most neglected fault is chosen among comparedFaults random ones.
 	comparedFaults       = 3
 	neglectedInPhaseOdds = odds{1, 2}
 	neglectedInRoundOdds = odds{1, 4}
@@ -157,7 +158,7 @@ var (
 	anyTemplateOdds = odds{1, 2}
 	// A later fault is a request of an operator, which most systems are tested with only on a healthy cluster.
 	asOperatorOdds = odds{1, 3}
-	// Other rounds test the recovery beside a quorum that serves.
+	// Only some rounds end with an absent minority, so that the others test the recovery beside a quorum that serves.
 	absentMinorityOdds = odds{1, 2}
 	// A write that is acknowledged too early is in danger only for the time of an fsync.
 	crashAtAcknowledgementOdds = odds{1, 3}
@@ -169,6 +170,7 @@ var (
 	// A leader alone gets delays that can outlast an election, so that it is deposed in the middle of a function.
 	racesOnLeaderOdds = odds{1, 2}
 	coresOfLeader     = []string{"0.01", "0.03", "0.1"}
-	// While goroutines are delayed, no quorum has to serve, and no status can confirm a suspicion.
+	// Few tests delay goroutines throughout, because no quorum has to serve during the delays, and no status can
+	// confirm a suspicion.
 	delaysOdds = odds{1, 4}
 )

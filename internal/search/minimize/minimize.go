@@ -51,7 +51,7 @@ func (c Case) size() float64 {
 func Minimize(
 	ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error),
 ) (Case, error) {
-	return reduce(ctx, c, fails, slices.Concat([]pass{shorter, withoutSteps, earlier}, laterPasses))
+	return reduce(ctx, c, fails, slices.Concat([]pass{withLessTime, withoutSteps, withEarlierSteps}, finalPasses))
 }
 
 // WithSuspects is like [Minimize] for a case whose time of failure is known. Each element of suspects is a subset of
@@ -75,16 +75,16 @@ func WithSuspects(
 			break
 		}
 	}
-	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, earlier, shorter}, laterPasses))
+	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, withEarlierSteps, withLessTime}, finalPasses))
 }
 
 // reduce applies the passes in turn, and repeats them until none of them finds a smaller case that fails.
 func reduce(ctx context.Context, c Case, fails func(context.Context, Case) (bool, error), passes []pass) (Case, error) {
 	for {
 		before := c.size()
-		for _, pass := range passes {
+		for _, p := range passes {
 			var err error
-			c, err = applyPass(ctx, c, fails, pass)
+			c, err = applyPass(ctx, c, fails, p)
 			if err != nil {
 				return c, err
 			}

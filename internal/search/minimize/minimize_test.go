@@ -54,6 +54,7 @@ func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
 	if got.Rate >= 40 || got.TimeLimit > 10*time.Second {
 		t.Errorf("got %s, want a rate below 40 and at most 10 s", got)
 	}
+	// simulatedBug never returns an error.
 	if fails, _ := simulatedBug(t.Context(), got); !fails {
 		t.Error("the smallest case passes, want it to fail like the first one")
 	}
@@ -72,28 +73,37 @@ func TestAnErrorKeepsTheSmallestCase(t *testing.T) {
 		}
 		return simulatedBug(ctx, c)
 	})
-	if !errors.Is(err, ended) || got.size() >= large().size() {
-		t.Errorf("got %s and the error %v, want a smaller case and the error %v", got, err, ended)
+	if !errors.Is(err, ended) {
+		t.Errorf("the error is %v, want %v", err, ended)
+	}
+	if got.size() >= large().size() {
+		t.Errorf("got %s, want a case smaller than %s", got, large())
 	}
 }
 
 func TestWhatDoesNotHelpChangesNothing(t *testing.T) {
 	got, err := Minimize(t.Context(), large(), func(_ context.Context, c Case) (bool, error) { return false, nil })
-	if err != nil || !cmp.Equal(got, large()) {
-		t.Errorf("got %s and the error %v, want the unchanged case", got, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !cmp.Equal(got, large()) {
+		t.Errorf("got %s, want the unchanged case", got)
 	}
 }
 
 func TestStepsThatNameNodesSurviveFewerNodes(t *testing.T) {
 	c := Case{TimeLimit: minTime, Nodes: 7, Steps: []schedule.Step{
-		{Duration: minStep, Fault: "kill", Target: "n7"},
-		{Duration: minStep, Fault: "partition", Params: map[string]string{"kind": "links", "pairs": "n7>n1,n6>n5"}},
+		{Duration: minStepDuration, Fault: "kill", Target: "n7"},
+		{Duration: minStepDuration, Fault: "partition", Params: map[string]string{"kind": "links", "pairs": "n7>n1,n6>n5"}},
 	}}
 	got, err := Minimize(t.Context(), c, func(_ context.Context, c Case) (bool, error) {
 		return c.Nodes >= 2 && len(c.Steps) == 2 && strings.HasPrefix(c.Steps[1].Params["pairs"], c.Steps[0].Target+">"), nil
 	})
-	if err != nil || got.Nodes != 2 || got.Steps[0].Target != "n2" || got.Steps[1].Params["pairs"] != "n2>n1" {
-		t.Errorf("got %s with %+v and the error %v, want 2 nodes, a kill of n2 and the cut n2>n1", got, got.Steps, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got.Nodes != 2 || got.Steps[0].Target != "n2" || got.Steps[1].Params["pairs"] != "n2>n1" {
+		t.Errorf("got %s with %+v, want 2 nodes, a kill of n2 and the cut n2>n1", got, got.Steps)
 	}
 	if c.Steps[1].Params["pairs"] != "n7>n1,n6>n5" {
 		t.Errorf("the original case has the steps %+v, want them unchanged", c.Steps)
@@ -116,8 +126,11 @@ func TestALateStepMovesToTheTimeThatItNeeds(t *testing.T) {
 	got, err := Minimize(t.Context(), late, func(_ context.Context, c Case) (bool, error) {
 		return len(c.Steps) == 1 && c.Steps[0].At >= 2*time.Second, nil
 	})
-	if err != nil || len(got.Steps) != 1 || got.Steps[0].At < 2*time.Second || got.TimeLimit > 5*time.Second {
-		t.Errorf("got %s with %+v and the error %v, want one step at 2 s or later, within 5 s", got, got.Steps, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(got.Steps) != 1 || got.Steps[0].At < 2*time.Second || got.TimeLimit > 5*time.Second {
+		t.Errorf("got %s with %+v, want one step at 2 s or later, within 5 s", got, got.Steps)
 	}
 }
 
@@ -128,8 +141,11 @@ func TestAnEarlierStepDoesNotKeepClientsThatAreNotNeeded(t *testing.T) {
 		// The third operation is the first write, and each client begins with one operation at once.
 		return len(c.Steps) == 1 && float64(c.Concurrency)+c.Rate*c.Steps[0].At.Seconds() >= 3, nil
 	})
-	if err != nil || got.Concurrency != 1 {
-		t.Errorf("got %s with %+v and the error %v, want one client", got, got.Steps, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got.Concurrency != 1 {
+		t.Errorf("got %s with %+v, want one client", got, got.Steps)
 	}
 }
 
@@ -146,11 +162,13 @@ func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 		// want is the number of steps after two trials.
 		want int
 	}{
+		// Step 29 is a kill, and step 30 a partition that overlaps it.
 		"the second set": {[][]schedule.Step{steps[30:31], steps[29:31]}, 2},
 		"wrong ones":     {[][]schedule.Step{steps[:1], steps[3:5]}, 40},
 	} {
 		t.Run(name, func(t *testing.T) {
 			trials := 0
+			// The error only ends the search after two trials.
 			got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
 				trials++
 				if trials > 2 {

@@ -10,19 +10,19 @@ import (
 
 // These are the lower bounds of a case. With less time or load a run tests nothing.
 const (
-	minTime = 100 * time.Millisecond
-	minStep = 10 * time.Millisecond
-	minRate = 1
+	minTime         = 100 * time.Millisecond
+	minStepDuration = 10 * time.Millisecond
+	minRate         = 1
 )
 
 // A pass returns the candidates that are smaller than a case in one respect.
 type pass func(Case) []Case
 
-// laterPasses follow the passes that remove steps and time.
-var laterPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
+// finalPasses follow the passes that remove steps and time.
+var finalPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
 
-// shorter returns the case with less time.
-func shorter(c Case) (cases []Case) {
+// withLessTime returns the case with less time.
+func withLessTime(c Case) (cases []Case) {
 	for _, part := range []float64{0.25, 0.5, 0.75, 0.9} {
 		limit := time.Duration(part * float64(c.TimeLimit)).Round(time.Millisecond)
 		if limit >= minTime {
@@ -50,10 +50,10 @@ func Until(c Case, limit time.Duration) Case {
 			smaller.Steps = append(smaller.Steps, step)
 			continue
 		}
-		// A step that was always shorter than minStep stays.
-		kept := min(step.Duration, minStep)
+		// A step is removed if the limit cuts it to less than minStepDuration, but not if it was that short before.
+		shortest := min(step.Duration, minStepDuration)
 		step.Duration = min(step.Duration, limit-step.At)
-		if step.Duration >= kept {
+		if step.Duration >= shortest {
 			smaller.Steps = append(smaller.Steps, step)
 		}
 	}
@@ -73,18 +73,22 @@ func withoutSteps(c Case) (cases []Case) {
 	return cases
 }
 
-// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove.
+// withEarlierSteps returns the case without a part of the time before its first step, which [withLessTime] cannot
+// remove.
 //
 // The step never moves before minTime. Otherwise each client would have time for only one operation before it, and the
 // case could keep several clients just because one of them begins with a write.
-func earlier(c Case) (cases []Case) {
+func withEarlierSteps(c Case) (cases []Case) {
 	if len(c.Steps) == 0 {
 		return nil
 	}
+	// A shift of less than minShift is not worth a trial.
+	const minShift = 10 * time.Millisecond
 	first := slices.MinFunc(c.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 	for _, part := range []float64{0.75, 0.5} {
 		removed := time.Duration(part * float64(first.At)).Round(time.Millisecond)
-		if removed < minStep || min(first.At, c.TimeLimit)-removed < minTime {
+		remaining := min(first.At, c.TimeLimit) - removed
+		if removed < minShift || remaining < minTime {
 			continue
 		}
 		smaller := c
@@ -101,7 +105,7 @@ func earlier(c Case) (cases []Case) {
 // shorterSteps returns the case with one fault that is active for half of the time.
 func shorterSteps(c Case) (cases []Case) {
 	for i, step := range c.Steps {
-		if half := (step.Duration / 2).Round(time.Millisecond); half >= minStep {
+		if half := (step.Duration / 2).Round(time.Millisecond); half >= minStepDuration {
 			smaller := c
 			smaller.Steps = slices.Clone(c.Steps)
 			smaller.Steps[i].Duration = half
@@ -121,10 +125,10 @@ func fewerKeys(c Case) []Case {
 	return fewer(c, c.Keys, func(smaller *Case, n int) { smaller.Keys = n })
 }
 
-// fewer returns copies of the case in which set has replaced the number present by a smaller one.
-func fewer(c Case, present int, set func(smaller *Case, n int)) (cases []Case) {
-	for _, n := range []int{1, 2, present / 2, present - 1} {
-		if n >= 1 && n < present {
+// fewer returns copies of the case in which set has replaced one of its numbers, now at current, by a smaller one.
+func fewer(c Case, current int, set func(smaller *Case, n int)) (cases []Case) {
+	for _, n := range []int{1, 2, current / 2, current - 1} {
+		if n >= 1 && n < current {
 			smaller := c
 			set(&smaller, n)
 			cases = append(cases, smaller)

@@ -23,8 +23,8 @@ type Test struct {
 
 // The bounds of a variant. Times mostly grow, because shrinking has made them as short as possible.
 const (
-	// One variant in unchangedShare differs only in its seeds.
-	unchangedShare = 8
+	// One variant in unchangedOneIn differs only in its seeds.
+	unchangedOneIn = 8
 	// Each time between two steps is multiplied by a factor in this range.
 	minFactor, maxFactor = 0.7, 3.0
 	// maxRounds is how often a variant may play the steps of the test.
@@ -41,7 +41,7 @@ const (
 func (t Test) Variant(seed uint64) Test {
 	random := rand.New(rand.NewPCG(seed, 0))
 	t.Faults.Seed = seed
-	if random.IntN(unchangedShare) == 0 {
+	if random.IntN(unchangedOneIn) == 0 {
 		return t
 	}
 	if t.Faults.Script != nil {
@@ -57,6 +57,7 @@ func (t Test) Variant(seed uint64) Test {
 		variant.addRound(t, func() float64 { return between(random, minFactor, maxFactor) })
 		variant.addLastMargin(t, random)
 		if variant.TimeLimit+t.TimeLimit > maxLength {
+			// Another round would probably make the variant too long.
 			break
 		}
 	}
@@ -70,9 +71,9 @@ func (t Test) Similar(seed uint64) Test {
 	if t.Faults.Script != nil {
 		return t.withOtherElection(random)
 	}
-	most := 1 + between(random, minDeviation, maxDeviation)
+	largestFactor := 1 + between(random, minDeviation, maxDeviation)
 	variant := t.withoutSteps()
-	variant.addRound(t, func() float64 { return between(random, 1/most, most) })
+	variant.addRound(t, func() float64 { return between(random, 1/largestFactor, largestFactor) })
 	variant.addLastMargin(t, random)
 	return variant
 }
@@ -105,7 +106,8 @@ func (t Test) hasOvertime() bool {
 // addRound appends the steps of a test. Each time between two of their beginnings and ends gets a factor of its own, so
 // the steps keep their order, and the same ones overlap. The times after the time limit stay as long as they are.
 func (t *Test) addRound(original Test, factor func() float64) {
-	// moved maps each instant of the original to its time in the variant.
+	// moved maps each instant of the original to its time in the variant. The instants are collected first, and get
+	// their new times in increasing order.
 	moved := map[time.Duration]time.Duration{original.TimeLimit: 0}
 	for _, step := range original.Faults.Steps {
 		moved[step.At] = 0
@@ -162,11 +164,11 @@ func hasLastingEffect(step schedule.Step) bool {
 		return true
 	}
 	about := fault.About()
-	breaks := func(beyond func(schedule.Params) schedule.Assumption) bool {
+	breaksAssumption := func(beyond func(schedule.Params) schedule.Assumption) bool {
 		return beyond != nil && beyond(about.WithDefaults(step.Params)).Why != ""
 	}
-	return about.ChangesMembers() || about.Upgrades() || step.IsEmergency() || breaks(about.Beyond) ||
-		breaks(about.BeyondOnLoss)
+	changesCluster := about.ChangesMembers() || about.Upgrades() || step.IsEmergency()
+	return changesCluster || breaksAssumption(about.Beyond) || breaksAssumption(about.BeyondOnLoss)
 }
 
 // between draws a factor from least to most, whose logarithm is uniformly distributed.

@@ -36,15 +36,13 @@ func instants(t Test, steps int) (all []time.Duration) {
 
 func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 	original := overlapping()
-	before := instants(original, 3)
-	lengths := make(map[time.Duration]bool)
-	rounds := make(map[int]bool)
+	before := instants(original, len(original.Faults.Steps))
 	for seed := range uint64(200) {
 		variant := original.Variant(seed)
 		if err := variant.Faults.Validate([]string{"n1", "n2", "n3"}, variant.TimeLimit); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		after := instants(variant, 3)
+		after := instants(variant, len(original.Faults.Steps))
 		for i := range before {
 			for j := range i {
 				if cmp.Compare(before[i], before[j]) != cmp.Compare(after[i], after[j]) {
@@ -52,11 +50,30 @@ func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 				}
 			}
 		}
-		if variant.Faults.Seed != seed || !reflect.DeepEqual(variant, original.Variant(seed)) {
-			t.Fatalf("seed %d: want a variant that has this seed, and is the same each time", seed)
+	}
+}
+
+func TestASeedDeterminesItsVariant(t *testing.T) {
+	original := overlapping()
+	for seed := range uint64(200) {
+		variant := original.Variant(seed)
+		if variant.Faults.Seed != seed {
+			t.Fatalf("the variant has the seed %d, want %d", variant.Faults.Seed, seed)
 		}
+		if again := original.Variant(seed); !reflect.DeepEqual(again, variant) {
+			t.Fatalf("seed %d: the second variant is %+v, want %+v", seed, again, variant)
+		}
+	}
+}
+
+func TestVariantsDifferAndLeaveTheOriginalUnchanged(t *testing.T) {
+	original := overlapping()
+	lengths := make(map[time.Duration]bool)
+	rounds := make(map[int]bool)
+	for seed := range uint64(200) {
+		variant := original.Variant(seed)
 		lengths[variant.TimeLimit] = true
-		rounds[len(variant.Faults.Steps)/3] = true
+		rounds[len(variant.Faults.Steps)/len(original.Faults.Steps)] = true
 	}
 	if len(lengths) < 100 || !lengths[original.TimeLimit] {
 		t.Errorf("the variants have %d lengths, want at least 100, including the original one", len(lengths))
@@ -119,9 +136,13 @@ func TestASimilarVariantKeepsTheSeedAndMovesEachStepOnlyALittle(t *testing.T) {
 	times := make(map[time.Duration]bool)
 	for seed := range uint64(100) {
 		faults := original.Similar(seed).Faults
+		if faults.Seed != 7 || len(faults.Steps) != 1 {
+			t.Fatalf("seed %d: got %+v, want the seed 7 and one step", seed, faults)
+		}
+		// The original 3 s are divided or multiplied by at most 1 + maxDeviation.
 		at := faults.Steps[0].At
-		if faults.Seed != 7 || len(faults.Steps) != 1 || at < 2*time.Second || at > 4500*time.Millisecond {
-			t.Fatalf("seed %d: got %+v, want the seed 7 and one step between 2 s and 4.5 s", seed, faults)
+		if at < 2000*ms || at > 4500*ms {
+			t.Fatalf("seed %d: the step begins at %s, want 2 s to 4.5 s", seed, at)
 		}
 		times[at] = true
 	}

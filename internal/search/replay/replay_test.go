@@ -48,10 +48,13 @@ func TestOnlyTheSameHistoryWithTheSameFailureIsExact(t *testing.T) {
 }
 
 func TestOnlyAnotherVersionIsWarnedAbout(t *testing.T) {
-	for written, want := range map[string]string{"v2": "", "v1": "Capsize v1 and not from v2", "": "an earlier version"} {
+	if got := VersionWarning("v2", "v2"); got != "" {
+		t.Errorf("the warning for the same version is %q, want none", got)
+	}
+	for written, want := range map[string]string{"v1": "Capsize v1 and not from v2", "": "an earlier version"} {
 		t.Run(fmt.Sprintf("written=%v", written), func(t *testing.T) {
-			if got := VersionWarning(written, "v2"); (got == "") != (want == "") || !strings.Contains(got, want) {
-				t.Errorf("the warning for the version %q is %q, want %q", written, got, want)
+			if got := VersionWarning(written, "v2"); !strings.Contains(got, want) {
+				t.Errorf("the warning for the version %q is %q, want %q in it", written, got, want)
 			}
 		})
 	}
