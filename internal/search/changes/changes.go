@@ -37,12 +37,12 @@ type Set struct {
 
 // Read compares the files of a program with a commit, or with the merge base if base is empty. The last file is in the
 // main checkout, to which base applies. Only a base that cannot be used is an error, because other problems must not
-// prevent a search. They become part of its result.
+// prevent a search. They become part of its result. Without sources and without a base, the set is nil.
 func Read(ctx context.Context, sources []statements.Source, base string) (*Set, error) {
-	if len(sources) == 0 && base != "" {
-		return nil, errors.New("a release has no changed lines: name a working copy with --system-version")
-	}
 	if len(sources) == 0 {
+		if base != "" {
+			return nil, errors.New("a release has no changed lines: name a working copy with --system-version")
+		}
 		return nil, nil
 	}
 	s := &Set{compiled: make(map[string]statements.Source), modules: make(map[string]bool)}
@@ -57,10 +57,10 @@ func Read(ctx context.Context, sources []statements.Source, base string) (*Set, 
 	var err error
 	s.root = workcopy.CheckoutOf(ctx, module)
 	s.start, err = s.addCheckout(ctx, s.root, base)
-	if err != nil && base != "" {
-		return nil, unknownIn(module, err)
-	}
 	if err != nil {
+		if base != "" {
+			return nil, unknownIn(module, err)
+		}
 		return &Set{problems: []string{unknownIn(module, err).Error()}}, nil
 	}
 	s.addOtherCheckouts(ctx)
@@ -117,7 +117,7 @@ func (s *Set) addCheckout(ctx context.Context, checkout, base string) (start wor
 	var changed []*file
 	var before, after []string
 	for _, path := range slices.Sorted(maps.Keys(oldTexts)) {
-		f := s.open(path)
+		f := s.fileAt(path)
 		if f == nil || f.Text == oldTexts[path] {
 			continue
 		}
@@ -126,18 +126,22 @@ func (s *Set) addCheckout(ctx context.Context, checkout, base string) (start wor
 		after = append(after, joinLines(codeLines(f.Text)))
 	}
 	hunks, err := workcopy.Diff(ctx, before, after)
+	if err != nil {
+		return start, err
+	}
 	for i, f := range changed {
 		f.hunks = hunks[i]
+		// A file that is deleted, or has no code left, has no line under which a change could be listed.
 		if len(f.hunks) > 0 && after[i] != "" {
 			s.files = append(s.files, f)
 		}
 	}
-	return start, err
+	return start, nil
 }
 
-// open returns a file as it was compiled, or else as it is now. It returns nil for a file that nobody expects to run,
+// fileAt returns a file as it was compiled, or else as it is now. It returns nil for a file that nobody expects to run,
 // such as a test or a file of another module.
-func (s *Set) open(path string) *file {
+func (s *Set) fileAt(path string) *file {
 	// Rel cannot fail, because both paths are absolute.
 	name, _ := filepath.Rel(s.root, path)
 	f := &file{name: filepath.ToSlash(name)}

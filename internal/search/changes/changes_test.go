@@ -29,7 +29,9 @@ func main() {
 }
 `
 
-// setup makes a repository whose module is in the directory m, and whose branch "work" is checked out.
+// setup makes a repository whose module is in the directory m, and whose branch "work" is checked out. It also
+// defines the commands of the scripts: commit commits everything, edit replaces a word by "other", and clone replaces
+// the repository by a clone of itself.
 const setup = `mkdir -p repo/m; cd repo/m; git init -b main ..; echo module m > go.mod; printf %s "$1" > a.go
 commit() { git add -A; git -c user.name=a -c user.email=a@b commit -m a; }
 edit() { sed -i "s/$1/other/" *.go; }
@@ -124,7 +126,9 @@ func TestTheChangedLinesAreThoseOfTheBranchAndTheWorkingTree(t *testing.T) {
 }
 
 func TestMarksClearALineButNotRemovedCode(t *testing.T) {
-	got := changesAfter(t, "edit first; sed -i /third/d a.go", "", bytes.Repeat([]byte{1}, 9))
+	// The file has fewer marks than bytes, so this sets all of them.
+	allSet := bytes.Repeat([]byte{1}, len(original))
+	got := changesAfter(t, "edit first; sed -i /third/d a.go", "", allSet)
 	if want := "m/a.go:8 removed"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -144,9 +148,11 @@ func TestAMissingHistoryIsNamedAndOnlyAWrongBaseIsAnError(t *testing.T) {
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			got := changesAfter(t, c.script, c.base, nil)
-			wantsError := c.base != ""
-			if !strings.Contains(got, c.want) || strings.HasPrefix(got, "error") != wantsError {
-				t.Errorf("after %q: got %q, want %q, as an error: %t", c.script, got, c.want, wantsError)
+			if !strings.Contains(got, c.want) {
+				t.Errorf("after %q: got %q, want %q in it", c.script, got, c.want)
+			}
+			if wantsError := c.base != ""; strings.HasPrefix(got, "error") != wantsError {
+				t.Errorf("after %q: got %q, want an error: %t", c.script, got, wantsError)
 			}
 		})
 	}

@@ -55,7 +55,7 @@ func (f *file) addTo(result *reports.ChangedCode, marks []byte) {
 	}
 	for _, hunk := range f.hunks {
 		added := lists.Filter(m.lines[hunk.From:hunk.To], func(line codeLine) bool {
-			return len(line.words) > 0 && !m.isInHead(line.words[0])
+			return len(line.positions) > 0 && !m.isInHead(line.positions[0])
 		})
 		m.addLines(result, added)
 		if hunk.To > 0 && (len(added) == 0 || m.losesStatements(hunk)) {
@@ -95,13 +95,16 @@ func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
 // stateOf says in which way a line has not run completely. It returns "" if all of the line has run.
 func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	var spans []statements.Span
-	for _, at := range line.words {
+	for _, at := range line.positions {
 		// The span of the enclosing function matters only for removed code.
 		if span, _, found := m.layout.SpansAt(at); found {
 			spans = append(spans, span)
 		}
 	}
 	hasBegun := func(s statements.Span) bool { return m.isSet(s.Begun) }
+	// A span that has not begun has no outcome, so it passes both checks. The last case below reports it.
+	wasTrue := func(s statements.Span) bool { return !hasBegun(s) || m.isSet(s.True) }
+	wasFalse := func(s statements.Span) bool { return !hasBegun(s) || m.isSet(s.False) }
 	switch {
 	case len(spans) == 0:
 		return m.whyUnmarked()
@@ -109,9 +112,9 @@ func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 		return reports.LineNeverRan
 	case spans[0].IsUncertain:
 		return reports.LineUncertain
-	case !lists.All(spans, func(s statements.Span) bool { return !hasBegun(s) || m.isSet(s.True) }):
+	case !lists.All(spans, wasTrue):
 		return reports.LineNeverTrue
-	case !lists.All(spans, func(s statements.Span) bool { return !hasBegun(s) || m.isSet(s.False) }):
+	case !lists.All(spans, wasFalse):
 		return reports.LineNeverFalse
 	case !lists.All(spans, hasBegun):
 		return reports.LineRanInPart

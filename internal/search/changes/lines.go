@@ -15,8 +15,8 @@ type codeLine struct {
 	number int
 	// text has the tokens in a fixed format, so that comments, alignment and line ends make no difference.
 	text string
-	// words has the positions of the tokens other than punctuation.
-	words []token.Pos
+	// positions has the positions of the tokens other than punctuation.
+	positions []token.Pos
 	// end is the position after the last token.
 	end token.Pos
 }
@@ -30,9 +30,9 @@ var punctuation = lists.Set([]token.Token{
 // codeLines returns the lines of a file that have code. The file need not be valid Go. A string literal that spans
 // several lines belongs to the line on which it begins.
 func codeLines(text string) (lines []codeLine) {
-	file := token.NewFileSet().AddFile("", -1, len(text))
+	tokenFile := token.NewFileSet().AddFile("", -1, len(text))
 	var tokens scanner.Scanner
-	tokens.Init(file, []byte(text), nil, 0)
+	tokens.Init(tokenFile, []byte(text), nil, 0)
 	var spelled strings.Builder
 	depth := 0
 	for {
@@ -46,7 +46,7 @@ func codeLines(text string) (lines []codeLine) {
 		case kind == token.RBRACE:
 			depth = max(0, depth-1)
 		}
-		number := file.PositionFor(at, false).Line
+		number := tokenFile.PositionFor(at, false).Line
 		beginsLine := len(lines) == 0 || lines[len(lines)-1].number != number
 		if beginsLine {
 			lines = append(lines, codeLine{number: number})
@@ -61,7 +61,7 @@ func codeLines(text string) (lines []codeLine) {
 		line.text = spelled.String()
 		line.end = at + token.Pos(len(word))
 		if !punctuation[kind] {
-			line.words = append(line.words, at)
+			line.positions = append(line.positions, at)
 		}
 		if kind == token.LBRACE {
 			depth++
