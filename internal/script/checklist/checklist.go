@@ -96,7 +96,8 @@ func (c *Count) Add(line Line) {
 // heldPerUnreached is how many rules must have held for each one that was not reached.
 const heldPerUnreached = 3
 
-// IsEnough reports whether so many rules have held that a checklist without a violation passes.
+// IsEnough reports whether so many rules have held that a checklist without a violation passes. Rules that were not
+// tried or are not applicable do not count against it.
 func (c Count) IsEnough() bool { return c.Held > 0 && c.Held >= heldPerUnreached*c.NotReached }
 
 // String returns a summary such as "3 rules: 2 held, 0 violated, 0 not reached, 1 not applicable".

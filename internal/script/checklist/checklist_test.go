@@ -8,9 +8,10 @@ import (
 
 func TestARuleHoldsOnlyInAValidRunThatReachedItsSituation(t *testing.T) {
 	for name, c := range map[string]struct {
-		reach     rules.Reach
-		undecided string
-		want      Result
+		reach            rules.Reach
+		undecided        string
+		mayHaveSnapshots bool
+		want             Result
 	}{
 		"confirmed":                  {want: Held},
 		"unconfirmed":                {reach: rules.Reach{Unobserved: "no status"}, want: Held},
@@ -18,9 +19,12 @@ func TestARuleHoldsOnlyInAValidRunThatReachedItsSituation(t *testing.T) {
 		"unproven finding":           {reach: rules.Reach{Why: "n1 acknowledged", Forbidden: true}, want: NotReached},
 		"missing feature":            {reach: rules.Reach{Why: "it needs terms", Unfit: true}, want: NotApplicable},
 		"no way to force a snapshot": {reach: rules.Reach{Why: "no snapshot", NoSnapshot: true}, want: NotApplicable},
+		"no snapshot despite a setting": {
+			reach: rules.Reach{Why: "no snapshot", NoSnapshot: true}, mayHaveSnapshots: true, want: NotReached,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := LineOf(c.reach, c.undecided, false); got.Result != c.want {
+			if got := LineOf(c.reach, c.undecided, c.mayHaveSnapshots); got.Result != c.want {
 				t.Errorf("LineOf returned %+v, want the result %s", got, c.want)
 			}
 		})

@@ -22,21 +22,23 @@ type Clients struct {
 	faults *Faults
 	links  *Links
 
-	written int64   // written counts the keys of all attempts.
-	window  int     // window is how many requests of [Clients.Write] and [Clients.Read] are open at a time.
-	keys    []int64 // keys has the sample of the keys that is read again. The lock of the core guards it.
+	usedKeys int64 // usedKeys counts the new keys of all attempts.
+	// concurrency is how many requests of [Clients.Write] and [Clients.Read] are open at a time. It is batchSize, or 1
+	// once [Clients.writeFirst] has found that the system does not answer concurrent requests.
+	concurrency int
+	keys        []int64 // keys has the sample of the keys that is read again. The lock of the core guards it.
 
 	attempt clientState
 }
 
 // clientState has the requests of one attempt.
 type clientState struct {
-	firstKey int   // firstKey is the position of the attempt's first key in [Clients].keys.
-	written  int64 // written counts the keys of the earlier attempts.
-	requests []*request
-	latest   request       // latest is the last acknowledged write.
-	absent   []string      // absent has the nodes that were cut off or down at that acknowledgement.
-	silence  time.Duration // silence is how long [Clients.insist] waited when it last got no answer.
+	firstKey    int   // firstKey is the position of the attempt's first key in [Clients].keys.
+	earlierKeys int64 // earlierKeys counts the new keys of the earlier attempts.
+	requests    []*request
+	latest      request       // latest is the last acknowledged write.
+	absent      []string      // absent has the nodes that were cut off or down at that acknowledgement.
+	silence     time.Duration // silence is how long [Clients.insist] waited when it last got no answer.
 }
 
 // Writes are the writes of one move, which a script can look for on the nodes.
@@ -72,24 +74,25 @@ func (s *Clients) Write(node string, count int) Writes {
 func (s *Clients) writeFirst(leader string) {
 	term := s.nodes.Term(leader)
 	timeout := s.core.requestTimeout()
-	keys := s.newKeys(s.window)
+	keys := s.newKeys(s.concurrency)
 	requests := lists.Map(keys, func(key int64) *request { return s.send(write, leader, key, timeout) })
 	if !s.core.await(timeout+s.core.cluster.Patience, func() bool { return haveEnded(requests) }) {
 		s.core.Expect(false, "a client of %s did not return", leader)
 		return
 	}
 	failed := lists.Filter(requests, func(r *request) bool { return !r.succeeded() })
+	// A request that has failed long before its timeout must have got an answer.
 	wasAnswered := func(r *request) bool { return r.endedAt-r.sentAt < timeout/2 }
 	onlyTimedOut := !slices.ContainsFunc(failed, wasAnswered)
 	switch {
 	case len(failed) == 0:
 		s.noteAcknowledgement(requests[len(requests)-1])
 		s.core.tell("%s acknowledges %s", leader, describeKeys(keys))
-	case s.window > 1 && onlyTimedOut && s.nodes.Term(leader) == term:
+	case s.concurrency > 1 && onlyTimedOut && s.nodes.Term(leader) == term:
 		// The term is unchanged, so no election explains the timeouts.
 		s.Write(leader, 1)
 		if s.core.isActive() {
-			s.window = 1
+			s.concurrency = 1
 		}
 		s.core.tellAs(evidence.ScriptSerial, "a healthy leader left concurrent writes unanswered, "+
 			"but answered a single one, so the script continues with one request at a time")
@@ -118,7 +121,7 @@ func (s *Clients) ReadThoroughly(node string) {
 		return
 	}
 	var keys []int64
-	for n := s.written; n > s.attempt.written; n -= thoroughEvery {
+	for n := s.usedKeys; n > s.attempt.earlierKeys; n -= thoroughEvery {
 		keys = append(keys, int64(follow.NthKey(n)))
 	}
 	s.completeAll(read, node, keys)
@@ -127,16 +130,18 @@ func (s *Clients) ReadThoroughly(node string) {
 // drain dequeues from the shared queue until it is empty. The number of requests is bounded by the number of writes,
 // because a broken queue might never become empty.
 func (s *Clients) drain(node string) {
-	for range s.written/window + 1 {
-		requests := s.completeAll(read, node, make([]int64, window))
-		isEmpty := func(r *request) bool { return !r.succeeded() || r.result.Output.IsNil() }
-		if !s.core.isActive() || slices.ContainsFunc(requests, isEmpty) {
+	for range s.usedKeys/batchSize + 1 {
+		// All keys share the queue, so it does not matter which ones the reads name.
+		requests := s.completeAll(read, node, make([]int64, batchSize))
+		gotNothing := func(r *request) bool { return !r.succeeded() || r.result.Output.IsNil() }
+		if !s.core.isActive() || slices.ContainsFunc(requests, gotNothing) {
 			return
 		}
 	}
 }
 
-// Glance sends the reads of [Clients.Read] all at once, and waits for about one delayed round trip.
+// Glance sends the reads of [Clients.Read] all at once, and waits for their answers for three link delays at
+// most, which is enough for one delayed round trip.
 func (s *Clients) Glance(node string) {
 	s.core.tell("the keys are read at %s", node)
 	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
@@ -146,7 +151,7 @@ func (s *Clients) Glance(node string) {
 // OpenClients opens the clients for a long [Clients.Tail] at a leader that still has its quorum. Client programs could
 // otherwise take so long to start that the leader has stepped down.
 func (s *Clients) OpenClients(leader string, count int) {
-	if count <= window || s.window == 1 {
+	if count <= batchSize || s.concurrency == 1 {
 		return
 	}
 	requests := s.sendAll(write, leader, s.newKeys(count))
@@ -161,7 +166,7 @@ func (s *Clients) Tail(leader string, count int) Writes {
 	w.cameLate = s.nodes.hasRoles && s.nodes.Status(leader).Role == "follower"
 	s.core.Wait(0.1) // Wait for the leader to store or refuse the writes.
 	mostWereTaken := s.core.holdsNow(func() bool {
-		refusals := lists.Filter(w.requests, (*request).wasRefused)
+		refusals := lists.Filter(w.requests, (*request).hasFailed)
 		return 2*len(refusals) <= count
 	})
 	if s.links.attempt.partition != nil {
@@ -226,7 +231,7 @@ func (s *Clients) NeedForwarding() {
 	s.core.require(!s.core.cluster.OnlyLeaderWrites, "followers that forward writes to the leader")
 }
 
-// Open returns the writes among some that have no answer yet.
+// Open returns those of the given writes that have not ended yet.
 func (s *Clients) Open(all ...Writes) (open Writes) {
 	s.core.locked(func() {
 		for _, w := range all {
@@ -272,8 +277,8 @@ func (s *Clients) Followed(f *Fault, within time.Duration) Observation {
 		keyName(latest.key))
 }
 
-// readEverywhere reads a key at each node of a healed cluster. The checker of liveness measures the time until every
-// node has answered, so that must not depend on what the script does next.
+// readEverywhere reads the last acknowledged key at each node of a healed cluster. The checker of liveness measures the
+// time until every node has answered, so that must not depend on what the script does next.
 func (s *Clients) readEverywhere() {
 	if !s.core.isActive() {
 		return

@@ -15,7 +15,7 @@ import (
 // Cluster is what the moves act on. It describes the nodes and the script, and has the functions by which the moves
 // inject faults and look into the nodes. The caller of [New] fills it in.
 type Cluster struct {
-	Nodes []string
+	Nodes []string // Nodes has the names of all nodes.
 	// ScriptNodes is the number of nodes for which the script is written. If it is 0, the script uses all nodes.
 	ScriptNodes  int
 	ScriptFaults []schedule.Step // ScriptFaults has one step of each kind that the script needs.
@@ -36,7 +36,7 @@ type Cluster struct {
 	Recorded func(node string) histories.Status
 	// Follow finds the files in which the keys are stored. It may be nil.
 	Follow    func(context.Context) *follow.Record
-	Snapshots *SnapshotLog
+	Snapshots *SnapshotLog // Snapshots has the log lines about snapshots. It must not be nil.
 	// Transfer asks the cluster to transfer its leadership. It may be nil.
 	Transfer func(ctx context.Context, to string) error
 	// Members returns the members that a node lists, or "" if the node does not answer. It may be nil.
@@ -49,9 +49,11 @@ type Cluster struct {
 	PrepareRemovals func(ctx context.Context, leaders []string) (remove func(ctx context.Context, node string))
 	// OtherQuorums says why a minority of the nodes may commit or elect. It is empty if only a majority may.
 	OtherQuorums string
-	// CountsAllVotes reports false if the system may have taken a vote that a node would otherwise need.
+	// CountsAllVotes reports whether a node still counts the votes of all nodes. If it does not, a minority of the
+	// nodes may be a quorum for it. It may be nil.
 	CountsAllVotes func(ctx context.Context, node string) bool
-	// ReviewVoters records what may explain that a node has committed without some others, at a time of the history.
+	// ReviewVoters records anything that may explain why the node could commit without the lacking nodes. at is the
+	// time of that commit in the history. It may be nil.
 	ReviewVoters func(ctx context.Context, node string, lacking []string, at time.Duration)
 	Demands      Demands
 	Record       func(histories.Event) // Record adds an event of the observer to the history.
@@ -66,7 +68,7 @@ type Cluster struct {
 	Resets           bool     // Resets is true if [Links.ConnectAndReset] can reset connections.
 
 	Election  time.Duration // Election is about how long it takes to replace a leader. The default is a second.
-	OpTimeout time.Duration
+	OpTimeout time.Duration // OpTimeout is the usual timeout of a client's request.
 	Patience  time.Duration // Patience is the time within which a connected quorum must serve.
 	TimeLimit time.Duration // TimeLimit is the duration of the run. No attempt begins in its second half.
 }

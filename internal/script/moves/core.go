@@ -34,11 +34,13 @@ type core struct {
 // attempt has the outcome of one run through a script. [Links], [Clients] and others keep their own state for an
 // attempt in a field that is also called attempt, which [Player.forgetAttempt] clears.
 type attempt struct {
-	outcome, why string      // outcome and why are empty as long as every move has had its effect.
+	// outcome is [evidence.ScriptMissed] or [evidence.ScriptUnfit] once the attempt has ended early, and why is the
+	// reason. Both are empty as long as every move has had its effect.
+	outcome, why string
 	situation    Observation // situation combines all that was passed to [Player.Confirm].
 }
 
-// obstacle is why a script makes no further attempt.
+// obstacle is why a script makes no further attempt. The values are ordered by their severity.
 type obstacle int
 
 const (
@@ -67,7 +69,7 @@ func (s *core) require(has bool, what string) {
 	}
 }
 
-// giveUp lets the current attempt be the last one.
+// giveUp lets the current attempt be the last one. Of several obstacles it keeps the most severe.
 func (s *core) giveUp(why obstacle) { s.obstacle = max(s.obstacle, why) }
 
 // evenIfMissed calls moves as if the attempt were still active. If the attempt had already ended, its earlier outcome
@@ -111,7 +113,8 @@ func (s *core) Wait(elections float64) {
 	}
 }
 
-// Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.
+// Watch polls a condition for up to the given number of elections, and reports whether it came to hold. It returns
+// false if the attempt has ended.
 func (s *core) Watch(elections float64, holds func() bool) bool {
 	return s.watchFor(s.timeOf(elections), holds)
 }
@@ -188,7 +191,8 @@ func (s *core) requestTimeout() time.Duration { return max(s.cluster.OpTimeout, 
 // faultLimit returns how long a fault may take to begin or to end. The nemesis has limits of its own, which are lower.
 func (s *core) faultLimit() time.Duration { return 4 * s.cluster.Patience }
 
-// Interrupts records with what, and at which stage, the next moves interrupt a procedure.
+// Interrupts records that the next moves interrupt a procedure. how names the interruption and the stage of the
+// procedure, and completes the sentence "the script causes".
 func (s *core) Interrupts(how string) {
 	s.tellAs(evidence.ScriptInterrupts, "the script causes %s", how)
 }

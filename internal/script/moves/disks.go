@@ -25,8 +25,8 @@ const diskFaultDelay = 0.05
 
 // SetTrap begins a fault of a node's disk, which waits for its operation for the time of some elections.
 func (s *Disks) SetTrap(kind Kind, node string, elections float64) Trap {
-	const least, most = time.Second, 9 * time.Second // The fault accepts no patience outside of these bounds.
-	patience := min(max(s.core.timeOf(elections), least), most).Round(time.Millisecond)
+	const minPatience, maxPatience = time.Second, 9 * time.Second // The fault accepts no other patience.
+	patience := min(max(s.core.timeOf(elections), minPatience), maxPatience).Round(time.Millisecond)
 	expires := s.core.now() + patience
 	f := s.faults.begin(kind.With("patience", patience), []string{node})
 	s.core.Wait(diskFaultDelay)
@@ -90,7 +90,7 @@ func (s *Disks) InjectInElection(kind Kind, node, other string) *Fault {
 // writeUntilDecided writes at the leader until a fault has taken effect or has missed.
 func (s *Disks) writeUntilDecided(f *Fault, leader string) {
 	interval := min(s.core.timeOf(0.1), 100*time.Millisecond)
-	s.repeatUntilDecided(f, interval, func() { s.clients.sendAll(write, leader, s.clients.newKeys(window)) })
+	s.repeatUntilDecided(f, interval, func() { s.clients.sendAll(write, leader, s.clients.newKeys(batchSize)) })
 }
 
 // repeatUntilDecided calls send after each interval, until the fault has taken effect, has missed, or has timed out.
@@ -108,7 +108,7 @@ func (s *Disks) repeatUntilDecided(f *Fault, interval time.Duration, send func()
 // the end of the fsync. It writes at the leader until the node calls fsync. If the node never does, the script
 // continues all the same, because each of its acknowledgements is then premature.
 func (s *Disks) SlowDown(node, leader string) *Fault {
-	f := s.slowDown(node)
+	f := s.beginSlowSyncs(node)
 	s.writeUntilDecided(f, leader)
 	if s.core.holdsNow(func() bool { return f.effective }) {
 		s.core.tell(f.kind.begins, node)
@@ -120,24 +120,26 @@ func (s *Disks) SlowDown(node, leader string) *Fault {
 
 // SlowDownSoon is like [Disks.SlowDown], but makes no writes, so the fault takes effect at the next fsync.
 func (s *Disks) SlowDownSoon(node string) *Fault {
-	f := s.slowDown(node)
+	f := s.beginSlowSyncs(node)
 	s.core.Wait(diskFaultDelay)
 	s.core.tell(f.kind.begins, node)
 	return f
 }
 
-func (s *Disks) slowDown(node string) *Fault {
+// beginSlowSyncs begins to delay each fsync of a node by [Disks.SyncDelay]. It does not wait.
+func (s *Disks) beginSlowSyncs(node string) *Fault {
 	return s.faults.begin(SlowSync.With("delay", s.SyncDelay()), []string{node})
 }
 
-// Stall lets each further fsync of a node take the time of an election.
+// Stall lets each further fsync of a node take the time of an election, or a minute if that is shorter.
 func (s *Disks) Stall(node string) *Fault {
 	f := s.faults.begin(SlowSync.With("delay", min(s.core.timeOf(1), time.Minute)), []string{node})
 	s.core.tell("each fsync of %s takes the time of an election", node)
 	return f
 }
 
-// StallOnce lets a number of fsyncs of a node pass, and holds the next one until the fault is ended.
+// StallOnce lets a number of fsyncs of a node pass, and holds the next one until the fault is ended, or for a minute at
+// most.
 func (s *Disks) StallOnce(node string, after int) *Fault {
 	f := s.faults.begin(SlowSync.With("delay", time.Minute).With("after", after).With("count", 1), []string{node})
 	s.core.Wait(diskFaultDelay)

@@ -48,6 +48,7 @@ type Fault struct {
 // isDecided reports whether it is known if the fault takes effect. The caller must hold the lock of the core.
 func (f *Fault) isDecided() bool { return f.effective || f.over }
 
+// endsProcess reports whether the fault ends the processes of its nodes, as a crash does.
 func (f *Fault) endsProcess() bool {
 	return schedule.Planned{Fault: f.kind.fault}.About().Effect.Process == histories.ProcessEnded
 }
@@ -107,7 +108,8 @@ func (s *Faults) AwaitHealed(f *Fault) {
 	}
 	over := s.core.await(s.core.faultLimit(), func() bool { return f.over })
 	// A fault that has missed also has a problem, but it has left nothing to heal.
-	if !over || (f.effective && f.problem != "") {
+	healingFailed := over && f.effective && f.problem != ""
+	if !over || healingFailed {
 		s.core.Expect(false, "the fault %s was not healed", f.kind.fault)
 		s.core.giveUp(stuck)
 	}
@@ -141,13 +143,14 @@ func (s *Faults) TookEffect(f *Fault) Observation {
 // DelayGoroutines lets one kind of goroutine on each node fall behind, until the attempt ends or demands something that
 // the delays could prevent. Each delay lasts up to the time of some elections.
 func (s *Faults) DelayGoroutines(elections float64) {
+	// Kind.With would keep the delay that the kind already has, so replace it in a copy of the parameters.
 	kind := DelayGoroutines
 	kind.params = maps.Clone(kind.params)
 	kind.params["delay"] = min(s.core.timeOf(elections), time.Minute).String()
 	s.attempt.delays = s.Inject(kind, s.core.cluster.Nodes...)
 }
 
-// endDelays returns when no goroutine is delayed any more.
+// endDelays ends the fault of [Faults.DelayGoroutines], if there is one, and waits until it is healed.
 func (s *Faults) endDelays() {
 	if f := s.attempt.delays; f != nil {
 		s.attempt.delays = nil
@@ -210,7 +213,7 @@ func (s *Faults) awaitEffect(f *Fault) {
 	}
 }
 
-// stateOf returns a fault as it is now.
+// stateOf returns a copy of a fault, which the caller can read without the lock.
 func (s *Faults) stateOf(f *Fault) (state Fault) {
 	s.core.locked(func() { state = *f })
 	return state

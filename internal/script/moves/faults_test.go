@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -9,19 +8,27 @@ import (
 )
 
 func TestAFaultThatIsRefusedForLongIsNotTriedAgain(t *testing.T) {
-	for isRefusedAtOnce, want := range map[bool]obstacle{true: noObstacle, false: refused} {
-		t.Run(fmt.Sprint("refused at once=", isRefusedAtOnce), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		missesAtOnce bool
+		want         obstacle
+	}{
+		"the fault misses at once":   {missesAtOnce: true, want: noObstacle},
+		"the fault is never decided": {missesAtOnce: false, want: refused},
+	} {
+		t.Run(name, func(t *testing.T) {
 			perform := func(_ schedule.Step, listen func(histories.Event)) func() {
-				if isRefusedAtOnce {
+				if c.missesAtOnce {
 					listen(histories.Event{Fault: &histories.Fault{Phase: histories.Missed}})
 				}
 				return func() {}
 			}
 			withPlayer(t, Cluster{Perform: perform}, func(s *Player) {
 				s.Faults.Inject(Demote, "n1")
-				if s.isActive() || s.obstacle != want {
-					t.Errorf("refused at once: %t: got obstacle %d (%q), want a miss with obstacle %d",
-						isRefusedAtOnce, s.obstacle, s.attempt.why, want)
+				if s.isActive() {
+					t.Error("the attempt continues, want it to have ended")
+				}
+				if s.obstacle != c.want {
+					t.Errorf("the obstacle is %d (%q), want %d", s.obstacle, s.attempt.why, c.want)
 				}
 			})
 		})

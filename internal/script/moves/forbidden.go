@@ -18,15 +18,17 @@ func (s *core) NeedMajorities() {
 }
 
 // forbid records that a node has done something which the rule forbids, as the formatted text describes. key is
-// [evidence.ScriptViolated] if that is proven, and [evidence.ScriptForbidden] if the setup may explain it.
+// [evidence.ScriptViolated] if that is proven, and [evidence.ScriptForbidden] if the setup may explain it. It does
+// nothing if the attempt has ended.
 func (s *core) forbid(key, node, format string, args ...any) {
 	if s.isActive() {
 		s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: key, Node: node, Error: fmt.Sprintf(format, args...)})
 	}
 }
 
-// expectMinority ends the attempt unless it is certain that the node had no quorum. It is called before [core.forbid],
-// which then records nothing, so that a system with other quorums than majorities is not accused.
+// expectMinority ends the attempt unless a minority of the nodes is certain to be no quorum for the node. A move calls
+// it before [core.forbid], which records nothing once the attempt has ended. A system whose quorums are not majorities
+// is therefore never accused.
 func (s *core) expectMinority(node string) {
 	s.NeedMajorities()
 	if s.isActive() && s.cluster.CountsAllVotes != nil {

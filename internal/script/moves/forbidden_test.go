@@ -12,6 +12,8 @@ import (
 )
 
 func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsIt(t *testing.T) {
+	// The script writes key 1 at n1, while n3 is beyond the cut.
+	otherKey, writtenKey := stored(1, 9, 9), stored(1, 1, 1)
 	for name, c := range map[string]struct {
 		answer   histories.Type
 		answerer string
@@ -20,11 +22,11 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 		allVote bool
 		want    []string
 	}{
-		"half commits":              {histories.OK, "n1", stored(1, 9, 9), true, []string{evidence.ScriptViolated}},
-		"not every node may vote":   {histories.OK, "n1", stored(1, 9, 9), false, []string{evidence.ScriptForbidden}},
-		"the cut has leaked":        {histories.OK, "n1", stored(1, 1, 1), true, []string{evidence.ScriptForbidden}},
-		"the write times out":       {histories.Info, "n1", stored(1, 9, 9), true, nil},
-		"the client was redirected": {histories.OK, "n3", stored(1, 9, 9), true, nil},
+		"half commits":              {histories.OK, "n1", otherKey, true, []string{evidence.ScriptViolated}},
+		"not every node may vote":   {histories.OK, "n1", otherKey, false, []string{evidence.ScriptForbidden}},
+		"the cut has leaked":        {histories.OK, "n1", writtenKey, true, []string{evidence.ScriptForbidden}},
+		"the write times out":       {histories.Info, "n1", otherKey, true, nil},
+		"the client was redirected": {histories.OK, "n3", otherKey, true, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := withFiles(map[string][]follow.Change{"n3": {c.beyond}})
@@ -43,19 +45,25 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 }
 
 func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
-	for isEarly, want := range map[bool][]string{true: {evidence.ScriptForbidden}, false: nil} {
-		t.Run(fmt.Sprint("acknowledged early=", isEarly), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		isEarly bool
+		want    []string
+	}{
+		"acknowledged before the change": {isEarly: true, want: []string{evidence.ScriptForbidden}},
+		"acknowledged after the change":  {isEarly: false, want: nil},
+	} {
+		t.Run(name, func(t *testing.T) {
 			got := withPlayer(t, Cluster{}, func(s *Player) {
 				s.Links.attempt.tail = writesOf(1, 1)
 				r := s.Links.attempt.tail.requests[0]
 				r.result.Type = histories.OK
-				r.ended = isEarly
+				r.ended = c.isEarly
 				s.Links.setCuts(nil)
 				r.ended = true
 				s.Links.checkTail()
 			})
-			if !slices.Equal(got, want) {
-				t.Errorf("acknowledged before the change: %t: the events are %q, want %q", isEarly, got, want)
+			if !slices.Equal(got, c.want) {
+				t.Errorf("the events are %q, want %q", got, c.want)
 			}
 		})
 	}
@@ -85,21 +93,25 @@ func TestATailIsJudgedEvenIfALaterMoveHasMissed(t *testing.T) {
 }
 
 func TestOnlyANewLeaderOfALaterTermIsForbidden(t *testing.T) {
-	for earlier, count := range map[Elections]int{
-		{term: 3, leader: "n1"}: 0,
-		{term: 2, leader: "n1"}: 1,
-		{term: 2, leader: "n2"}: 0,
+	// In each case, n2 now says that it leads in term 3.
+	for name, c := range map[string]struct {
+		earlier Elections
+		want    []string
+	}{
+		"the same term":   {earlier: Elections{term: 3, leader: "n1"}},
+		"the same leader": {earlier: Elections{term: 2, leader: "n2"}},
+		"a new leader":    {earlier: Elections{term: 2, leader: "n1"}, want: []string{evidence.ScriptForbidden}},
 	} {
-		t.Run(fmt.Sprintf("after %+v", earlier), func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			cluster := Cluster{Status: func(context.Context, string) histories.Status {
 				return histories.Status{Up: true, Role: "leader", Term: 3}
 			}}
 			got := withPlayer(t, cluster, func(s *Player) {
 				s.Nodes.hasTerms = true
-				s.Leaders.ForbidLeaders(earlier, "n2")
+				s.Leaders.ForbidLeaders(c.earlier, "n2")
 			})
-			if len(got) != count {
-				t.Errorf("after %+v the events are %q, want %d", earlier, got, count)
+			if !slices.Equal(got, c.want) {
+				t.Errorf("the events are %q, want %q", got, c.want)
 			}
 		})
 	}
@@ -109,20 +121,24 @@ func TestAMinorityThatMayBeAQuorumEndsTheAttemptWithoutAnAccusation(t *testing.T
 	counts := func(all bool) func(context.Context, string) bool {
 		return func(context.Context, string) bool { return all }
 	}
-	for outcome, cluster := range map[string]Cluster{
-		"":                    {CountsAllVotes: counts(true)},
-		evidence.ScriptMissed: {CountsAllVotes: counts(false)},
-		evidence.ScriptUnfit:  {OtherQuorums: "they are flexible"},
+	for name, c := range map[string]struct {
+		cluster     Cluster
+		wantOutcome string
+		wantEvents  []string
+	}{
+		"all votes count":   {cluster: Cluster{CountsAllVotes: counts(true)}, wantEvents: []string{evidence.ScriptForbidden}},
+		"a vote is missing": {cluster: Cluster{CountsAllVotes: counts(false)}, wantOutcome: evidence.ScriptMissed},
+		"other quorums":     {cluster: Cluster{OtherQuorums: "they are flexible"}, wantOutcome: evidence.ScriptUnfit},
 	} {
-		t.Run("outcome="+outcome, func(t *testing.T) {
-			got := withPlayer(t, cluster, func(s *Player) {
+		t.Run(name, func(t *testing.T) {
+			got := withPlayer(t, c.cluster, func(s *Player) {
 				s.forbidAcknowledgement(writesOf(1, 1))
-				if s.attempt.outcome != outcome {
-					t.Errorf("the outcome is %q, want %q", s.attempt.outcome, outcome)
+				if s.attempt.outcome != c.wantOutcome {
+					t.Errorf("the outcome is %q, want %q", s.attempt.outcome, c.wantOutcome)
 				}
 			})
-			if (len(got) > 0) != (outcome == "") {
-				t.Errorf("with the outcome %q the events are %q, want some only if the attempt continues", outcome, got)
+			if !slices.Equal(got, c.wantEvents) {
+				t.Errorf("the events are %q, want %q", got, c.wantEvents)
 			}
 		})
 	}

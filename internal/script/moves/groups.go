@@ -12,7 +12,8 @@ import (
 // group of nodes, which stay connected to each other and get the same faults. With three groups, any two are a majority
 // and none is a majority alone, so the script keeps its meaning.
 //
-// There are three special cases:
+// The nodes of a script are called A, B, C and so on, in the order in which [Player.Begin] returns them. There are
+// three special cases:
 //   - If seven nodes form five groups, the groups of C and E have two members. Three groups are then a majority only if
 //     they include C or E, and two groups are a minority only if they are not C and E.
 //   - A single extra node moves between the groups. See [spare].
@@ -44,7 +45,7 @@ func (s *Nodes) groupOf(node string) *group {
 	return &group{members: []string{node}, front: node}
 }
 
-// membersOf returns all nodes for which some nodes stand.
+// membersOf returns the members of the groups of the given nodes, without duplicates.
 func (s *Nodes) membersOf(nodes ...string) (members []string) {
 	for _, node := range nodes {
 		members = append(members, schedule.Without(s.groupOf(node).members, members)...)

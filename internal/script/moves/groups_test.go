@@ -11,6 +11,7 @@ import (
 
 func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) {
 	onNodes(t, 4, Cluster{ScriptNodes: 3}, func(s *Player, steps *[]string) {
+		// The cases build on each other, because the fourth node stays where the previous one has left it.
 		for _, c := range []struct {
 			// connected is nil if the links stay as they are.
 			connected  []string
@@ -23,11 +24,14 @@ func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) 
 		} {
 			if c.connected != nil {
 				s.Links.Connect(c.connected...)
-				if links := len(schedule.AllPairs(s.cluster.Nodes)) - len(s.Links.attempt.cuts); links != 3*len(c.connected) {
-					t.Errorf("%s have %d links, want %d", c.connected, links, 3*len(c.connected))
+				// Two connected nodes and the fourth one have 6 directed links. Without connected nodes there is none.
+				wantLinks := 3 * len(c.connected)
+				if links := len(schedule.AllPairs(s.cluster.Nodes)) - len(s.Links.attempt.cuts); links != wantLinks {
+					t.Errorf("%s have %d links, want %d", c.connected, links, wantLinks)
 				}
 			}
 			s.Faults.Restart(Kill, c.node)
+			// The last step ends the kill, and the one before it begins it.
 			if got := (*steps)[len(*steps)-2]; got != c.want {
 				t.Errorf("with %s connected, a restart of %s performs %q, want %q", c.connected, c.node, got, c.want)
 			}
@@ -105,10 +109,13 @@ func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 			onNodes(t, size, Cluster{ScriptNodes: 3}, func(s *Player, _ *[]string) {
 				for _, node := range s.Nodes.All() {
 					alone, others := len(s.Nodes.membersOf(node)), len(s.Nodes.membersOf(s.Nodes.Others(node)...))
-					if 2*alone > size || 2*others <= size || alone+others != size {
-						t.Errorf("of %d nodes, %s stands for %d, and the others for %d, want a minority and the rest",
-							size, node, alone, others)
+					if alone+others != size {
+						t.Errorf("%s stands for %d nodes and the others for %d, want %d in all", node, alone, others, size)
 					}
+					if majority := size/2 + 1; others < majority {
+						t.Errorf("the nodes other than %s stand for %d nodes, want at least %d", node, others, majority)
+					}
+					// Each link between the two sides is cut in both directions.
 					if cut := s.Nodes.pairsBetween(s.Nodes.Others(node)); len(cut) != 2*alone*others {
 						t.Errorf("of %d nodes, %s is isolated by %v, want %d cuts", size, node, cut, 2*alone*others)
 					}

@@ -123,7 +123,7 @@ var (
 	Transfer = Kind{fault: "transfer"}
 )
 
-// These faults act on the storage of a node.
+// These faults stall the disk of a node, or erase its data.
 var (
 	StalledSync = Kind{
 		fault:  "disk",
@@ -153,9 +153,9 @@ var DelayGoroutines = Kind{
 	ends:   "the goroutines of %s are no longer delayed",
 }
 
-// leave is like [Remove], but adds no sentence to the story when it ends, because [Members.MakeLearners] has already
-// added the node again by then.
-var leave = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
+// removeForLearner is like [Remove], but adds no sentence to the story when it ends, because
+// [Members.MakeLearners] has already added the node again by then.
+var removeForLearner = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
 
 // FailedOperation returns the fault that lets a single disk operation fail. on is the kind of operation, such as
 // [faultspec.OnFsync], and number says which of the following ones fails, counting from 1.
@@ -178,7 +178,8 @@ func (k Kind) Is(other Kind) bool {
 	return k.fault == other.fault && maps.Equal(k.params, other.params)
 }
 
-// With returns a copy of the kind with a further parameter. If the kind already has that parameter, it keeps its value.
+// With returns a copy of the kind with a further parameter. It only adds: if the kind already has that parameter, the
+// given value is ignored.
 func (k Kind) With(name string, value any) Kind {
 	params := schedule.Params{name: fmt.Sprint(value)}
 	maps.Copy(params, k.params)

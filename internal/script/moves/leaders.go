@@ -27,7 +27,7 @@ const winLimit = 10
 // Serve waits until the nodes, which must be a connected quorum, have committed a write, and returns their leader. If
 // nothing reveals the leader, then every node accepts writes, and Serve returns the first of the nodes.
 func (s *Leaders) Serve(nodes ...string) string {
-	return s.tellLeader(nodes, s.serve(nodes))
+	return s.tellLeader(nodes, s.awaitCommit(nodes))
 }
 
 // TryServe is like [Leaders.Serve] for nodes that may be unable to serve. It returns "" after the time of some
@@ -70,8 +70,9 @@ func (s *Leaders) tellLeader(nodes []string, leader string) string {
 	return leader
 }
 
-// serve waits until some nodes have committed a write. It returns their leader, or "" if nothing reveals it.
-func (s *Leaders) serve(nodes []string) string {
+// awaitCommit waits until the nodes have committed a write. It returns their leader, or "" if nothing reveals it
+// or the attempt has ended.
+func (s *Leaders) awaitCommit(nodes []string) string {
 	first := s.clients.insist(write, nodes, s.clients.newKey)
 	if first == nil {
 		return ""
@@ -84,10 +85,12 @@ func (s *Leaders) serve(nodes []string) string {
 func (s *Leaders) leaderAfter(first *request, nodes []string) (leader string) {
 	s.clients.keep(first.key)
 	s.clients.noteAcknowledgement(first)
+	// statusLag is how long the statuses may take to show the leader of a committed write, in elections.
+	const statusLag = 2
 	if s.core.cluster.OnlyLeaderWrites {
 		leader = s.nodes.noteLeader(first.node)
 	} else if s.core.cluster.Status != nil {
-		leader = s.nodes.awaitLeader(2, nodes)
+		leader = s.nodes.awaitLeader(statusLag, nodes)
 	}
 	return leader
 }
@@ -126,7 +129,7 @@ func (s *Leaders) AwaitElected(node string, voters ...string) {
 	s.clients.expectCandidate(node)
 	s.outrunSpare(node, voters)
 	leader := s.Serve(append([]string{node}, voters...)...)
-	s.nodes.expectNoSpare(s.nodes.attempt.leader)
+	s.nodes.expectSpareDoesNotLead(s.nodes.attempt.leader)
 	s.core.Expect(leader == node, "%s became the leader instead of %s", leader, node)
 }
 
@@ -207,13 +210,14 @@ func (s *Leaders) AwaitCampaign(ago float64, term uint64, nodes ...string) Obser
 		}
 		return isCandidate
 	}
-	s.core.Watch(max(limit-ago, minWait), func() bool { return s.nodes.hasTerms && slices.ContainsFunc(nodes, campaigns) })
+	anyCampaigns := func() bool { return s.nodes.hasTerms && slices.ContainsFunc(nodes, campaigns) }
+	s.core.Watch(max(limit-ago, minWait), anyCampaigns)
 	s.hidesCampaigns = o.sight == hidden
 	return s.nodes.WithTerms(o)
 }
 
-// Transfer asks for a transfer of the leadership, for the time of some elections at most. It does not wait.
-// The result observes, when it is called, that the request was not refused at once.
+// Transfer requests a transfer of the leadership to a node, and returns without waiting. The request is given up after
+// the given number of elections. The returned function observes that the request was not refused at once.
 func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observation) {
 	s.core.require(s.core.cluster.Transfer != nil, "`transfer` in the system file")
 	o := Seen("the request for a transfer to %s was not refused", to)
@@ -232,7 +236,8 @@ func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observ
 		defer cancel()
 		// An error is no failure of the harness, because a system may refuse a transfer or give it up.
 		err := s.core.cluster.Transfer(ctx, to)
-		if err != nil && s.core.now()-began < s.core.timeOf(0.25) {
+		endedAtOnce := s.core.now()-began < s.core.timeOf(0.25)
+		if err != nil && endedAtOnce {
 			s.core.locked(func() { o = Hidden("the request for the transfer failed at once, so none may have begun") })
 		}
 		return nil
@@ -243,7 +248,8 @@ func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observ
 // Elections describes the elections that had happened when some nodes lost their majority.
 type Elections struct {
 	term uint64
-	// leader has committed last. Its status may lag, and then shows that election only later.
+	// leader is the node that was last seen to lead. Its status may lag and show its election only later, so that
+	// election must not be taken for a new one.
 	leader string
 }
 
@@ -263,7 +269,8 @@ func (s *Leaders) ElectionsOf(nodes ...string) Elections {
 func (s *Leaders) ForbidLeaders(earlier Elections, nodes ...string) {
 	for _, node := range nodes {
 		status := s.nodes.Status(node)
-		if s.nodes.hasTerms && status.Role == "leader" && status.Term > earlier.term && node != earlier.leader {
+		leadsLaterTerm := status.Role == "leader" && status.Term > earlier.term
+		if s.nodes.hasTerms && leadsLaterTerm && node != earlier.leader {
 			s.core.expectMinority(node)
 			s.core.forbid(evidence.ScriptForbidden, node, "%s was elected in term %d, although it could reach no majority", node,
 				status.Term)

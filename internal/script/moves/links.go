@@ -57,22 +57,22 @@ func (s *Links) ConnectAndReset(nodes ...string) {
 	}
 }
 
-// Split connects exactly the nodes within each group. A node may be in several groups.
-func (s *Links) Split(groups ...[]string) {
-	s.nodes.placeSpareIn(groups...)
-	cut := s.nodes.pairsBetween(groups...)
+// Split connects exactly the nodes within each set. There must be at least one set, and a node may be in several.
+func (s *Links) Split(sets ...[]string) {
+	s.nodes.placeSpareIn(sets...)
+	cut := s.nodes.pairsBetween(sets...)
 	wanted := Partition.With("pairs", pairList(cut))
 	if active := s.attempt.partition; active != nil && maps.Equal(active.kind.params, wanted.params) {
-		return
+		return // Exactly these links are cut already.
 	}
 	s.setCuts(cut)
 	switch {
 	case len(cut) == 0:
 		s.core.tell("all nodes are connected")
-	case len(groups[0]) == 0:
+	case len(sets[0]) == 0:
 		s.core.tell("all links are cut")
 	default:
-		s.core.tell("only %s are connected", lists.Join(groups, ", and ", lists.And))
+		s.core.tell("only %s are connected", lists.Join(sets, ", and ", lists.And))
 	}
 }
 
@@ -138,7 +138,7 @@ func (s *Links) DelayLinks(node string, share float64) *Fault {
 	own, others := []string{node}, s.nodes.Others(node)
 	pairs := slices.Concat(schedule.Between(own, others), schedule.Between(others, own))
 	kind := Delay.With("by", by).With("pairs", pairList(pairs))
-	kind.ends = ""
+	kind.ends = "" // The usual sentence would name all nodes, although only the links of one are delayed.
 	f := s.faults.Inject(kind, s.core.cluster.Nodes...)
 	s.core.tell("the messages of %s take %s longer", node, by)
 	return f
@@ -151,7 +151,8 @@ func (s *Links) Throttle(node string) *Fault {
 	return s.faults.Inject(LimitRate.With("rate", rate), node)
 }
 
-// CutsStopSentMessages reports whether a cut also stops the delayed messages that are on their way.
+// CutsStopSentMessages reports whether a cut also stops the delayed messages that are on their way. It does
+// everywhere except in the simulation of reference nodes.
 func (s *Links) CutsStopSentMessages() bool { return !s.core.cluster.IsReference }
 
 // ResetsConnections reports whether [Links.ConnectAndReset] loses what is sent over a cut link.

@@ -27,14 +27,14 @@ func (s *Logs) Has(node string, w Writes, least int) Observation {
 	}
 	node = s.nodes.frontOf(node)
 	var count int
-	var where string
+	var where place
 	s.core.Watch(storeTime, func() bool {
 		count, where = s.countAt(node, w)
-		return where == "" || count == w.Count()
+		return where == nowhere || count == w.Count()
 	})
 	switch {
-	case where == "":
-		return s.invisible()
+	case where == nowhere:
+		return s.hiddenWrites()
 	case count == 0 && w.cameLate:
 		return refutation("the leader stepped down before it got the writes that were to stay uncommitted")
 	case count == 0:
@@ -60,8 +60,8 @@ func (s *Logs) Lacks(w Writes, nodes ...string) Observation {
 	nodes = s.nodes.membersOf(nodes...)
 	for _, node := range nodes {
 		count, where := s.countAt(node, w)
-		if where == "" {
-			return s.invisible()
+		if where == nowhere {
+			return s.hiddenWrites()
 		}
 		if count > 0 {
 			return refutation("%s has writes in its %s that it was to miss", node, where)
@@ -82,8 +82,8 @@ func (s *Logs) SuccessorHasUnacknowledged(successor string, w Writes) Observatio
 		return Saw(false, "a write had no acknowledgement when its node exited")
 	}
 	count, where := s.countAt(s.nodes.frontOf(successor), w)
-	if where == "" {
-		return s.invisible()
+	if where == nowhere {
+		return s.hiddenWrites()
 	}
 	return Saw(count > 0, "the successor has a write in its files that was not acknowledged")
 }
@@ -150,8 +150,8 @@ func (s *Logs) ForbidCommits(w Writes, beyond ...string) {
 	}
 }
 
-// invisible returns the observation of writes that can be found neither in the files nor in the status of a node.
-func (s *Logs) invisible() Observation {
+// hiddenWrites returns the observation of writes that can be found neither in the files nor in the status of a node.
+func (s *Logs) hiddenWrites() Observation {
 	if s.nodes.hasLastIndex {
 		return Hidden("no key is visible in the files of the nodes, and after an election the last index does not show " +
 			"who has a write")
@@ -162,12 +162,18 @@ func (s *Logs) invisible() Observation {
 	return Hidden("no key is visible in the files of the nodes; `last` in `status` would show who has a write")
 }
 
-// These are the places in which a node can show its writes.
-const inLog, inFiles = "log", "files"
+// place is where a node shows its writes. Its value is the word for that place in an observation.
+type place string
 
-// countAt returns how many of the writes a node has, and where that was seen: inLog, inFiles, or "" if nothing shows
-// it. The last index in the status is preferred to the files, because it includes entries that are only in memory.
-func (s *Logs) countAt(node string, w Writes) (count int, where string) {
+const (
+	nowhere place = "" // nowhere means that nothing shows which writes the node has.
+	inLog   place = "log"
+	inFiles place = "files"
+)
+
+// countAt returns how many of the writes a node has, and where that was seen. The last index in the status is preferred
+// to the files, because it includes entries that are only in memory.
+func (s *Logs) countAt(node string, w Writes) (count int, where place) {
 	if w.lastIndex > 0 {
 		status := s.nodes.statusOf(node)
 		switch {
@@ -176,7 +182,7 @@ func (s *Logs) countAt(node string, w Writes) (count int, where string) {
 		case status.Last <= w.lastIndex:
 			return 0, inLog
 		case status.Term == w.term:
-			// In a later term, the new entries might come from another leader instead of these writes.
+			// The term is unchanged, so the new entries cannot come from another leader instead of these writes.
 			return min(int(status.Last-w.lastIndex), w.Count()), inLog
 		}
 	}
@@ -186,7 +192,7 @@ func (s *Logs) countAt(node string, w Writes) (count int, where string) {
 	})
 	count = len(lists.Filter(answers, func(a follow.Answer) bool { return a == follow.Yes }))
 	if count == 0 && slices.Contains(answers, follow.Unknown) {
-		return 0, ""
+		return 0, nowhere
 	}
 	return count, inFiles
 }

@@ -9,6 +9,8 @@ import (
 )
 
 func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
+	// The tail has the 20 keys from 5 to 24. It was sent in term 1 to a log that ended at index 7, so a log with the
+	// whole tail ends at index 27. Has is asked for at least half of the tail.
 	withLast := func(term, last uint64) Cluster {
 		return Cluster{Status: func(context.Context, string) histories.Status {
 			return histories.Status{Up: true, Term: term, Last: last}
@@ -16,8 +18,8 @@ func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
 	}
 	upTo := func(last int64) Cluster { return withFiles(map[string][]follow.Change{"n1": {stored(0, 1, last)}}) }
 	for name, c := range map[string]struct {
-		cluster    Cluster
-		has, lacks sight
+		cluster            Cluster
+		wantHas, wantLacks sight
 	}{
 		"all keys":               {upTo(24), seen, refuted},
 		"one request at a time":  {upTo(5), refuted, refuted},
@@ -34,11 +36,11 @@ func TestATailIsConfirmedByTheFilesOrByTheLastIndex(t *testing.T) {
 				tail := writesOf(5, 24)
 				tail.term = 1
 				tail.lastIndex = 7
-				if got := s.Logs.Has("n1", tail, 10); got.sight != c.has {
-					t.Errorf("Has returned %+v, want the sight %d", got, c.has)
+				if got := s.Logs.Has("n1", tail, 10); got.sight != c.wantHas {
+					t.Errorf("Has returned %v (%s), want %v", got.sight, got.text, c.wantHas)
 				}
-				if got := s.Logs.Lacks(tail, "n1"); got.sight != c.lacks {
-					t.Errorf("Lacks returned %+v, want the sight %d", got, c.lacks)
+				if got := s.Logs.Lacks(tail, "n1"); got.sight != c.wantLacks {
+					t.Errorf("Lacks returned %v (%s), want %v", got.sight, got.text, c.wantLacks)
 				}
 			})
 		})

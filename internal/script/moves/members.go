@@ -27,10 +27,14 @@ func (s *Members) Request(kind Kind, node string, elections float64) *Fault {
 
 // Settle waits until a change of [Members.Request] has taken effect, or was given up and undone, and reports which.
 func (s *Members) Settle(f *Fault) (tookEffect bool) {
-	settled := s.core.await(s.core.faultLimit(), func() bool { return f.effective || f.over && !f.lingers })
+	settled := s.core.await(s.core.faultLimit(), func() bool {
+		isUndone := f.over && !f.lingers
+		return f.effective || isUndone
+	})
 	state := s.faults.stateOf(f)
 	switch {
 	case !s.core.isActive():
+		// The attempt has ended, so there is nothing to tell.
 	case !settled || state.isStuck:
 		s.core.Expect(false, "the fault %s neither took effect nor was undone", f.kind.fault)
 		s.core.giveUp(stuck)
@@ -54,7 +58,7 @@ func (s *Members) MakeLearners(nodes ...string) []string {
 	for _, node := range nodes[1:] {
 		s.faults.Inject(Remove, node)
 	}
-	removal := s.faults.Inject(leave, nodes[0])
+	removal := s.faults.Inject(removeForLearner, nodes[0])
 	s.faults.Inject(AddLearner, nodes[0])
 	s.faults.End(removal) // Otherwise the end of the learner would remove the node again.
 	s.faults.AwaitHealed(removal)
@@ -71,7 +75,8 @@ func (s *Members) MakeVoters(nodes ...string) {
 				continue
 			}
 			s.faults.End(f)
-			if !s.core.await(s.core.cluster.Patience/2, func() bool { return f.over }) && s.core.isActive() {
+			isOver := s.core.await(s.core.cluster.Patience/2, func() bool { return f.over })
+			if !isOver && s.core.isActive() {
 				s.core.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
 				s.core.giveUp(refused) // Further attempts would only wait as long.
 			}
@@ -96,11 +101,11 @@ func (s *Members) Intercept(leader string, begin, meanwhile func()) {
 		return
 	}
 	isReady := false
-	send, awaitSending := s.core.cluster.Clock.NewWaiter()
-	defer send()
+	release, awaitRelease := s.core.cluster.Clock.NewWaiter()
+	defer release()
 	end := s.core.cluster.Intercept(leader, func(ctx context.Context) {
 		s.core.locked(func() { isReady = true })
-		awaitSending(ctx, clock.Never)
+		awaitRelease(ctx, clock.Never)
 	})
 	defer end()
 	begin()
@@ -154,9 +159,9 @@ func (s *Members) Appends(node string) func() Observation {
 	last := s.nodes.statusOf(node).Last
 	listed := s.ListsOthers(node)
 	return func() Observation {
-		now := s.nodes.statusOf(node).Last
+		current := s.nodes.statusOf(node).Last
 		if last > 0 {
-			return Saw(now > last, "%s has appended the entry %d, which no client has written", node, last+1)
+			return Saw(current > last, "%s has appended the entry %d, which no client has written", node, last+1)
 		}
 		if o := listed(); o.IsSeen() {
 			return o

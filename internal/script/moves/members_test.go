@@ -29,8 +29,9 @@ func TestAnInterceptedRequestIsSentOnlyAfterTheScriptHasActed(t *testing.T) {
 			s.Wait(1)
 			events <- "cut"
 		})
-		if got := []string{<-events, <-events, <-events}; !slices.Equal(got, []string{"listed", "cut", "sent"}) {
-			t.Errorf("the order is %q, want listed, cut, sent", got)
+		got := []string{<-events, <-events, <-events}
+		if want := []string{"listed", "cut", "sent"}; !slices.Equal(got, want) {
+			t.Errorf("the order is %q, want %q", got, want)
 		}
 	})
 }
@@ -57,19 +58,30 @@ func TestMembersAreUnchangedOnlyIfANodeHasListedThemBothTimes(t *testing.T) {
 }
 
 func TestALearnerIsMadeAndPromotedInTheWayThatTheSystemHas(t *testing.T) {
-	for noDemotion, want := range map[bool]string{
-		false: "demote n2; demote n3; end demote n2; end demote n3",
-		true:  "remove n3; remove n2; add n2; end remove n2; end add n2; end remove n3",
+	for name, c := range map[string]struct {
+		noDemotion   bool
+		wantSteps    string
+		wantLearners []string
+	}{
+		"by demotion": {
+			wantSteps:    "demote n2; demote n3; end demote n2; end demote n3",
+			wantLearners: []string{"n2", "n3"},
+		},
+		"by joining again": {
+			noDemotion:   true,
+			wantSteps:    "remove n3; remove n2; add n2; end remove n2; end add n2; end remove n3",
+			wantLearners: []string{"n2"},
+		},
 	} {
-		t.Run(fmt.Sprint("noDemotion=", noDemotion), func(t *testing.T) {
-			onNodes(t, 5, Cluster{NoDemotion: noDemotion}, func(s *Player, steps *[]string) {
+		t.Run(name, func(t *testing.T) {
+			onNodes(t, 5, Cluster{NoDemotion: c.noDemotion}, func(s *Player, steps *[]string) {
 				learners := s.Members.MakeLearners("n2", "n3")
 				s.Members.MakeVoters("n2", "n3")
-				if got := strings.Join(*steps, "; "); got != want {
-					t.Errorf("the steps are %q, want %q", got, want)
+				if got := strings.Join(*steps, "; "); got != c.wantSteps {
+					t.Errorf("the steps are %q, want %q", got, c.wantSteps)
 				}
-				if slices.Contains(learners, "n3") == noDemotion {
-					t.Errorf("the learners are %s, want n3 among them only if the system can demote", learners)
+				if !slices.Equal(learners, c.wantLearners) {
+					t.Errorf("the learners are %q, want %q", learners, c.wantLearners)
 				}
 			})
 		})

@@ -56,7 +56,7 @@ func New(cluster Cluster) *Player {
 	nodes := &Nodes{core: c}
 	faults := &Faults{core: c, nodes: nodes}
 	links := &Links{core: c, nodes: nodes, faults: faults}
-	clients := &Clients{core: c, nodes: nodes, faults: faults, links: links, window: window}
+	clients := &Clients{core: c, nodes: nodes, faults: faults, links: links, concurrency: batchSize}
 	logs := &Logs{core: c, nodes: nodes}
 	return &Player{
 		core:      c,
@@ -77,11 +77,11 @@ func New(cluster Cluster) *Player {
 // maxMisses is how many attempts may miss their situation.
 const maxMisses = 5
 
-// maxTries is how often a round is played to its end until its situation is observed.
+// maxTries is how often a round is played to its end at most in the hope of observing its situation.
 const maxTries = 3
 
-// Play plays a number of rounds of a script, each a number of times. Both numbers are at least 1. An error is a failure
-// of the harness.
+// Play plays the given number of rounds of a script, and each round repeats times. A number below 1 counts as 1. An
+// error is a failure of the harness.
 func (s *Player) Play(ctx context.Context, script func(*Player), rounds, repeats int) error {
 	s.ctx = ctx
 	s.work = clock.NewGroup(ctx, s.cluster.Clock)
@@ -102,7 +102,8 @@ func (s *Player) playRound(script func(*Player), repeats int, lastBegin time.Dur
 	isSettled := s.cluster.SingleTries
 	needsRetry := func() bool { return !isSettled && ended < maxTries }
 	for ended < repeats || needsRetry() {
-		if !s.isActive() || s.obstacle != noObstacle || s.misses == maxMisses || s.now() >= lastBegin {
+		hasGivenUp := s.obstacle != noObstacle || s.misses == maxMisses
+		if !s.isActive() || hasGivenUp || s.now() >= lastBegin {
 			return
 		}
 		a := s.try(script)
@@ -170,7 +171,7 @@ func (s *Player) forgetAttempt() {
 	s.Nodes.attempt = nodeState{}
 	s.Faults.attempt = faultState{}
 	s.Links.attempt = linkState{}
-	s.Clients.attempt = clientState{firstKey: len(s.Clients.keys), written: s.Clients.written}
+	s.Clients.attempt = clientState{firstKey: len(s.Clients.keys), earlierKeys: s.Clients.usedKeys}
 	s.Registers.attempt = registerState{}
 }
 
@@ -184,7 +185,7 @@ func (s *Player) Begin() []string {
 		term := s.Nodes.Term(nodes[0])
 		return !slices.ContainsFunc(nodes[1:], func(node string) bool { return s.Nodes.Term(node) != term })
 	})
-	leader := s.Leaders.serve(nodes)
+	leader := s.Leaders.awaitCommit(nodes)
 	if leader == "" {
 		leader = s.Leaders.findLeader()
 	}
@@ -220,7 +221,8 @@ func (s *Player) formGroups(nodes []string) []string {
 		s.Nodes.attempt.groups = append(s.Nodes.attempt.groups, &group{members: []string{node}, front: node})
 	}
 	for i, node := range nodes[size:] {
-		g := s.Nodes.attempt.groups[(2+2*i)%size] // The further nodes join every second group, beginning with C.
+		// The extra nodes join every second group, beginning with the third one.
+		g := s.Nodes.attempt.groups[(2+2*i)%size]
 		g.members = append(g.members, node)
 	}
 	for _, g := range s.Nodes.attempt.groups {

@@ -18,6 +18,7 @@ import (
 // withPlayer calls a function in virtual time with a player on three nodes, and returns the keys of the recorded
 // events.
 func withPlayer(t *testing.T, c Cluster, f func(*Player)) (recorded []string) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c.Nodes = []string{"n1", "n2", "n3"}
 		c.Clock = clock.Goroutines{Origin: time.Now()}
@@ -31,7 +32,7 @@ func withPlayer(t *testing.T, c Cluster, f func(*Player)) (recorded []string) {
 	return recorded
 }
 
-// writesOf returns the writes of the keys with some numbers.
+// writesOf returns the writes of the keys with the numbers first to last.
 func writesOf(first, last int64) (w Writes) {
 	for n := first; n <= last; n++ {
 		w.requests = append(w.requests, &request{key: int64(follow.NthKey(n))})
@@ -57,7 +58,8 @@ func withFiles(changes map[string][]follow.Change) Cluster {
 	}}
 }
 
-// onNodes plays on a number of nodes, whose faults take effect and heal at once. The steps list them as "kill n1,n4".
+// onNodes is like withPlayer on size nodes, which are divided into groups. Faults take effect and heal at once. steps
+// gets an entry such as "kill n1,n4" when a fault begins, and "end kill n1,n4" when it ends.
 func onNodes(t *testing.T, size int, c Cluster, play func(s *Player, steps *[]string)) {
 	t.Helper()
 	var steps []string

@@ -87,6 +87,7 @@ func (s *Nodes) NeedRoles() {
 	s.core.require(s.core.cluster.Status != nil, s.adviceForRoles())
 }
 
+// adviceForRoles tells the user what would reveal the leader.
 func (s *Nodes) adviceForRoles() string {
 	return cmp.Or(s.core.cluster.StatusAdvice, "`status` or `leader-line` in the system file")
 }
@@ -102,12 +103,12 @@ func (s *Nodes) NeedTerms() {
 			return !slices.ContainsFunc(statuses, isDown)
 		})
 	}
-	reports := slices.ContainsFunc(statuses, hasCurrentTerm)
-	if !reports && slices.ContainsFunc(statuses, isDown) {
+	reportsTerms := slices.ContainsFunc(statuses, hasCurrentTerm)
+	if !reportsTerms && slices.ContainsFunc(statuses, isDown) {
 		s.core.Expect(false, "the nodes did not report their statuses")
 		s.core.giveUp(refused) // Further attempts would only wait as long.
 	}
-	s.core.require(reports, cmp.Or(s.core.cluster.StatusAdvice,
+	s.core.require(reportsTerms, cmp.Or(s.core.cluster.StatusAdvice,
 		"`status` with the current `term` in the system file, as a request or with `program: true`"))
 }
 
@@ -126,8 +127,8 @@ func (s *Nodes) TimeOutWithPreVote(node string) {
 	s.core.tell("%s hears nothing for the time of %d elections, and stays in term %d", node, silence, term)
 }
 
-// AwaitRecordedTerm returns the term of a node when the history has it too, so that the checkers can compare it with
-// other ones. It returns 0 if the node reports none.
+// AwaitRecordedTerm waits for up to one election until the history has the current term of a node, so that the checkers
+// can compare it with other terms. It returns that term, or 0 if the node reports none.
 func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
 	s.core.Watch(1, func() bool {
 		term = s.statusOf(node).Term
@@ -139,9 +140,9 @@ func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
 // KeepTerm waits until the node has been in its current term for so long that the checkers expect the term to survive a
 // crash.
 func (s *Nodes) KeepTerm(node string) {
-	const stored = 1200 * time.Millisecond
+	const timeToStore = 1200 * time.Millisecond
 	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {
-		clock.Sleep(s.core.ctx, s.core.cluster.Clock, stored)
+		clock.Sleep(s.core.ctx, s.core.cluster.Clock, timeToStore)
 	}
 }
 
@@ -174,12 +175,12 @@ func (s *Nodes) StillLeads(node string) Observation {
 	return Saw(s.Leads(node), "%s still took itself for the leader after a read", node)
 }
 
-// ForbidLowerTerm records a finding if the node's current term, now, is below the term used, in which it has voted or
+// ForbidLowerTerm records a finding if the current term of a node is below a term in which it has already voted or
 // stored an entry.
-func (s *Nodes) ForbidLowerTerm(node string, used, now uint64) {
-	if s.hasTerms && now < used {
+func (s *Nodes) ForbidLowerTerm(node string, usedTerm, currentTerm uint64) {
+	if s.hasTerms && currentTerm < usedTerm {
 		s.core.forbid(evidence.ScriptForbidden, node, "%s is in term %d, although it had answered in term %d",
-			node, now, used)
+			node, currentTerm, usedTerm)
 	}
 }
 
@@ -201,7 +202,8 @@ func (s *Nodes) awaitLeader(elections float64, nodes []string) (leader string) {
 	return s.noteLeader(leader)
 }
 
-// leaderAmong returns the node that leads the highest term of some single nodes, or "".
+// leaderAmong returns the node that leads in the highest term that any of the nodes reports, or "" if none does. It
+// ignores groups.
 func (s *Nodes) leaderAmong(nodes []string) (leader string) {
 	var highest uint64
 	for _, node := range nodes {

@@ -34,6 +34,7 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 		t.Run(fmt.Sprint("term=", term), func(t *testing.T) {
 			withPlayer(t, Cluster{}, func(s *Player) {
 				s.cluster.Status = func(context.Context, string) histories.Status {
+					// The first status comes late, but well within the patience of the cluster.
 					if s.now() < 3*time.Second {
 						return histories.Status{}
 					}
@@ -50,20 +51,20 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 
 func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
 	for _, isUp := range []bool{true, false} {
-		t.Run(fmt.Sprint("up=", isUp), func(t *testing.T) {
-			for _, asks := range []bool{true, false} {
+		for _, asks := range []bool{true, false} {
+			t.Run(fmt.Sprintf("up=%t AsksNodes=%t", isUp, asks), func(t *testing.T) {
 				status := func(context.Context, string) histories.Status { return histories.Status{Up: isUp} }
 				withPlayer(t, Cluster{Status: status, AsksNodes: asks}, func(s *Player) {
 					up := s.Nodes.SawUp("n1", follow.Yes, "%s is up")
 					if want := asks && isUp; up.IsSeen() != want {
-						t.Errorf("with AsksNodes %t, the node is seen to be up: %t, want %t", asks, up.IsSeen(), want)
+						t.Errorf("the node is seen to be up: %t, want %t", up.IsSeen(), want)
 					}
 					down := s.Nodes.SawUp("n1", follow.No, "%s is down")
 					if want := asks && !isUp; down.IsSeen() != want {
-						t.Errorf("with AsksNodes %t, the node is seen to be down: %t, want %t", asks, down.IsSeen(), want)
+						t.Errorf("the node is seen to be down: %t, want %t", down.IsSeen(), want)
 					}
 				})
-			}
-		})
+			})
+		}
 	}
 }

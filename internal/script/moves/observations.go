@@ -20,14 +20,19 @@ type sight int
 const (
 	// seen means that the condition was seen to hold.
 	seen sight = iota
-	// late means that the condition was not seen this time, for example because it held only between two polls. Another
-	// attempt may see it.
-	late
+	// notYetSeen means that the condition was not seen this time, for example because it held only between two polls.
+	// Another attempt may see it.
+	notYetSeen
 	// hidden means that no attempt can see the condition in this system.
 	hidden
 	// refuted means that the contrary was seen.
 	refuted
 )
+
+// String returns the name of the constant.
+func (s sight) String() string {
+	return [...]string{seen: "seen", notYetSeen: "notYetSeen", hidden: "hidden", refuted: "refuted"}[s]
+}
 
 // IsSeen reports whether the condition was seen to hold. It is false for the zero value, which has no evidence.
 func (o Observation) IsSeen() bool { return o.sight == seen && o.text != "" }
@@ -56,7 +61,7 @@ func Saw(holds bool, format string, args ...any) Observation {
 	if holds {
 		return Seen(format, args...)
 	}
-	return Observation{sight: late, text: "no attempt saw that " + fmt.Sprintf(format, args...)}
+	return Observation{sight: notYetSeen, text: "no attempt saw that " + fmt.Sprintf(format, args...)}
 }
 
 // All returns the observation that several conditions hold together. It is as good as the worst of them, and has the
@@ -88,7 +93,7 @@ func (s *core) Confirm(observations ...Observation) {
 	switch o.sight {
 	case seen:
 		s.record(evidence.ScriptConfirmed, o.text)
-	case late, hidden:
+	case notYetSeen, hidden:
 		s.record(evidence.ScriptUnobserved, o.text)
 	case refuted:
 		s.record(evidence.ScriptRefuted, o.text)

@@ -11,7 +11,7 @@ import (
 // cannot do that, because it completes one change before it begins the next.
 type Proposals struct {
 	remove func(ctx context.Context, node string)
-	nodes  []string
+	nodes  []string // nodes has the nodes whose removal was proposed.
 }
 
 // PrepareProposals lists the members for later proposals, so it must be called while all nodes are connected.

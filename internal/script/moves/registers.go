@@ -19,7 +19,7 @@ type Registers struct {
 	nodes   *Nodes
 	clients *Clients
 
-	numbered int64 // numbered counts the keys and the values of all attempts, so that none is used twice.
+	lastNumber int64 // lastNumber is the highest key or value that [Registers.newNumber] has returned in any attempt.
 
 	attempt registerState
 }
@@ -65,18 +65,18 @@ func (s *Registers) Prepare(leader string) {
 
 // newNumber returns a key or a value that no register has had.
 func (s *Registers) newNumber() int64 {
-	s.numbered++
-	return s.numbered
+	s.lastNumber++
+	return s.lastNumber
 }
 
-// Change makes a number of changes of every kind at a leader. It ends early, but without ending the attempt, if one of
-// them gets no answer. The result has the writes of new keys that were acknowledged.
+// Change makes at least count changes of mixed kinds at a leader. It ends early, but without ending the attempt, if one
+// of them gets no answer. The result has the writes of new keys that were acknowledged.
 func (s *Registers) Change(leader string, count int) Writes {
 	s.overwriteOffered(leader)
 	w := s.clients.newWrites(leader)
 	made := 0
 	for made < count && s.core.isActive() {
-		requests := s.sendChanges(leader, made, s.clients.window)
+		requests := s.sendChanges(leader, made, s.clients.concurrency)
 		s.core.await(s.core.requestTimeout(), func() bool { return haveEnded(requests) })
 		if !s.core.holdsNow(func() bool { return haveAnswers(requests) }) {
 			break
@@ -102,10 +102,11 @@ func (s *Registers) ChangeUntil(leader, node string, count int, observe func() O
 	s.core.tell("%s gets changes", leader)
 	var sent Writes
 	for made := 0; made < count && s.core.isActive() && !o.IsSeen(); {
-		isSingle := made%window == 0
+		isSingle := made%swapPeriod == 0
 		requests := s.sendChanges(leader, made, 1)
-		if !isSingle && s.clients.window > 1 {
-			requests = append(requests, s.sendChanges(leader, made+1, window-2)...)
+		if !isSingle && s.clients.concurrency > 1 {
+			// Send the rest of the period, whose first change was the single one of the previous iteration.
+			requests = append(requests, s.sendChanges(leader, made+1, swapPeriod-2)...)
 		}
 		made += len(requests)
 		sent.requests = append(sent.requests, lists.Filter(requests, (*request).hasTrackedKey)...)
@@ -186,26 +187,33 @@ func (s *Registers) overwrite(key int64) change {
 func (s *Registers) sendChanges(leader string, made, count int) (requests []*request) {
 	for n := made; n < made+count; n++ {
 		c := s.nthChange(n)
-		r := s.clients.sendOp(c.op, s.nodes.frontOf(leader), c.key, s.core.requestTimeout())
-		if c.op.F == register.CAS && n%window == earlySwapAt {
-			s.attempt.early = r
+		sent := s.clients.sendOp(c.op, s.nodes.frontOf(leader), c.key, s.core.requestTimeout())
+		if c.op.F == register.CAS && n%swapPeriod == earlySwapAt {
+			s.attempt.early = sent
 		}
-		requests = append(requests, r)
+		requests = append(requests, sent)
 	}
 	return requests
 }
 
-// These are the positions of the two swaps among each [window] changes of a move, and of its only overwrite and delete.
-const earlySwapAt, swapAt, overwriteAt, deleteAt = 1, 2, 3, 7
+// The changes of a move have a pair of swaps in each period.
+const (
+	swapPeriod  = 4 // swapPeriod is the number of changes in a period.
+	earlySwapAt = 1 // earlySwapAt is the position of [Registers.earlySwap] in each period.
+	swapAt      = 2 // swapAt is the position of the swap that is to succeed.
+)
+
+// These are the positions of the only overwrite and the only delete among all changes of a move.
+const overwriteAt, deleteAt = 3, 7
 
 // nthChange returns change number n of a move, counting from 0, and updates the expected state of the registers. A
 // change that is neither a swap, the overwrite nor the delete writes a new key.
 func (s *Registers) nthChange(n int) change {
 	r := &s.attempt
 	switch {
-	case n%window == earlySwapAt && r.swapped != 0:
+	case n%swapPeriod == earlySwapAt && r.swapped != 0:
 		return s.earlySwap()
-	case n%window == swapAt && r.swapped != 0:
+	case n%swapPeriod == swapAt && r.swapped != 0:
 		r.value += swapStep
 		return r.swap(r.value-swapStep, r.value)
 	case n == overwriteAt && len(r.unchanged) > 0:
@@ -240,6 +248,7 @@ func (s *Registers) earlySwap() change {
 	return r.swap(r.value+swapStep, r.value+swapStep+swapStep/2)
 }
 
+// swap returns a compare-and-swap of the swapped register.
 func (r *registerState) swap(expected, replacement int64) change {
 	op := workloads.Op{F: register.CAS, Key: keyName(r.swapped), Value: histories.Ints(expected, replacement)}
 	return change{key: r.swapped, op: op}

@@ -18,9 +18,10 @@ import (
 )
 
 // changesWith returns the state after [Registers.Prepare], and the changes of one move, of a system with some updates.
+// Key 1 gets the swaps, key 2 is overwritten, and key 3 is deleted. Each begins with its own number as the value.
 func changesWith(updates ...string) (state map[int64]int64, changes []change) {
 	s := New(Cluster{Updates: updates})
-	s.Registers.numbered = 3
+	s.Registers.lastNumber = 3
 	s.Registers.attempt = registerState{unchanged: []int64{2, 3}}
 	if slices.Contains(updates, register.CAS) {
 		s.Registers.attempt.swapped = 1
@@ -68,17 +69,18 @@ func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
 // A snapshot that is written from the live state has the effects of entries after its index, which are applied again.
 func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
 	// This many changes always include both swaps of a pair.
-	const repeated = window + 1
-	for updates, shows := range map[string]bool{register.CAS: true, register.Delete: false} {
-		t.Run(updates, func(t *testing.T) {
-			before, changes := changesWith(register.Write, updates)
-			want := applied(before, changes)
+	const repeated = swapPeriod + 1
+	// A repeated swap changes the state, whereas repeated writes and deletes do not.
+	for update, wantDifference := range map[string]bool{register.CAS: true, register.Delete: false} {
+		t.Run(update, func(t *testing.T) {
+			before, changes := changesWith(register.Write, update)
+			correct := applied(before, changes)
 			for index := range len(changes) - 2*repeated {
 				end := index + repeated
 				restored := applied(applied(before, changes[:end]), changes[index:])
-				if maps.Equal(restored, want) == shows {
-					t.Errorf("with %s, after the entries %d to %d were repeated, the state is %v; want a difference from %v: %t",
-						updates, index, end, restored, want, shows)
+				if differs := !maps.Equal(restored, correct); differs != wantDifference {
+					t.Errorf("with the entries %d to %d repeated, the state %v differs from %v: %t, want %t",
+						index, end, restored, correct, differs, wantDifference)
 				}
 			}
 		})
@@ -104,10 +106,12 @@ func TestChangesGoOnWhenTheKeysThatAreFollowedAreUsedUp(t *testing.T) {
 		s.cluster.Callers = loop.NewCallers()
 		s.work = clock.NewGroup(s.ctx, s.cluster.Clock)
 		defer s.work.Stop()
-		s.Clients.written = 10_000
-		s.Registers.ChangeUntil("n1", "n2", 2, func() Observation { return Observation{} })
-		if s.Clients.written <= 10_001 {
-			t.Errorf("the changes ended after key %d, want them to go beyond key 10001", s.Clients.written)
+		const usedUp = 10_000 // No key after this many is tracked in the files.
+		const changes = 2
+		s.Clients.usedKeys = usedUp
+		s.Registers.ChangeUntil("n1", "n2", changes, func() Observation { return Observation{} })
+		if got := s.Clients.usedKeys - usedUp; got < changes {
+			t.Errorf("ChangeUntil wrote %d further keys, want at least %d", got, changes)
 		}
 	})
 }

@@ -19,15 +19,20 @@ import (
 	"github.com/capsize-raft/capsize/workloads"
 )
 
+// These are the operations on a key, as the story names them.
+const read, write = "read", "write"
+
 const (
-	read, write = "read", "write"
-	// window is how many requests of [Clients.Write] and [Clients.Read] are open at a time, if the system
-	// answers them.
-	window = 4
+	// batchSize is how many requests a move sends together to a system that answers concurrent requests.
+	batchSize = 4
 	// openTime is the timeout of a request that is left open, in elections.
 	openTime = 10
-	// Of many writes in a row, the first and last few are read again, and a sample of those in between.
-	sampleEnds, sampleEvery = 3, 16
+)
+
+// Of many writes in a row, only a sample is read again.
+const (
+	sampleEnds  = 3  // sampleEnds is how many keys at each end belong to the sample.
+	sampleEvery = 16 // sampleEvery is the distance between the sampled keys in between.
 )
 
 // request is an operation that runs beside the script.
@@ -35,24 +40,25 @@ type request struct {
 	node   string
 	key    int64
 	cancel context.CancelFunc
+	term   uint64 // term is the term of the acknowledgement, if a move has asked for it.
 
+	// The lock of the core guards the following fields until the request has ended.
 	sent, ended     bool
 	sentAt, endedAt time.Duration
 	result          histories.Operation
-	term            uint64 // term is the term of the acknowledgement, if a move has asked for it.
 }
 
-func (r *request) isOpen() bool     { return !r.ended }
-func (r *request) isUnsent() bool   { return !r.sent && !r.ended }
-func (r *request) succeeded() bool  { return r.ended && r.result.Type == histories.OK }
-func (r *request) wasRefused() bool { return r.ended && r.result.Type == histories.Fail }
+func (r *request) isOpen() bool    { return !r.ended }
+func (r *request) isUnsent() bool  { return !r.sent && !r.ended }
+func (r *request) succeeded() bool { return r.ended && r.result.Type == histories.OK }
+func (r *request) hasFailed() bool { return r.ended && r.result.Type == histories.Fail }
 
 // hasTrackedKey reports whether the key of the request is one that is looked for in the files of the nodes.
 func (r *request) hasTrackedKey() bool { return follow.Key(r.key).IsValid() }
 
 func haveEnded(requests []*request) bool { return !slices.ContainsFunc(requests, (*request).isOpen) }
 
-// haveAnswers reports whether each request has succeeded or was refused, so that none has an unknown result.
+// haveAnswers reports whether each request has succeeded or was refused by the system. Other failures do not count.
 func haveAnswers(requests []*request) bool {
 	return !slices.ContainsFunc(requests, func(r *request) bool { return !r.succeeded() && !r.result.Refused })
 }
@@ -93,8 +99,8 @@ func (s *Clients) opOf(f string, key int64) workloads.Op {
 
 // newKey returns an unused key. Unlike [Clients.newKeys], it does not keep the key for the later reads.
 func (s *Clients) newKey() int64 {
-	s.written++
-	return int64(follow.NthKey(s.written))
+	s.usedKeys++
+	return int64(follow.NthKey(s.usedKeys))
 }
 
 // newKeys returns unused keys, and keeps a sample of them for the later reads.
@@ -115,7 +121,7 @@ func (s *Clients) newKeys(count int) []int64 {
 // keep adds a key to those that are read again later.
 func (s *Clients) keep(key int64) { s.core.locked(func() { s.keys = append(s.keys, key) }) }
 
-// keepLast keeps the last of some keys for the later reads.
+// keepLast keeps the last sampleEnds of the keys for the later reads.
 func (s *Clients) keepLast(keys []int64) {
 	for _, key := range keys[max(len(keys)-sampleEnds, 0):] {
 		s.keep(key)
@@ -136,9 +142,10 @@ func (s *Clients) noteAcknowledgement(r *request) {
 // expectCandidate ends the attempt if, among the given nodes, only witnesses can have the last write. No node that may
 // lead could then win an election.
 func (s *Clients) expectCandidate(nodes ...string) {
-	complete := schedule.Without(s.nodes.membersOf(nodes...), s.attempt.absent)
-	witnesses := lists.Filter(complete, s.nodes.isWitness)
-	if len(witnesses) == 0 || len(witnesses) < len(complete) || !s.core.isActive() {
+	upToDate := schedule.Without(s.nodes.membersOf(nodes...), s.attempt.absent)
+	witnesses := lists.Filter(upToDate, s.nodes.isWitness)
+	onlyWitnesses := len(witnesses) > 0 && len(witnesses) == len(upToDate)
+	if !onlyWitnesses || !s.core.isActive() {
 		return
 	}
 	s.core.tellAs(evidence.ScriptWitness, "only %s could win an election", lists.And(witnesses))
@@ -153,7 +160,7 @@ func (s *Clients) expectCandidate(nodes ...string) {
 func (s *Clients) completeAll(f, node string, keys []int64) (completed []*request) {
 	front := s.nodes.frontOf(node)
 	timeout := s.core.requestTimeout()
-	for part := range slices.Chunk(keys, s.window) {
+	for part := range slices.Chunk(keys, s.concurrency) {
 		requests := lists.Map(part, func(key int64) *request { return s.send(f, front, key, timeout) })
 		for _, r := range requests {
 			ended := s.core.await(timeout+s.core.cluster.Patience, func() bool { return r.ended })
@@ -221,14 +228,14 @@ func (s *Clients) tryUnderDelays(f string, nodes []string, nextKey func() int64)
 func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit time.Duration) *request {
 	nodes = s.nodes.membersOf(nodes...)
 	began := s.core.now()
-	longest := max(s.core.cluster.OpTimeout, s.core.cluster.Election)
+	maxTimeout := max(s.core.cluster.OpTimeout, s.core.cluster.Election)
 	var requests []*request
 	defer func() { cancelAll(requests) }()
 	latest := make(map[string]*request)
 	leader := ""
 	for waited := time.Duration(0); s.core.isActive() && waited <= limit; waited = s.core.now() - began {
 		// The timeouts and the pauses between requests grow with the time that has passed.
-		timeout := min(max(s.core.cluster.Election, waited/2), longest)
+		timeout := min(max(s.core.cluster.Election, waited/2), maxTimeout)
 		former := leader
 		leader = s.nodes.leaderAmong(nodes)
 		for _, node := range nodes {
@@ -249,7 +256,8 @@ func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit t
 			}
 		}
 		first := -1
-		s.core.await(max(s.core.cluster.Election, waited/2)/12, func() bool {
+		pause := max(s.core.cluster.Election, waited/2) / 12
+		s.core.await(pause, func() bool {
 			first = slices.IndexFunc(requests, (*request).succeeded)
 			return first >= 0
 		})

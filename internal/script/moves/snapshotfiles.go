@@ -36,8 +36,8 @@ func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observatio
 	return s.watchFiles(node, stage, true)
 }
 
-// watchFiles implements [Snapshots.Stores], and with isOwn [Snapshots.StoresOwn].
-func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func() Observation {
+// watchFiles implements [Snapshots.Stores]. If onlyOwn is true, it ignores a snapshot that came from the leader.
+func (s *Snapshots) watchFiles(node string, stage SnapshotFile, onlyOwn bool) func() Observation {
 	earlier := len(s.core.scanFiles().Copies(node))
 	return func() Observation {
 		record := s.core.scanFiles()
@@ -50,9 +50,13 @@ func (s *Snapshots) watchFiles(node string, stage SnapshotFile, isOwn bool) func
 			return Saw(false, fileTexts[stage], node)
 		}
 		last := copies[len(copies)-1]
-		// A file that brings keys which the node did not have before must have come from the leader.
-		isFromLeader := isOwn && slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
-		return Saw(!isFromLeader && stageOf(last, record.Nodes[node].Changes) == stage, fileTexts[stage], node)
+		// A file that brings keys which the node did not have before must have come from the leader. The file
+		// before the last one counts too, in case the last one is only a copy of it.
+		isFromLeader := slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
+		if onlyOwn && isFromLeader {
+			return Saw(false, fileTexts[stage], node)
+		}
+		return Saw(stageOf(last, record.Nodes[node].Changes) == stage, fileTexts[stage], node)
 	}
 }
 

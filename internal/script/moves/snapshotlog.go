@@ -26,7 +26,8 @@ type snapshotLine struct {
 // maxSnapshotLines bounds a [SnapshotLog], which ignores further lines.
 const maxSnapshotLines = 1 << 14
 
-// Add notes a line of a node's log. An old line was logged before the script began.
+// Add notes a line of a node's log if it is about the transfer of a snapshot. isOld says whether the line was logged
+// before the script began.
 func (l *SnapshotLog) Add(node, line string, isOld bool) {
 	if !loglines.SnapshotLine(line).IsAboutTransfer() {
 		return
@@ -34,7 +35,9 @@ func (l *SnapshotLog) Add(node, line string, isOld bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.lines) < maxSnapshotLines {
-		l.lines = append(l.lines, snapshotLine{node, loglines.SnapshotLine(answers.Shorten(secrets.Hide(line))), isOld})
+		// Reports quote the line, so it must be short and free of secrets.
+		text := loglines.SnapshotLine(answers.Shorten(secrets.Hide(line)))
+		l.lines = append(l.lines, snapshotLine{node: node, text: text, isOld: isOld})
 	}
 }
 

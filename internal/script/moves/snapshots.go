@@ -24,10 +24,10 @@ type CatchUp struct {
 	lines        int // lines is the length of the [SnapshotLog] at that moment.
 	// copies and changes count what had happened in the files of the node until then. See [follow.Record.Copies].
 	copies, changes int
-	last            uint64 // last is the node's last index at that moment, or 0 if that is unknown.
+	lastIndex       uint64 // lastIndex is the node's last index at that moment, or 0 if that is unknown.
 }
 
-// From returns the catch-up with another leader.
+// From returns a copy of c in which the node catches up from another leader.
 func (c CatchUp) From(leader string) CatchUp {
 	c.leader = leader
 	return c
@@ -43,7 +43,7 @@ func (s *Snapshots) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 		c.changes = len(record.Nodes[node].Changes)
 	}
 	if s.nodes.hasLastIndex {
-		c.last = s.nodes.statusOf(node).Last
+		c.lastIndex = s.nodes.statusOf(node).Last
 	}
 	return c
 }
@@ -62,6 +62,7 @@ func (s *Snapshots) ConfirmSnapshot(c CatchUp) {
 	})
 	switch {
 	case !s.core.isActive():
+		// The attempt has ended, so its outcome is already decided.
 	case text != "":
 		s.core.record(evidence.ScriptSnapshot, text)
 	default:
@@ -93,6 +94,7 @@ func arrivedInCopy(record *follow.Record, c CatchUp) bool {
 	if i < 0 || len(record.Copies(c.leader)) == 0 {
 		return false
 	}
+	// If another file had the key by then, it has arrived as an entry, and the copy is the node's own snapshot.
 	files := lists.Filter(record.Nodes[c.node].Changes, func(change follow.Change) bool {
 		return change.Kind == follow.Stored && change.By <= copies[i].By && change.Keys.Has(first)
 	})
@@ -146,21 +148,21 @@ func (s *Snapshots) linesDuring(c CatchUp) []snapshotLine {
 // count, and neither do the first parts of a snapshot in a file.
 func (s *Snapshots) HasCaughtUp(c CatchUp) Observation {
 	count, where := s.logs.countAt(c.node, c.missed)
-	has := count > 0
+	caughtUp := count > 0
 	switch {
-	case where == "":
-		return s.logs.invisible()
-	case has && where == inLog && c.last > c.missed.lastIndex:
+	case where == nowhere:
+		return s.logs.hiddenWrites()
+	case caughtUp && where == inLog && c.lastIndex > c.missed.lastIndex:
 		// The node's own tail already reached those indexes, so its last index must have changed.
-		has = s.nodes.statusOf(c.node).Last != c.last
-	case has && where == inFiles && count < c.missed.Count():
+		caughtUp = s.nodes.statusOf(c.node).Last != c.lastIndex
+	case caughtUp && where == inFiles && count < c.missed.Count():
 		// The keys may be in an incomplete snapshot, which counts only when it has replaced an older file.
-		has = hasReplacedFiles(s.core.scanFiles().Nodes[c.node].Changes, c.changes)
+		caughtUp = hasReplacedFiles(s.core.scanFiles().Nodes[c.node].Changes, c.changes)
 	}
-	return Saw(has, "%s has writes in its %s that it had missed", c.node, where)
+	return Saw(caughtUp, "%s has writes in its %s that it had missed", c.node, where)
 }
 
-// hasReplacedFiles reports whether a file that appears in the first earlier changes has lost keys in a later one.
+// hasReplacedFiles reports whether a file that appears in changes[:earlier] has lost keys in one of the later changes.
 func hasReplacedFiles(changes []follow.Change, earlier int) bool {
 	earlier = min(earlier, len(changes))
 	return slices.ContainsFunc(changes[earlier:], func(later follow.Change) bool {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAFormerLeaderHasNotCaughtUpWhileItHasOnlyItsTail(t *testing.T) {
+	// The missed writes follow index 12, but the node's own tail already reaches index 30.
 	status := histories.Status{Up: true, Term: 3, Last: 30}
 	withPlayer(t, Cluster{Status: func(context.Context, string) histories.Status { return status }}, func(s *Player) {
 		s.Nodes.hasLastIndex = true
@@ -24,7 +25,7 @@ func TestAFormerLeaderHasNotCaughtUpWhileItHasOnlyItsTail(t *testing.T) {
 		if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() {
 			t.Errorf("with its tail, HasCaughtUp returned %+v, want it not to be seen", o)
 		}
-		status.Last = 170
+		status.Last = 170 // The leader's longer log has replaced the tail.
 		if o := s.Snapshots.HasCaughtUp(catchUp); !o.IsSeen() {
 			t.Errorf("with the log of the leader, HasCaughtUp returned %+v, want it to be seen", o)
 		}
@@ -61,9 +62,10 @@ func TestANodeHasNotCaughtUpWhileItHasOnlyThePartsOfASnapshot(t *testing.T) {
 func TestALogLineShowsASnapshotOnlyFromTheRightNodeAtTheRightTime(t *testing.T) {
 	const installs = "installing snapshot 17"
 	for name, c := range map[string]struct {
-		// atStart lists the nodes that have logged the line at their start.
-		atStart, before, node, line string
-		shows                       bool
+		atStart    string // atStart lists the nodes that have logged an installation at their start.
+		before     string // before is what n3 logs before it begins to catch up from n1.
+		node, line string // node logs line during the catch-up.
+		shows      bool
 	}{
 		"the node installs one":     {node: "n3", line: installs, shows: true},
 		"its leader sends one":      {node: "n1", line: "Sending a snapshot to peer 3", shows: true},
@@ -85,8 +87,12 @@ func TestALogLineShowsASnapshotOnlyFromTheRightNodeAtTheRightTime(t *testing.T) 
 				s.cluster.Snapshots.Add(c.node, c.line, false)
 				s.Snapshots.ConfirmSnapshot(catchUp)
 			})
-			if len(recorded) != 1 || (recorded[0] == evidence.ScriptSnapshot) != c.shows {
-				t.Errorf("the events are %q, want one, which shows a snapshot: %t", recorded, c.shows)
+			want := []string{evidence.ScriptNoSnapshot}
+			if c.shows {
+				want = []string{evidence.ScriptSnapshot}
+			}
+			if !slices.Equal(recorded, want) {
+				t.Errorf("the events are %q, want %q", recorded, want)
 			}
 		})
 	}
@@ -123,7 +129,7 @@ func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
 	compacted := []follow.Change{own, after(follow.Synced, 1), after(follow.Gone, 0)}
 	for name, c := range map[string]struct {
 		changes []follow.Change
-		isOwn   bool
+		onlyOwn bool
 		want    SnapshotFile
 	}{
 		"only the log":             {nil, true, noFile},
@@ -132,13 +138,13 @@ func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
 		"the file is synced":       {[]follow.Change{own, after(follow.Synced, 1)}, true, FileSynced},
 		"the log is compacted":     {compacted, true, FileReplaces},
 		"a snapshot of the leader": {[]follow.Change{received}, false, FileWritten},
-		"which is not its own":     {[]follow.Change{received}, true, noFile},
+		"not its own snapshot":     {[]follow.Change{received}, true, noFile},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {
 				files := map[string][]follow.Change{"n1": log}
 				withPlayer(t, withFiles(files), func(s *Player) {
-					stores := s.Snapshots.watchFiles("n1", stage, c.isOwn)
+					stores := s.Snapshots.watchFiles("n1", stage, c.onlyOwn)
 					files["n1"] = slices.Concat(log, c.changes)
 					if o := stores(); o.IsSeen() != (stage == c.want) {
 						t.Errorf("the observation of stage %d is %+v, want only stage %d to be seen", stage, o, c.want)

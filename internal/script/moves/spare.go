@@ -32,17 +32,17 @@ func (s *Nodes) moveSpare(hosts ...string) {
 	if len(hosts) == 0 || slices.Contains(hosts, s.host()) {
 		return
 	}
-	s.expectNoSpare(s.attempt.leader)
+	s.expectSpareDoesNotLead(s.attempt.leader)
 	former := s.groupOf(node)
-	former.members = former.members[:1]
+	former.members = former.members[:1] // The spare is the only extra member that a group can have.
 	former.front = former.members[0]
 	next := s.groupOf(hosts[0])
 	next.members = append(next.members, node)
 	s.core.tell("%s now stands for %s", hosts[0], lists.And(next.members))
 }
 
-// expectNoSpare ends the attempt if the given leader is the spare.
-func (s *Nodes) expectNoSpare(leader string) {
+// expectSpareDoesNotLead ends the attempt if the given leader is the spare.
+func (s *Nodes) expectSpareDoesNotLead(leader string) {
 	hasWon := leader != "" && leader == s.attempt.spare.node
 	s.core.Expect(!hasWon, "%s was only to complete the majority, but has won an election", leader)
 }
