@@ -148,9 +148,9 @@ func (s *Clients) Glance(node string) {
 	s.core.await(3*s.core.linkDelay(), func() bool { return haveEnded(requests) })
 }
 
-// OpenClients opens the clients for a long [Clients.Tail] at a leader that still has its quorum. Client programs could
+// PrepareTail opens the clients for a long [Clients.Tail] at a leader that still has its quorum. Client programs could
 // otherwise take so long to start that the leader has stepped down.
-func (s *Clients) OpenClients(leader string, count int) {
+func (s *Clients) PrepareTail(leader string, count int) {
 	if count <= batchSize || s.concurrency == 1 {
 		return
 	}
@@ -231,8 +231,8 @@ func (s *Clients) NeedForwarding() {
 	s.core.require(!s.core.cluster.OnlyLeaderWrites, "followers that forward writes to the leader")
 }
 
-// Open returns those of the given writes that have not ended yet.
-func (s *Clients) Open(all ...Writes) (open Writes) {
+// Unanswered returns those of the given writes that have not ended yet.
+func (s *Clients) Unanswered(all ...Writes) (open Writes) {
 	s.core.locked(func() {
 		for _, w := range all {
 			open.requests = append(open.requests, lists.Filter(w.requests, (*request).isOpen)...)
@@ -254,7 +254,7 @@ func (s *Clients) ClientsWait(w Writes) Observation {
 	if s.core.holdsNow(func() bool { return slices.ContainsFunc(w.requests, timedOut) }) {
 		return Saw(false, "the clients of the tail still waited when it was replaced")
 	}
-	return Seen("%d of its clients wait, and the others have their answers", s.Open(w).Count())
+	return Seen("%d of its clients wait, and the others have their answers", s.Unanswered(w).Count())
 }
 
 // CutInTime observes that the last move on the links came so soon after the last acknowledgement that the followers

@@ -157,7 +157,7 @@ func (s *Members) NeedCatchUp(learner string) {
 // compares the members that the node lists instead.
 func (s *Members) Appends(node string) func() Observation {
 	last := s.nodes.statusOf(node).Last
-	listed := s.ListsOthers(node)
+	listed := s.ListsNewMembers(node)
 	return func() Observation {
 		current := s.nodes.statusOf(node).Last
 		if last > 0 {
@@ -170,8 +170,9 @@ func (s *Members) Appends(node string) func() Observation {
 	}
 }
 
-// ListsOthers returns a function that observes whether each of the nodes lists other members than it did at this call.
-func (s *Members) ListsOthers(nodes ...string) func() Observation {
+// ListsNewMembers returns a function that observes whether each of the nodes lists other members than it did at this
+// call.
+func (s *Members) ListsNewMembers(nodes ...string) func() Observation {
 	before := lists.Map(nodes, s.listAt)
 	return func() Observation {
 		now := ""

@@ -137,9 +137,9 @@ func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
 	return term
 }
 
-// KeepTerm waits until the node has been in its current term for so long that the checkers expect the term to survive a
-// crash.
-func (s *Nodes) KeepTerm(node string) {
+// AwaitDurableTerm waits until the node has been in its current term for so long that the checkers expect the term to
+// survive a crash.
+func (s *Nodes) AwaitDurableTerm(node string) {
 	const timeToStore = 1200 * time.Millisecond
 	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {
 		clock.Sleep(s.core.ctx, s.core.cluster.Clock, timeToStore)

@@ -137,7 +137,7 @@ func oldEntriesNotCounted(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 
 	// Leave a tail at A. Let B win the next term, and leave an entry at B that reaches nobody.
-	s.Clients.OpenClients(a, longTail)
+	s.Clients.PrepareTail(a, longTail)
 	delay := s.Links.Delay()
 	s.Links.Connect(b, c)
 	tail := s.Clients.Tail(a, longTail)
@@ -183,7 +183,7 @@ func openRequestNotDenied(s *moves.Player) {
 		s.Wait(0.06)
 	}
 	sent = append(sent, s.Clients.Tail(a, shortTail))
-	open := s.Clients.Open(sent...)
+	open := s.Clients.Unanswered(sent...)
 
 	// Stop A while these writes are open, and let its successor commit those that have arrived.
 	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.Stop, a)))
@@ -261,7 +261,7 @@ func progressIsReset(s *moves.Player) {
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
 
 	// Let B acknowledge a long tail of A.
-	s.Clients.OpenClients(a, 2*longTail)
+	s.Clients.PrepareTail(a, 2*longTail)
 	s.Links.Split([]string{a, b}, []string{c, d, e})
 	tail := s.Clients.Tail(a, 2*longTail)
 	s.Wait(0.1) // Wait for B to store the writes and to answer.

@@ -294,7 +294,7 @@ func restartLatecomer(s *moves.Player) {
 // restartAlone restarts a node that hears from no other one, and records its term before and after that. The node has
 // answered another node in usedTerm, so it must not return to an earlier term.
 func restartAlone(s *moves.Player, node string, usedTerm uint64) {
-	s.Nodes.KeepTerm(node)
+	s.Nodes.AwaitDurableTerm(node)
 	before := s.Nodes.AwaitRecordedTerm(node)
 	down := s.Faults.Inject(moves.Kill, node)
 	s.Confirm(s.Nodes.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
@@ -380,7 +380,7 @@ func crashInElection(role electionRole) func(*moves.Player) {
 			victim, other = follower, leader
 		}
 		usedTerm := s.Nodes.Term(victim)
-		s.Nodes.KeepTerm(victim)
+		s.Nodes.AwaitDurableTerm(victim)
 
 		// Restart their leader in order to cause an election. The node that has restarted is the last to time out, so
 		// it is the voter.

@@ -209,7 +209,7 @@ func leaveTail(s *moves.Player, leader string, count, least int, others ...strin
 // arrive later or never.
 func diverge(s *moves.Player, count, least int, connect func(...string)) (a, b, c string, diverged moves.Observation) {
 	a, b, c = beginWithThree(s)
-	s.Clients.OpenClients(a, count)
+	s.Clients.PrepareTail(a, count)
 	leaveBehind(s, a, c)
 	connect(b, c)
 	hasTail := leaveTail(s, a, count, least, b, c)

@@ -197,7 +197,7 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 
 		// Deliver the acknowledgements, so that the leader commits the earlier writes while it has the change.
 		sc.endAndAwait(heldAnswers)
-		sc.Watch(releaseLimit, func() bool { return sc.Clients.Open(earlier).Count() == 0 })
+		sc.Watch(releaseLimit, func() bool { return sc.Clients.Unanswered(earlier).Count() == 0 })
 		sc.interrupt(hasAppended)
 	}
 }
@@ -290,7 +290,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
 		sc.leaderMayHaveLeft = sc.change.member == sc.leader
-		listed := sc.Members.ListsOthers(sc.Nodes.Others(sc.node, sc.change.member)...)
+		listed := sc.Members.ListsNewMembers(sc.Nodes.Others(sc.node, sc.change.member)...)
 		sc.requestChangeAfter(lastingRequest, func() { sc.holdLinks(sc.node) })
 		known := sc.AwaitSeen(2, listed)
 		if sc.change.member != sc.leader {

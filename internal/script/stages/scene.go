@@ -193,7 +193,7 @@ func (sc *scene) proceedWithout(absent string) {
 func (sc *scene) awaitAnswers(open moves.Writes) {
 	// requestLife is how long a node may keep a request open, in elections.
 	const requestLife = 8
-	sc.Watch(requestLife, func() bool { return sc.Clients.Open(open).Count() == 0 })
+	sc.Watch(requestLife, func() bool { return sc.Clients.Unanswered(open).Count() == 0 })
 }
 
 // currentLeader returns the leader of the given nodes, or the leader of the procedure if they commit nothing.
