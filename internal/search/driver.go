@@ -44,7 +44,7 @@ func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
 	defer d.ledger.mu.Unlock()
 	reported := make(map[sources.Source]bool)
 	for _, p := range phases {
-		for _, t := range slices.Concat(p.leaders, p.followers) {
+		for _, t := range slices.Concat(p.main, p.extra) {
 			reporter, isReporter := t.source.(sources.Reporter)
 			if isReporter && !reported[t.source] {
 				reporter.Report(&d.ledger.result)
@@ -62,14 +62,14 @@ func (d *driver) play(ctx, budget context.Context, p phase) {
 			return
 		}
 		hasStarted := false
-		for i := 0; i < len(p.leaders) && !hasStarted; i++ {
-			hasStarted = d.offer(ctx, budget, &p.leaders[i], round)
+		for i := 0; i < len(p.main) && !hasStarted; i++ {
+			hasStarted = d.offer(ctx, budget, &p.main[i], round)
 		}
 		if !hasStarted {
 			return
 		}
-		for i := range p.followers {
-			d.offer(ctx, budget, &p.followers[i], round)
+		for i := range p.extra {
+			d.offer(ctx, budget, &p.extra[i], round)
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (s *search) search(ctx context.Context) error {
 			return err
 		}
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
-		only := phase{continues: s.driver.isWanted, leaders: []turn{{source: source, isDue: always}}}
+		only := phase{continues: s.driver.isWanted, main: []turn{{source: source, isDue: always}}}
 		return s.driver.run(searching, budget, only)
 	}
 

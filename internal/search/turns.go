@@ -9,17 +9,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/sources/lifecycles"
 )
 
-// This file decides which source may start a test when. The tests begin in rounds: one of the leading sources starts a
-// test, and then each following source whose turn is due.
+// This file decides which source may start a test when. The tests begin in rounds: one of the main sources starts a
+// test, and then each extra source whose turn is due.
 
-// A phase is a sequence of rounds. It ends when none of its leading sources starts a test.
+// A phase is a sequence of rounds. It ends when none of its main sources starts a test.
 type phase struct {
 	// continues reports whether a round, from 0, may begin.
 	continues func(round int) bool
-	// leaders are asked in their order, and only the first one that has a test starts it.
-	leaders []turn
-	// followers may each start a test after that.
-	followers []turn
+	// The main turns are asked in their order, and only the first one that has a test starts it.
+	main []turn
+	// The extra turns may each start a test after that.
+	extra []turn
 }
 
 // A turn is the share of a source in a phase.
@@ -58,13 +58,13 @@ func (d *driver) phases() []phase {
 	// The rules come first, because each reaches a situation that drawn tests seldom meet.
 	withRules := phase{
 		continues: func(int) bool { return true },
-		leaders:   []turn{{source: d.rules, isDue: always, elections: ruleElections}},
+		main:      []turn{{source: d.rules, isDue: always, elections: ruleElections}},
 	}
 	if d.subject.OnlyRules != nil {
 		return []phase{withRules}
 	}
 	// The rules may take the whole budget, so some drawn tests and the cells with public bugs begin between them.
-	withRules.followers = slices.Concat([]turn{
+	withRules.extra = slices.Concat([]turn{
 		{source: d.drawn, isDue: d.isDrawnTestDue, elections: ruleElections},
 		{source: d.cells, isDue: func(int, int) bool { return d.cells.HasUntriedLikelyCell() }, elections: cellElections},
 	}, rare)
@@ -74,11 +74,11 @@ func (d *driver) phases() []phase {
 		continues: func(round int) bool {
 			return d.isWanted(round) && d.subject.Left() > d.ledger.MeanOverhead()+d.subject.Timing.ShortestTest
 		},
-		leaders: []turn{
+		main: []turn{
 			{source: d.cells, isDue: oneIn(2), elections: cellElections},
 			{source: d.drawn, isDue: always},
 		},
-		followers: slices.Concat([]turn{
+		extra: slices.Concat([]turn{
 			{source: d.repetitions, isDue: oneIn(d.subject.Timing.TestsPerRepetition), elections: ruleElections},
 		}, rare),
 	}

@@ -63,8 +63,8 @@ func TestEachSourceStartsATestWhenItsTurnIsDueAndItHasOne(t *testing.T) {
 	extra := &fakeSource{name: "extra", left: 9, order: &order}
 	p := phase{
 		continues: func(int) bool { return true },
-		leaders:   []turn{{source: preferred, isDue: oneIn(2)}, {source: fallback, isDue: always}},
-		followers: []turn{{source: extra, isDue: afterRounds(func() int { return 3 })}},
+		main:      []turn{{source: preferred, isDue: oneIn(2)}, {source: fallback, isDue: always}},
+		extra:     []turn{{source: extra, isDue: afterRounds(func() int { return 3 })}},
 	}
 	d := withoutCluster(t, calibrated(t, harness.DefaultPlan()))
 	// The phase is given twice, to show that a source reports only once even if several phases have it.
@@ -102,7 +102,7 @@ func TestNoScriptBeginsThatTheBudgetWouldEnd(t *testing.T) {
 			source := &fakeSource{left: 1, order: &order}
 			p := phase{
 				continues: func(int) bool { return true },
-				leaders:   []turn{{source: source, isDue: always, elections: ruleElections}},
+				main:      []turn{{source: source, isDue: always, elections: ruleElections}},
 			}
 			if err := withoutCluster(t, s).run(t.Context(), t.Context(), p); err != nil {
 				t.Fatal(err)
