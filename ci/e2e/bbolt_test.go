@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,10 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/instrument/edit"
-	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 )
 
 // bboltOpener opens a database, and commits a transaction if its second argument says so.
@@ -34,39 +30,10 @@ func main() {
 }
 `
 
-// buildBboltOpener builds [bboltOpener] with the hooks for open bugs.
-func buildBboltOpener(t *testing.T) (program string) {
-	t.Helper()
-	const module, version = "go.etcd.io/bbolt", "v1.3.5"
-	dir := t.TempDir()
-	if err := libraryedit.CopyRelease(t.Context(), dir, module, version); err != nil {
-		t.Fatal(err)
-	}
-	packages := openbugs.Packages()
-	at := slices.IndexFunc(packages, func(p openbugs.Package) bool { return p.Module == module })
-	library, _ := packages[at].Library(dir, version)
-	losses, err := edit.Build([]edit.Library{library}, func(patch edit.Patch) error {
-		problems := []error{os.WriteFile(filepath.Join(dir, "opener.go"), []byte(bboltOpener), 0o644)}
-		for path, f := range patch.Files {
-			problems = append(problems, os.WriteFile(path, f.Patched(), 0o644))
-		}
-		return errors.Join(problems...)
-	})
-	if err != nil || len(losses) > 0 {
-		t.Fatal(losses, err)
-	}
-	build := exec.Command("go", "build", "-trimpath", "opener.go")
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return filepath.Join(dir, "opener")
-}
-
 func TestOnlyAPartlyCreatedDatabaseIsTheOpenBugOfBbolt(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	program := buildBboltOpener(t)
+	program := buildWithHooks(t, "go.etcd.io/bbolt", "v1.3.5", bboltOpener)
 	open := func(content []byte, action string) (after []byte, output string) {
 		path := filepath.Join(t.TempDir(), "raft.db")
 		if err := os.WriteFile(path, content, 0o600); err != nil {
