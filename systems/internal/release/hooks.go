@@ -83,7 +83,8 @@ func (n Node) writeOverlay(work *scratch.Dir, libraries []edit.Library, patch ed
 	}
 	replaced := make(map[string]string)
 	for path, text := range texts {
-		replaced[path] = filepath.Join(work.Path, fmt.Sprint("overlay", len(replaced), ".go"))
+		// The errors of the compiler name this file, and must show which added file it is.
+		replaced[path] = filepath.Join(work.Path, fmt.Sprint(len(replaced), "-", filepath.Base(path)))
 		if err := os.WriteFile(replaced[path], text, 0o644); err != nil {
 			return "", err
 		}
