@@ -28,7 +28,7 @@ const (
 	// Any edit gives a seed another history, so one test that passes says little. Variants follow it for a short time.
 	maxReleaseVariants = 20
 	releaseVariantTime = 10 * time.Second
-	// A verdict may depend on the answer, so a search tries variants for longer while they look suspicious.
+	// In virtual time, the variants go on for longer while only the working copy fails them.
 	suspiciousVariantTime = 30 * time.Second
 	// minSharedVariants is the number of variants that the release must fail before a failure counts as its open bug.
 	minSharedVariants = 3
@@ -67,8 +67,10 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil || len(o.UnrecognizedEntries()) == 0 {
 		return
 	}
-	answer, err := r.findOrigin(ctx, o, suspiciousVariantTime)
+	// The verdict depends on the answer, so even real processes get the time for some variants.
+	answer, err := r.findOrigin(ctx, o, releaseTimeout)
 	if err == nil && answer.isViolation() {
+		o.Origin = answer.String()
 		return
 	}
 	o.Ignored = true
@@ -114,8 +116,8 @@ func (o *origin) isOpenBug() bool {
 	return o.excused == o.Shared+o.InRelease && (o.Shared > 0 || isAsFrequent)
 }
 
-// findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs, for at
-// most a time.
+// findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs. With
+// real processes, no variant begins after the time longest.
 func (r *releaseComparison) findOrigin(
 	ctx context.Context, failed *trial.Outcome, longest time.Duration,
 ) (o origin, err error) {
@@ -125,6 +127,9 @@ func (r *releaseComparison) findOrigin(
 	}
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
+	if !r.subject.Timing.WallClock {
+		longest = suspiciousVariantTime
+	}
 	began := time.Now()
 	o.Repeated = 1
 	o.same, err = o.runOnRelease(ctx, failed.Test, failed, &o.Shared)
@@ -222,7 +227,7 @@ func (o *origin) String() string {
 	case o.Variants == 0:
 		return text + ", and there was no time for variants, so it is undecided whether this bug is new"
 	}
-	return text + ", so the failure is too rare, and it is undecided whether this bug is new"
+	return text + ", which are too few failures, so it is undecided whether this bug is new"
 }
 
 func (o *origin) describeSameTest() string {

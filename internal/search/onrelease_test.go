@@ -39,7 +39,7 @@ func TestAFailureIsNewOrAnOpenBugOnlyIfTheReleaseShowsIt(t *testing.T) {
 		{origin{Evidence: variants(9, 4, 3), same: passed, excused: 3}, "is not new: it is", false, true},
 		{origin{Evidence: variants(20, 9, 3), same: passed, excused: 3}, "undecided", false, false},
 		{origin{Evidence: variants(20, 1, 1), same: passed, excused: 1}, "undecided", false, false},
-		{origin{Evidence: variants(20, 1, 0), same: excused}, "too rare, and it is undecided", false, false},
+		{origin{Evidence: variants(20, 1, 0), same: excused}, "too few failures, so it is undecided", false, false},
 		{origin{Evidence: variants(0, 0, 0), same: judged(checkers.Unknown)}, "no time for variants", false, false},
 		{origin{Evidence: variants(20, 0, 0), same: judged(checkers.Invalid)}, "in another way", false, false},
 	} {

@@ -180,6 +180,7 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 	failure.After = time.Since(l.subject.Started)
 	failure.First = o.Report()
 	failure.Rule = o.Rule()
+	failure.Release = o.Origin
 	added := tally.CollectFailure(&l.result, failure)
 	if added == nil {
 		return false

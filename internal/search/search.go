@@ -226,7 +226,9 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	shrinking.explainAll()
 	shrinking.replayAll(ctx)
 	for i, f := range s.ledger.result.Failures {
-		s.ledger.result.Failures[i].Release = OnRelease(ctx, harness.Directory(f.Run.Dir), s.options.Out)
+		if f.Release == "" {
+			s.ledger.result.Failures[i].Release = OnRelease(ctx, harness.Directory(f.Run.Dir), s.options.Out)
+		}
 	}
 	return &s.ledger.result, s.ledger.tally.Absorb(&s.ledger.result, c.save())
 }

@@ -38,6 +38,8 @@ type Outcome struct {
 	// Ignored is true if the violation of the test does not count, because the caller of the search has rejected it, or
 	// because it may be an open bug whose hook is lost.
 	Ignored bool
+	// Origin says whether the violation is new, if the search has already compared it with the release.
+	Origin string
 	// Culprit is the value that explains why the cluster did not start, if one was found.
 	Culprit Culprit
 }
