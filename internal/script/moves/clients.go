@@ -130,7 +130,9 @@ func (s *Clients) ReadThoroughly(node string) {
 // drain dequeues from the shared queue until it is empty. The number of requests is bounded by the number of writes,
 // because a broken queue might never become empty.
 func (s *Clients) drain(node string) {
-	for range s.usedKeys/batchSize + 1 {
+	// The queue has at most one element for each used key. One more batch has a read that finds it empty.
+	maxBatches := s.usedKeys/batchSize + 1
+	for range maxBatches {
 		// All keys share the queue, so it does not matter which ones the reads name.
 		requests := s.completeAll(read, node, make([]int64, batchSize))
 		gotNothing := func(r *request) bool { return !r.succeeded() || r.result.Output.IsNil() }
@@ -149,7 +151,8 @@ func (s *Clients) Glance(node string) {
 }
 
 // PrepareTail opens the clients for a long [Clients.Tail] at a leader that still has its quorum. Client programs could
-// otherwise take so long to start that the leader has stepped down.
+// otherwise take so long to start that the leader has stepped down. It opens them by sending count writes at once. A
+// short tail needs none of that, because the first writes of the attempt have opened enough clients.
 func (s *Clients) PrepareTail(leader string, count int) {
 	if count <= batchSize || s.concurrency == 1 {
 		return

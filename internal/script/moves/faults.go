@@ -56,6 +56,8 @@ func (f *Fault) endsProcess() bool {
 // note updates the state of a fault with an event of the nemesis.
 func (f *Fault) note(e histories.Event, now time.Duration) {
 	phase := e.Fault.Phase
+
+	// Follow what is left on the cluster. A fault that has missed is healed too, so this goes on after it is over.
 	switch phase {
 	case histories.Inject:
 		f.lingers = true
@@ -63,6 +65,8 @@ func (f *Fault) note(e histories.Event, now time.Duration) {
 		f.lingers = false
 	}
 	f.isStuck = phase == histories.Stuck
+
+	// Decide the result of the fault.
 	switch {
 	case f.over:
 		// The result of the fault is final.
@@ -118,7 +122,8 @@ func (s *Faults) AwaitHealed(f *Fault) {
 // Restart crashes nodes in some way, and lets them start again.
 func (s *Faults) Restart(crash Kind, nodes ...string) { s.End(s.Inject(crash, nodes...)) }
 
-// Crash crashes a node in some way, unless another fault has made it exit already.
+// Crash crashes a node in some way, unless another fault has made it exit already. Unlike [Faults.Inject], it therefore
+// lets the attempt continue if the fault does not take effect.
 func (s *Faults) Crash(crash Kind, node string) *Fault {
 	f := s.begin(crash, []string{node})
 	s.core.await(s.core.faultLimit(), f.isDecided)
@@ -201,7 +206,8 @@ func (s *Faults) awaitEffect(f *Fault) {
 		state = *f
 		return f.isDecided()
 	})
-	if s.core.isActive() && !state.effective && s.core.now()-began > s.core.cluster.Patience {
+	isRefusedForLong := !state.effective && s.core.now()-began > s.core.cluster.Patience
+	if s.core.isActive() && isRefusedForLong {
 		s.core.giveUp(refused) // The system refuses it, so further attempts would only wait as long.
 	}
 	s.core.Expect(state.effective, "the fault %s did not take effect: %s", f.kind.fault, state.problem)

@@ -14,20 +14,24 @@ func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) 
 		// The cases build on each other, because the fourth node stays where the previous one has left it.
 		for _, c := range []struct {
 			// connected is nil if the links stay as they are.
-			connected  []string
+			connected []string
+			// wantLinks counts the directed links that work. Two connected nodes and the fourth one have 6.
+			wantLinks  int
 			node, want string
 		}{
-			{nil, "n3", "kill n3"},
-			{[]string{"n1", "n2"}, "n2", "kill n2,n4"},
-			{[]string{"n1", "n3"}, "n2", "kill n2"},
-			{[]string{}, "n3", "kill n3,n4"},
+			// The other two nodes serve without n3, so the fourth node stays with them.
+			{node: "n3", want: "kill n3"},
+			// The majority needs n2, so the fourth node must lose what n2 loses.
+			{connected: []string{"n1", "n2"}, wantLinks: 6, node: "n2", want: "kill n2,n4"},
+			// n2 is outside the majority that the fourth node completes.
+			{connected: []string{"n1", "n3"}, wantLinks: 6, node: "n2", want: "kill n2"},
+			// All links are cut, and n3 was a part of the last majority.
+			{connected: []string{}, wantLinks: 0, node: "n3", want: "kill n3,n4"},
 		} {
 			if c.connected != nil {
 				s.Links.Connect(c.connected...)
-				// Two connected nodes and the fourth one have 6 directed links. Without connected nodes there is none.
-				wantLinks := 3 * len(c.connected)
-				if links := len(schedule.AllPairs(s.cluster.Nodes)) - len(s.Links.attempt.cuts); links != wantLinks {
-					t.Errorf("%s have %d links, want %d", c.connected, links, wantLinks)
+				if links := len(schedule.AllPairs(s.cluster.Nodes)) - len(s.Links.attempt.cuts); links != c.wantLinks {
+					t.Errorf("%s have %d links, want %d", c.connected, links, c.wantLinks)
 				}
 			}
 			s.Faults.Restart(Kill, c.node)
@@ -58,10 +62,11 @@ func TestAScriptThatChangesTheMembersSetsTheFurtherNodesAside(t *testing.T) {
 		noDemotion bool
 		want       string
 	}{
-		{Kill, false, ""},
-		{Remove, false, "remove n6; remove n7"},
-		{Learners, false, "demote n6; demote n7"},
-		{Learners, true, "remove n6; remove n7"},
+		// The script is written for five of the seven nodes, so n6 and n7 are the further ones.
+		{kind: Kill, want: ""},
+		{kind: Remove, want: "remove n6; remove n7"},
+		{kind: Learners, want: "demote n6; demote n7"},
+		{kind: Learners, noDemotion: true, want: "remove n6; remove n7"},
 	} {
 		t.Run(fmt.Sprint(c.kind.fault, " noDemotion=", c.noDemotion), func(t *testing.T) {
 			cluster := Cluster{ScriptNodes: 5, ScriptFaults: []schedule.Step{c.kind.Step()}, NoDemotion: c.noDemotion}
@@ -85,10 +90,11 @@ func TestAScriptDoesNotWaitForAWitnessToWin(t *testing.T) {
 		quorum []string
 		waits  bool
 	}{
-		{"n3", []string{"n2", "n3"}, true},
-		{"n2", []string{"n2", "n3"}, false},
-		{"n2", []string{"n1", "n3"}, true},
-		{"n2", []string{"n3"}, false},
+		// n3 is the witness. A quorum can elect a leader only if another one of its nodes has the last write.
+		{absent: "n3", quorum: []string{"n2", "n3"}, waits: true},
+		{absent: "n2", quorum: []string{"n2", "n3"}, waits: false},
+		{absent: "n2", quorum: []string{"n1", "n3"}, waits: true},
+		{absent: "n2", quorum: []string{"n3"}, waits: false},
 	} {
 		t.Run(fmt.Sprint(c.absent, " lags, quorum ", c.quorum), func(t *testing.T) {
 			withPlayer(t, Cluster{NeverLead: []string{"n3"}}, func(s *Player) {
@@ -108,19 +114,28 @@ func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			onNodes(t, size, Cluster{ScriptNodes: 3}, func(s *Player, _ *[]string) {
 				for _, node := range s.Nodes.All() {
-					alone, others := len(s.Nodes.membersOf(node)), len(s.Nodes.membersOf(s.Nodes.Others(node)...))
-					if alone+others != size {
-						t.Errorf("%s stands for %d nodes and the others for %d, want %d in all", node, alone, others, size)
-					}
-					if majority := size/2 + 1; others < majority {
-						t.Errorf("the nodes other than %s stand for %d nodes, want at least %d", node, others, majority)
-					}
-					// Each link between the two sides is cut in both directions.
-					if cut := s.Nodes.pairsBetween(s.Nodes.Others(node)); len(cut) != 2*alone*others {
-						t.Errorf("of %d nodes, %s is isolated by %v, want %d cuts", size, node, cut, 2*alone*others)
-					}
+					checkGroupAgainstOthers(t, s, node)
 				}
 			})
 		})
+	}
+}
+
+// checkGroupAgainstOthers checks that the groups other than that of node are a majority, and can be cut off from it.
+func checkGroupAgainstOthers(t *testing.T, s *Player, node string) {
+	t.Helper()
+	size := len(s.cluster.Nodes)
+	own := len(s.Nodes.membersOf(node))
+	others := len(s.Nodes.membersOf(s.Nodes.Others(node)...))
+	if own+others != size {
+		t.Errorf("%s stands for %d nodes and the others for %d, want %d in all", node, own, others, size)
+	}
+	if majority := size/2 + 1; others < majority {
+		t.Errorf("the nodes other than %s stand for %d nodes, want at least %d", node, others, majority)
+	}
+	// Each link between the two sides is cut in both directions.
+	wantCuts := 2 * own * others
+	if cuts := s.Nodes.pairsBetween(s.Nodes.Others(node)); len(cuts) != wantCuts {
+		t.Errorf("%s is isolated by the %d cuts %v, want %d", node, len(cuts), cuts, wantCuts)
 	}
 }

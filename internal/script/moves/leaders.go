@@ -202,18 +202,31 @@ func (s *Leaders) AwaitCampaign(ago float64, term uint64, nodes ...string) Obser
 		limit = 1
 	}
 	o := Hidden("a node that campaigns keeps its term, as with PreVote, so its status shows no campaign")
-	campaigns := func(node string) bool {
-		status := s.nodes.Status(node)
-		isCandidate := status.Term > term || status.Role == "candidate" || status.Role == "precandidate"
-		if isCandidate {
-			o = Seen("%s campaigns%s", node, histories.InTerm(" in term %d", status.Term))
+	s.core.Watch(max(limit-ago, minWait), func() bool {
+		node, status := s.findCandidate(term, nodes)
+		if node == "" {
+			return false
 		}
-		return isCandidate
-	}
-	anyCampaigns := func() bool { return s.nodes.hasTerms && slices.ContainsFunc(nodes, campaigns) }
-	s.core.Watch(max(limit-ago, minWait), anyCampaigns)
+		o = Seen("%s campaigns%s", node, histories.InTerm(" in term %d", status.Term))
+		return true
+	})
 	s.hidesCampaigns = o.sight == hidden
 	return s.nodes.WithTerms(o)
+}
+
+// findCandidate returns the first of the nodes that campaigns or has left the given term, with its status. It returns
+// "" if there is none, or if the system reports no terms.
+func (s *Leaders) findCandidate(term uint64, nodes []string) (string, histories.Status) {
+	if !s.nodes.hasTerms {
+		return "", histories.Status{}
+	}
+	for _, node := range nodes {
+		status := s.nodes.Status(node)
+		if status.Term > term || status.Role == "candidate" || status.Role == "precandidate" {
+			return node, status
+		}
+	}
+	return "", histories.Status{}
 }
 
 // Transfer requests a transfer of the leadership to a node, and returns without waiting. The request is given up after

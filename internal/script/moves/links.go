@@ -135,8 +135,7 @@ func (s *Links) Delay() *Fault {
 // DelayLinks is like [Links.Delay] for the links of one node, with a share of the usual delay.
 func (s *Links) DelayLinks(node string, share float64) *Fault {
 	by := max(time.Duration(share*float64(s.core.linkDelay())).Round(time.Millisecond), time.Millisecond)
-	own, others := []string{node}, s.nodes.Others(node)
-	pairs := slices.Concat(schedule.Between(own, others), schedule.Between(others, own))
+	pairs := linksBothWays(node, s.nodes.Others(node))
 	kind := Delay.With("by", by).With("pairs", pairList(pairs))
 	kind.ends = "" // The usual sentence would name all nodes, although only the links of one are delayed.
 	f := s.faults.Inject(kind, s.core.cluster.Nodes...)
@@ -144,7 +143,8 @@ func (s *Links) DelayLinks(node string, share float64) *Fault {
 	return f
 }
 
-// Throttle limits the rate of the links to a node, so that a small snapshot takes about half an election.
+// Throttle limits the rate of the links to a node, so that a snapshot of 4 KiB takes half an election. Where an
+// election takes more than two seconds, the rate stays at 4 KiB per second.
 func (s *Links) Throttle(node string) *Fault {
 	const bytesPerElection, leastRate = 8 << 10, 4 << 10
 	rate := max(int(bytesPerElection/s.core.cluster.Election.Seconds()), leastRate)
@@ -207,8 +207,7 @@ func (s *Links) handicapSpare(node string) {
 		return
 	}
 	s.nodes.moveSpare(node)
-	spare, others := []string{s.nodes.attempt.spare.node}, s.nodes.Others(node)
-	pairs := slices.Concat(schedule.Between(spare, others), schedule.Between(others, spare))
+	pairs := linksBothWays(s.nodes.attempt.spare.node, s.nodes.Others(node))
 	s.attempt.handicap = s.faults.Inject(Partition.With("pairs", pairList(pairs)))
 }
 
@@ -219,6 +218,12 @@ func (s *Links) endHandicap() {
 		s.faults.End(handicap)
 		s.faults.AwaitHealed(handicap)
 	}
+}
+
+// linksBothWays returns the links from a node to the others, and then those back to it.
+func linksBothWays(node string, others []string) []faultspec.Pair {
+	own := []string{node}
+	return slices.Concat(schedule.Between(own, others), schedule.Between(others, own))
 }
 
 // pairList formats links as the value of the parameter "pairs" of a fault.

@@ -71,18 +71,24 @@ func (s *Members) MakeVoters(nodes ...string) {
 	for _, node := range nodes {
 		for _, f := range s.faults.attempt.faults {
 			takesVote := slices.Contains([]string{Demote.fault, Remove.fault, AddLearner.fault}, f.kind.fault)
-			if !takesVote || f.end == nil || !slices.Contains(f.nodes, node) {
-				continue
+			isInEffect := f.end != nil
+			if takesVote && isInEffect && slices.Contains(f.nodes, node) {
+				s.returnVote(node, f)
 			}
-			s.faults.End(f)
-			isOver := s.core.await(s.core.cluster.Patience/2, func() bool { return f.over })
-			if !isOver && s.core.isActive() {
-				s.core.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
-				s.core.giveUp(refused) // Further attempts would only wait as long.
-			}
-			s.faults.AwaitHealed(f)
 		}
 	}
+}
+
+// returnVote ends a fault that keeps a node without a vote, and waits until it is healed. The script ends if that takes
+// more than half of the cluster's patience.
+func (s *Members) returnVote(node string, f *Fault) {
+	s.faults.End(f)
+	isOver := s.core.await(s.core.cluster.Patience/2, func() bool { return f.over })
+	if !isOver && s.core.isActive() {
+		s.core.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
+		s.core.giveUp(refused) // Further attempts would only wait as long.
+	}
+	s.faults.AwaitHealed(f)
 }
 
 // interceptLimit is how long a request may take to become ready, in elections.

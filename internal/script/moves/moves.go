@@ -81,7 +81,8 @@ const maxMisses = 5
 const maxTries = 3
 
 // Play plays the given number of rounds of a script, and each round repeats times. A number below 1 counts as 1. An
-// error is a failure of the harness.
+// error is a failure of the harness. Attempts begin only in the first half of the time limit, so that the last one has
+// time to end.
 func (s *Player) Play(ctx context.Context, script func(*Player), rounds, repeats int) error {
 	s.ctx = ctx
 	s.work = clock.NewGroup(ctx, s.cluster.Clock)
@@ -94,16 +95,15 @@ func (s *Player) Play(ctx context.Context, script func(*Player), rounds, repeats
 	return s.err
 }
 
-// playRound plays the script until repeats attempts have come to their end. It makes up to maxTries of them if the
-// situation was not observed but might be. No attempt begins after lastBegin.
+// playRound plays one round of the script. It makes attempts until repeats of them count. If a further attempt might
+// still observe the situation, it goes on until maxTries count. An attempt that misses does not count, unless the
+// cluster has SingleTries, which rules out every kind of retry.
 func (s *Player) playRound(script func(*Player), repeats int, lastBegin time.Duration) {
-	ended := 0
-	// isSettled becomes true when a further attempt could not observe more of the situation.
-	isSettled := s.cluster.SingleTries
-	needsRetry := func() bool { return !isSettled && ended < maxTries }
-	for ended < repeats || needsRetry() {
-		hasGivenUp := s.obstacle != noObstacle || s.misses == maxMisses
-		if !s.isActive() || hasGivenUp || s.now() >= lastBegin {
+	counted := 0
+	mayObserveMore := !s.cluster.SingleTries
+	needsRetry := func() bool { return mayObserveMore && counted < maxTries }
+	for counted < repeats || needsRetry() {
+		if !s.mayBeginAttempt(lastBegin) {
 			return
 		}
 		a := s.try(script)
@@ -113,13 +113,22 @@ func (s *Player) playRound(script func(*Player), repeats int, lastBegin time.Dur
 		case evidence.ScriptMissed:
 			s.misses++
 			if s.cluster.SingleTries {
-				ended++
+				counted++
 			}
 		default:
-			ended++
-			isSettled = isSettled || a.situation.sight == seen || a.situation.sight == hidden
+			counted++
+			// What the system hides in one attempt, it would hide in the next one too.
+			if a.situation.sight == seen || a.situation.sight == hidden {
+				mayObserveMore = false
+			}
 		}
 	}
+}
+
+// mayBeginAttempt reports whether the script makes a further attempt. None begins from lastBegin on.
+func (s *Player) mayBeginAttempt(lastBegin time.Duration) bool {
+	hasGivenUp := s.obstacle != noObstacle || s.misses == maxMisses
+	return s.isActive() && !hasGivenUp && s.now() < lastBegin
 }
 
 // try makes an attempt, and returns it as it was after its last move. Afterwards it heals the cluster, and reads what
@@ -205,7 +214,8 @@ func (s *Player) Begin() []string {
 	return s.formGroups(append([]string{leader}, s.Nodes.placeWitnesses(followers)...))
 }
 
-// formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each.
+// formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each. A script
+// that changes the members gets no groups, and the extra nodes lose their votes instead.
 func (s *Player) formGroups(nodes []string) []string {
 	if !s.Nodes.hasGroups() {
 		return nodes
@@ -221,8 +231,7 @@ func (s *Player) formGroups(nodes []string) []string {
 		s.Nodes.attempt.groups = append(s.Nodes.attempt.groups, &group{members: []string{node}, front: node})
 	}
 	for i, node := range nodes[size:] {
-		// The extra nodes join every second group, beginning with the third one.
-		g := s.Nodes.attempt.groups[(2+2*i)%size]
+		g := s.Nodes.attempt.groups[groupOfExtraNode(i, size)]
 		g.members = append(g.members, node)
 	}
 	for _, g := range s.Nodes.attempt.groups {
@@ -232,6 +241,12 @@ func (s *Player) formGroups(nodes []string) []string {
 	}
 	return nodes[:size]
 }
+
+// groupOfExtraNode returns the index of the group that extra node number i joins, counting from 0. The extra nodes join
+// every second group, beginning with the third one, so that the groups stay nearly equal. Of three groups they join 2,
+// 1, 0 and 2, so any two groups of a cluster of five or more nodes are a majority. Of four groups they join 2 and 0, so
+// the first two groups are still half of a cluster of six.
+func groupOfExtraNode(i, groups int) int { return 2 * (i + 1) % groups }
 
 // faultForExtraNodes reports whether the script changes the members, and if so, returns the fault that takes the votes
 // from the nodes for which the script has no part. Such a script cannot use groups, because they would no longer form

@@ -2,7 +2,6 @@ package moves
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
@@ -12,17 +11,24 @@ import (
 )
 
 func TestANodeWhoseTermRisesWhileItIsAloneHasNoPreVote(t *testing.T) {
-	for rise, want := range map[uint64]string{0: "", 1: evidence.ScriptUnfit} {
-		t.Run(fmt.Sprint("rise=", rise), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		// rise is how much the term grows from one status to the next.
+		rise        uint64
+		wantOutcome string
+	}{
+		"the term stays": {rise: 0, wantOutcome: ""},
+		"the term rises": {rise: 1, wantOutcome: evidence.ScriptUnfit},
+	} {
+		t.Run(name, func(t *testing.T) {
 			status := histories.Status{Up: true, Term: 1}
 			cluster := Cluster{Status: func(context.Context, string) histories.Status {
-				status.Term += rise
+				status.Term += c.rise
 				return status
 			}}
 			withPlayer(t, cluster, func(s *Player) {
 				s.Nodes.TimeOutWithPreVote("n1")
-				if s.attempt.outcome != want {
-					t.Errorf("with a term that rises by %d the outcome is %q, want %q", rise, s.attempt.outcome, want)
+				if s.attempt.outcome != c.wantOutcome {
+					t.Errorf("the outcome is %q (%s), want %q", s.attempt.outcome, s.attempt.why, c.wantOutcome)
 				}
 			})
 		})
@@ -30,19 +36,25 @@ func TestANodeWhoseTermRisesWhileItIsAloneHasNoPreVote(t *testing.T) {
 }
 
 func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
-	for term, want := range map[uint64]string{1: "", 0: evidence.ScriptUnfit} {
-		t.Run(fmt.Sprint("term=", term), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		term        uint64
+		wantOutcome string
+	}{
+		"the late status has a term":  {term: 1, wantOutcome: ""},
+		"the late status has no term": {term: 0, wantOutcome: evidence.ScriptUnfit},
+	} {
+		t.Run(name, func(t *testing.T) {
 			withPlayer(t, Cluster{}, func(s *Player) {
 				s.cluster.Status = func(context.Context, string) histories.Status {
 					// The first status comes late, but well within the patience of the cluster.
 					if s.now() < 3*time.Second {
 						return histories.Status{}
 					}
-					return histories.Status{Up: true, Term: term}
+					return histories.Status{Up: true, Term: c.term}
 				}
 				s.Nodes.NeedTerms()
-				if s.attempt.outcome != want {
-					t.Errorf("with term %d the outcome is %q (%s), want %q", term, s.attempt.outcome, s.attempt.why, want)
+				if s.attempt.outcome != c.wantOutcome {
+					t.Errorf("the outcome is %q (%s), want %q", s.attempt.outcome, s.attempt.why, c.wantOutcome)
 				}
 			})
 		})
@@ -50,21 +62,25 @@ func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 }
 
 func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
-	for _, isUp := range []bool{true, false} {
-		for _, asks := range []bool{true, false} {
-			t.Run(fmt.Sprintf("up=%t AsksNodes=%t", isUp, asks), func(t *testing.T) {
-				status := func(context.Context, string) histories.Status { return histories.Status{Up: isUp} }
-				withPlayer(t, Cluster{Status: status, AsksNodes: asks}, func(s *Player) {
-					up := s.Nodes.SawUp("n1", follow.Yes, "%s is up")
-					if want := asks && isUp; up.IsSeen() != want {
-						t.Errorf("the node is seen to be up: %t, want %t", up.IsSeen(), want)
-					}
-					down := s.Nodes.SawUp("n1", follow.No, "%s is down")
-					if want := asks && !isUp; down.IsSeen() != want {
-						t.Errorf("the node is seen to be down: %t, want %t", down.IsSeen(), want)
-					}
-				})
+	for name, c := range map[string]struct {
+		isUp, canAsk     bool
+		wantUp, wantDown bool
+	}{
+		"up and asked":       {isUp: true, canAsk: true, wantUp: true},
+		"down and asked":     {canAsk: true, wantDown: true},
+		"up and not asked":   {isUp: true},
+		"down and not asked": {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			status := func(context.Context, string) histories.Status { return histories.Status{Up: c.isUp} }
+			withPlayer(t, Cluster{Status: status, AsksNodes: c.canAsk}, func(s *Player) {
+				if got := s.Nodes.SawUp("n1", follow.Yes, "%s is up").IsSeen(); got != c.wantUp {
+					t.Errorf("the node is seen to be up: %t, want %t", got, c.wantUp)
+				}
+				if got := s.Nodes.SawUp("n1", follow.No, "%s is down").IsSeen(); got != c.wantDown {
+					t.Errorf("the node is seen to be down: %t, want %t", got, c.wantDown)
+				}
 			})
-		}
+		})
 	}
 }

@@ -95,28 +95,18 @@ func (s *Registers) Change(leader string, count int) Writes {
 // ChangeUntil is like [Registers.Change], but returns as soon as observe sees its condition, or after count changes. It
 // returns the last observation, and its last changes may still be open.
 //
-// It goes no faster than node stores the changes, so that a slow node needs no snapshot from the leader. It alternates
-// between a single change and several at once. The node then learns of several commits together, and so takes its
-// snapshots at other entries than the leader.
+// It goes no faster than node stores the changes, so that a slow node needs no snapshot from the leader. It sends them
+// in steps of different sizes, as [Registers.stepSize] describes.
 func (s *Registers) ChangeUntil(leader, node string, count int, observe func() Observation) (o Observation) {
 	s.core.tell("%s gets changes", leader)
 	var sent Writes
 	for made := 0; made < count && s.core.isActive() && !o.IsSeen(); {
-		isSingle := made%swapPeriod == 0
-		requests := s.sendChanges(leader, made, 1)
-		if !isSingle && s.clients.concurrency > 1 {
-			// Send the rest of the period, whose first change was the single one of the previous iteration.
-			requests = append(requests, s.sendChanges(leader, made+1, swapPeriod-2)...)
-		}
+		waitsForNode := !beginsPeriod(made)
+		requests := s.sendChanges(leader, made, s.stepSize(made))
 		made += len(requests)
 		sent.requests = append(sent.requests, lists.Filter(requests, (*request).hasTrackedKey)...)
 
-		// Wait for the answers, and after several changes also until the node has stored the last new key. There is no
-		// such key if the script has used up the keys that are tracked in the files.
-		var last follow.Key
-		if sent.Count() > 0 {
-			last = follow.Key(sent.requests[sent.Count()-1].key)
-		}
+		// Wait for the answers and for the node, but keep observing meanwhile.
 		s.core.watchFor(s.core.requestTimeout(), func() bool {
 			hasEnded := s.core.await(s.core.linkDelay()/4, func() bool { return haveEnded(requests) })
 			o = observe()
@@ -126,18 +116,42 @@ func (s *Registers) ChangeUntil(leader, node string, count int, observe func() O
 			if !hasEnded {
 				return false
 			}
-			return isSingle || s.core.scanFiles().Holds(node, last, follow.Latest) != follow.No
+			return !waitsForNode || !s.lacksLastKey(node, sent)
 		})
 		if !s.core.holdsNow(func() bool { return haveAnswers(requests) }) {
 			break
 		}
-		if !isSingle && !o.IsSeen() {
+		if waitsForNode && !o.IsSeen() {
 			// The node's answer is still on its way, so look for a little less than one link delay.
 			o = s.core.AwaitSeen(s.core.Delays(0.75), observe)
 		}
 	}
 	s.clients.keepLast(sent.keys())
 	return o
+}
+
+// beginsPeriod reports whether change number n of a move, counting from 0, is the first one of its period.
+func beginsPeriod(n int) bool { return n%swapPeriod == 0 }
+
+// stepSize returns how many changes [Registers.ChangeUntil] sends together after it has made the given number. The
+// first change of a period goes alone and the rest of it together, so the sizes are 1, 3, 1, 3 and so on. A follower
+// then learns of several commits at once, and so takes its snapshots at other entries than the leader. A system that
+// answers no concurrent requests gets every change alone.
+func (s *Registers) stepSize(made int) int {
+	if beginsPeriod(made) || s.clients.concurrency == 1 {
+		return 1
+	}
+	return swapPeriod - 1
+}
+
+// lacksLastKey reports whether the files of a node are known to lack the last of the writes. There may be no write, for
+// example because the script has used up the keys that are tracked in the files. It then looks for the zero key.
+func (s *Registers) lacksLastKey(node string, w Writes) bool {
+	var last follow.Key
+	if w.Count() > 0 {
+		last = follow.Key(w.requests[w.Count()-1].key)
+	}
+	return s.core.scanFiles().Holds(node, last, follow.Latest) == follow.No
 }
 
 // OfferUpdates is like [Clients.Offer] with updates of registers, if the system has those. They show a request that a
@@ -207,7 +221,12 @@ const (
 const overwriteAt, deleteAt = 3, 7
 
 // nthChange returns change number n of a move, counting from 0, and updates the expected state of the registers. A
-// change that is neither a swap, the overwrite nor the delete writes a new key.
+// change that is neither a swap, the overwrite nor the delete writes a new key. On a system with all of these
+// operations, the first three periods are:
+//
+//	new key, early swap, swap, overwrite
+//	new key, early swap, swap, delete
+//	new key, early swap, swap, new key
 func (s *Registers) nthChange(n int) change {
 	r := &s.attempt
 	switch {
@@ -239,6 +258,8 @@ const swapStep = 1000
 // earlySwap returns a swap that expects the value which only the following swap will write. A correct node therefore
 // refuses it. A node that applies it a second time, to a later state, accepts it, and then holds a value that no client
 // has seen.
+//
+// For example, if the register holds 1, the early swap is from 1001 to 1501, and the following one from 1 to 1001.
 func (s *Registers) earlySwap() change {
 	r := &s.attempt
 	// The previous early swap has succeeded if the swap after it overtook it, and then the register holds its value.

@@ -103,7 +103,8 @@ func (s *Clients) newKey() int64 {
 	return int64(follow.NthKey(s.usedKeys))
 }
 
-// newKeys returns unused keys, and keeps a sample of them for the later reads.
+// newKeys returns unused keys, and keeps a sample of them for the later reads. If the attempt has ended, it uses up no
+// keys and returns count zeros, which are never sent.
 func (s *Clients) newKeys(count int) []int64 {
 	keys := make([]int64, count)
 	if !s.core.isActive() {
@@ -156,7 +157,8 @@ func (s *Clients) expectCandidate(nodes ...string) {
 	}
 }
 
-// completeAll performs an operation on each key, and expects that all succeed.
+// completeAll performs the operation f on each key, and ends the attempt unless all succeed. The result has a request
+// for each key only if the attempt is still active.
 func (s *Clients) completeAll(f, node string, keys []int64) (completed []*request) {
 	front := s.nodes.frontOf(node)
 	timeout := s.core.requestTimeout()
@@ -187,7 +189,7 @@ func (s *Clients) sendAll(f, node string, keys []int64) []*request {
 }
 
 // insist is [Clients.repeat] for a quorum that must serve. It continues for a while after the quorum should have
-// served, so that the checkers have the evidence if it does not.
+// served, so that the checkers have the evidence if it does not. In that case it returns nil, and ends the script.
 func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *request {
 	s.expectCandidate(nodes...)
 	if first := s.tryUnderDelays(f, nodes, nextKey); first != nil {
@@ -231,41 +233,58 @@ func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit t
 	maxTimeout := max(s.core.cluster.OpTimeout, s.core.cluster.Election)
 	var requests []*request
 	defer func() { cancelAll(requests) }()
-	latest := make(map[string]*request)
+	lastAt := make(map[string]*request)
 	leader := ""
 	for waited := time.Duration(0); s.core.isActive() && waited <= limit; waited = s.core.now() - began {
-		// The timeouts and the pauses between requests grow with the time that has passed.
-		timeout := min(max(s.core.cluster.Election, waited/2), maxTimeout)
-		former := leader
+		// The timeouts and the pauses stay the same for two elections, and then grow with the time that has passed.
+		pace := max(s.core.cluster.Election, waited/2)
+		timeout := min(pace, maxTimeout)
+		formerLeader := leader
 		leader = s.nodes.leaderAmong(nodes)
 		for _, node := range nodes {
-			last := latest[node]
-			hasWon := node == leader && node != former
-			isDue := func() bool {
-				if last.isUnsent() {
-					// A client program that is still starting would only be slowed down by another one.
-					return false
-				}
-				// The last request may have been forwarded to a leader that is gone, so do not await its timeout.
-				isOverdue := s.core.now()-last.sentAt > timeout/3
-				return hasWon || isOverdue || !last.isOpen()
-			}
-			if last == nil || s.core.holdsNow(isDue) {
-				latest[node] = s.send(f, node, nextKey(), timeout)
-				requests = append(requests, latest[node])
+			hasJustWon := node == leader && node != formerLeader
+			if s.needsAnotherRequest(lastAt[node], hasJustWon, timeout) {
+				lastAt[node] = s.send(f, node, nextKey(), timeout)
+				requests = append(requests, lastAt[node])
 			}
 		}
-		first := -1
-		pause := max(s.core.cluster.Election, waited/2) / 12
-		s.core.await(pause, func() bool {
-			first = slices.IndexFunc(requests, (*request).succeeded)
-			return first >= 0
-		})
-		if first >= 0 {
-			return requests[first]
+		if first := s.awaitSuccess(requests, pace/pollsPerPace); first != nil {
+			return first
 		}
 	}
 	return nil
+}
+
+// pollsPerPace is how often [Clients.repeat] looks for a leader and for due requests within an election. It looks less
+// often as it slows down.
+const pollsPerPace = 12
+
+// needsAnotherRequest reports whether [Clients.repeat] is to send a request to a node now. last is the previous request
+// to that node, or nil. hasJustWon says that the node was newly seen to lead.
+func (s *Clients) needsAnotherRequest(last *request, hasJustWon bool, timeout time.Duration) bool {
+	if last == nil {
+		return true
+	}
+	return s.core.holdsNow(func() bool {
+		if last.isUnsent() {
+			// A client program that is still starting would only be slowed down by another one.
+			return false
+		}
+		// The last request may have been forwarded to a leader that is gone, so do not await its timeout.
+		isOverdue := s.core.now()-last.sentAt > timeout/3
+		return hasJustWon || isOverdue || !last.isOpen()
+	})
+}
+
+// awaitSuccess waits up to limit until one of the requests has succeeded, and returns it. Otherwise it returns nil.
+func (s *Clients) awaitSuccess(requests []*request, limit time.Duration) (first *request) {
+	s.core.await(limit, func() bool {
+		if i := slices.IndexFunc(requests, (*request).succeeded); i >= 0 {
+			first = requests[i]
+		}
+		return first != nil
+	})
+	return first
 }
 
 // send begins the read or the write of a key.

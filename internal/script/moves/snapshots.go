@@ -72,11 +72,13 @@ func (s *Snapshots) ConfirmSnapshot(c CatchUp) {
 
 // evidenceOfSnapshot says what shows that a node has received a snapshot. It returns "" if nothing does.
 func (s *Snapshots) evidenceOfSnapshot(c CatchUp) string {
-	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !l.text.Fails() })
+	lines := s.linesOfProgress(c)
 	if len(lines) > 0 {
 		// Prefer a line of the receiver to one of the sender.
-		own := slices.IndexFunc(lines, func(l snapshotLine) bool { return l.node == c.node })
-		return lines[max(own, 0)].quote()
+		if own := slices.IndexFunc(lines, func(l snapshotLine) bool { return l.node == c.node }); own >= 0 {
+			return lines[own].quote()
+		}
+		return lines[0].quote()
 	}
 	if c.missed.Count() > 0 && arrivedInCopy(s.core.scanFiles(), c) {
 		return c.node + " got " + keyName(c.missed.keys()[0]) + " in a new file, together with its earlier keys"
@@ -103,7 +105,7 @@ func arrivedInCopy(record *follow.Record, c CatchUp) bool {
 
 // Sends observes a log line about the transfer of a snapshot.
 func (s *Snapshots) Sends(c CatchUp) Observation {
-	lines := lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !l.text.Fails() })
+	lines := s.linesOfProgress(c)
 	if len(lines) == 0 {
 		return Hidden("a log line at the beginning of a transfer would show that a snapshot was on its way")
 	}
@@ -114,15 +116,21 @@ func (s *Snapshots) Sends(c CatchUp) Observation {
 func (s *Snapshots) Interrupted(c CatchUp) Observation {
 	lines := s.linesDuring(c)
 	for i, l := range lines {
-		repeats := func(earlier snapshotLine) bool { return earlier.node == l.node && earlier.kind() == l.kind() }
 		if l.text.Fails() {
 			return Seen("%s", l.quote())
 		}
-		if l.node != c.node && slices.ContainsFunc(lines[:i], repeats) {
+		isOfSender := l.node != c.node
+		isAlike := func(earlier snapshotLine) bool { return earlier.node == l.node && earlier.kind() == l.kind() }
+		if isOfSender && slices.ContainsFunc(lines[:i], isAlike) {
 			return Seen("%s for the second time", l.quote())
 		}
 	}
 	return Hidden("a log line about a snapshot that fails, or is sent again, would show that a transfer was broken")
+}
+
+// linesOfProgress is like [Snapshots.linesDuring], but leaves out the lines that report a failure.
+func (s *Snapshots) linesOfProgress(c CatchUp) []snapshotLine {
+	return lists.Filter(s.linesDuring(c), func(l snapshotLine) bool { return !l.text.Fails() })
 }
 
 // linesDuring returns the lines in which the node that catches up receives a snapshot, or its leader sends one. A kind
@@ -166,8 +174,8 @@ func (s *Snapshots) HasCaughtUp(c CatchUp) Observation {
 func hasReplacedFiles(changes []follow.Change, earlier int) bool {
 	earlier = min(earlier, len(changes))
 	return slices.ContainsFunc(changes[earlier:], func(later follow.Change) bool {
-		isOld := func(c follow.Change) bool { return c.File == later.File }
-		return later.Kind == follow.Gone && slices.ContainsFunc(changes[:earlier], isOld)
+		isSameFile := func(c follow.Change) bool { return c.File == later.File }
+		return later.Kind == follow.Gone && slices.ContainsFunc(changes[:earlier], isSameFile)
 	})
 }
 

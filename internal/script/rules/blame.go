@@ -107,41 +107,48 @@ func (f Failure) isOffTopic() bool {
 // CircumstancesAt returns what a run had done to its cluster by some time, besides cutting links, which every script
 // does. A bug that shows under some circumstances is expected to show under more of them too.
 func CircumstancesAt(history []histories.Event, at time.Duration) (all []string) {
-	add := func(name string) {
-		if !slices.Contains(all, name) {
-			all = append(all, name)
-		}
-	}
 	for i := 0; i < len(history) && history[i].Time <= at; i++ {
-		e := &history[i]
-		if e.F == evidence.ScriptEvent {
-			switch e.Key {
-			case evidence.ScriptLeftOpen:
-				add("open writes")
-			case evidence.ScriptSnapshot:
-				add("snapshot")
+		for _, name := range circumstancesOf(&history[i]) {
+			if !slices.Contains(all, name) {
+				all = append(all, name)
 			}
-		}
-		if e.Fault == nil || e.Fault.Phase != histories.TookEffect {
-			continue
-		}
-		about := schedule.Planned{Fault: e.Fault.Name}.About()
-		if about.Effect.CutsLinks {
-			continue
-		}
-		// A fault also counts as each simpler fault that it includes, so a power failure is a kill too.
-		if about.Effect.Process == histories.ProcessEnded {
-			add("kill")
-		}
-		if about.LosesUnsynced != nil && about.LosesUnsynced(e.Fault.Params) {
-			add("power-failure")
-		}
-		add(e.Fault.Name)
-		if kind := e.Fault.Params["kind"]; kind != "" {
-			add(e.Fault.Name + " " + kind)
 		}
 	}
 	return all
+}
+
+// circumstancesOf returns the circumstances that a single event brings about.
+func circumstancesOf(e *histories.Event) []string {
+	isOfScript := e.F == evidence.ScriptEvent
+	switch {
+	case isOfScript && e.Key == evidence.ScriptLeftOpen:
+		return []string{"open writes"}
+	case isOfScript && e.Key == evidence.ScriptSnapshot:
+		return []string{"snapshot"}
+	case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
+		return circumstancesOfFault(e.Fault)
+	}
+	return nil
+}
+
+// circumstancesOfFault returns the circumstances that a fault brings about, possibly with duplicates. A fault also
+// counts as each simpler fault that it includes, so a power failure is a kill too.
+func circumstancesOfFault(fault *histories.Fault) (names []string) {
+	about := schedule.Planned{Fault: fault.Name}.About()
+	if about.Effect.CutsLinks {
+		return nil
+	}
+	if about.Effect.Process == histories.ProcessEnded {
+		names = append(names, "kill")
+	}
+	if about.LosesUnsynced != nil && about.LosesUnsynced(fault.Params) {
+		names = append(names, "power-failure")
+	}
+	names = append(names, fault.Name)
+	if kind := fault.Params["kind"]; kind != "" {
+		names = append(names, fault.Name+" "+kind)
+	}
+	return names
 }
 
 // Bug is a group of failures with one cause. Its numbers are indexes into the argument of [Bugs].
@@ -156,28 +163,8 @@ type Bug struct {
 // comes first if it blocks a rule. The simplest scripts follow. The runs that failed outside of any situation come
 // last, because their stories say least.
 func Bugs(failures []Failure) (bugs []Bug) {
-	// Sort the failures so that the one which describes a bug best comes first.
-	order := make([]int, len(failures))
-	for i := range order {
-		order[i] = i
-	}
-	yields := func(f Failure) bool { return f.isOffTopic() || slices.ContainsFunc(failures, f.yieldsTo) }
-	slices.SortFunc(order, func(i, j int) int {
-		a, b := failures[i], failures[j]
-		return cmp.Or(
-			lists.TrueFirst(a.isOfCalibration() && !yields(a), b.isOfCalibration() && !yields(b)),
-			lists.TrueFirst(a.InSituation, b.InSituation),
-			lists.TrueFirst(!yields(a), !yields(b)),
-			len(a.Circumstances)-len(b.Circumstances),
-			lists.TrueFirst(a.fitsRule(), b.fitsRule()),
-			a.Moves-b.Moves,
-			cmp.Compare(a.Rule, b.Rule),
-			i-j,
-		)
-	})
-
 	// Add each failure to the first bug that explains it, or else begin a new bug.
-	for _, i := range order {
+	for _, i := range rankFailures(failures) {
 		known := slices.IndexFunc(bugs, func(bug Bug) bool { return failures[bug.Shown].explains(failures[i]) })
 		if known < 0 {
 			bugs = append(bugs, Bug{Shown: i})
@@ -197,6 +184,34 @@ func Bugs(failures []Failure) (bugs []Bug) {
 	return bugs
 }
 
+// rankFailures returns the indexes of the failures, with those first that describe their bug best.
+func rankFailures(failures []Failure) []int {
+	order := make([]int, len(failures))
+	for i := range order {
+		order[i] = i
+	}
+	yields := func(f Failure) bool { return f.isOffTopic() || slices.ContainsFunc(failures, f.yieldsTo) }
+	slices.SortFunc(order, func(i, j int) int {
+		a, b := failures[i], failures[j]
+		return cmp.Or(
+			// A failure of the calibration shows that its bug needs no script.
+			lists.TrueFirst(a.isOfCalibration() && !yields(a), b.isOfCalibration() && !yields(b)),
+			// A rule can be blamed only if its situation had occurred, and only if no other rule suits the bug better.
+			lists.TrueFirst(a.InSituation, b.InSituation),
+			lists.TrueFirst(!yields(a), !yields(b)),
+			// A failure with few circumstances can explain those that have more.
+			len(a.Circumstances)-len(b.Circumstances),
+			// Of equally simple failures, prefer the rule that exists to prevent the bug, and then the shorter story.
+			lists.TrueFirst(a.fitsRule(), b.fitsRule()),
+			a.Moves-b.Moves,
+			// The rest only makes the order deterministic.
+			cmp.Compare(a.Rule, b.Rule),
+			i-j,
+		)
+	})
+	return order
+}
+
 // explains reports whether the bug behind f would also cause the other failure. Equal symptoms are not enough, because
 // most bugs end as a lost write. If a node has exited, the messages with which it exited decide.
 func (f Failure) explains(other Failure) bool {
@@ -209,10 +224,13 @@ func (f Failure) explains(other Failure) bool {
 	case f.Exit != "" || other.Exit != "":
 		return f.Exit == other.Exit
 	case other.yieldsTo(f):
+		// f shows the same bug under the rule that exists to prevent it, so f need not be simpler.
 		return true
 	case haveMechanisms && f.Mechanism == other.Mechanism:
 		return isSimpler || other.isOffTopic()
 	case haveMechanisms && f.Mechanism == generalForm[other.Mechanism]:
+		// For example, a node that syncs nothing also loses its snapshot. This precedes the next case, because the
+		// special form may well fit its own rule.
 		return true
 	case haveMechanisms && other.fitsRule():
 		// A different mechanism is a bug of its own only if it is the one that its rule exists to prevent. Otherwise it

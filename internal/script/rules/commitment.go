@@ -111,11 +111,12 @@ func halfCommitsNothing(s *moves.Player) {
 // were lost, so a heartbeat comes first. In the second round it is connected to C, which becomes the leader and must
 // still search for the end of their common entries.
 func commitOnlyMatching(s *moves.Player) {
-	a, leader, other, diverged := diverge(s, shortTail, 1, s.Links.ConnectAndReset)
-	s.Clients.Write(leader, 2*shortTail)
+	a, b, c, diverged := diverge(s, shortTail, 1, s.Links.ConnectAndReset)
+	s.Clients.Write(b, 2*shortTail)
 	s.Confirm(diverged)
+	leader, other := b, c
 	if s.Round == 1 {
-		leader, other = other, leader
+		leader, other = c, b
 	}
 
 	// Let A hear of the commit index over slow links, and repair its log.
@@ -227,17 +228,8 @@ func replacedWriteNotDenied(s *moves.Player) {
 // holdFirstEntries waits for an election among some nodes. If the statuses show a candidate whose votes are on their
 // way, it holds back what that node sends next.
 func holdFirstEntries(s *moves.Player, nodes []string) {
-	hasAllVotes := func(node string) bool {
-		own := s.Nodes.Status(node)
-		hasNotVoted := func(other string) bool {
-			voter := s.Nodes.Status(other)
-			followsInTerm := voter.Role == "follower" && voter.Term == own.Term
-			return other != node && !followsInTerm
-		}
-		return own.Role == "candidate" && !slices.ContainsFunc(nodes, hasNotVoted)
-	}
 	oldTerm := s.Nodes.Term(nodes[0])
-	isAboutToWin := func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasAllVotes(node) }
+	isAboutToWin := func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasVotesUnderWay(s, node, nodes) }
 	winner := -1
 	s.Watch(5, func() bool {
 		winner = slices.IndexFunc(nodes, isAboutToWin)
@@ -251,6 +243,23 @@ func holdFirstEntries(s *moves.Player, nodes []string) {
 			s.Links.Hold(nodes[winner], voter)
 		}
 	}
+}
+
+// hasVotesUnderWay reports whether a node is still a candidate although all the other nodes are followers in its term.
+// They have then most likely voted for it.
+func hasVotesUnderWay(s *moves.Player, candidate string, nodes []string) bool {
+	own := s.Nodes.Status(candidate)
+	if own.Role != "candidate" {
+		return false
+	}
+	for _, node := range nodes {
+		status := s.Nodes.Status(node)
+		followsInTerm := status.Role == "follower" && status.Term == own.Term
+		if node != candidate && !followsInTerm {
+			return false
+		}
+	}
+	return true
 }
 
 // progressIsReset tests that a new term counts no earlier acknowledgement. B acknowledges a long tail that is then

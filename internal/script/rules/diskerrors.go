@@ -24,9 +24,8 @@ type DiskSeries struct {
 // maxDiskOperations is the length of a series.
 const maxDiskOperations = 24
 
-// diskProcedures are the procedures in which a node changes its files. Saved runs refer to their names, so those must
-// not change.
-var diskProcedures = []struct {
+// A diskProcedure is a procedure in which a node changes its files.
+type diskProcedure struct {
 	name string
 	// when completes the words "while a node" in the statement of a script.
 	when                            string
@@ -35,7 +34,10 @@ var diskProcedures = []struct {
 	takesSnapshot, installsSnapshot bool
 	// isTimed is copied to [Rule].Timed.
 	isTimed bool
-}{
+}
+
+// diskProcedures lists the procedures. Saved runs refer to their names, so those must not change.
+var diskProcedures = []diskProcedure{
 	{
 		name:    "vote",
 		when:    "stores a term and its vote",
@@ -71,25 +73,29 @@ var electionFaults = []moves.Kind{moves.Delay, moves.Pause}
 var DiskErrors = sync.OnceValue(func() (all []DiskSeries) {
 	for _, operation := range []string{faultspec.OnFsync, faultspec.OnWrite, faultspec.OnCreate} {
 		for _, p := range diskProcedures {
-			hasSnapshots := p.takesSnapshot || p.installsSnapshot
-			series := DiskSeries{Procedure: p.name, Operation: operation, HasSnapshots: hasSnapshots}
-			for number := 1; number <= maxDiskOperations; number++ {
-				fault := moves.FailedOperation(operation, number)
-				series.Scripts = append(series.Scripts, Rule{
-					Name:        fmt.Sprintf("disk-error.%s.%s-%d", p.name, operation, number),
-					Statement:   fmt.Sprintf("The cluster survives a failed %s while a node %s", operation, p.when),
-					Script:      func(s *moves.Player) { p.script(diskError{Player: s, operation: operation, fault: fault}) },
-					Snapshots:   p.installsSnapshot,
-					Timed:       p.isTimed,
-					isTriedOnce: true,
-					faults:      append([]moves.Kind{fault, moves.Kill, moves.PowerLoss}, p.faults...),
-				})
-			}
-			all = append(all, series)
+			all = append(all, p.series(operation))
 		}
 	}
 	return all
 })
+
+// series returns the scripts that let one kind of operation fail in the procedure.
+func (p diskProcedure) series(operation string) DiskSeries {
+	series := DiskSeries{Procedure: p.name, Operation: operation, HasSnapshots: p.takesSnapshot || p.installsSnapshot}
+	for number := 1; number <= maxDiskOperations; number++ {
+		fault := moves.FailedOperation(operation, number)
+		series.Scripts = append(series.Scripts, Rule{
+			Name:        fmt.Sprintf("disk-error.%s.%s-%d", p.name, operation, number),
+			Statement:   fmt.Sprintf("The cluster survives a failed %s while a node %s", operation, p.when),
+			Script:      func(s *moves.Player) { p.script(diskError{Player: s, operation: operation, fault: fault}) },
+			Snapshots:   p.installsSnapshot,
+			Timed:       p.isTimed,
+			isTriedOnce: true,
+			faults:      append([]moves.Kind{fault, moves.Kill, moves.PowerLoss}, p.faults...),
+		})
+	}
+	return series
+}
 
 // DiskErrorScripts returns the scripts of all [DiskErrors].
 func DiskErrorScripts() (scripts []Rule) {
@@ -161,7 +167,7 @@ func (s diskError) inTruncation() {
 	s.Expect(!diverged.IsRefuted(), "%s has got no tail", a)
 	trap := s.Disks.SetTrap(s.fault, a, procedureLimit)
 	s.Links.Connect(a, b)
-	s.Clients.TryWrite(b, procedureLimit/2)
+	s.Clients.TryWrite(b, 2)
 	s.confirmError(trap, 0.1)
 	s.sometimesWriteAgain(trap, b)
 	s.restartAfter(trap, a)

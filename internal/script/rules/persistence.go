@@ -349,18 +349,21 @@ const (
 	crashRounds = fixedWrites + 2
 )
 
-// crashPoint returns the crash of a round: at each of the first three writes, at the first fsync, and at a later write
-// or fsync, which differs when a search repeats the rule.
+// crashPoint returns the crash of a round. The first three rounds crash at the first, second and third write, and the
+// fourth one at the first fsync. The last round draws a later point, so that it differs when a search repeats the rule.
 func crashPoint(s *moves.Player) moves.Kind {
+	const lastRandomWrite, lastRandomFsync = 12, 6
+	// between returns a random number from first to last, including both.
+	between := func(first, last int) int { return first + s.Random.IntN(last-first+1) }
 	switch {
 	case s.Round < fixedWrites:
 		return moves.CrashAtWrite.With("writes", s.Round+1)
 	case s.Round == fixedWrites:
 		return moves.PowerLossAtSync
 	case s.Random.IntN(2) == 0:
-		return moves.CrashAtWrite.With("writes", fixedWrites+1+s.Random.IntN(9))
+		return moves.CrashAtWrite.With("writes", between(fixedWrites+1, lastRandomWrite))
 	}
-	return moves.PowerLossAtSync.With("fsyncs", 2+s.Random.IntN(5))
+	return moves.PowerLossAtSync.With("fsyncs", between(2, lastRandomFsync))
 }
 
 // crashInElection returns the script in which a node with the given role crashes during an election. If the crash

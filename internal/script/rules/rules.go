@@ -126,7 +126,8 @@ func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
 func (r Rule) roundCount() int { return max(r.Rounds, 1) }
 
 // Sizes returns the sizes of the clusters on which the script can play, the best one first. A single further node is
-// the worst case, because it cannot form a group with others, so that more attempts miss their situation.
+// the worst case, because it cannot form a group with others, so that more attempts miss their situation. For a
+// script of three nodes the result is 3, 5, 6, 7 and 4.
 func (r Rule) Sizes() []int {
 	if r.sizes != nil {
 		return r.sizes

@@ -107,6 +107,7 @@ func snapshotIsComplete(s *moves.Player) {
 // all of A's tail. In the later rounds A misses fewer writes, so its tail goes past the snapshot if the threshold is
 // low enough. The restart shows whether the conflicting entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Player) {
+	// leastTail is how much of its tail A must have stored, and missed is how many writes it misses.
 	leastTail, missed := 1, backlog
 	if s.Round > 0 {
 		leastTail, missed = longTail, longTail

@@ -11,8 +11,8 @@ type memberChange struct {
 	member  string
 	kind    moves.Kind
 	request *moves.Fault
-	// listsOthers reports whether a bystander lists other members than before.
-	listsOthers func() follow.Answer
+	// listsNewMembers reports whether a bystander lists other members than before.
+	listsNewMembers func() follow.Answer
 	// priorRemoval is the fault that has taken the member out, so that this change can add it. It is nil unless the
 	// change is an addition.
 	priorRemoval *moves.Fault
@@ -87,7 +87,7 @@ func toRemove(sc *scene) *memberChange {
 	return c
 }
 
-// prepareChange sets the change of the scene to the result of prepare, and waits until all members have equal logs.
+// prepareChange sets the change of the scene to the result of prepare, and gives the followers time to catch up.
 // From then on no quorum has to serve, because the nodes may disagree about the members.
 func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
 	sc.change = prepare(sc)
@@ -98,7 +98,7 @@ func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
 // requestChange requests the change of the scene, and repeats the request for the given number of elections. It does
 // not wait.
 func (sc *scene) requestChange(elections float64) {
-	sc.change.listsOthers = sc.Members.MembersChange(sc.bystander())
+	sc.change.listsNewMembers = sc.Members.MembersChange(sc.bystander())
 	sc.change.request = sc.Members.Request(sc.change.kind, sc.change.member, elections)
 }
 
@@ -152,7 +152,7 @@ func mayHaveChanged(sc *scene) bool {
 	sc.Leaders.TryServe(serveLimit, sc.Nodes.Others(sc.change.member)...)
 	latest := follow.Unknown
 	sc.Watch(1, func() bool {
-		if answer := sc.change.listsOthers(); answer != follow.Unknown {
+		if answer := sc.change.listsNewMembers(); answer != follow.Unknown {
 			latest = answer
 		}
 		return latest == follow.Yes

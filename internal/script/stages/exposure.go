@@ -90,6 +90,7 @@ func expose(sc *scene, node string) {
 	// Make the present leader depend on the node first, because a new leader would repair a neglected follower.
 	quorum := sc.quorumOf(node, append(only(leader), sc.voters()...))
 	sc.Links.ConnectAndReset(quorum...)
+	// Need returns its first node if nothing reveals the leader. The node goes last, so that it is then elected below.
 	nodeLast := append(slices.Clone(quorum[1:]), node)
 	leader = sc.Leaders.Need(node, nodeLast...)
 

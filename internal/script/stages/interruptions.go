@@ -28,15 +28,15 @@ const (
 	crashes
 	// breaks resets a connection.
 	breaks
-	// delays delivers messages late.
-	delays
+	// delaysMessages delivers messages late.
+	delaysMessages
 	// timesOut lets the node campaign.
 	timesOut
 )
 
 // movesLeader reports whether another node may lead afterwards.
 func (by interruption) movesLeader() bool {
-	return by.strikesLeader || by.kind == delays || by.kind == timesOut
+	return by.strikesLeader || by.kind == delaysMessages || by.kind == timesOut
 }
 
 // crashesLeader reports whether the interruption ends the process of the leader.
@@ -97,8 +97,8 @@ var interruptions = []interruption{
 		faults: []moves.Kind{moves.Reset},
 		strike: func(sc *scene) { breakConnection(sc, sc.node, sc.leader) },
 	},
-	{name: lateToNode, what: "late messages from the leader", kind: delays, strike: delayRequests},
-	{name: lateToLeader, what: "late messages to the leader", kind: delays, strike: delayAnswers},
+	{name: lateToNode, what: "late messages from the leader", kind: delaysMessages, strike: delayRequests},
+	{name: lateToLeader, what: "late messages to the leader", kind: delaysMessages, strike: delayAnswers},
 	{name: nodeTimeout, what: "an election timeout of the node", kind: timesOut, strike: timeOutNode},
 }
 
@@ -124,28 +124,16 @@ func replaceLeader(sc *scene) {
 // node of the procedure has won that. The first leader then returns with a log that conflicts with theirs, but is
 // hardly behind. It is paused meanwhile, so that it does not campaign.
 func electRepeatedly(sc *scene) {
-	const minElections, maxElections = 2, 3
 	depose(sc, sc.Links.ConnectAndReset)
 	sc.Wait(0.05) // Wait for the writes to be stored.
 	pause := new(moves.Fault)
 	if !sc.leaderMayHaveLeft {
 		pause = sc.Faults.Inject(moves.Pause, sc.leader)
 	}
-	others := sc.votersExcept(sc.leader)
-	for elections := 1; ; elections++ {
-		winner := sc.Leaders.TryVictory(serveLimit, others...)
-		sc.Wait(0.1) // Wait for its first entry to arrive.
-		mayStopEarly := elections >= minElections && winner == sc.node
-		isLast := elections == maxElections || mayStopEarly
-		if winner == "" || isLast {
-			if sc.exposed == sc.leader && sc.change == nil {
-				sc.successor = winner
-			}
-			break
-		}
-		down := sc.Faults.Inject(moves.Kill, winner)
-		sc.Wait(0.25) // Keep the winner down for a moment, so that another node campaigns first.
-		sc.restart(down, winner)
+	winner := runElections(sc, sc.votersExcept(sc.leader))
+	if sc.exposed == sc.leader && sc.change == nil {
+		// The winner is about to repair the log of the exposed node.
+		sc.successor = winner
 	}
 
 	// Let the first leader return with a read waiting, and give it the time to catch up.
@@ -153,6 +141,23 @@ func electRepeatedly(sc *scene) {
 	sc.Clients.Ask(sc.leader)
 	sc.Faults.End(pause)
 	sc.Wait(0.5)
+}
+
+// runElections lets the voters elect leaders for [electRepeatedly], and restarts each winner but the last. It returns
+// the last winner, or "" if an election had none.
+func runElections(sc *scene, voters []string) string {
+	const minElections, maxElections = 2, 3
+	for elections := 1; ; elections++ {
+		winner := sc.Leaders.TryVictory(serveLimit, voters...)
+		sc.Wait(0.1) // Wait for its first entry to arrive.
+		mayStopEarly := elections >= minElections && winner == sc.node
+		if winner == "" || mayStopEarly || elections == maxElections {
+			return winner
+		}
+		down := sc.Faults.Inject(moves.Kill, winner)
+		sc.Wait(0.25) // Keep the winner down for a moment, so that another node campaigns first.
+		sc.restart(down, winner)
+	}
 }
 
 // crash returns the interruption that ends the leader, if strikesLeader is true, or else the node, by the given fault.

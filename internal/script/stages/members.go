@@ -172,12 +172,12 @@ var (
 func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*scene) {
 	return func(sc *scene) {
 		prepareChange(sc, prepare)
-		patience := float64(lastingRequest)
+		requestTime := float64(lastingRequest)
 		// The loss is drawn even if it is not used. Saved tests depend on the order of the random draws.
 		loss := pick(sc, losses...)
 		if sc.interruption.forgetsRequests() {
 			sc.loss = loss
-			patience = briefRequest
+			requestTime = briefRequest
 		}
 
 		// Just before the request, let the followers store some writes whose acknowledgements are held back. Then hold
@@ -186,7 +186,7 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 		var heldAnswers *moves.Fault
 		var earlier moves.Writes
 		var appends func() moves.Observation
-		sc.requestChangeAfter(patience, func() {
+		sc.requestChangeAfter(requestTime, func() {
 			heldAnswers = sc.Links.Block(moves.Partition, followers, only(sc.leader))
 			earlier = sc.Clients.Offer(slices.Repeat(only(sc.leader), fewChanges/2)...)
 			sc.Logs.Has(sc.bystander(), earlier, 1)
@@ -207,16 +207,16 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 // a leader with a short lease still accepts the change.
 func holdRemoval(sc *scene, hasTail bool) {
 	prepareChange(sc, toRemove)
-	patience := float64(lastingRequest)
+	requestTime := float64(lastingRequest)
 	if sc.interruption.forgetsRequests() {
 		sc.loss = replacedByAppend
-		patience = briefRequest
+		requestTime = briefRequest
 	} else {
 		// The leader may have to win again, so it must not be the member that is removed.
 		sc.change.member = sc.node
 	}
 	var appends func() moves.Observation
-	sc.requestChangeAfter(patience, func() {
+	sc.requestChangeAfter(requestTime, func() {
 		sc.holdMessages(only(sc.leader), sc.Nodes.Others(sc.leader))
 		if hasTail {
 			sc.Clients.Offer(sc.leader)

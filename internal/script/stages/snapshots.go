@@ -79,6 +79,8 @@ func (sc *scene) fallBehind() moves.Writes {
 	sc.removeBystander()
 	sc.missDemotion()
 	missed := sc.Registers.Change(sc.leader, backlog)
+	// Only the writes of new keys are counted, and half of the changes may be swaps, so a quarter of the backlog is
+	// about half of what a healthy leader acknowledges.
 	sc.Expect(missed.Count() > backlog/4, "%s did not answer the changes that %s was to miss", sc.leader, sc.node)
 	sc.restart(down, sc.node)
 	return missed
@@ -134,8 +136,9 @@ func snapshotOnItsWay(sc *scene) {
 	sc.endAndAwait(slow...)
 }
 
-// betweenMessages is added to the number of link delays after which a part of a snapshot arrives, which is always odd,
-// so that a cut falls just after one part and before its answer.
+// betweenMessages is a small fraction of a link delay. Each part of a snapshot takes one delay to arrive and its answer
+// another one, so the parts arrive after 1, 3, 5 and so on delays. A script adds betweenMessages to such a number, so
+// that its cut falls just after a part has arrived, and before the leader has the answer.
 const betweenMessages = 0.2
 
 // interruptOnce interrupts the transfer of a snapshot once. The moment is hard to find, because a leader may log
@@ -145,12 +148,7 @@ func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) mo
 	sc.mustServe = false
 	began := sc.Elapsed()
 	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
-	delays := pick(sc, 1.0, 3.0)
-	if sc.interruption.kind == deposes {
-		// Deposing the leader loses the parts that are on their way, so more must have arrived.
-		delays = pick(sc, 7.0, 9.0)
-	}
-	if changeDuring(sc, c, sc.Delays(delays+betweenMessages)) {
+	if changeDuring(sc, c, sc.Delays(delaysBeforeStrike(sc))) {
 		// The node has caught up too soon. Let it fall behind again, and interrupt the second transfer after most of
 		// the time that the first one took.
 		took := sc.Elapsed() - began
@@ -160,6 +158,17 @@ func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) mo
 		beginning = sc.Snapshots.Sends(c.From(sc.leader))
 	}
 	sc.interrupt(beginning, sc.Snapshots.Lags(c))
+}
+
+// delaysBeforeStrike draws the number of link delays for which [interruptOnce] lets a transfer run. That is usually the
+// time for one or two parts. Deposing the leader loses the parts that are on their way, so it waits for four or five.
+func delaysBeforeStrike(sc *scene) float64 {
+	// This is drawn even if it is not used. Saved tests depend on the order of the random draws.
+	early := pick(sc, 1.0, 3.0)
+	if sc.interruption.kind == deposes {
+		return pick(sc, 7.0, 9.0) + betweenMessages
+	}
+	return early + betweenMessages
 }
 
 // changeDuring lets a node catch up for the time of some elections, and reports whether it has. If the
@@ -213,6 +222,7 @@ func (sc *scene) interruptRepeatedly(c moves.CatchUp, hasBegun func(moves.CatchU
 			// Each turn waits for one more round trip, which takes two delays.
 			sc.awaitCatchUp(c, sc.someParts()+2*float64(turn))
 		}
+		// The first turn interrupts even a node that has caught up, so that every attempt has an interruption.
 		if turn > 0 && sc.Snapshots.HasCaughtUp(c).IsSeen() {
 			break
 		}
