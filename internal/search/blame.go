@@ -33,8 +33,8 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 	at := trial.ViolationTime(o)
 	history := o.Run.History
 	f.Circumstances = rules.CircumstancesAt(history, at)
-	rule, known := rules.Named(failure.Rule)
-	if !known {
+	rule, hasRule := rules.Named(failure.Rule)
+	if !hasRule {
 		return f
 	}
 	if rule.Size() != subject.CalibrationNodes {
@@ -50,16 +50,10 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 }
 
 // blameRules keeps one failure for each bug, in the order in which a person should read them, and enters them in the
-// checklist. Only a search of rules needs to merge failures, because any other one has one failure of each kind.
+// checklist.
 func (c *conclusion) blameRules() {
 	found := c.ledger.result.Failures
-	bugs := make([]rules.Bug, len(found))
-	for i := range bugs {
-		bugs[i].Shown = i
-	}
-	if c.subject.OnlyRules != nil {
-		bugs = rules.Bugs(lists.Map(c.ledger.scriptFailures, func(f scriptFailure) rules.Failure { return f.Failure }))
-	}
+	bugs := c.groupFailures()
 	c.ledger.result.Failures = nil
 	for _, bug := range bugs {
 		shown := found[bug.Shown]
@@ -72,20 +66,40 @@ func (c *conclusion) blameRules() {
 	}
 }
 
-// blame enters a failure in the line of its rule, and returns that line.
-func (c *conclusion) blame(f reports.Failure, script scriptFailure) *reports.Rule {
-	i := slices.IndexFunc(c.ledger.result.Rules, func(line reports.Rule) bool { return line.Name == f.Rule })
-	if i < 0 {
-		return new(reports.Rule)
+// groupFailures returns the bugs that the failures of the result show. Only a search of rules needs to merge failures,
+// because any other one has one failure of each kind.
+func (c *conclusion) groupFailures() []rules.Bug {
+	if c.subject.OnlyRules != nil {
+		return rules.Bugs(lists.Map(c.ledger.scriptFailures, func(f scriptFailure) rules.Failure { return f.Failure }))
 	}
-	line := &c.ledger.result.Rules[i]
+	bugs := make([]rules.Bug, len(c.ledger.result.Failures))
+	for i := range bugs {
+		bugs[i].Shown = i
+	}
+	return bugs
+}
+
+// checklistLine returns the line of a rule in the checklist, or nil if it has none.
+func (c *conclusion) checklistLine(rule string) *reports.Rule {
+	i := slices.IndexFunc(c.ledger.result.Rules, func(line reports.Rule) bool { return line.Name == rule })
+	if i < 0 {
+		return nil
+	}
+	return &c.ledger.result.Rules[i]
+}
+
+// blame enters a failure in the line of its rule, if it has one. The rule counts as violated only if its script had
+// reached the situation that it tests, and the failure contradicts it. Otherwise it counts as not reached.
+func (c *conclusion) blame(f reports.Failure, script scriptFailure) {
+	line := c.checklistLine(f.Rule)
+	if line == nil {
+		return
+	}
 	reach := script.reach
 	rulelist.ObserveSituation(line, reach)
 	// The rule may have held before a repetition failed.
 	line.Story = nil
 	line.Report = f.Report
-	line.Result = reports.RuleViolated
-	line.Why = f.Title
 	switch {
 	case reach.Why != "":
 		line.Result = reports.RuleNotReached
@@ -93,16 +107,20 @@ func (c *conclusion) blame(f reports.Failure, script scriptFailure) *reports.Rul
 	case script.isUnrelated:
 		line.Result = reports.RuleNotReached
 		line.Why = reports.Lines("its script was running, but the failure need not contradict the rule: " + f.Title)
+	default:
+		line.Result = reports.RuleViolated
+		line.Why = f.Title
 	}
-	return line
 }
 
 // block notes in the line of a rule that its run has failed because of a bug which the failure shown already reports.
 func (c *conclusion) block(f reports.Failure, script scriptFailure, shown reports.Failure) {
-	if f.Rule == shown.Rule {
+	line := c.checklistLine(f.Rule)
+	if line == nil || f.Rule == shown.Rule {
 		return
 	}
-	line := c.blame(f, script)
+	// The line gets the situation and the report of its own run, but the result and its reason are replaced.
+	c.blame(f, script)
 	line.Result = reports.RuleNotReached
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
 	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"

@@ -41,6 +41,8 @@ const (
 	minPause    = 1500 * time.Millisecond
 	maxPause    = 30 * time.Second
 	pauseGrowth = 3
+	// maxFirstPause keeps a slow start, which may have other causes than the election, from wasting the budget.
+	maxFirstPause = 3 * minPause
 	// The clients run without a fault for timeBeforePause at first, and for timeAfterPause after each pause.
 	timeBeforePause = 500 * time.Millisecond
 	timeAfterPause  = 300 * time.Millisecond
@@ -55,9 +57,7 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 		return err
 	}
 	c.ledger.record(calm)
-	hasVerdict := calm.Decided() || calm.HasFailed()
-	cannotWork := calm.Operations().OK == 0 || len(calm.Judgement.Failures) > 0 || calm.Judgement.Mistake != ""
-	if !hasVerdict && cannotWork && ctx.Err() == nil {
+	if isUntestable(calm) && ctx.Err() == nil {
 		c.ledger.tally.Obstruct(max(calm.Judgement.Status, harness.StatusUnknown), calm.Judgement.Headline)
 		c.ledger.stop()
 	}
@@ -79,7 +79,8 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	onServing(measured.Start)
 
 	// With a short timeout, the clients soon turn from a paused node to the others.
-	plan.OpTimeout = min(max(5*measured.LatencyP99, 200*time.Millisecond), plan.OpTimeout)
+	const latenciesPerTimeout, minTimeout = 5, 200 * time.Millisecond
+	plan.OpTimeout = min(max(latenciesPerTimeout*measured.LatencyP99, minTimeout), plan.OpTimeout)
 	if !c.subject.Set[plankey.Rate] {
 		plan.Rate = max(1, min(measured.Throughput/2, subject.ModestRate))
 	}
@@ -92,6 +93,15 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	}
 	c.apply(measured)
 	return nil
+}
+
+// isUntestable reports whether the test without faults has no verdict for a reason that every other test would meet
+// too: no operation has succeeded, the harness has failed, or the setup has a mistake.
+func isUntestable(calm *trial.Outcome) bool {
+	if calm.Decided() || calm.HasFailed() {
+		return false
+	}
+	return calm.Operations().OK == 0 || len(calm.Judgement.Failures) > 0 || calm.Judgement.Mistake != ""
 }
 
 // runCalm runs the test without faults. If too few operations have succeeded, it runs a longer one, because client
@@ -186,17 +196,13 @@ func (c *calibrator) measureElection(
 		// Neither the statuses nor the logs name the leader.
 		targets = explore.NodeNames(plan.Nodes)
 	}
-	firstPause := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
+	// The first pause is half as long again as a start, within bounds.
+	firstPause := min(max(minPause, 3*start/2), maxFirstPause).Round(time.Millisecond)
 	var waited time.Duration
 	for pause := firstPause; pause <= maxPause; pause *= pauseGrowth {
 		var faults schedule.Schedule
 		plan.Seed++
-		plan.TimeLimit = timeBeforePause
-		for _, target := range targets {
-			step := schedule.Step{At: plan.TimeLimit, Duration: pause, Fault: "pause", Target: target}
-			faults.Steps = append(faults.Steps, step)
-			plan.TimeLimit += pause + timeAfterPause
-		}
+		faults, plan.TimeLimit = pausesInTurn(targets, pause)
 		takesTooLong := c.subject.Timing.WallClock && plan.TimeLimit > c.subject.Left()/2
 		if pause > firstPause && takesTooLong {
 			c.ledger.note("no other node served within %s of a pause, and the budget was too short to wait longer", waited)
@@ -215,6 +221,16 @@ func (c *calibrator) measureElection(
 	}
 	c.ledger.warn("election", "no other node served within "+words.Duration(waited)+" of a pause of the leader")
 	return 0, nil
+}
+
+// pausesInTurn returns a schedule that pauses one target after the other, and the time limit of a test with it.
+func pausesInTurn(targets []string, pause time.Duration) (faults schedule.Schedule, timeLimit time.Duration) {
+	at := timeBeforePause
+	for _, target := range targets {
+		faults.Steps = append(faults.Steps, schedule.Step{At: at, Duration: pause, Fault: "pause", Target: target})
+		at += pause + timeAfterPause
+	}
+	return faults, at
 }
 
 // slowElection says why a measured election is suspicious. It returns "" if it is not. The timeouts of a system are
@@ -244,7 +260,7 @@ func slowElection(measured reports.Calibration, settings []explore.Setting) stri
 }
 
 // longestOutage returns the longest time from the beginning of a fault until another node led or a later write
-// succeeded, and whether one of the two happened during every fault.
+// succeeded, and whether one of the two happened during every fault. If a fault has healed before that, the time is 0.
 func longestOutage(history []histories.Event) (longest time.Duration, recovered bool) {
 	// fault is the active fault, as long as the cluster has not recovered from it.
 	var fault *histories.Event

@@ -22,7 +22,7 @@ import (
 )
 
 // This file explains a failure by what its tests have in common, and the passed tests lack. A variant is a test that
-// was made to resemble a failed one. A family is a failed test with its variants, or all tests of one script.
+// was made to resemble a failed one. A family is a group of failed tests with a common origin; see [comparedFamily].
 
 // comparedTests has the tests of a search for [contrast.Shared]. It is safe for concurrent use.
 type comparedTests struct {
@@ -48,102 +48,134 @@ func (c *comparedTests) failedLike(f *reports.Failure) *contrast.Tests {
 	return c.failed[key]
 }
 
-// counts returns the numbers of tests with a failure, of their families, and of the tests that have passed.
+// counts returns the numbers of tests that have failed like f, of their families, and of the tests that have passed.
 func (c *comparedTests) counts(f *reports.Failure) (failed, families, passed int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failedLike(f).Len(), c.failedLike(f).Families(), c.passed.Len()
 }
 
-// addToComparison adds a test that has failed, or that has passed to its end and without a known finding. original is
-// the failure that the test was made to resemble, or nil. A checklist compares nothing, because its failures of one
-// kind can be of different bugs.
-func (l *ledger) addToComparison(o *trial.Outcome, seen observation, original *reports.Failure) {
-	c := &l.compared
-	isSimilar := original != nil
-	switch violation := o.CountedViolation(); {
-	case l.subject.OnlyRules != nil || o.IsSuspect(violation):
-	case violation != nil:
-		failure := tally.FailureOf(o.Judgement, violation)
-		failure.Run = o.Run
-		family := o.Run.Dir
-		if isSimilar {
-			family = "variants"
-			if failure.Checker == original.Checker {
-				// One bug can show as a stale read, and as a lost write.
-				failure.Kind = original.Kind
-			}
-		}
-		test := failedTest(o.Run, cmp.Or(o.Rule(), family))
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.failedLike(&failure).Add(test)
-	case o.Decided() && !o.Facts.Interrupted && !o.HasKnown():
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		hasEnoughSimilar := c.similar >= max(minSimilar, c.passed.Len()/similarPart)
-		if c.passed.IsFull() || isSimilar && hasEnoughSimilar {
+// addFailed adds a test that has ended with the failure f.
+func (c *comparedTests) addFailed(f *reports.Failure, family string) {
+	test := failedTest(f.Run, family)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failedLike(f).Add(test)
+}
+
+// addPassed adds a test that has passed, if there is room for it. isSimilar is true if the test was made to resemble a
+// failed one.
+func (c *comparedTests) addPassed(run *reports.Run, seen observation, isSimilar bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.passed.IsFull() {
+		return
+	}
+	if isSimilar {
+		if c.similar >= max(minSimilar, c.passed.Len()/similarPart) {
 			return
 		}
-		if isSimilar {
-			c.similar++
-		}
-		c.passed.Add(passedTest(o.Run, seen))
+		c.similar++
 	}
+	c.passed.Add(passedTest(run, seen))
+}
+
+// sharedEvents returns the events that the tests with the failure f have in common, and that the passed tests lack.
+func (c *comparedTests) sharedEvents(f *reports.Failure) []evidence.SharedEvent {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return contrast.Shared(failedTest(f.Run, ""), c.failedLike(f), &c.passed)
+}
+
+// addToComparison adds a test that has failed, or that has passed to its end and without a known finding. resembled is
+// the failure that the test was made to resemble, or nil.
+func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *reports.Failure) {
+	if l.subject.OnlyRules != nil {
+		// A checklist compares nothing, because its failures of one kind can be of different bugs.
+		return
+	}
+	violation := o.CountedViolation()
+	if o.IsSuspect(violation) {
+		// The load of the machine may explain the violation, so the test has neither failed nor passed.
+		return
+	}
+	if violation == nil {
+		if o.Decided() && !o.Facts.Interrupted && !o.HasKnown() {
+			l.compared.addPassed(o.Run, seen, resembled != nil)
+		}
+		return
+	}
+	failure := tally.FailureOf(o.Judgement, violation)
+	failure.Run = o.Run
+	if resembled != nil && failure.Checker == resembled.Checker {
+		// The test joins the failure that it resembles even if its kind differs, because one bug can have several
+		// symptoms, such as a stale read and a lost write.
+		failure.Kind = resembled.Kind
+	}
+	l.compared.addFailed(&failure, comparedFamily(o, resembled != nil))
+}
+
+// comparedFamily names the family of a failed test. The tests of one script form a family, and so do the other tests
+// that were made to resemble a failure. Any further test is a family of its own.
+func comparedFamily(o *trial.Outcome, isSimilar bool) string {
+	if isSimilar {
+		return cmp.Or(o.Rule(), "variants")
+	}
+	return cmp.Or(o.Rule(), o.Run.Dir)
 }
 
 // The variants of a rare failure share its situation, but mostly pass. Too many of them would make that situation look
 // ordinary, so they are limited to one in similarPart of the passed tests. The first minSimilar are always added.
-const similarPart, minSimilar = 4, 3
+const (
+	similarPart = 4
+	minSimilar  = 3
+)
 
 // maxShrunkRuns bounds the runs of shrinking that are compared. They resemble each other, so more would outweigh the
 // other tests.
 const maxShrunkRuns = 24
 
-// compareShrunk adds some of the runs that shrinking has left in directories, evenly from the first to the last.
+// compareShrunk adds the runs that shrinking has left in dirs. If there are too many, it picks them at even distances.
 func (s *shrinker) compareShrunk(f *reports.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
 		o, err := trial.LoadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
-		if err == nil {
+		if err != nil {
 			// A run that was cut short may lack its files.
-			o.By = s.runner.by
-			s.ledger.addToComparison(o, observe(o, nil), f)
+			continue
 		}
+		o.By = s.runner.by
+		s.ledger.addToComparison(o, observe(o, nil), f)
 	}
 }
 
 // compareVariants runs further tests to compare a failure with, until it has enough or ctx ends. These tests are not
 // part of the result, so an error ends them without being reported.
 func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
+	if s.subject.OnlyRules != nil {
+		// A checklist compares nothing; see [ledger.addToComparison].
+		return
+	}
 	original, err := trial.LoadTest(harness.Directory(f.Run.Dir))
-	// The failures so far do not count, because the runs of shrinking may all have one seed.
-	before, _, passedBefore := s.ledger.compared.counts(f)
-	everyTestFails := !original.Faults.HasFaults() && passedBefore == 0
-	if err != nil || s.subject.OnlyRules != nil || everyTestFails {
+	if err != nil {
+		return
+	}
+	failedBefore, _, passedBefore := s.ledger.compared.counts(f)
+	if !original.Faults.HasFaults() && passedBefore == 0 {
+		// The system fails even without faults and has never passed, so there would be no passed test to compare with.
 		return
 	}
 	original.Plan.Runs = s.subject.Plan.Runs
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	wanted := s.subject.Timing.ComparedFailures
-	for n := 0; n < variantsPerFailure*wanted && s.runner.testers.await(ctx); n++ {
-		failed, families, passed := s.ledger.compared.counts(f)
-		lacksFailed := failed < before+wanted
-		// A script cannot be shrunk, so only other tests that fail show which of its moves matter.
-		lacksOthers := passed < passedPerFailure*wanted || f.Rule != "" && families < wantedFamilies
-		if !lacksFailed && !lacksOthers {
+	maxTests := maxTestsPerFailure * s.subject.Timing.ComparedFailures
+	for n := 0; n < maxTests && s.runner.testers.await(ctx); n++ {
+		lacksFailed, lacksContrast := s.comparisonLacks(f, failedBefore)
+		if !lacksFailed && !lacksContrast {
 			break
 		}
-		turn := n % turns
-		if !lacksFailed {
-			turn = neighbourTurn + n%2
-		}
-		if !lacksOthers || s.ledger.result.Calibration == nil {
-			turn = variantTurn
-		}
-		keepsSeed := n/turns%variants.SimilarShare == 1
-		next, resembled, err := s.nextToCompare(f, original, turn, keepsSeed)
+		kinds := s.usefulKinds(lacksFailed, lacksContrast)
+		next, resembled, err := s.nextToCompare(f, original, kinds[n%len(kinds)], keepsOriginalSeed(n))
 		if err != nil {
 			break
 		}
@@ -158,44 +190,86 @@ func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
 			return nil
 		})
 	}
-	// Only an earlier test can have returned an error, and the result has that already.
+	// The tests above return no error. One of an earlier test is already part of the result.
 	_ = s.runner.testers.group.Wait()
 }
 
+// comparisonLacks reports whether the comparison for f needs more tests that fail like it, and whether it needs more
+// tests that differ from it. The first failedBefore failures do not count, because they include the runs of shrinking,
+// which may all have one seed.
+func (s *shrinker) comparisonLacks(f *reports.Failure, failedBefore int) (lacksFailed, lacksContrast bool) {
+	wanted := s.subject.Timing.ComparedFailures
+	failed, families, passed := s.ledger.compared.counts(f)
+	lacksPassed := passed < passedPerFailure*wanted
+	// A script cannot be shrunk, so only other tests that fail show which of its moves matter.
+	lacksFamilies := f.Rule != "" && families < wantedFamilies
+	return failed-failedBefore < wanted, lacksPassed || lacksFamilies
+}
+
 // For each failed test that a comparison needs, it needs passedPerFailure passed tests. It runs at most
-// variantsPerFailure tests to get them.
+// maxTestsPerFailure tests to get them.
 const (
 	passedPerFailure   = 2
-	variantsPerFailure = 6
+	maxTestsPerFailure = 6
 )
 
 // wantedFamilies is the number of different scripts or drawn tests that a comparison wants to see fail.
 const wantedFamilies = 4
 
-// The kinds of tests for a comparison take turns.
+// A comparedKind says where a test for a comparison comes from.
+type comparedKind int
+
 const (
-	variantTurn = iota
-	neighbourTurn
-	drawnTurn
-	turns
+	// comparedVariant is a variant of the failed test.
+	comparedVariant comparedKind = iota
+	// comparedNeighbour is a neighbour of the failed script in the table of cells, or a variant if it has none.
+	comparedNeighbour
+	// comparedDrawn is a drawn test that has nothing to do with the failure.
+	comparedDrawn
+	// numComparedKinds is the number of the kinds above.
+	numComparedKinds = iota
 )
+
+// usefulKinds returns the kinds of tests that can supply what a comparison lacks, in the order in which they take
+// turns. Variants are the most likely to fail again. The other kinds are more likely to pass, or to add a family.
+func (s *shrinker) usefulKinds(lacksFailed, lacksContrast bool) []comparedKind {
+	switch {
+	case s.ledger.result.Calibration == nil:
+		// The times of the other kinds follow from the calibration.
+		return []comparedKind{comparedVariant}
+	case lacksFailed && lacksContrast:
+		return []comparedKind{comparedVariant, comparedNeighbour, comparedDrawn}
+	case lacksContrast:
+		return []comparedKind{comparedNeighbour, comparedDrawn}
+	}
+	return []comparedKind{comparedVariant}
+}
+
+// keepsOriginalSeed reports whether test number n of a comparison, from 0, keeps the seed of the failed test if it is a
+// variant. One in [variants.SimilarShare] rounds does, beginning with the second: the tests 3 to 5, 12 to 14, and so
+// on. A round has as many tests as there are kinds, so that the choice of the seed is independent of that of the kind.
+func keepsOriginalSeed(n int) bool {
+	round := n / numComparedKinds
+	return round%variants.SimilarShare == 1
+}
 
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
 // variants of a script have all its moves in common, so its neighbours in the table of cells are tried too.
 func (s *shrinker) nextToCompare(
-	f *reports.Failure, failed trial.Test, turn int, keepsSeed bool,
+	f *reports.Failure, failed trial.Test, kind comparedKind, keepsSeed bool,
 ) (next trial.Test, resembled *reports.Failure, err error) {
-	switch turn {
-	case drawnTurn:
+	switch kind {
+	case comparedDrawn:
 		drawnTest, err := s.ledger.next(s.drawn)
 		if err != nil {
 			return next, nil, err
 		}
 		return *drawnTest, nil, nil
-	case neighbourTurn:
+	case comparedNeighbour:
 		if neighbour, has := s.cells.NeighbourOf(f.Rule); has {
 			return neighbour, f, nil
 		}
+	case comparedVariant:
 	}
 	return variants.Of(s.subject, failed, keepsSeed), f, nil
 }
@@ -205,24 +279,26 @@ func (s *shrinker) explainAll() {
 	for i := range s.ledger.result.Failures {
 		f := &s.ledger.result.Failures[i]
 		if f.Checker == trial.StartChecker {
+			// A start test has neither faults nor clients, so it cannot be compared with other tests.
 			continue
 		}
-		shared := contrast.Shared(failedTest(f.Run, ""), s.ledger.compared.failedLike(f), &s.ledger.compared.passed)
+		shared := s.ledger.compared.sharedEvents(f)
 		if len(shared) == 0 {
 			continue
 		}
-		if err := saveShared(harness.Directory(f.Run.Dir), shared); err != nil {
+		dir := harness.Directory(f.Run.Dir)
+		if err := saveShared(dir, shared); err != nil {
 			s.ledger.note("what the failed tests have in common was not saved: %v", err)
-		} else if err := redescribe(f, harness.Directory(f.Run.Dir)); err != nil {
-			s.ledger.note("a report was not written: %v", err)
+			continue
 		}
+		s.ledger.noteUnwritten(redescribe(f, dir))
 	}
 }
 
 // maxSharedLine is the number of characters of a line that a run keeps.
 const maxSharedLine = 200
 
-// saveShared adds events to the facts of a run, and to its title.
+// saveShared adds events to the facts of a run, and to its title. It rewrites their log lines for display.
 func saveShared(dir harness.Directory, shared []evidence.SharedEvent) error {
 	facts, factsErr := rundir.LoadFacts(dir)
 	judgement, judgementErr := rundir.LoadJudgement(dir)

@@ -14,6 +14,9 @@ import (
 // confirmations is how often a violation on an overloaded machine is repeated.
 const confirmations = 2
 
+// idleWatch is how long the load of the machine is measured before each repetition.
+const idleWatch = time.Second
+
 // confirm repeats each suspect while no other test runs. A suspect is a test whose violation the load of the machine
 // may explain. It becomes a failure if the violation happens again without overload. Otherwise the test is undecided,
 // and so is the search unless a repetition has passed.
@@ -52,7 +55,10 @@ func (r *runner) repeatAlone(ctx context.Context, suspect *trial.Outcome) (tally
 			break
 		}
 		overloaded := r.stalls.Watch()
-		if !wait.Sleep(ctx, time.Second) || overloaded() {
+		if !wait.Sleep(ctx, idleWatch) {
+			break
+		}
+		if overloaded() {
 			// A repetition would prove nothing if the machine is overloaded even without a test.
 			continue
 		}

@@ -117,31 +117,48 @@ func (c *eventCounter) add(o *trial.Outcome, seen observation, at time.Duration)
 	}
 	isCalm := o.Role != trial.Drawn && len(o.Faults.Steps) == 0
 	c.addEvents(o, seen, isCalm)
+	c.addWaits(o, seen)
 }
 
-// addEvents counts the events of a test, and whether its steps have waited for them with success. isCalm is true for a
-// test without faults that does not look for bugs, such as the first one of the calibration.
+// addEvents counts the events of a test. isCalm is true for a test without faults that does not look for bugs, such as
+// the first one of the calibration.
 func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, isCalm bool) {
 	for trigger, count := range seen.events {
-		hasRoom := trigger.Log == "" || c.Templates < maxTemplates
-		if c.triggers[trigger] == nil && hasRoom {
-			c.triggers[trigger] = new(frequency)
-			if trigger.Log != "" {
-				c.Templates++
-			}
+		f := c.frequencyOf(trigger)
+		if f == nil {
+			continue
 		}
-		if known := c.triggers[trigger]; known != nil {
-			known.count += count
-			if isCalm {
-				known.calm = max(known.calm, count)
-			}
-			known.addCause(seen.causes, count, o.Plan.Nodes)
-			// A line that also appears without faults may only mention snapshots, for example in a list of settings.
-			if known.calm == 0 && strings.Contains(strings.ToLower(trigger.Log), "snapshot") {
-				c.Snapshots += count
-			}
+		f.count += count
+		if isCalm {
+			f.calm = max(f.calm, count)
+		}
+		f.addCause(seen.causes, count, o.Plan.Nodes)
+		// A line that also appears without faults may only mention snapshots, for example in a list of settings.
+		if f.calm == 0 && strings.Contains(strings.ToLower(trigger.Log), "snapshot") {
+			c.Snapshots += count
 		}
 	}
+}
+
+// frequencyOf returns the frequency of an event, and creates it if the event is new. It returns nil for a new log line
+// if there are maxTemplates already.
+func (c *eventCounter) frequencyOf(trigger schedule.Trigger) *frequency {
+	if f := c.triggers[trigger]; f != nil {
+		return f
+	}
+	if trigger.Log != "" {
+		if c.Templates >= maxTemplates {
+			return nil
+		}
+		c.Templates++
+	}
+	f := new(frequency)
+	c.triggers[trigger] = f
+	return f
+}
+
+// addWaits counts, for each step of a test that has waited for an event, whether the event came.
+func (c *eventCounter) addWaits(o *trial.Outcome, seen observation) {
 	for i, step := range o.Faults.Steps {
 		// The history numbers the steps from 1.
 		began, due := seen.began[i+1]
@@ -161,18 +178,24 @@ func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, isCalm bool
 // logged once, when a node starts or stops, so they look rare although a test seldom meets them.
 const routineWeight = 10
 
-// events returns the triggers with their frequencies, in a fixed order. An event for which steps have waited in vain
-// counts as more frequent each time, so that it is chosen less often.
+// weightedCount returns how frequent an event counts as. Rare events are preferred as triggers, so the count of a poor
+// trigger is raised. Each miss that no success makes up for quadruples it: three misses and one success give 16 times
+// the real count. That factor is at most 1024.
+func (f *frequency) weightedCount(trigger schedule.Trigger) int {
+	const doublingsPerMiss, maxDoublings = 2, 10
+	excessMisses := max(0, f.missed-f.fired)
+	count := f.count << min(doublingsPerMiss*excessMisses, maxDoublings)
+	if f.calm > 0 && trigger.Log != "" {
+		count *= routineWeight
+	}
+	return count
+}
+
+// events returns the triggers with their weighted counts, in a fixed order. It omits the log lines without a cause.
 func (c *eventCounter) events() []explore.Event {
 	var events []explore.Event
 	for trigger, f := range c.triggers {
-		// Each miss that no success makes up for quadruples the count, up to a limit.
-		const maxDoublings = 10
-		excessMisses := max(0, f.missed-f.fired)
-		count := f.count << min(2*excessMisses, maxDoublings)
-		if f.calm > 0 && trigger.Log != "" {
-			count *= routineWeight
-		}
+		count := f.weightedCount(trigger)
 		switch {
 		case trigger.State != "":
 			// The few changes of roles must not be lost among hundreds of templates.

@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -19,8 +18,12 @@ import (
 )
 
 // This file tells the author of a change whether a failure is theirs, by running its test on the unchanged release. A
-// bug of the release is a bug of the working copy too, so the answer changes a verdict only if that bug is a known one
-// whose hook the working copy has lost.
+// bug of the release is a bug of the working copy too, so the answer usually leaves the verdict as it is.
+//
+// The exception is an open bug, which is a known bug of the release. Its entry may recognize it by a hook, which is a
+// check that is inserted into the source. If an edit has changed that place, the hook is lost, and the open bug looks
+// like a new violation. Such an entry is called unrecognized. The release still has the hook, so it can tell the two
+// apart.
 
 const (
 	// releaseTimeout limits the tests for one failure. The build of the release does not count.
@@ -32,21 +35,28 @@ const (
 	suspiciousVariantTime = 30 * time.Second
 	// minSharedVariants is the number of variants that the release must fail before a failure counts as its open bug.
 	minSharedVariants = 3
+	// maxOpenBugRatio is how many times as many variants as the release the working copy may fail, if the failure is to
+	// count as an open bug.
+	maxOpenBugRatio = 2
 )
 
 // OnRelease repeats the failed run of a working copy with its release, and returns a sentence that says whether the
-// bug is new. It returns "" for any other run, or if ctx ends. Its progress goes to out.
+// bug is new. It returns "" for any other run, for one that cannot be read, or if ctx ends. Its progress goes to out.
 func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string {
-	facts, factsErr := rundir.LoadFacts(run)
-	if factsErr != nil || facts.WorkingCopy == nil {
+	facts, err := rundir.LoadFacts(run)
+	if err != nil || facts.WorkingCopy == nil {
 		return ""
 	}
-	failed, outcomeErr := trial.LoadOutcome(run)
-	test, testErr := trial.LoadTest(run)
-	if errors.Join(outcomeErr, testErr) != nil || failed.Judgement.Status != harness.StatusInvalid {
+	failed, err := trial.LoadOutcome(run)
+	if err != nil || failed.Judgement.Status != harness.StatusInvalid {
+		return ""
+	}
+	test, err := trial.LoadTest(run)
+	if err != nil {
 		return ""
 	}
 	failed.Test = test
+	// The runs below are removed, so the link to the latest run must point to the failed one afterwards.
 	defer rundir.LinkLatest(test.Plan.Runs, string(run))
 	s := newSearch(Options{Plan: test.Plan, Out: out})
 	s.subject.Described.WorkingCopy = facts.WorkingCopy
@@ -77,9 +87,7 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
 	if err == nil && answer.isOpenBug() {
-		at := slices.IndexFunc(o.Judgement.Known, func(c known.Count) bool { return c.Entry == answer.openBug })
-		o.Judgement.Known[at].Count++
-		o.Judgement.Known[at].Example = o.Title()
+		countAsKnown(o, answer.openBug)
 		r.ledger.note("a failure counts as the known finding %q, whose hook is lost, because the release %s fails in "+
 			"the same way without that entry", answer.openBug.Title(), answer.release)
 		return
@@ -92,8 +100,19 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 	}
 }
 
-// An origin is the evidence on whether a failure of a working copy is new. Its tests count if they fail in the same
-// way, and the release runs them without the entries that the working copy cannot recognize.
+// countAsKnown counts the violation of a test as an occurrence of entry, which is one of its known entries.
+func countAsKnown(o *trial.Outcome, entry known.Entry) {
+	for i := range o.Judgement.Known {
+		if count := &o.Judgement.Known[i]; count.Entry == entry {
+			count.Count++
+			count.Example = o.Title()
+			return
+		}
+	}
+}
+
+// An origin is the evidence on whether a failure of a working copy is new. A test counts as failed only if it fails
+// in the same way as the original one.
 type origin struct {
 	baseline.Evidence
 	release string
@@ -104,22 +123,46 @@ type origin struct {
 	excused int
 }
 
-func (o *origin) isNew() bool { return o.IsNew() || o.IsOnlyInCopy() }
+// provesNew reports whether the variants show that the failure is new, by either of the two criteria of the evidence.
+func (o *origin) provesNew() bool { return o.IsNew() || o.IsOnlyInCopy() }
+
+// releaseFailures returns how often the release has failed, in the same test and in its variants.
+func (o *origin) releaseFailures() int { return o.Shared + o.InRelease }
 
 // isViolation reports whether the failure is new, or a bug of the release for which there is no entry.
-func (o *origin) isViolation() bool { return o.isNew() || o.Shared+o.InRelease > 0 && o.excused == 0 }
-
-// isOpenBug reports whether the failure is that of an unrecognized entry. Variants show that only if the working copy
-// does not fail many more of them, which a new bug of the same kind would cause.
-func (o *origin) isOpenBug() bool {
-	isAsFrequent := o.InRelease >= minSharedVariants && o.InCopy <= 2*o.InRelease
-	return o.excused == o.Shared+o.InRelease && (o.Shared > 0 || isAsFrequent)
+func (o *origin) isViolation() bool {
+	isUnlistedBug := o.releaseFailures() > 0 && o.excused == 0
+	return o.provesNew() || isUnlistedBug
 }
 
-// findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs. With
-// real processes, no variant begins after the time longest.
+// isOpenBug reports whether the failure is that of an unrecognized entry. Such an entry must have excused every failure
+// of the release. If the release has failed only in variants, the working copy must not fail many more of them, because
+// that would suggest a new bug of the same kind.
+func (o *origin) isOpenBug() bool {
+	if o.excused != o.releaseFailures() {
+		return false
+	}
+	isAsFrequent := o.InRelease >= minSharedVariants && o.InCopy <= maxOpenBugRatio*o.InRelease
+	return o.Shared > 0 || isAsFrequent
+}
+
+// needsVariant reports whether another variant should run, when the tests have taken the time elapsed. While the
+// failure looks new, variants may run until suspiciousLimit. Otherwise a few of them look for it in the release.
+func (o *origin) needsVariant(elapsed, suspiciousLimit time.Duration) bool {
+	if o.Shared > 0 || o.IsNew() {
+		// The question is answered.
+		return false
+	}
+	if o.IsSuspicious() && elapsed < suspiciousLimit {
+		return true
+	}
+	return o.InRelease < minSharedVariants && o.Variants < maxReleaseVariants && elapsed < releaseVariantTime
+}
+
+// findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs; see
+// [origin.needsVariant] for how long. suspiciousLimit applies only to real processes.
 func (r *releaseComparison) findOrigin(
-	ctx context.Context, failed *trial.Outcome, longest time.Duration,
+	ctx context.Context, failed *trial.Outcome, suspiciousLimit time.Duration,
 ) (o origin, err error) {
 	o.release, err = r.buildRelease(ctx)
 	if err != nil {
@@ -128,20 +171,24 @@ func (r *releaseComparison) findOrigin(
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	if !r.subject.Timing.WallClock {
-		longest = suspiciousVariantTime
+		suspiciousLimit = suspiciousVariantTime
 	}
 	began := time.Now()
 	o.Repeated = 1
-	o.same, err = o.runOnRelease(ctx, failed.Test, failed, &o.Shared)
-	needsMore := func() bool {
-		hasTime := o.Variants < maxReleaseVariants && time.Since(began) < releaseVariantTime
-		mayBeNew := o.IsSuspicious() && time.Since(began) < longest
-		return o.Shared == 0 && !o.IsNew() && (mayBeNew || hasTime && o.InRelease < minSharedVariants)
+	same, failsAlike, err := o.runOnRelease(ctx, failed.Test, failed)
+	if err != nil {
+		return o, err
 	}
-	for err == nil && ctx.Err() == nil && needsMore() {
-		err = o.addVariant(ctx, r.variantOf(failed.Test), failed)
+	o.same = same
+	if failsAlike {
+		o.Shared++
 	}
-	return o, err
+	for ctx.Err() == nil && o.needsVariant(time.Since(began), suspiciousLimit) {
+		if err := o.addVariant(ctx, r.variantOf(failed.Test), failed); err != nil {
+			return o, err
+		}
+	}
+	return o, nil
 }
 
 // variantOf returns a variant with another seed, because the same seed would favour the program that has failed.
@@ -151,9 +198,14 @@ func (r *releaseComparison) variantOf(t trial.Test) trial.Test {
 	return variants.Of(r.subject, t, false)
 }
 
+// addVariant runs a variant with the release and with the working copy, and counts which of them fail like failed.
 func (o *origin) addVariant(ctx context.Context, variant trial.Test, failed *trial.Outcome) error {
-	if _, err := o.runOnRelease(ctx, variant, failed, &o.InRelease); err != nil {
+	_, releaseFails, err := o.runOnRelease(ctx, variant, failed)
+	if err != nil {
 		return err
+	}
+	if releaseFails {
+		o.InRelease++
 	}
 	own, err := runAndDiscard(ctx, variant)
 	if err != nil {
@@ -166,36 +218,40 @@ func (o *origin) addVariant(ctx context.Context, variant trial.Test, failed *tri
 	return nil
 }
 
-// runOnRelease runs a test with the release, and adds 1 to failures if it fails like the working copy. If an
-// unrecognized entry excuses the test, it runs again without those entries, which shows what their bugs do.
+// runOnRelease runs a test with the release, and reports whether it fails like the working copy. If an unrecognized
+// entry excuses the test, it runs again without those entries, which shows what their bugs do. A failure of that second
+// run counts too, and is noted in o.excused and o.openBug. The outcome is always that of the first run.
 func (o *origin) runOnRelease(
-	ctx context.Context, t trial.Test, failed *trial.Outcome, failures *int,
-) (*trial.Outcome, error) {
+	ctx context.Context, t trial.Test, failed *trial.Outcome,
+) (first *trial.Outcome, failsAlike bool, err error) {
 	t.Plan.SystemVersion = o.release
-	first, err := runAndDiscard(ctx, t)
+	first, err = runAndDiscard(ctx, t)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if first.FailsLike(failed.Judgement) {
-		*failures++
-		return first, nil
+		return first, true, nil
 	}
 	unrecognized := failed.UnrecognizedEntries()
 	met := slices.IndexFunc(unrecognized, first.HasMet)
 	if met < 0 {
-		return first, nil
+		return first, false, nil
 	}
 	isRecognized := func(c known.Count) bool { return !slices.Contains(unrecognized, c.Entry) }
 	t.Plan.Known = lists.Map(lists.Filter(first.Judgement.Known, isRecognized), known.Count.JSON)
 	second, err := runAndDiscard(ctx, t)
-	if err == nil && second.FailsLike(failed.Judgement) {
-		*failures++
-		o.excused++
-		o.openBug = unrecognized[met]
+	if err != nil {
+		return nil, false, err
 	}
-	return first, err
+	if !second.FailsLike(failed.Judgement) {
+		return first, false, nil
+	}
+	o.excused++
+	o.openBug = unrecognized[met]
+	return first, true, nil
 }
 
+// runAndDiscard runs a test that is not part of any result, and removes its directory.
 func runAndDiscard(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
 	t.Plan.Hold = 0
 	result, err := t.Options().Run(ctx, t.Plan)
@@ -214,7 +270,7 @@ func (o *origin) String() string {
 			reports.Plural(o.Variants, "variant"), o.InCopy, o.InRelease)
 	}
 	switch {
-	case o.isNew():
+	case o.provesNew():
 		return text + ", so this bug is new"
 	case o.isOpenBug():
 		return fmt.Sprintf("%s, so this bug is not new: it is %q, whose hook is lost", text, o.openBug.Title())
@@ -230,6 +286,7 @@ func (o *origin) String() string {
 	return text + ", which are too few failures, so it is undecided whether this bug is new"
 }
 
+// describeSameTest says what the release has done in the test that the working copy has failed.
 func (o *origin) describeSameTest() string {
 	switch {
 	case o.Shared > 0:

@@ -20,7 +20,7 @@ import (
 // interrupted before it had any result is not counted.
 func (l *ledger) record(o *trial.Outcome) {
 	violation := o.CountedViolation()
-	// In real time, the interruption itself can break a connection.
+	// In real time, the interruption itself can break a connection, so a loss is certain only in virtual time.
 	lostForCertain := o.Lost() && !l.subject.Timing.WallClock
 	test := o.Classify()
 	hasResult := violation != nil || o.Decided() || test.Obstacle.Status != harness.StatusValid

@@ -17,7 +17,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/search/baseline"
-	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
@@ -46,8 +45,8 @@ const (
 	comparisonShare = 10
 	// A comparison that is likely to show a new bug may take as long as the search, and at least minSuspiciousTime.
 	minSuspiciousTime = time.Minute
-	// maxCompared bounds the tests that are remembered for one entry.
-	maxCompared = 50
+	// maxExcusedTests bounds the tests that are remembered for one entry.
+	maxExcusedTests = 50
 )
 
 // A comparison collects the evidence on whether the findings of one shipped entry are new.
@@ -60,14 +59,17 @@ type comparison struct {
 	untried []trial.Test
 	// passedByRelease has the excused tests that the release has passed.
 	passedByRelease []trial.Test
-	// failed has the variants that have failed with the working copy.
-	failed []trial.Test
+	// failedVariants has the variants that have failed with the working copy.
+	failedVariants []trial.Test
 }
 
 // rememberExcused notes the shipped entries that have excused a test of a working copy. The caller holds the lock.
 func (l *ledger) rememberExcused(o *trial.Outcome) {
+	if l.subject.Described.WorkingCopy == nil {
+		return
+	}
 	for _, count := range known.Occurred(o.Judgement.Known) {
-		if l.subject.Described.WorkingCopy == nil || !shipped.Has(count.Entry) {
+		if !shipped.Has(count.Entry) {
 			continue
 		}
 		at := slices.IndexFunc(l.comparisons, func(c *comparison) bool { return c.entry == count.Entry })
@@ -76,7 +78,7 @@ func (l *ledger) rememberExcused(o *trial.Outcome) {
 			listed := lists.Map(o.Judgement.Known, func(c known.Count) known.Entry { return c.Entry })
 			l.comparisons = append(l.comparisons, &comparison{entry: count.Entry, listed: listed})
 		}
-		if c := l.comparisons[at]; len(c.untried) < maxCompared {
+		if c := l.comparisons[at]; len(c.untried) < maxExcusedTests {
 			c.untried = append(c.untried, o.Test)
 		}
 	}
@@ -84,8 +86,7 @@ func (l *ledger) rememberExcused(o *trial.Outcome) {
 
 // compareWithRelease reports a known finding as a failure if the working copy has it far more often than the release.
 func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
-	mayContinue := func() bool { return ctx.Err() == nil && !r.ledger.hasFoundEnough() }
-	if len(r.ledger.comparisons) == 0 || !mayContinue() {
+	if len(r.ledger.comparisons) == 0 || !r.mayContinue(ctx) {
 		return nil
 	}
 	release, err := r.buildRelease(ctx)
@@ -94,41 +95,65 @@ func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 		r.ledger.note("%v", err)
 		return nil
 	}
+	// The entries that have excused the most tests come first, because the time may not suffice for all.
 	slices.SortStableFunc(r.ledger.comparisons, func(a, b *comparison) int {
 		return cmp.Compare(len(b.untried), len(a.untried))
 	})
 	began := time.Now()
-	needsMore := func(c *comparison) bool {
-		limit := r.ledger.result.Spent / comparisonShare
-		if c.IsSuspicious() {
-			limit = max(r.ledger.result.Spent, minSuspiciousTime)
-		}
-		hasTests := len(c.untried)+len(c.passedByRelease) > 0
-		hasTime := c.Repeated == 0 || time.Since(began) < limit
-		return hasTests && hasTime && !c.IsNew()
-	}
-	for turn := 0; mayContinue() && slices.ContainsFunc(r.ledger.comparisons, needsMore); turn++ {
-		c := r.ledger.comparisons[turn%len(r.ledger.comparisons)]
-		if !needsMore(c) {
-			continue
-		}
-		if err := r.compareOnce(ctx, c, release); err != nil {
-			return err
-		}
+	if err := r.compareInTurns(ctx, release, began); err != nil {
+		return err
 	}
 	for _, c := range r.ledger.comparisons {
-		if !mayContinue() || c.IsNew() || !c.IsOnlyInCopy() {
-			continue
-		}
-		if err := r.showNewFinding(ctx, c); err != nil {
-			return err
+		// [releaseComparison.compareOnce] has already shown the findings for which IsNew is true. IsOnlyInCopy needs
+		// less evidence, so it is asked only now, when no more will come.
+		if r.mayContinue(ctx) && !c.IsNew() && c.IsOnlyInCopy() {
+			if err := r.showNewFinding(ctx, c); err != nil {
+				return err
+			}
 		}
 	}
 	r.describeComparisons(release, time.Since(began))
 	return nil
 }
 
+// mayContinue reports whether the search is neither interrupted, nor has found all that it was asked for.
+func (r *releaseComparison) mayContinue(ctx context.Context) bool {
+	return ctx.Err() == nil && !r.ledger.hasFoundEnough()
+}
+
+// compareInTurns lets the comparisons take one step each, again and again, until none of them needs another.
+func (r *releaseComparison) compareInTurns(ctx context.Context, release string, began time.Time) error {
+	needsMore := func(c *comparison) bool { return c.needsMore(time.Since(began), r.ledger.result.Spent) }
+	for slices.ContainsFunc(r.ledger.comparisons, needsMore) {
+		for _, c := range r.ledger.comparisons {
+			if !r.mayContinue(ctx) {
+				return nil
+			}
+			if !needsMore(c) {
+				continue
+			}
+			if err := r.compareOnce(ctx, c, release); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// needsMore reports whether a comparison should take another step. elapsed is the time that all comparisons have taken
+// so far, and searched is the time that the search took. The first step is taken however late it is.
+func (c *comparison) needsMore(elapsed, searched time.Duration) bool {
+	limit := searched / comparisonShare
+	if c.IsSuspicious() {
+		limit = max(searched, minSuspiciousTime)
+	}
+	hasTests := len(c.untried)+len(c.passedByRelease) > 0
+	hasTime := c.Repeated == 0 || elapsed < limit
+	return hasTests && hasTime && !c.IsNew()
+}
+
 // buildRelease builds the release on which the working copy is based, or else the one that the entries describe.
+// It returns the version, and builds nothing once it has succeeded.
 func (r *releaseComparison) buildRelease(ctx context.Context) (release string, err error) {
 	r.building.Lock()
 	defer r.building.Unlock()
@@ -144,19 +169,24 @@ func (r *releaseComparison) buildRelease(ctx context.Context) (release string, e
 	plan := r.subject.Plan
 	r.ledger.mu.Unlock()
 	// The tag of a fork may name no release, so the described one is tried next.
-	for _, plan.SystemVersion = range slices.Compact([]string{base, cmp.Or(described, base)}) {
-		r.ledger.say("comparing with the release %s", plan.SystemVersion)
+	candidates := []string{base}
+	if described != "" && described != base {
+		candidates = append(candidates, described)
+	}
+	for _, version := range candidates {
+		r.ledger.say("comparing with the release %s", version)
+		plan.SystemVersion = version
 		_, err = harness.RunOptions{Out: r.out}.Describe(ctx, plan)
 		if err == nil {
-			r.release = plan.SystemVersion
-			break
+			r.release = version
+			return version, nil
 		}
 	}
-	return plan.SystemVersion, err
+	return "", err
 }
 
-// compareOnce repeats the next excused test with the release. If the release has passed any of them, it then runs a
-// variant with both programs.
+// compareOnce takes one step of a comparison. It repeats the next excused test with the release, if one is left. If
+// the release fails it too, the step ends there. Otherwise a variant runs with both programs.
 func (r *releaseComparison) compareOnce(ctx context.Context, c *comparison, release string) error {
 	if len(c.untried) > 0 {
 		next := c.untried[0]
@@ -172,19 +202,24 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *comparison, rele
 		}
 		c.passedByRelease = append(c.passedByRelease, next)
 	}
-	// The same seed would favour the program that failed.
-	variant := variants.Of(r.subject, c.passedByRelease[c.Variants%len(c.passedByRelease)], false)
+	// The tests that the release has passed are varied in turn.
+	variant := r.variantOf(c.passedByRelease[c.Variants%len(c.passedByRelease)])
 	failed, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
-	if err != nil || ctx.Err() != nil {
+	if err != nil {
 		return err
 	}
+	if ctx.Err() != nil {
+		// A variant that was interrupted would wrongly count as passed.
+		return nil
+	}
+	releaseFailed, copyFailed := failed[0], failed[1]
 	c.Variants++
-	if failed[0] {
+	if releaseFailed {
 		c.InRelease++
 	}
-	if failed[1] {
+	if copyFailed {
 		c.InCopy++
-		c.failed = append(c.failed, variant)
+		c.failedVariants = append(c.failedVariants, variant)
 	}
 	if !c.IsNew() {
 		return nil
@@ -215,7 +250,8 @@ func (r *releaseComparison) failsWith(
 	return failed, group.Wait()
 }
 
-// recordIfViolated records a test of the working copy with a violation, and discards any other.
+// recordIfViolated records a test of the working copy with a violation, and discards any other. It reports
+// whether it has recorded the test.
 func (r *releaseComparison) recordIfViolated(o *trial.Outcome) bool {
 	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil {
 		discard(o.Run.Dir)
@@ -225,15 +261,21 @@ func (r *releaseComparison) recordIfViolated(o *trial.Outcome) bool {
 	return true
 }
 
-// showNewFinding repeats the failed tests without the entry, until one shows what the bug does. Other shipped entries
-// that they meet then are consequences, and are left out too.
+// showNewFinding turns a finding that has proved new into a failure with a report. It repeats the tests that have
+// failed with the working copy, without the entry that has excused them, until one ends with a violation. If another
+// shipped entry excuses such a test instead, that is taken as a consequence of the same bug, so the following tests run
+// without that entry too.
 func (r *releaseComparison) showNewFinding(ctx context.Context, c *comparison) error {
 	listed := lists.Filter(c.listed, func(e known.Entry) bool { return e != c.entry })
-	for _, t := range slices.Concat(c.passedByRelease, c.failed, c.untried) {
+	for _, t := range slices.Concat(c.passedByRelease, c.failedVariants, c.untried) {
 		t.Plan.Known = lists.Map(listed, known.Entry.JSON)
 		o, err := r.runner.run(ctx, t)
-		if err != nil || r.recordIfViolated(o) || o.Interrupted {
+		if err != nil {
 			return err
+		}
+		isShown := r.recordIfViolated(o)
+		if isShown || o.Interrupted {
+			return nil
 		}
 		listed = slices.DeleteFunc(listed, func(e known.Entry) bool { return shipped.Has(e) && o.HasMet(e) })
 	}

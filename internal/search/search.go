@@ -142,7 +142,7 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	stopMeasuring := s.runner.stalls.Start()
 	defer stopMeasuring()
 	stopProgress := s.ledger.showProgress()
-	// The end of the budget must not interrupt this, because the verdict depends on it.
+	// An open bug is settled with ctx, which outlasts the budget, because the verdict depends on the answer.
 	s.runner.settleOpenBug = func(o *trial.Outcome) { s.release.settleOpenBug(ctx, o) }
 	err = s.search(ctx)
 	stopProgress()
@@ -156,6 +156,7 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	if err == nil {
 		err = s.runner.confirm(ctx)
 	}
+	// The tests that follow only explain the failures, and cannot change the verdict.
 	s.runner.settleOpenBug = nil
 	return s.finish(ctx, err)
 }
@@ -184,17 +185,19 @@ func (s *search) search(ctx context.Context) error {
 	}
 
 	err := s.calibrateBesideRules(budget)
+	// The timer is set only now, because the first test of the calibration may outlast the budget.
 	defer time.AfterFunc(s.subject.Left(), expire).Stop()
 	if err == nil && s.subject.OnlyRules == nil {
 		err = s.runner.testSizes(ctx)
 	}
 	if err != nil {
+		// Early rules may still run, so the driver below must wait for them before the error is returned.
 		stop()
 	}
 	if s.subject.OnlyRules != nil && budget.Err() == nil {
 		s.estimateRules()
 	}
-	// Early rules may still run.
+	// The lock is needed because early rules may still run.
 	s.ledger.mu.Lock()
 	s.driver.cells = cells.New(s.subject)
 	phases := s.driver.phases()

@@ -52,33 +52,39 @@ func (s *shrinker) shrinkAll(ctx context.Context) {
 			// A start test has neither faults nor clients to remove.
 			continue
 		}
-		s.ledger.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
-		options := shrink.Options{
-			Confidence: shrinkConfidence,
-			Budget:     budget - budget/variantsShare,
-			Runs:       s.subject.Plan.Runs,
-			Checker:    f.Checker,
-			Parallel:   s.parallel,
-			Each:       trial.RunOptions,
-		}
-		if s.ledger.timedCheckers[f.Checker] && s.subject.Timing.WallClock {
-			// The load of other runs could make a smaller test fail.
-			options.Parallel = 1
-		}
-		varying, cancel := context.WithTimeout(ctx, budget)
-		original := f.Run.Dir
-		f.Repeated = s.shrink(ctx, f, options)
-		made := s.runsBeside(original)
-		s.compareShrunk(f, made)
-		for _, dir := range made {
-			if dir != f.Run.Dir {
-				// Only the smallest run is worth its space.
-				discard(dir)
-			}
-		}
-		s.compareVariants(varying, f)
-		cancel()
+		s.shrinkAndCompare(ctx, f, budget)
 	}
+}
+
+// shrinkAndCompare shrinks one failure, and uses the rest of budget for tests to compare it with.
+func (s *shrinker) shrinkAndCompare(ctx context.Context, f *reports.Failure, budget time.Duration) {
+	s.ledger.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
+	options := shrink.Options{
+		Confidence: shrinkConfidence,
+		Budget:     budget - budget/variantsShare,
+		Runs:       s.subject.Plan.Runs,
+		Checker:    f.Checker,
+		Parallel:   s.parallel,
+		Each:       trial.RunOptions,
+	}
+	if s.ledger.timedCheckers[f.Checker] && s.subject.Timing.WallClock {
+		// The load of other runs could make a smaller test fail.
+		options.Parallel = 1
+	}
+	// The timeout begins before shrinking, so that the variants get whatever time it leaves.
+	varying, cancel := context.WithTimeout(ctx, budget)
+	defer cancel()
+	original := f.Run.Dir
+	f.Repeated = s.shrink(ctx, f, options)
+	made := s.runsBeside(original)
+	s.compareShrunk(f, made)
+	for _, dir := range made {
+		if dir != f.Run.Dir {
+			// Only the smallest run is worth its space.
+			discard(dir)
+		}
+	}
+	s.compareVariants(varying, f)
 }
 
 // runsBeside returns the directories of the runs that shrinking has made of a test, whose original run is in

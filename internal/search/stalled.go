@@ -60,18 +60,18 @@ func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() boo
 	wasStalled := false
 	defer func() { r.testers.noteStall(wasStalled, false) }()
 	for running.Err() == nil {
-		ended := budget.Done()
 		stalled := hasStalled()
 		if r.subject.Timing.WallClock {
 			r.testers.noteStall(wasStalled, stalled)
 			wasStalled = stalled
-		} else if stalled && time.Since(began) > maxVirtualStall {
+		}
+		isEndlessSimulation := !r.subject.Timing.WallClock && stalled && time.Since(began) > maxVirtualStall
+		if isEndlessSimulation {
 			return trial.ErrStuck
 		}
+		ended := budget.Done()
 		if budget.Err() != nil {
-			// Only a stalled test may go on, and only if the time is up, and not because the search was stopped.
-			wasStopped := r.subject.Left() > 0 || wait.Closed(r.stopped)
-			if !stalled || wasStopped {
+			if !stalled || r.wasStopped() {
 				return nil
 			}
 			if r.subject.Left() < -maxProof {
@@ -88,6 +88,10 @@ func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() boo
 	}
 	return nil
 }
+
+// wasStopped reports, once the context of the budget has ended, whether the search was stopped and has not merely run
+// out of time. In that case not even a stalled test may go on.
+func (r *runner) wasStopped() bool { return r.subject.Left() > 0 || wait.Closed(r.stopped) }
 
 // meterStall returns the context for a test that begins now, and a function that reports whether it has stalled.
 func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasStalled func() bool) {

@@ -23,18 +23,37 @@ func startedSearch(cluster string, budget time.Duration) *search {
 }
 
 func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
-	const budget, never = time.Minute, time.Hour
+	const (
+		budget       = time.Minute
+		never        = time.Hour
+		early        = budget / 2
+		withinBudget = budget - 9*time.Second
+		afterBudget  = budget + 9*time.Second
+	)
 	// The cases give the times at which the cluster stalls and recovers, the search stops, and the test must end.
 	for name, c := range map[string]struct {
 		stalls, recovers, stopped, want time.Duration
-		isStuck                         bool
+		// isCounted is true if the testers must learn of the stall, and isStuck if the test must be given up.
+		isCounted, isStuck bool
 	}{
-		"it serves":           {never, never, never, budget, false},
-		"it has just paused":  {budget - time.Second, never, never, budget, false},
-		"it stays stuck":      {budget / 2, never, never, budget + maxProof, true},
-		"it recovers":         {budget / 2, budget + 5*time.Second, never, budget + 5*time.Second, false},
-		"the search ends":     {budget / 2, never, budget + 9*time.Second, budget + 9*time.Second, false},
-		"it ends before then": {budget / 2, never, budget - 9*time.Second, budget - 9*time.Second, false},
+		"it serves":          {stalls: never, recovers: never, stopped: never, want: budget},
+		"it has just paused": {stalls: budget - time.Second, recovers: never, stopped: never, want: budget},
+		"it stays stuck": {
+			stalls: early, recovers: never, stopped: never,
+			want: budget + maxProof, isCounted: true, isStuck: true,
+		},
+		"it recovers after the budget": {
+			stalls: early, recovers: afterBudget, stopped: never,
+			want: afterBudget, isCounted: true,
+		},
+		"the search stops after the budget": {
+			stalls: early, recovers: never, stopped: afterBudget,
+			want: afterBudget, isCounted: true,
+		},
+		"the search stops within the budget": {
+			stalls: early, recovers: never, stopped: withinBudget,
+			want: withinBudget, isCounted: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -59,8 +78,8 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
 					t.Errorf("the test ended after %s, want %s", took, c.want)
 				}
-				if wantsStall := c.stalls == budget/2; (counted == 1) != wantsStall {
-					t.Errorf("%d tests were counted as stalled, want one: %t", counted, wantsStall)
+				if (counted == 1) != c.isCounted {
+					t.Errorf("%d tests were counted as stalled, want one: %t", counted, c.isCounted)
 				}
 				if remaining := s.runner.testers.stalled.Load(); remaining != 0 {
 					t.Errorf("%d tests count as stalled after the end, want 0", remaining)
