@@ -75,6 +75,8 @@ func (l *ledger) narrow(o *trial.Outcome) bool {
 	if o.LacksPreload() {
 		return l.leaveOutPreload(o.Plan.Preload)
 	}
+	// A cluster of real processes that does not start can look like a failure of the harness, although its size or its
+	// groups are the cause. Any other failure of the harness says nothing about the values of the test.
 	failedToStartInRealTime := !o.Began() && l.subject.Timing.WallClock
 	blamesHarness := o.HarnessFailed() && !failedToStartInRealTime
 	if o.WasOverloaded || o.Role != trial.Drawn || blamesHarness || o.Lost() {
@@ -104,6 +106,7 @@ func (l *ledger) narrowCluster(o *trial.Outcome) bool {
 	case o.Culprit != trial.SizeCulprit:
 		return false
 	case mayAvoidSize && plan.Nodes < subject.CalibrationNodes:
+		// The size is below that of the calibration, so it is taken as too small.
 		l.subject.System.MinNodes = max(l.subject.System.MinNodes, plan.Nodes+1)
 		sizes := trial.ClustersOf(plan.Nodes)
 		if plan.Nodes > 1 {
@@ -111,6 +114,7 @@ func (l *ledger) narrowCluster(o *trial.Outcome) bool {
 		}
 		l.tally.LeaveOut(sizes + ", which did not start")
 	case mayAvoidSize && !slices.ContainsFunc(l.sizesAbove(plan.Nodes), l.reach.worksWith):
+		// No larger cluster has worked, so the size is taken as too large.
 		l.subject.System.MaxNodes = min(cmp.Or(l.subject.System.MaxNodes, plan.Nodes), plan.Nodes-1)
 		l.tally.LeaveOut(trial.ClustersOf(plan.Nodes) + " or more, which did not start")
 	default:

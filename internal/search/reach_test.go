@@ -100,25 +100,33 @@ func TestAPromisedValueIsNeverAvoided(t *testing.T) {
 		return o
 	}
 	withSize := func() *trial.Outcome { return unstarted(t, 1) }
-	for value, undecided := range map[string]func() *trial.Outcome{"batch=0": withSetting, "1 node": withSize} {
-		t.Run(value, func(t *testing.T) {
-			for tests, want := range map[int]harness.Status{1: harness.StatusValid, maxUndecided: harness.StatusUnknown} {
-				s := calibrated(t, harness.DefaultPlan())
-				s.subject.System.Sizes = []int{1, 3, 5}
-				var all []*trial.Outcome
-				for range tests {
-					all = append(all, undecided())
-				}
-				status, headline := concluded(t, s, all...)
-				if status != want {
-					t.Errorf("after %d tests the status is %s, want %s", tests, status, want)
-				}
-				if !strings.Contains(headline, value) {
-					t.Errorf("after %d tests the headline is %q, want %q in it", tests, headline, value)
-				}
-				if got := s.subject.System.MinNodes; got != 0 {
-					t.Errorf("after %d tests MinNodes is %d, want 0", tests, got)
-				}
+	for _, c := range []struct {
+		value     string
+		undecided func() *trial.Outcome
+		tests     int
+		want      harness.Status
+	}{
+		{value: "batch=0", undecided: withSetting, tests: 1, want: harness.StatusValid},
+		{value: "batch=0", undecided: withSetting, tests: maxUndecided, want: harness.StatusUnknown},
+		{value: "1 node", undecided: withSize, tests: 1, want: harness.StatusValid},
+		{value: "1 node", undecided: withSize, tests: maxUndecided, want: harness.StatusUnknown},
+	} {
+		t.Run(fmt.Sprintf("%s,tests=%d", c.value, c.tests), func(t *testing.T) {
+			s := calibrated(t, harness.DefaultPlan())
+			s.subject.System.Sizes = []int{1, 3, 5}
+			var all []*trial.Outcome
+			for range c.tests {
+				all = append(all, c.undecided())
+			}
+			status, headline := concluded(t, s, all...)
+			if status != c.want {
+				t.Errorf("the status is %s, want %s", status, c.want)
+			}
+			if !strings.Contains(headline, c.value) {
+				t.Errorf("the headline is %q, want %q in it", headline, c.value)
+			}
+			if got := s.subject.System.MinNodes; got != 0 {
+				t.Errorf("MinNodes is %d, want 0", got)
 			}
 		})
 	}

@@ -197,6 +197,14 @@ func TestANamedFaultMustTakeEffect(t *testing.T) {
 	}
 }
 
+// testsOfEachFailure returns for each failure of a search how many tests have had it.
+func testsOfEachFailure(s *search) (tests []int) {
+	for _, f := range s.ledger.result.Failures {
+		tests = append(tests, f.Tests)
+	}
+	return tests
+}
+
 func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
 	s.ledger.collects = true
@@ -214,8 +222,8 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 	if want := []bool{true, false, true, true, false}; !slices.Equal(kept, want) {
 		t.Errorf("the runs are kept: %v, want %v", kept, want)
 	}
-	if f := s.ledger.result.Failures; len(f) != 2 || f[0].Tests != 2 {
-		t.Errorf("the failures are %+v, want two, the first with 2 tests", f)
+	if got, want := testsOfEachFailure(s), []int{2, 1}; !slices.Equal(got, want) {
+		t.Errorf("the failures have %v tests, want %v", got, want)
 	}
 }
 
@@ -236,14 +244,15 @@ func TestAViolationStopsASearchUnlessItCollectsFailures(t *testing.T) {
 
 func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
+	// The first two messages differ only in a number, so they are one failure.
 	lines := []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"}
 	for _, line := range lines {
 		crash := invalid("exits")
 		crash.Evidence = &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{line}}}}}
 		s.ledger.record(subjecttest.Ran(t, "crash", crash))
 	}
-	if f := s.ledger.result.Failures; len(f) != 2 || f[0].Tests != 2 {
-		t.Errorf("the failures are %+v, want two, the first with 2 tests", f)
+	if got, want := testsOfEachFailure(s), []int{2, 1}; !slices.Equal(got, want) {
+		t.Errorf("the failures have %v tests, want %v", got, want)
 	}
 }
 
@@ -255,8 +264,12 @@ func TestOnlyTheNamedCheckersCount(t *testing.T) {
 		o.By = []string{"watch"}
 		s.ledger.record(o)
 	}
-	if f := s.ledger.result.Failures; len(f) != 1 || f[0].Checker != "watch" {
-		t.Errorf("the failures are %+v, want only that of watch", f)
+	failures := s.ledger.result.Failures
+	if len(failures) != 1 {
+		t.Fatalf("the failures are %+v, want one", failures)
+	}
+	if got, want := failures[0].Checker, "watch"; got != want {
+		t.Errorf("the failure is of the checker %q, want %q", got, want)
 	}
 }
 

@@ -16,6 +16,7 @@ type machine struct {
 	share   float64
 	memory  int64
 
+	// asked is the time of the last call of busy, and worked is its result.
 	asked  time.Time
 	worked time.Duration
 }
@@ -53,13 +54,13 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		want, besideCalibration int64
 	}{
 		// Tests begin until they use more than spareShare of the processors, which takes 31 of them.
-		"tests that mostly wait": {machine{share: 0.03}, 0, 31, 31},
+		"tests that mostly wait": {machine: machine{share: 0.03}, want: 31, besideCalibration: 31},
 		// The load is measured twice in five seconds. Beside the calibration, the two fixed places are not used.
-		"tests that start slowly": {machine{share: 0.03}, 32 * time.Second, 4, 2},
+		"tests that start slowly": {machine: machine{share: 0.03}, start: 32 * time.Second, want: 4, besideCalibration: 2},
 		// One test uses up the spare time.
-		"tests that compute": {machine{share: 0.9}, 0, 2, 1},
+		"tests that compute": {machine: machine{share: 0.9}, want: 2, besideCalibration: 1},
 		// Two thirds of the memory for twelve tests are reserved.
-		"tests that need memory": {machine{memory: memoryPerTest}, 0, 4, 4},
+		"tests that need memory": {machine: machine{memory: memoryPerTest}, want: 4, besideCalibration: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, calibrating := range []bool{false, true} {

@@ -129,36 +129,40 @@ func TestTheDrawnTestsBetweenTheRulesBecomeRarer(t *testing.T) {
 }
 
 func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
-	note := "the budget was too short for 2 rules: " + rules.All[0].Name + " " + rules.All[1].Name
-	for isOver, want := range map[bool]string{true: note, false: ""} {
-		t.Run(fmt.Sprintf("isOver=%v", isOver), func(t *testing.T) {
+	for _, c := range []struct {
+		isOver   bool
+		wantNote string
+	}{
+		{isOver: true, wantNote: "the budget was too short for 2 rules: " + rules.All[0].Name + " " + rules.All[1].Name},
+		{isOver: false, wantNote: ""},
+	} {
+		t.Run(fmt.Sprintf("isOver=%v", c.isOver), func(t *testing.T) {
 			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
 			of.OnlyRules = rules.All[:2]
 			var out strings.Builder
 			s := newSearchOf(Options{Parallel: 1, Out: &out}, of)
 			budget, expire := context.WithCancel(t.Context())
-			if isOver {
+			defer expire()
+			if c.isOver {
 				of.Budget = 0
 				expire()
 			}
 			s.driver.rules.EndCalibration(true, true)
 			s.estimateRules()
 			d := withoutCluster(t, s)
-			err := d.run(t.Context(), budget, d.phases()...)
-			expire()
-			if err != nil {
+			if err := d.run(t.Context(), budget, d.phases()...); err != nil {
 				t.Fatal(err)
 			}
 			s.conclusion().noteRulesLeft()
-			if got := strings.Join(s.ledger.result.Notes, ""); got != want {
-				t.Errorf("the notes are %q, want %q", got, want)
+			if got := strings.Join(s.ledger.result.Notes, ""); got != c.wantNote {
+				t.Errorf("the notes are %q, want %q", got, c.wantNote)
 			}
 			estimate := strings.Join(strings.Fields(out.String()), " ")
 			if !strings.Contains(estimate, "will take about") {
 				t.Errorf("the estimate is %q, want a time in it", estimate)
 			}
-			if strings.Contains(estimate, "the budget may end") != isOver {
-				t.Errorf("the estimate is %q, want a warning about the budget: %t", estimate, isOver)
+			if strings.Contains(estimate, "the budget may end") != c.isOver {
+				t.Errorf("the estimate is %q, want a warning about the budget: %t", estimate, c.isOver)
 			}
 		})
 	}

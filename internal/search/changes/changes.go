@@ -110,9 +110,14 @@ func (s *Set) addCheckout(ctx context.Context, checkout, base string) (start wor
 		s.problems = append(s.problems, "only uncommitted changes count, because "+start.Doubt+
 			": fetch more history, or pass --base")
 	}
-	oldTexts, err := workcopy.GoFilesBefore(ctx, checkout, start.Commit)
+	return start, s.addChangedFiles(ctx, checkout, start.Commit)
+}
+
+// addChangedFiles adds the files of a checkout whose code differs from that in a commit.
+func (s *Set) addChangedFiles(ctx context.Context, checkout, commit string) error {
+	oldTexts, err := workcopy.GoFilesBefore(ctx, checkout, commit)
 	if err != nil {
-		return start, err
+		return err
 	}
 	var changed []*file
 	var before, after []string
@@ -127,7 +132,7 @@ func (s *Set) addCheckout(ctx context.Context, checkout, base string) (start wor
 	}
 	hunks, err := workcopy.Diff(ctx, before, after)
 	if err != nil {
-		return start, err
+		return err
 	}
 	for i, f := range changed {
 		f.hunks = hunks[i]
@@ -136,7 +141,7 @@ func (s *Set) addCheckout(ctx context.Context, checkout, base string) (start wor
 			s.files = append(s.files, f)
 		}
 	}
-	return start, nil
+	return nil
 }
 
 // fileAt returns a file as it was compiled, or else as it is now. It returns nil for a file that nobody expects to run,

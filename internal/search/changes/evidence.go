@@ -55,6 +55,7 @@ func (f *file) isFrame(output string, number int) bool {
 }
 
 var (
+	// literal matches a string in double quotes, and captures its text.
 	literal = lazy.Compile(`"((?:[^"\\]|\\.)*)"`)
 	// variable matches the parts of a format that look different in the output.
 	variable = lazy.Compile(`%[^a-zA-Z]*[a-zA-Z]|\\.`)

@@ -58,7 +58,9 @@ func (f *file) addTo(result *reports.ChangedCode, marks []byte) {
 			return len(line.positions) > 0 && !m.isInHead(line.positions[0])
 		})
 		m.addLines(result, added)
-		if hunk.To > 0 && (len(added) == 0 || m.losesStatements(hunk)) {
+		removesCode := len(added) == 0 || m.losesStatements(hunk)
+		// A hunk that ends at 0 is above the package clause, where there is no code to remove.
+		if removesCode && hunk.To > 0 {
 			m.addRemoval(result, hunk)
 		}
 	}
@@ -146,6 +148,7 @@ func (m *measuredFile) losesStatements(hunk workcopy.Hunk) bool {
 // continuedLine matches a line of [codeLines] that only closes brackets, or whose statement goes on in the next line.
 var continuedLine = lazy.Compile(`^[\s)}\]]*$|( [,(.*/<>]|[^+]\+|[^-]-|&&|\|\||=) $`)
 
+// countStatements estimates the number of statements in some lines of [codeLines], by counting those that end one.
 func countStatements(lines []string) int {
 	return len(lists.Filter(lines, func(line string) bool { return !continuedLine.MatchString(line) }))
 }
@@ -160,6 +163,7 @@ func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hun
 	}
 	span, function, found := m.layout.SpansAt(gap)
 	if branchStart.MatchString(hunk.Removed[0]) {
+		// Reaching the code above a removed branch says nothing about it, so only the entry of the function counts.
 		span = function
 	}
 	var state reports.LineState
