@@ -56,7 +56,9 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		// Tests begin until they use more than spareShare of the processors, which takes 31 of them.
 		"tests that mostly wait": {machine: machine{share: 0.03}, want: 31, besideCalibration: 31},
 		// The load is measured twice in five seconds. Beside the calibration, the two fixed places are not used.
-		"tests that start slowly": {machine: machine{share: 0.03}, start: 32 * time.Second, want: 4, besideCalibration: 2},
+		"tests that start slowly": {
+			machine: machine{share: 0.03}, start: 32 * time.Second, want: 4, besideCalibration: 2,
+		},
 		// One test uses up the spare time.
 		"tests that compute": {machine: machine{share: 0.9}, want: 2, besideCalibration: 1},
 		// Two thirds of the memory for twelve tests are reserved.

@@ -104,6 +104,7 @@ func isolateGit(t *testing.T) {
 	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("GITHUB_BASE_REF", "")
+	t.Setenv("CI_MERGE_REQUEST_DIFF_BASE_SHA", "")
 }
 
 // changesAfter runs a script in the module, and describes the changes of a program that has the module's top files.
