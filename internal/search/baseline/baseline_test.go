@@ -42,7 +42,11 @@ func TestEqualProgramsSeldomGiveANewFinding(t *testing.T) {
 }
 
 func TestAWorkingCopyThatFailsFarMoreOftenGivesANewFinding(t *testing.T) {
-	for _, c := range []struct{ inCopy, inRelease float64 }{{1, 0}, {0.3, 0}, {0.8, 0.05}} {
+	for _, c := range []struct{ inCopy, inRelease float64 }{
+		{inCopy: 1, inRelease: 0},
+		{inCopy: 0.3, inRelease: 0},
+		{inCopy: 0.8, inRelease: 0.05},
+	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			if share := shareOfNew(c.inCopy, c.inRelease); share < 0.9 {
 				t.Errorf("the probabilities %+v are told apart in %v of the comparisons, want at least 0.9", c, share)

@@ -62,23 +62,34 @@ func Shared(test Test, failed, passed *Tests) []evidence.SharedEvent {
 	// An event that nearly all failed tests have precedes one that only most of them have, whatever their scores are.
 	candidates = append(lists.Filter(candidates, candidate.separates),
 		lists.Filter(candidates, candidate.separatesPartly)...)
-	var shared []evidence.SharedEvent
+	return chooseShown(mergeSame(candidates, failed, passed))
+}
+
+// mergeSame returns one event for each set of candidates that tell of the same thing, in the order of the candidates.
+// It overwrites the slice of candidates.
+func mergeSame(candidates []candidate, failed, passed *Tests) (shared []evidence.SharedEvent) {
 	for len(candidates) > 0 {
 		best := candidates[0]
 		isSame := func(c candidate) bool { return best.isSameAs(c, failed, passed) }
 		shared = append(shared, merge(lists.Filter(candidates, isSame)))
 		candidates = slices.DeleteFunc(candidates, isSame)
 	}
+	return shared
+}
+
+// chooseShown returns at most maxShown of the events, which are sorted with the best one first.
+func chooseShown(ranked []evidence.SharedEvent) []evidence.SharedEvent {
 	// An event that is much more common in the passed tests than the best event is dropped.
-	shared = lists.Filter(shared, func(e evidence.SharedEvent) bool {
-		return e.Passed.Fraction() <= shared[0].Passed.Fraction()+maxExcess
+	shown := lists.Filter(ranked, func(e evidence.SharedEvent) bool {
+		return e.Passed.Fraction() <= ranked[0].Passed.Fraction()+maxExcess
 	})
-	// A procedure logs many lines, which must leave room for the event that says in plain words what it is.
+	// Log lines could take all places, although an event of the timeline is easier to understand. In that case the best
+	// event of the timeline gets the last place.
 	isOfTimeline := func(e evidence.SharedEvent) bool { return e.Kind != "" }
-	if first := slices.IndexFunc(shared, isOfTimeline); first >= maxShown {
-		shared[maxShown-1] = shared[first]
+	if first := slices.IndexFunc(shown, isOfTimeline); first >= maxShown {
+		shown[maxShown-1] = shown[first]
 	}
-	return shared[:min(len(shared), maxShown)]
+	return shown[:min(len(shown), maxShown)]
 }
 
 // lastOfEachKind returns one event of each kind: the last one on the given node, or the last one on any node if that

@@ -34,23 +34,25 @@ func line(text, node string, second time.Duration) Event {
 }
 
 func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
+	share := func(with, of int) evidence.Share { return evidence.Share{With: with, Of: of} }
 	for name, c := range map[string]struct {
-		failedWith, failed, passedWith, passed int
-		isShown                                bool
+		// failed and passed say how many of these tests have the event.
+		failed, passed evidence.Share
+		isShown        bool
 	}{
-		"it separates":                   {42, 42, 6, 106, true},
-		"just enough tests":              {4, 4, 0, 8, true},
-		"too few have failed":            {3, 3, 0, 100, false},
-		"too few have passed":            {40, 40, 0, 7, false},
-		"most failures lack it":          {20, 42, 0, 106, false},
-		"many lack it, but it is rare":   {25, 42, 4, 106, true},
-		"many lack it, and it is common": {25, 42, 20, 106, false},
-		"most others have it too":        {42, 42, 80, 106, false},
-		"chance explains the counts":     {4, 4, 4, 10, false},
+		"it separates":                   {failed: share(42, 42), passed: share(6, 106), isShown: true},
+		"just enough tests":              {failed: share(4, 4), passed: share(0, 8), isShown: true},
+		"too few have failed":            {failed: share(3, 3), passed: share(0, 100)},
+		"too few have passed":            {failed: share(40, 40), passed: share(0, 7)},
+		"most failures lack it":          {failed: share(20, 42), passed: share(0, 106)},
+		"many lack it, but it is rare":   {failed: share(25, 42), passed: share(4, 106), isShown: true},
+		"many lack it, and it is common": {failed: share(25, 42), passed: share(20, 106)},
+		"most others have it too":        {failed: share(42, 42), passed: share(80, 106)},
+		"chance explains the counts":     {failed: share(4, 4), passed: share(4, 10)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failed := tests(c.failed, map[string]int{"x": c.failedWith})
-			passed := tests(c.passed, map[string]int{"x": c.passedWith})
+			failed := tests(c.failed.Of, map[string]int{"x": c.failed.With})
+			passed := tests(c.passed.Of, map[string]int{"x": c.passed.With})
 			if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {
 				t.Errorf("the shared events are %v, want the event shown: %t", got, c.isShown)
 			}
@@ -148,10 +150,10 @@ func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) 
 		passedWithA, passedWithB int
 		want                     result
 	}{
-		"far worse":            {5, 50, result{shown: 1, isDecisive: true}},
-		"as good and rare":     {5, 6, result{shown: 2, isDecisive: true}},
-		"somewhat worse":       {30, 50, result{shown: 2, isDecisive: true}},
-		"as good and frequent": {35, 40, result{shown: 2, isDecisive: false}},
+		"far worse":            {passedWithA: 5, passedWithB: 50, want: result{shown: 1, isDecisive: true}},
+		"as good and rare":     {passedWithA: 5, passedWithB: 6, want: result{shown: 2, isDecisive: true}},
+		"somewhat worse":       {passedWithA: 30, passedWithB: 50, want: result{shown: 2, isDecisive: true}},
+		"as good and frequent": {passedWithA: 35, passedWithB: 40, want: result{shown: 2, isDecisive: false}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			shared := Shared(test, failed, tests(100, map[string]int{"a": c.passedWithA, "b": c.passedWithB}))

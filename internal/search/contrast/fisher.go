@@ -10,6 +10,7 @@ import (
 // would have at least its share by accident, if the groups did not differ.
 func Fisher(first, second evidence.Share) (p float64) {
 	all, with := first.Of+second.Of, first.With+second.With
+	// Each term is the probability that exactly k of the tests with the event fall into the first group.
 	for k := first.With; k <= min(with, first.Of); k++ {
 		p += math.Exp(logChoose(first.Of, k) + logChoose(second.Of, with-k) - logChoose(all, with))
 	}

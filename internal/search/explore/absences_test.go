@@ -22,9 +22,7 @@ func withAbsences() System {
 func TestAnAbsentNodeMissesDeletesUnderFrequentSnapshots(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, test := range drawn(withAbsences(), Test{}) {
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
-			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
-		}
+		checkValid(t, test, test.TimeLimit+test.Overtime)
 		if test.Settings[0] != "snapshot=1" || !test.Deletes || test.Nodes < 3 || test.Keys < 32 {
 			t.Fatalf("got %+v, want snapshot=1, deletes, at least 3 nodes and at least 32 keys", test)
 		}

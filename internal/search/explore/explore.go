@@ -206,27 +206,19 @@ func draw(seed uint64, system System, fixed Test) Test {
 	t.ExtraClients = system.ExtraClients && newDice(seed, extraClientsStream).chance(extraClientsOdds)
 	groupDice := newDice(seed, groupsStream)
 	groups := t.drawGroups(groupDice, &system)
-	if len(groups.Names) > 1 {
+	hasSeveralGroups := len(groups.Names) > 1
+	if hasSeveralGroups {
 		// A system can confuse its groups only if several of them are busy.
 		t.Keys = cmp.Or(fixed.Keys, max(t.Keys, 2))
 	}
 
 	f := newFaults(d, &system, election, &t)
-	// One of each two consecutive seeds gets rounds, and the other one lanes.
-	isTurnOfRounds := inTurn(seed, []bool{false, true})
-	mayChooseFaults := len(t.Nemesis) == 0 && !f.corrupts
-	switch {
-	case mayChooseFaults && f.drawBacklog(&t, fixed, seed):
+	if f.mayChooseFaults() && f.drawBacklog(&t, fixed, seed) {
 		// The absence of one node is the only fault of such a test.
 		return t
-	case mayChooseFaults && system.WantsAbsences && f.drawAbsences(&t, fixed, seed):
-		// drawAbsences has drawn the rounds of the test.
-	case mayChooseFaults && system.AwaitsRecovery && isTurnOfRounds:
-		f.drawRounds(&t, fixed, seed)
-	default:
-		f.drawLanes(&t, fixed, seed)
 	}
-	if len(groups.Names) <= 1 {
+	f.drawSchedule(&t, fixed, seed)
+	if !hasSeveralGroups {
 		f.addEmergency(&t, fixed, seed)
 		f.changeOneOfThree(&t, fixed, seed)
 		f.addJoins(&t, seed)
@@ -235,10 +227,33 @@ func draw(seed uint64, system System, fixed Test) Test {
 	if system.Probes {
 		t.ProbeFaults = f.drawProbeFaults(seed)
 	}
-	if len(groups.Names) > 1 && !system.Leaderless {
+	if hasSeveralGroups && !system.Leaderless {
 		aimAtGroups(groupDice, t.Schedule.Steps, groups)
 	}
 	return t
+}
+
+// mayChooseFaults reports whether the faults of the test are still open: the user has named none, and the test is not
+// one of those that have only corruptions.
+func (f *faults) mayChooseFaults() bool { return len(f.named) == 0 && !f.corrupts }
+
+// drawSchedule gives a test its main faults: absences if the system asks for them and allows them, and otherwise rounds
+// or lanes.
+func (f *faults) drawSchedule(t *Test, fixed Test, seed uint64) {
+	if !f.mayChooseFaults() {
+		f.drawLanes(t, fixed, seed)
+		return
+	}
+	if f.system.WantsAbsences && f.drawAbsences(t, fixed, seed) {
+		return
+	}
+	// One of each two consecutive seeds gets rounds, and the other one lanes.
+	isTurnOfRounds := inTurn(seed, []bool{false, true})
+	if f.system.AwaitsRecovery && isTurnOfRounds {
+		f.drawRounds(t, fixed, seed)
+	} else {
+		f.drawLanes(t, fixed, seed)
+	}
 }
 
 // mainDice returns the dice from which a test draws everything that has no random stream of its own.
@@ -329,8 +344,9 @@ func (t *Test) normalizeSchedule() {
 	t.Schedule = t.Schedule.Expand(schedule.Circumstances{})
 }
 
-// inTurn returns each choice once for as many consecutive seeds, so that a short search misses none. The order changes
-// after every len(choices) seeds, because a shard takes only every nth seed.
+// inTurn returns the choice of a seed, or the zero value if there are no choices. The seeds form blocks in which each
+// choice occurs once, so that a short search misses none. With three choices, the seeds 0 to 2 are a block, and so are
+// 3 to 5. Each block draws its own order, because otherwise one of three shards would always get the same choice.
 func inTurn[T any](seed uint64, choices []T) (choice T) {
 	n := uint64(len(choices))
 	if n == 0 {

@@ -31,15 +31,32 @@ func drawn(system System, fixed Test) (tests []Test) {
 	return tests
 }
 
-func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
-	seen := make(map[string]bool)
+// checkValid stops t unless the schedule of a test is valid for its nodes and for the given time limit.
+func checkValid(t *testing.T, test Test, limit time.Duration) {
+	t.Helper()
+	if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
+		t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
+	}
+}
+
+func TestDrawnTestsAreValidAndHaveOnlyFaultsThatACorrectSystemSurvives(t *testing.T) {
 	for _, test := range drawn(described, Test{}) {
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
-			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
-		}
+		checkValid(t, test, test.TimeLimit)
 		if len(test.Schedule.Steps) == 0 {
 			t.Errorf("seed %d has no faults, want some", test.Schedule.Seed)
 		}
+		for _, step := range test.Schedule.Steps {
+			about := templateOf(step).about
+			if about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
+				t.Fatalf("seed %d: got %+v, want only steps that a correct system survives", test.Schedule.Seed, step)
+			}
+		}
+	}
+}
+
+func TestDrawnTestsDiffer(t *testing.T) {
+	seen := make(map[string]bool)
+	for _, test := range drawn(described, Test{}) {
 		for _, feature := range []string{
 			fmt.Sprint(test.Nodes, " nodes"), test.Workload, test.KeyDistribution, test.Settings[0],
 			fmt.Sprint("megabytes ", test.ValueSize > 1<<20), fmt.Sprint("idle ", test.Idle > 0),
@@ -48,10 +65,6 @@ func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
 			seen[feature] = true
 		}
 		for _, step := range test.Schedule.Steps {
-			fault := builtIn(step.Fault)
-			if about := fault.About(); about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
-				t.Fatalf("seed %d: got %+v, want only steps that a correct system survives", test.Schedule.Seed, step)
-			}
 			seen[step.Fault] = true
 			seen[step.Entry] = true
 			seen["short"] = seen["short"] || step.Duration < 10*time.Millisecond
@@ -93,17 +106,19 @@ func TestAnyTimeLimitGivesAValidSchedule(t *testing.T) {
 	for _, limit := range []time.Duration{time.Millisecond, 50 * time.Millisecond, 2 * time.Minute, time.Hour} {
 		t.Run(limit.String(), func(t *testing.T) {
 			for seed := range uint64(3) {
-				test := Draw(seed, described, Test{TimeLimit: limit})
-				steps := test.Schedule.Steps
-				if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
-					t.Errorf("%s, seed %d: %v", limit, seed, err)
-				}
-				if limit == 2*time.Minute && steps[len(steps)-1].At < limit*2/3 {
-					t.Errorf("seed %d: the last fault begins at %s, want it in the last third of %s",
-						seed, steps[len(steps)-1].At, limit)
-				}
+				checkValid(t, Draw(seed, described, Test{TimeLimit: limit}), limit)
 			}
 		})
+	}
+}
+
+func TestTheFaultsOfALongTestReachItsLastThird(t *testing.T) {
+	const limit = 2 * time.Minute
+	for seed := range uint64(3) {
+		steps := Draw(seed, described, Test{TimeLimit: limit}).Schedule.Steps
+		if last := steps[len(steps)-1]; last.At < limit*2/3 {
+			t.Errorf("seed %d: the last fault begins at %s, want it in the last third of %s", seed, last.At, limit)
+		}
 	}
 }
 
@@ -119,9 +134,7 @@ func TestFixedValuesStay(t *testing.T) {
 		if test.Nodes != 4 || test.Workload != "queue" || test.Rate != 7 || test.TimeLimit != 3*time.Second {
 			t.Fatalf("got %+v, want the values of %+v", test, fixed)
 		}
-		if err := test.Schedule.Validate(NodeNames(4), test.TimeLimit); err != nil {
-			t.Fatal(err)
-		}
+		checkValid(t, test, test.TimeLimit)
 		for _, step := range test.Schedule.Steps {
 			if !slices.Contains(schedule.FaultsIn("pause"), step.Fault) && step.Entry != "idle-election" {
 				t.Fatalf("got the step %+v, want only the faults %q", step, fixed.Nemesis)
@@ -155,9 +168,7 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 	seen := make(map[string]int)
 	system.Checksums = true
 	for _, test := range drawn(system, Test{}) {
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
-			t.Fatal(err)
-		}
+		checkValid(t, test, test.TimeLimit)
 		corrupts := func(s schedule.Step) bool { return s.Fault == "file" || s.Params["kind"] == "garble" }
 		for _, step := range test.Schedule.Steps {
 			if first := test.Schedule.Steps[0]; corrupts(step) != corrupts(first) {
@@ -174,6 +185,31 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 	}
 }
 
+// checkLastingFault returns the fault of a test that outlasts its time limit, if it has one. It checks that exactly
+// such a test has an overtime above serveWithin, and that the fault leaves a quorum.
+func checkLastingFault(t *testing.T, test Test, serveWithin time.Duration) (fault schedule.Planned, has bool) {
+	t.Helper()
+	seed := test.Schedule.Seed
+	i := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
+	has = i >= 0
+	if want := test.Overtime > serveWithin; has != want {
+		t.Fatalf("seed %d has an overtime of %s, and a step lasts into it: %t, want %t", seed, test.Overtime, has, want)
+	}
+	if !has {
+		return fault, false
+	}
+	nodes := NodeNames(test.Nodes)
+	// Plan counts the steps from 1.
+	fault, err := test.Schedule.Plan(i+1, schedule.View{Nodes: nodes, Leader: "n2"})
+	if err != nil {
+		t.Fatalf("seed %d: %v", seed, err)
+	}
+	if !schedule.MajorityWorks(nodes, []schedule.Planned{fault}) {
+		t.Fatalf("seed %d: %s leaves no quorum, want one", seed, fault)
+	}
+	return fault, true
+}
+
 func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.T) {
 	for _, anyQuorum := range []bool{false, true} {
 		t.Run(fmt.Sprintf("anyQuorum=%v", anyQuorum), func(t *testing.T) {
@@ -182,27 +218,11 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 			system.AnyQuorum = anyQuorum
 			seen := make(map[string]bool)
 			for _, test := range drawn(system, Test{}) {
-				if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
-					t.Fatal(err)
+				checkValid(t, test, test.TimeLimit+test.Overtime)
+				if fault, has := checkLastingFault(t, test, system.ServeWithin); has {
+					seen[fault.Fault] = true
+					seen[fault.Params["kind"]] = true
 				}
-				at := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
-				if (at >= 0) != (test.Overtime > system.ServeWithin) {
-					t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it, want both or neither",
-						test.Schedule.Seed, test.Overtime, at+1)
-				}
-				if at < 0 {
-					continue
-				}
-				nodes := NodeNames(test.Nodes)
-				planned, err := test.Schedule.Plan(at+1, schedule.View{Nodes: nodes, Leader: "n2"})
-				if err != nil {
-					t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
-				}
-				if !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
-					t.Fatalf("seed %d: %s leaves no quorum, want one", test.Schedule.Seed, planned)
-				}
-				seen[planned.Fault] = true
-				seen[planned.Params["kind"]] = true
 			}
 			if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] {
 				t.Errorf("the lasting faults are %v, want kill, pause and isolate-leader among them", seen)

@@ -109,12 +109,13 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 // chooseNodes draws a number of nodes from least to most. It also sets f.groups to the faults of the first phase,
 // because these may need a larger cluster than the one that was drawn first.
 func (f *faults) chooseNodes(least, most int) int {
-	namesScenario := len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named)
-	if namesScenario {
+	isScenario := func(name string) bool { return slices.Contains(schedule.ScenarioNames(), name) }
+	if slices.ContainsFunc(f.named, isScenario) {
+		// A smaller cluster gets no scenario.
 		least = max(least, 3)
 	}
 	nodes := pick(f.dice, nodeChoices)
-	staysSmall := nodes < 3 && nodes >= least && len(f.named) == 0 && !f.corrupts
+	staysSmall := nodes < 3 && nodes >= least && f.mayChooseFaults()
 	if staysSmall {
 		// Few faults are possible in such a cluster, so almost any choice would enlarge it.
 		most = min(most, nodes)
@@ -167,18 +168,22 @@ func (f *faults) phase(isLast bool) []schedule.Step {
 		// A single lane keeps one step from restoring a file over the damage of another.
 		lanes = laneCounts{timed: 1}
 	}
-	for i := 0; i < lanes.timed+lanes.triggered && len(f.groups) > 0; i++ {
-		number := i + 1
+	if len(f.groups) == 0 {
+		return steps
+	}
+	// The lanes take their main groups in turn.
+	groupOf := func(lane int) group { return f.groups[lane%len(f.groups)] }
+	for i := range lanes.timed {
+		steps = append(steps, f.lane(i+1, groupOf(i), f.eventsUnder(steps))...)
+	}
+	for i := range lanes.triggered {
 		events := f.eventsUnder(steps)
-		if i >= lanes.timed {
-			if len(events) == 0 {
-				break
-			}
-			// The lane gets a new number, so that a step which waits for its event does not hold up the next phase.
-			f.triggeredLanes++
-			number = maxTimedLanes + f.triggeredLanes
+		if len(events) == 0 {
+			break
 		}
-		steps = append(steps, f.lane(number, f.groups[i%len(f.groups)], events)...)
+		// The lane gets a new number, so that a step which waits for its event does not hold up the next phase.
+		f.triggeredLanes++
+		steps = append(steps, f.lane(maxTimedLanes+f.triggeredLanes, groupOf(lanes.timed+i), events)...)
 	}
 	return steps
 }
@@ -192,27 +197,34 @@ func (f *faults) phaseScenarios(isLast bool, planned laneCounts) (steps []schedu
 	lanes = planned
 	for _, i := range f.Perm(len(f.scenarios)) {
 		scenario := f.scenarios[i]
-		isNamed := slices.Contains(f.named, scenario.Name)
 		if scenario.Last && !isLast {
 			continue
 		}
-		if !isNamed {
-			isDrawn := f.chance(odds{1, len(f.scenarios) * scenarioRarity})
-			isSecond := len(steps) > 0 && !scenario.Last
-			if !isDrawn || isSecond {
-				continue
-			}
+		if slices.Contains(f.named, scenario.Name) {
+			steps = append(steps, f.scenario(scenario.Name)...)
+			continue
+		}
+		// The chance is drawn even for a second scenario, because skipping it would change all later draws.
+		isDrawn := f.chance(odds{1, len(f.scenarios) * scenarioRarity})
+		isSecond := len(steps) > 0 && !scenario.Last
+		if !isDrawn || isSecond {
+			continue
 		}
 		own := f.scenario(scenario.Name)
 		steps = append(steps, own...)
-		if len(own) > 0 && !scenario.Last && !isNamed {
-			// More faults would disturb the scenario, so it gets a timed lane in only one of three cases, and a triggered
-			// lane in one of two.
-			lanes.timed = f.IntN(3) / 2
-			lanes.triggered = f.IntN(2)
+		if len(own) > 0 && !scenario.Last {
+			lanes = f.lanesBesideScenario()
 		}
 	}
 	return steps, lanes
+}
+
+// lanesBesideScenario draws the lanes of a phase that has a drawn scenario. They are few, because more faults would
+// disturb the scenario.
+func (f *faults) lanesBesideScenario() laneCounts {
+	timed := pick(f.dice, []int{0, 0, 1})
+	triggered := pick(f.dice, []int{0, 1})
+	return laneCounts{timed: timed, triggered: triggered}
 }
 
 // groupsFor returns the templates that need no more than most nodes, arranged by their groups and faults.
@@ -240,16 +252,8 @@ func (f *faults) chooseFaults(most int) (least int) {
 	groups := f.groupsFor(most)
 	f.groups = nil
 	for len(f.groups) == 0 && len(groups) > 0 {
-		for _, i := range f.Perm(len(groups)) {
-			isChosen := f.chance(faultGroupOdds)
-			if !isChosen && groups[i].isCommon() {
-				// A common group gets a second chance.
-				isChosen = f.chance(commonGroupOdds)
-			}
-			if isChosen {
-				f.groups = append(f.groups, some(f.dice, groups[i]))
-			}
-		}
+		// The draw is repeated until it has chosen a group.
+		f.groups = f.someGroups(groups)
 	}
 	if f.system.Covered != nil && len(groups) > 0 && f.chance(neglectedInPhaseOdds) {
 		f.groups = slices.Insert(f.groups, 0, group{f.neglected(slices.Concat(groups...))})
@@ -258,6 +262,21 @@ func (f *faults) chooseFaults(most int) (least int) {
 		least = max(least, slices.MinFunc(templates, func(a, b template) int { return a.Least - b.Least }).Least)
 	}
 	return least
+}
+
+// someGroups draws some of the groups in a random order, and some faults of each. It may return none.
+func (f *faults) someGroups(groups []group) (chosen []group) {
+	for _, i := range f.Perm(len(groups)) {
+		isChosen := f.chance(faultGroupOdds)
+		if !isChosen && groups[i].isCommon() {
+			// A common group gets a second chance.
+			isChosen = f.chance(commonGroupOdds)
+		}
+		if isChosen {
+			chosen = append(chosen, some(f.dice, groups[i]))
+		}
+	}
+	return chosen
 }
 
 // neglected returns the templates of a fault that has had less than its share of the search. It compares only a few

@@ -8,24 +8,43 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
-	single := System{Workloads: []string{"register", "lock"}}
-	system := single
-	system.MaxGroups = 8
-	system.Groups = func(count int, workload string) Groups {
-		return Groups{Names: NodeNames(count), Refused: count > 1 && workload == "lock", FixedMembers: count > 1}
+// withGroups returns a system that can have up to 8 Raft groups. With several groups it refuses the workload lock, and
+// cannot change its members.
+func withGroups() System {
+	return System{
+		Workloads: []string{"register", "lock"},
+		MaxGroups: 8,
+		Groups: func(count int, workload string) Groups {
+			return Groups{Names: NodeNames(count), Refused: count > 1 && workload == "lock", FixedMembers: count > 1}
+		},
 	}
+}
+
+func TestATestWithOneGroupIsTheSameAsForASystemWithoutGroups(t *testing.T) {
+	system := withGroups()
+	withoutGroups := System{Workloads: system.Workloads}
+	for seed := range uint64(100) {
+		got := Draw(seed, system, Test{})
+		if got.Groups != 0 {
+			continue
+		}
+		if want := Draw(seed, withoutGroups, Test{}); !reflect.DeepEqual(got, want) {
+			t.Errorf("seed %d: got %+v, want %+v", seed, got, want)
+		}
+	}
+}
+
+func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
+	system := withGroups()
 	counts := make(map[int]bool)
 	var aimed, busiest int
 	for seed := range uint64(300) {
 		test := Draw(seed, system, Test{})
 		counts[test.Groups] = true
 		if test.Groups == 0 {
-			if !reflect.DeepEqual(test, Draw(seed, single, Test{})) {
-				t.Errorf("seed %d has one group, want the same test as for a system without groups", seed)
-			}
 			continue
 		}
+		checkValid(t, test, test.TimeLimit)
 		if test.Groups > 8 || test.Workload == "lock" || test.Schedule.Needs(schedule.Removal) {
 			t.Errorf("seed %d: got %+v, want at most 8 groups, no locks and no removal", seed, test)
 		}
@@ -36,9 +55,6 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 			if step.Target == schedule.Busiest {
 				busiest++
 			}
-		}
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
-			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
 	if len(counts) < 5 {

@@ -121,9 +121,10 @@ func (l lifecycle) earlyPartition() []schedule.Step {
 // lateNodes starts one node long before the others, or long after them.
 func (l lifecycle) lateNodes() []schedule.Step {
 	late := []string{l.node}
-	// The length of the wait alternates between repetitions, and this pattern combines each order with both lengths.
-	startsFirst := l.repetition%4 == 0 || l.repetition%4 == 3
-	if startsFirst {
+	// Even repetitions have the fixed wait, and odd ones a drawn one. So the node starts first with the fixed wait, last
+	// with a drawn one, last with the fixed one, and first with a drawn one.
+	startsFirst := []bool{true, false, false, true}
+	if startsFirst[l.repetition%len(startsFirst)] {
 		late = schedule.Without(l.nodes, late)
 	}
 	return duringStart(schedule.Step{Duration: l.wait, Fault: faultspec.LateStart, Target: strings.Join(late, ",")})
@@ -133,7 +134,8 @@ func (l lifecycle) lateNodes() []schedule.Step {
 func (l lifecycle) crashAtFirstWrites() []schedule.Step {
 	// points is the number of writes or fsyncs at which the crash is tried.
 	const points = 8
-	// Even repetitions crash at a write and odd ones at an fsync, so each number is used twice.
+	// Even repetitions crash at a write and odd ones at an fsync, so the sequence is the first write, the first fsync,
+	// the second write, and so on.
 	number := strconv.Itoa(1 + l.repetition/2%points)
 	params := schedule.Params{"fsyncs": "0", "writes": number, "lost": "none"}
 	if l.repetition%2 == 1 {
@@ -166,7 +168,7 @@ func (l lifecycle) restartWithoutNames() []schedule.Step {
 }
 
 // emptyNode lets a node lose its data. Every second test takes a follower, because its leader still believes that it
-// has the log.
+// has the log. The others take the nodes in turn, so the targets are a follower, n1, a follower, n2, and so on.
 func (l lifecycle) emptyNode() []schedule.Step {
 	target := schedule.Follower
 	if l.repetition%2 == 1 {

@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -26,9 +27,7 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 			continue
 		}
 		seen[steps[i].Fault]++
-		if err := test.Schedule.Validate(NodeNames(3), test.TimeLimit+test.Overtime); err != nil {
-			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
-		}
+		checkValid(t, test, test.TimeLimit+test.Overtime)
 		overlapsPrevious := i > 0 && !steps[i].AfterRecovery
 		overlapsNext := i+1 < len(steps) && !steps[i+1].AfterRecovery
 		if overlapsPrevious || overlapsNext {
@@ -48,6 +47,25 @@ func TestTestsOfThreeNodesKeepTheirMembersIfTheNemesisCannotWait(t *testing.T) {
 	}
 }
 
+// checkJoins checks that a node is added only during a step that removes one, and promoted only during a step that adds
+// one.
+func checkJoins(t *testing.T, test Test) {
+	t.Helper()
+	enclosingFaults := map[string]string{"add": "remove", "promote": "add"}
+	steps := test.Schedule.Steps
+	for i, step := range steps {
+		if !isJoin(step) {
+			continue
+		}
+		want := enclosingFaults[step.Fault]
+		encloses := func(s schedule.Step) bool { return s.Fault == want && s.At+s.Duration > step.At }
+		// A step that waits for the recovery begins only after all earlier steps have ended.
+		if step.AfterRecovery || !slices.ContainsFunc(steps[:i], encloses) {
+			t.Fatalf("seed %d: step %d is %s, want it during a step of %s", test.Schedule.Seed, i+1, step.Fault, want)
+		}
+	}
+}
+
 func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 	for _, hasLearners := range []bool{true, false} {
 		t.Run(fmt.Sprintf("hasLearners=%v", hasLearners), func(t *testing.T) {
@@ -62,18 +80,12 @@ func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 			}
 			seen := make(map[string]bool)
 			for _, test := range drawn(system, Test{}) {
-				steps := test.Schedule.Steps
-				for i, step := range steps {
-					needed := map[string]string{"add": "remove", "promote": "add"}[step.Fault]
-					isActive := func(s schedule.Step) bool { return s.Fault == needed && s.At+s.Duration > step.At }
-					isDuringNeeded := !step.AfterRecovery && slices.ContainsFunc(steps[:i], isActive)
-					if isJoin(step) && !isDuringNeeded {
-						t.Fatalf("seed %d: step %d is %s, want it during a step of %s", test.Schedule.Seed, i+1, step.Fault, needed)
-					}
-					seen[step.Fault+step.Params["as"]] = true
+				checkJoins(t, test)
+				for _, step := range test.Schedule.Steps {
+					seen[strings.TrimSpace(step.Fault+" "+step.Params["as"])] = true
 				}
 			}
-			for name, want := range map[string]bool{"addvoter": true, "addlearner": hasLearners, "promote": hasLearners} {
+			for name, want := range map[string]bool{"add voter": true, "add learner": hasLearners, "promote": hasLearners} {
 				if seen[name] != want {
 					t.Errorf("some test has %s: %t, want %t", name, seen[name], want)
 				}

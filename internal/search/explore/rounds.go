@@ -120,7 +120,8 @@ func weighted(groups []group) []group {
 	return more
 }
 
-// templateAt returns the template for a position in a round.
+// templateAt draws the template for a position in a round, which is 0 for the first fault. Usually it draws a group,
+// then one of its faults, and then a template of that. The reasons for the exceptions are given with their odds.
 func (f *faults) templateAt(position int) template {
 	groups := f.groups
 	if position == 0 && f.chance(anyTemplateOdds) {
@@ -149,13 +150,8 @@ func (f *faults) round() (steps []schedule.Step) {
 	var at time.Duration
 	for lane := range pick(f.dice, faultsOfRound) {
 		c := f.vary(f.templateAt(lane), nil)
-		canAim := c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3
-		if sameNode && canAim {
-			aimed := c
-			aimed.Target = node
-			if f.isValid(aimed, nil) {
-				c = aimed
-			}
+		if sameNode {
+			c = f.aimedAt(node, c)
 		}
 		step := c.step()
 		step.At = at
@@ -170,6 +166,20 @@ func (f *faults) round() (steps []schedule.Step) {
 		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond
 	}
 	return steps
+}
+
+// aimedAt returns the template with the given node as its target. It returns the template as it is if that hits all
+// nodes, makes its node join again or needs more than three nodes, or if the new target is not valid.
+func (f *faults) aimedAt(node string, c template) template {
+	if c.Target == schedule.All || c.about.Effect.Rejoins || c.Least > 3 {
+		return c
+	}
+	aimed := c
+	aimed.Target = node
+	if !f.isValid(aimed, nil) {
+		return c
+	}
+	return aimed
 }
 
 // scenarioRound draws one of f.scenarios, which must not be empty, and returns the steps of one of its rounds. It

@@ -28,32 +28,53 @@ func withoutAdditions(steps []schedule.Step) []schedule.Step {
 	return steps
 }
 
-func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
-	system := described
-	seen := make(map[string]bool)
+// withRounds returns the drawn tests that have rounds, for a system whose nemesis can wait.
+func withRounds(system System) []Test {
 	system.AwaitsRecovery = true
-	tests := lists.Filter(drawn(system, Test{}), hasRounds)
+	return lists.Filter(drawn(system, Test{}), hasRounds)
+}
+
+// stepsOfRounds returns the steps that were drawn for the rounds of a test. It returns none for a test with an
+// emergency, because the nemesis postpones the rounds for that.
+func stepsOfRounds(test Test) []schedule.Step {
+	if slices.ContainsFunc(test.Schedule.Steps, schedule.Step.IsEmergency) {
+		return nil
+	}
+	return withoutAdditions(test.Schedule.Steps)
+}
+
+func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
+	tests := withRounds(described)
 	if len(tests) < 80 || len(tests) > 100 {
 		t.Errorf("%d of 200 tests have rounds, want 80 to 100", len(tests))
 	}
 	for _, test := range tests {
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
-			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
-		}
+		checkValid(t, test, test.TimeLimit)
 		if !test.ProbeEachNode {
 			t.Fatalf("seed %d does not probe each node, want that in every test with rounds", test.Schedule.Seed)
 		}
-		seen[fmt.Sprint(test.Nodes, " nodes")] = true
-		if slices.ContainsFunc(test.Schedule.Steps, schedule.Step.IsEmergency) {
-			// The nemesis postpones the rounds for an emergency.
-			continue
-		}
-		steps := withoutAdditions(test.Schedule.Steps)
-		for i, step := range steps[1:] {
-			before := steps[i]
+	}
+}
+
+func TestARoundBeginsAfterTheEndOfTheStepBeforeIt(t *testing.T) {
+	for _, test := range withRounds(described) {
+		steps := stepsOfRounds(test)
+		for i := 1; i < len(steps); i++ {
+			before, step := steps[i-1], steps[i]
 			if step.AfterRecovery && step.At < before.At+before.Duration {
 				t.Fatalf("seed %d: a round begins with %+v, want it after the end of %+v", test.Schedule.Seed, step, before)
 			}
+		}
+	}
+}
+
+func TestRoundsHaveSeveralSizesScenariosAndTwoFaultsOnOneNode(t *testing.T) {
+	seen := make(map[string]bool)
+	for _, test := range withRounds(described) {
+		seen[fmt.Sprint(test.Nodes, " nodes")] = true
+		steps := stepsOfRounds(test)
+		for i := 1; i < len(steps); i++ {
+			before, step := steps[i-1], steps[i]
 			seen[step.Entry] = true
 			if !step.AfterRecovery && step.Target == before.Target && step.Target != schedule.All {
 				seen[step.Fault+" of a node with a fault"] = true
@@ -86,12 +107,9 @@ func TestNoTestHasRoundsIfTheUserHasNamedTheFaults(t *testing.T) {
 // featuresOfRounds returns which of the steps that accompany a round the tests of a system have.
 func featuresOfRounds(t *testing.T, system System) string {
 	t.Helper()
-	system.AwaitsRecovery = true
 	seen := make(map[string]bool)
-	for _, test := range lists.Filter(drawn(system, Test{}), hasRounds) {
-		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
-			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
-		}
+	for _, test := range withRounds(system) {
+		checkValid(t, test, test.TimeLimit+test.Overtime)
 		for _, step := range lists.Filter(test.Schedule.Steps, func(s schedule.Step) bool { return s.Entry == "all" }) {
 			switch {
 			case step.Lane == racesLane:

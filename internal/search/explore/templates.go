@@ -83,39 +83,51 @@ var freeParams = []string{"direction", "clients", "lost", "up", "down"}
 // event happens, or a minority instead of one node. when is that event, or nil for a step that begins at a fixed time.
 // Changes that the fault or the system rejects are omitted.
 func (f *faults) vary(c template, when *schedule.Trigger) template {
-	try := func(changed template) {
-		if f.isValid(changed, when) {
-			c = changed
-		}
-	}
 	for _, param := range c.about.Params {
 		if !slices.Contains(freeParams, param.Name) || !f.chance(otherParameterOdds) {
 			continue
 		}
-		changed := c
-		changed.Params = map[string]string{}
-		maps.Copy(changed.Params, c.Params)
 		// A free parameter is a duration or a choice. The duration is drawn for a choice too, because skipping it would
 		// change all later draws.
-		changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String()
+		value := f.duration(f.election/16, 2*f.election).String()
 		if param.Kind == schedule.Choice {
-			changed.Params[param.Name] = pick(f.dice, param.Allowed)
+			value = pick(f.dice, param.Allowed)
 		}
-		try(changed)
+		if changed := c.withParam(param.Name, value); f.isValid(changed, when) {
+			c = changed
+		}
 	}
-
 	changed := c
+	changed.Target = f.drawTarget(c, when)
+	if f.isValid(changed, when) {
+		return changed
+	}
+	return c
+}
+
+// withParam returns a copy of the template in which a parameter has the given value.
+func (c template) withParam(name, value string) template {
+	params := make(map[string]string)
+	maps.Copy(params, c.Params)
+	params[name] = value
+	c.Params = params
+	return c
+}
+
+// drawTarget returns the target that [faults.vary] tries for a template, which is often the one that it has.
+func (f *faults) drawTarget(c template, when *schedule.Trigger) string {
 	singleNodeTargets := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}
 	switch {
 	case c.about.Effect.Rejoins || f.corrupts:
 		// The target stays, because several nodes that lose their data may have had the only copies.
+		return c.Target
 	case when != nil && c.Target != schedule.All && f.chance(atOriginOdds):
-		changed.Target = schedule.Origin
+		return schedule.Origin
 	case slices.Contains(singleNodeTargets, c.Target) && f.chance(atMinorityOdds):
-		changed.Target = schedule.Minority
+		return schedule.Minority
+	default:
+		return c.Target
 	}
-	try(changed)
-	return c
 }
 
 // isValid reports whether the fault and the system accept the step of a template.

@@ -115,8 +115,14 @@ func TestAStepThatLastsIntoTheOvertimeMovesWithTheTimeLimit(t *testing.T) {
 		{At: 4 * time.Second, Duration: 4 * time.Second}, {At: 8 * time.Second, Duration: 32 * time.Second},
 	}}
 	got := Until(c, 5*time.Second).Steps
-	if len(got) != 2 || got[0].At != 3*time.Second || got[0].Duration != 32*time.Second || got[1].Duration != time.Second {
-		t.Errorf("the steps are %+v, want one of 32 s at 3 s, and then one of 1 s", got)
+	want := []schedule.Step{
+		// The second step still begins 2 s before the limit, so it now comes first.
+		{At: 3 * time.Second, Duration: 32 * time.Second},
+		// The first step is cut off at the limit.
+		{At: 4 * time.Second, Duration: time.Second},
+	}
+	if !cmp.Equal(got, want) {
+		t.Errorf("the steps are %+v, want %+v", got, want)
 	}
 }
 
@@ -168,7 +174,7 @@ func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			trials := 0
-			// The error only ends the search after two trials.
+			// The error is not checked, because it only ends the search after two trials.
 			got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
 				trials++
 				if trials > 2 {
@@ -179,8 +185,12 @@ func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 			if len(got.Steps) != c.want {
 				t.Errorf("got %s after two trials, want %d faults", got, c.want)
 			}
-			if got, err := WithSuspects(t.Context(), large(), c.suspects, simulatedBug); err != nil || len(got.Steps) != 2 {
-				t.Errorf("got %s and the error %v, want 2 faults in the end", got, err)
+			smallest, err := WithSuspects(t.Context(), large(), c.suspects, simulatedBug)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(smallest.Steps) != 2 {
+				t.Errorf("got %s, want 2 faults in the end", smallest)
 			}
 		})
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -75,20 +74,33 @@ func newNames(named, remaining []string) map[string]string {
 // renamed returns the step with the new names of its nodes, and reports whether it is still valid for a cluster of the
 // given nodes. An item of a list is dropped if it has a node without a new name.
 func renamed(step schedule.Step, names map[string]string, nodes []string) (_ schedule.Step, possible bool) {
-	possible = true
-	rename := func(list string) string {
-		kept := lists.Filter(strings.Split(list, ","), func(item string) bool {
-			return !slices.ContainsFunc(nodeName.FindAllString(item, -1), func(node string) bool { return names[node] == "" })
-		})
-		possible = possible && len(kept) > 0
-		return nodeName.ReplaceAllStringFunc(strings.Join(kept, ","), func(node string) string { return names[node] })
+	if step.Target, possible = renamedList(step.Target, names); !possible {
+		return step, false
 	}
-	step.Target = rename(step.Target)
 	step.Params = maps.Clone(step.Params)
-	for _, name := range []string{"pairs", "chain"} {
-		if list, has := step.Params[name]; has {
-			step.Params[name] = rename(list)
+	for _, param := range []string{"pairs", "chain"} {
+		list, has := step.Params[param]
+		if !has {
+			continue
+		}
+		if step.Params[param], possible = renamedList(list, names); !possible {
+			return step, false
 		}
 	}
-	return step, possible && schedule.Schedule{Steps: []schedule.Step{step}}.Validate(nodes, 0) == nil
+	alone := schedule.Schedule{Steps: []schedule.Step{step}}
+	return step, alone.Validate(nodes, 0) == nil
+}
+
+// renamedList gives the nodes in a comma-separated list their new names, and drops the items that have a node without
+// one. It returns false if it has dropped all items. A text without nodes, such as "leader" or "", stays as it is.
+func renamedList(list string, names map[string]string) (_ string, ok bool) {
+	newName := func(node string) string { return names[node] }
+	lacksName := func(node string) bool { return names[node] == "" }
+	var kept []string
+	for _, item := range strings.Split(list, ",") {
+		if !slices.ContainsFunc(nodeName.FindAllString(item, -1), lacksName) {
+			kept = append(kept, nodeName.ReplaceAllStringFunc(item, newName))
+		}
+	}
+	return strings.Join(kept, ","), len(kept) > 0
 }

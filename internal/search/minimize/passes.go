@@ -21,7 +21,7 @@ type pass func(Case) []Case
 // finalPasses follow the passes that remove steps and time.
 var finalPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
 
-// withLessTime returns the case with less time.
+// withLessTime returns the case with earlier time limits, the earliest first.
 func withLessTime(c Case) (cases []Case) {
 	for _, part := range []float64{0.25, 0.5, 0.75, 0.9} {
 		limit := time.Duration(part * float64(c.TimeLimit)).Round(time.Millisecond)

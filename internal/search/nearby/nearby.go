@@ -6,7 +6,6 @@
 package nearby
 
 import (
-	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -103,27 +102,35 @@ func (t Test) hasOvertime() bool {
 	})
 }
 
-// addRound appends the steps of a test. Each time between two of their beginnings and ends gets a factor of its own, so
-// the steps keep their order, and the same ones overlap. The times after the time limit stay as long as they are.
-func (t *Test) addRound(original Test, factor func() float64) {
-	// moved maps each instant of the original to its time in the variant. The instants are collected first, and get
-	// their new times in increasing order.
-	moved := map[time.Duration]time.Duration{original.TimeLimit: 0}
-	for _, step := range original.Faults.Steps {
-		moved[step.At] = 0
-		moved[endOf(step)] = 0
+// stretchedTimes maps the time limit of a test, and each beginning and end of a step, to its time in a round that
+// begins at start. Each gap between two of these instants gets a factor of its own, so the steps keep their order, and
+// the same ones overlap. The gaps after the time limit stay as long as they are.
+func (t Test) stretchedTimes(start time.Duration, factor func() float64) map[time.Duration]time.Duration {
+	instants := []time.Duration{t.TimeLimit}
+	for _, step := range t.Faults.Steps {
+		instants = append(instants, step.At, endOf(step))
 	}
+	slices.Sort(instants)
+
+	moved := make(map[time.Duration]time.Duration)
 	var previous time.Duration
-	now := t.TimeLimit
-	for _, at := range slices.Sorted(maps.Keys(moved)) {
+	now := start
+	for _, at := range slices.Compact(instants) {
 		gap := at - previous
-		if at <= original.TimeLimit {
+		if at <= t.TimeLimit {
 			gap = scale(gap, factor())
 		}
 		now += gap
 		moved[at] = now
 		previous = at
 	}
+	return moved
+}
+
+// addRound appends the steps of the original after the time limit of t, at the times of [Test.stretchedTimes], and
+// moves the time limit to the end of that round.
+func (t *Test) addRound(original Test, factor func() float64) {
+	moved := original.stretchedTimes(t.TimeLimit, factor)
 	for _, step := range original.Faults.Steps {
 		if step.DuringStart {
 			// The times of such a step do not count from the start of the clients, so it does not move.

@@ -117,17 +117,21 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	sequels := s.sequelsOf(rule)
 	// The script injects its own faults, so this list only informs a reader of the plan.
 	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
-	reset := moves.Reset.Step()
-	partition := builtIn(reset.Fault)
-	canReset := s.Works(partition, partition.About().WithDefaults(reset.Params))
 	t = trial.Test{Role: trial.Drawn}
-	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, canReset)
+	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, s.canReset())
 	t.Faults.Script.May = sequels
 	t.Plan = plan
 	if err := t.Options().Validate(plan); err != nil {
 		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
 	}
 	return t, support
+}
+
+// canReset reports whether the fault of [moves.Reset] works on the system.
+func (s *Subject) canReset() bool {
+	reset := moves.Reset.Step()
+	fault := builtIn(reset.Fault)
+	return s.Works(fault, fault.About().WithDefaults(reset.Params))
 }
 
 // sequelsOf returns the names of the further rounds of a rule that the system and the cluster allow.
@@ -193,7 +197,8 @@ func LowThreshold(values []string) (best string) {
 		number, _ := strconv.ParseInt(value, 10, 64)
 		duration, _ := time.ParseDuration(value)
 		size := cmp.Or(number, int64(duration))
-		// A value below MinThreshold counts as twice as far away, because it hides the log.
+		// A value below MinThreshold counts as twice as far away, because a node would then hardly use its log. For
+		// example, 8 is preferred to 3.
 		distance := max(size-MinThreshold, 2*(MinThreshold-size))
 		if size > 0 && (best == "" || distance < bestDistance) {
 			best = value

@@ -80,16 +80,17 @@ func TestASearchShowsEachCaveatOfItsTestsOnce(t *testing.T) {
 
 func TestADoubtAboutTheSystemFileIsJudgedOnTheWholeSearch(t *testing.T) {
 	for _, c := range []struct {
-		feature         string
+		feature string
+		// worked and doubted count the tests in which the feature has worked, and those that doubt it.
 		worked, doubted int
 		want            rundir.Status
 	}{
-		{"cas", 1000, 1, rundir.StatusValid},
-		{"cas", 2, 1, rundir.StatusValid},
-		{"cas", 0, 1, rundir.StatusUnknown},
-		{"cas", 5, 20, rundir.StatusUnknown},
-		{rundir.NeedAnswerRules, 1000, 1, rundir.StatusValid},
-		{rundir.NeedAnswerRules, 1000, 20, rundir.StatusUnknown},
+		{feature: "cas", worked: 1000, doubted: 1, want: rundir.StatusValid},
+		{feature: "cas", worked: 2, doubted: 1, want: rundir.StatusValid},
+		{feature: "cas", worked: 0, doubted: 1, want: rundir.StatusUnknown},
+		{feature: "cas", worked: 5, doubted: 20, want: rundir.StatusUnknown},
+		{feature: rundir.NeedAnswerRules, worked: 1000, doubted: 1, want: rundir.StatusValid},
+		{feature: rundir.NeedAnswerRules, worked: 1000, doubted: 20, want: rundir.StatusUnknown},
 	} {
 		t.Run(fmt.Sprintf("feature=%v,worked=%v,doubted=%v", c.feature, c.worked, c.doubted), func(t *testing.T) {
 			var working, doubting Tally

@@ -46,19 +46,16 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 		tests int
 		want  rundir.Status
 	}{
-		{known.Outage, 5, rundir.StatusValid},
-		{known.Outage, 6, rundir.StatusUnknown},
-		{known.Any, 6, rundir.StatusUnknown},
-		{"stale-read", 10, rundir.StatusValid},
+		{kind: known.Outage, tests: 5, want: rundir.StatusValid},
+		{kind: known.Outage, tests: 6, want: rundir.StatusUnknown},
+		{kind: known.Any, tests: 6, want: rundir.StatusUnknown},
+		{kind: "stale-read", tests: 10, want: rundir.StatusValid},
 	} {
 		t.Run(fmt.Sprintf("kind=%v,tests=%v", c.kind, c.tests), func(t *testing.T) {
 			var worker, sum Tally
 			worker.Add(Passed, 10)
 			for i := range c.tests {
-				isKept := worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
-				if want := i == 0; isKept != want {
-					t.Errorf("test %d is kept: %t, want %t", i, isKept, want)
-				}
+				worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
 			}
 			var part reports.Exploration
 			worker.Conclude(&part)
@@ -66,9 +63,23 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 			if got := sum.Verdict(); got.Status != c.want {
 				t.Errorf("the verdict is %+v, want %s", got, c.want)
 			}
-			if got := part.Known[0].Report; got != "0" {
-				t.Errorf("the finding has the report of test %s, want test 0", got)
-			}
 		})
+	}
+}
+
+func TestOnlyTheFirstTestWithAKnownFindingIsKept(t *testing.T) {
+	var worker Tally
+	worker.Add(Passed, 2)
+	outage := func() []known.Count { return []known.Count{{Entry: known.Entry{Kind: known.Outage}, Count: 1}} }
+	if !worker.AddKnown(outage(), "first") {
+		t.Error("AddKnown() = false for the first test, want true")
+	}
+	if worker.AddKnown(outage(), "second") {
+		t.Error("AddKnown() = true for the second test, want false")
+	}
+	var part reports.Exploration
+	worker.Conclude(&part)
+	if got, want := part.Known[0].Report, "first"; got != want {
+		t.Errorf("the finding has the report %q, want %q", got, want)
 	}
 }

@@ -164,6 +164,8 @@ func (t *Tally) decide() Verdict {
 	tests := reports.Plural(t.Tests(), "test")
 	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })
 	doubt := t.doubt()
+	mostWereCutOff := 2*t.cutOffTests > t.Tests()
+	mostWereDecided := 2*t.decided() > t.Tests()
 	switch {
 	case t.counts[Violation] > 0:
 		return Verdict{rundir.StatusInvalid, fmt.Sprintf("A violation in %d of %s", t.counts[Violation], tests)}
@@ -176,10 +178,10 @@ func (t *Tally) decide() Verdict {
 		return t.obstacle
 	case doubt != "":
 		return Verdict{rundir.StatusUnknown, "The system file tests less than it says: " + doubt}
-	case 2*t.cutOffTests > t.Tests():
+	case mostWereCutOff:
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too little was tested: known findings cut off %d of %s",
 			t.cutOffTests, tests)}
-	case 2*t.decided() <= t.Tests():
+	case !mostWereDecided:
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", t.decided(), t.Tests())}
 	case t.counts[Passed] == 0:
 		return Verdict{rundir.StatusUnknown, "Too little was tested: no test with a fault was decided"}

@@ -52,11 +52,14 @@ func New(of *subject.Subject) *Source {
 		*line = reports.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
 		line.Why = of.WhyUntestable(rule)
 		if s.hasHabit(rule.Cell.Habit) {
+			// Some public bugs need the habit of their cell. The cell is copied, because the rule only points to it.
 			withHabit := *rule.Cell
 			withHabit.IsLikely = withHabit.IsLikelyWithHabit
 			rule.Cell = &withHabit
 		}
-		if line.Why == "" && i%of.Shards == of.Shard-1 {
+		// The shards are numbered from 1, and take the cells in turn.
+		isOfThisShard := i%of.Shards == of.Shard-1
+		if line.Why == "" && isOfThisShard {
 			c := &cell{Rule: rule, line: line}
 			s.cells = append(s.cells, c)
 			s.byName[rule.Name] = c

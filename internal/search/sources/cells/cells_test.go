@@ -53,6 +53,16 @@ func cellNamed(t *testing.T, s *Source, name string) *cell {
 	return c
 }
 
+// ruleNamed returns the rule that has the given name.
+func ruleNamed(t *testing.T, name string) rules.Rule {
+	t.Helper()
+	rule, isKnown := rules.Named(name)
+	if !isKnown {
+		t.Fatalf("there is no rule %s", name)
+	}
+	return rule
+}
+
 // playCells counts a test for each of the next cells of a search, and returns these cells.
 func playCells(s *Source, count int) (played []*cell) {
 	for range count {
@@ -114,6 +124,9 @@ func TestNoCellForwardsWritesAfterFollowersHaveRefusedThem(t *testing.T) {
 	s := withCells(true)
 	forwards := func(c *cell) bool { return c.Cell.Forwards }
 	i := slices.IndexFunc(s.cells, forwards)
+	if i < 0 {
+		t.Fatal("no cell forwards writes at the start, want some")
+	}
 	line := s.cells[i].line
 	others := len(s.cells) - len(lists.Filter(s.cells, forwards))
 	const why = "it needs followers that forward writes"
@@ -154,7 +167,14 @@ func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTheTableSaysWhyANodeThatKeepsNoDataIsNotRestarted(t *testing.T) {
+	s := withCells(false)
 	i := slices.IndexFunc(s.table, func(c reports.Interruption) bool { return c.By == "node-restart" })
+	if i < 0 {
+		t.Fatal("the table has no line for node-restart, want some")
+	}
 	if why := s.table[i].Why; !strings.Contains(why, "data") {
 		t.Errorf("a restart is left out because %q, want a reason that names `data`", why)
 	}
@@ -165,7 +185,7 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 	s.subject.System.Deletes = true
 	s.subject.System.Workloads = []string{"register", "list-append", "lock"}
 	s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"10000", "100", "20", "5"}}}
-	rule, _ := rules.Named("send-snapshot.sending.new-leader")
+	rule := ruleNamed(t, "send-snapshot.sending.new-leader")
 	var seen []string
 	for seed := range uint64(40) {
 		plan := s.cellTest(rule, seed, true).Plan
@@ -190,7 +210,7 @@ func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 	s.hadLargeEntries = true
 	s.subject.System.MaxValueSize = 1 << 20
 	s.subject.System.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
-	rule, _ := rules.Named("transfer.elected.new-leader")
+	rule := ruleNamed(t, "transfer.elected.new-leader")
 	large := 0
 	for seed := range uint64(40) {
 		plan := s.cellTest(rule, seed, true).Plan
@@ -212,7 +232,7 @@ func TestTheEntriesOfTheFirstShortCellExceedTheLimitOfAMessage(t *testing.T) {
 	s.subject.System.MaxValueSize = 1 << 20
 	s.subject.System.Workloads = []string{"register", "list-append"}
 	s.subject.System.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
-	rule, _ := rules.Named("transfer.elected.new-leader")
+	rule := ruleNamed(t, "transfer.elected.new-leader")
 	for seed := range uint64(20) {
 		s.hadLargeEntries = false
 		plan := s.cellTest(rule, seed, false).Plan
@@ -225,7 +245,7 @@ func TestTheEntriesOfTheFirstShortCellExceedTheLimitOfAMessage(t *testing.T) {
 
 func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 	s := withCells(true)
-	rule, _ := rules.Named("send-snapshot.sending.new-leader")
+	rule := ruleNamed(t, "send-snapshot.sending.new-leader")
 	isIn := func(options []stages.Option) func(string) bool {
 		return func(name string) bool {
 			return slices.ContainsFunc(options, func(o stages.Option) bool { return o.Name == name })
@@ -259,12 +279,15 @@ func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 func TestACellDrawsTheEntriesThatACompactionKeepsToSuitItsStage(t *testing.T) {
 	keep := explore.Setting{Name: "trailing-logs", Values: []string{"1000", "0", "2", "10"}}
 	for name, want := range map[string][]string{
-		"send-snapshot.sending.new-leader":   {"0", "2", "10"},
+		// A lagging node must need a snapshot.
+		"send-snapshot.sending.new-leader": {"0", "2", "10"},
+		// A compaction must remove entries from a short log.
 		"take-snapshot.compacted.new-leader": {"0", "2"},
-		"remove-member.appended.new-leader":  {"1000"},
+		// A lagging node must not get a snapshot.
+		"remove-member.appended.new-leader": {"1000"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rule, _ := rules.Named(name)
+			rule := ruleNamed(t, name)
 			rule.Snapshots = true
 			if got := thresholdsFor(rule, keep); !slices.Equal(got, want) {
 				t.Errorf("the values are %q, want %q", got, want)

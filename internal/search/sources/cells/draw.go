@@ -86,6 +86,8 @@ func withOptions(rule rules.Rule, options []stages.Option) rules.Rule {
 func (s *Source) drawDemands(rule rules.Rule, hasLargeEntries bool, random *rand.Rand) rules.Rule {
 	limitsKeptEntries := func(setting explore.Setting) bool { return keepSetting.MatchString(setting.Name) }
 	canKeepLog := rule.Cell.KeepsLog && slices.ContainsFunc(s.subject.System.Settings, limitsKeptEntries)
+	// A cell that needs the whole log gets frequent snapshots if a setting can make the nodes keep their entries anyway.
+	// Only then does [thresholdsFor] raise that setting.
 	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(random, snapshotsChance)
 	rule.Batches = oneIn(random, smallMessagesChance) || hasLargeEntries
 	// ScriptTest reads Timed only to choose a longer minimum for the election time. A cell gets that minimum if its
@@ -121,8 +123,9 @@ func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntri
 	revealing := lists.Filter(s.subject.System.Workloads, func(name string) bool {
 		return slices.Contains(nonIdempotentWorkloads, name)
 	})
-	// The number is drawn even for a test with large entries. Skipping it would change the test of a seed.
-	if len(revealing) > 0 && oneIn(random, nonIdempotentChance) && !hasLargeEntries {
+	// The chance is drawn even for a test with large entries. Skipping it would change the test of a seed.
+	isChosen := len(revealing) > 0 && oneIn(random, nonIdempotentChance)
+	if isChosen && !hasLargeEntries {
 		plan.Workload = revealing[random.IntN(len(revealing))]
 		return
 	}
@@ -178,8 +181,11 @@ func (s *Source) habitsOf(c *stages.Cell, seed uint64, isVaried bool) []string {
 	if !s.hasHabit(c.Habit) {
 		return drawn
 	}
+	if !isVaried {
+		return []string{c.Habit}
+	}
 	name, _, _ := strings.Cut(c.Habit, "=")
-	others := lists.Filter(drawn, func(habit string) bool { return isVaried && !strings.HasPrefix(habit, name+"=") })
+	others := lists.Filter(drawn, func(habit string) bool { return !strings.HasPrefix(habit, name+"=") })
 	return append(others, c.Habit)
 }
 

@@ -19,7 +19,9 @@ import (
 const (
 	// A test lasts at least minLength, so that it has several faults.
 	minLength = 5 * time.Second
-	// minCheckTimeout is the shortest timeout that a checker gets.
+	// The timeout of a checker is lowered to one part in checkShare of the remaining budget, but not below
+	// minCheckTimeout.
+	checkShare      = 8
 	minCheckTimeout = 10 * time.Second
 	// maxRejected is how many drawn plans in a row may be invalid. A plan is invalid if, for example, it has more nodes
 	// than the system file allows.
@@ -51,35 +53,62 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 	}
 	s.adaptToPosition(&system, seed)
 
-	shortest, longest := s.lengthBounds(overhead)
-	plan, faults := s.drawPlan(seed, system)
-	basicLength := min(max(basicElections*system.ElectionOf(seed), shortest), longest)
-	switch {
-	case s.isDue(basicAt):
-		plan, faults = s.subject.Basic(seed, system.Throughput, basicLength)
-	case s.isDue(groupsAt) && system.MaxGroups > 1 && !s.subject.Set[plankey.RaftGroups]:
-		plan, faults = s.basicWithGroups(seed, system.Throughput, basicLength)
-	case preload > 0:
-		system.Length = basicLength
-		plan, faults = s.drawWithPreload(seed, system, preload)
-	case plan.TimeLimit < shortest || plan.TimeLimit > longest:
-		// Draw the test again with a suitable length. A time limit can be drawn as 3/2 of system.Length, so that must not
-		// exceed 2/3 of the longest one.
-		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
-		plan, faults = s.drawPlan(seed, system)
-	}
+	plan, faults := s.drawForPosition(seed, system, preload, overhead)
 	s.scaleLimits(&plan, seed)
 	s.allowForPreload(&plan)
+	s.limitCheckTimeout(&plan)
 	s.subject.LowerSnapshots(&plan, librarySnapshots[s.subject.DrawnTests%uint64(len(librarySnapshots))])
-	if !s.subject.Set[plankey.CheckTimeout] {
-		// One history must not take the rest of the budget, or exceed it by much.
-		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheckTimeout, s.subject.Left()/8).Round(time.Second))
-	}
-	if len(faults.Steps) == 0 && plan.Schedule == "" && !s.subject.Described.Durable {
-		// The run draws the faults itself.
+	runDrawsFaults := len(faults.Steps) == 0 && plan.Schedule == ""
+	if runDrawsFaults && !s.subject.Described.Durable {
+		// The run must not draw a fault that the system does not claim to survive.
 		plan.Nemesis = s.subject.Survivable(plan.Nemesis)
 	}
 	return trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
+}
+
+// drawForPosition draws the kind of test that is due: a basic test, a basic test with several groups, a test with a
+// preload, or else an ordinary one.
+func (s *Source) drawForPosition(
+	seed uint64, system explore.System, preload harness.Bytes, overhead time.Duration,
+) (harness.Plan, schedule.Schedule) {
+	shortest, longest := s.lengthBounds(overhead)
+	basicLength := min(max(basicElections*system.ElectionOf(seed), shortest), longest)
+	mayChooseGroups := system.MaxGroups > 1 && !s.subject.Set[plankey.RaftGroups]
+	switch {
+	case s.isDue(basicAt):
+		return s.subject.Basic(seed, system.Throughput, basicLength)
+	case s.isDue(groupsAt) && mayChooseGroups:
+		return s.basicWithGroups(seed, system.Throughput, basicLength)
+	case preload > 0:
+		system.Length = basicLength
+		return s.drawWithPreload(seed, system, preload)
+	default:
+		return s.drawNearBounds(seed, system, shortest, longest)
+	}
+}
+
+// drawNearBounds draws an ordinary test. If its time limit is not between shortest and longest, it draws the test once
+// more with a length that is. The second time limit is drawn around that length, so it may still miss the bounds.
+func (s *Source) drawNearBounds(
+	seed uint64, system explore.System, shortest, longest time.Duration,
+) (harness.Plan, schedule.Schedule) {
+	plan, faults := s.drawPlan(seed, system)
+	if shortest <= plan.TimeLimit && plan.TimeLimit <= longest {
+		return plan, faults
+	}
+	// A time limit can be drawn as 3/2 of system.Length, so that should not exceed 2/3 of the longest one.
+	system.Length = max(shortest, min(plan.TimeLimit, 2*longest/3))
+	return s.drawPlan(seed, system)
+}
+
+// limitCheckTimeout keeps the check of one history from taking the rest of the budget, or from exceeding it by much. It
+// keeps a timeout that the user has set.
+func (s *Source) limitCheckTimeout(plan *harness.Plan) {
+	if s.subject.Set[plankey.CheckTimeout] {
+		return
+	}
+	limit := max(minCheckTimeout, s.subject.Left()/checkShare).Round(time.Second)
+	plan.CheckTimeout = min(plan.CheckTimeout, limit)
 }
 
 // lengthBounds returns the shortest and the longest time for which the clients of the next test should run. overhead is
@@ -87,7 +116,8 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 func (s *Source) lengthBounds(overhead time.Duration) (shortest, longest time.Duration) {
 	// The last tests end with the budget.
 	left := max(s.subject.Left()-overhead, minLength)
-	// Many short tests find more than a few long ones, but the overhead must stay below a quarter of the time.
+	// Many short tests find more than a few long ones, but each of them pays the overhead. So the clients run for at
+	// least 3.5 times the overhead, which is 7 seconds for an overhead of 2.
 	shortest = min(max(7*overhead/2, minLength), left)
 	// A test gets at most a quarter of the budget, unless that is too short for six elections.
 	longest = min(max(shortest, s.subject.Budget/4, 6*s.subject.System.Election), left)
@@ -99,29 +129,52 @@ func (s *Source) lengthBounds(overhead time.Duration) (shortest, longest time.Du
 func (s *Source) adaptToPosition(system *explore.System, seed uint64) {
 	system.Events = s.progress.Events()
 	system.Covered = s.progress.Faults()
-	isEarly := s.subject.DrawnTests <= earlyTests
-	if !isEarly && s.subject.Budget >= subject.MinBudgetForProbes {
-		// A short search has no time for a test in which a node misses a long backlog.
-		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
+	system.Throughput = s.nextThroughput(system, seed)
+	// A short search has no time for a test in which a node misses a long backlog.
+	if !s.isEarly() && s.subject.Budget >= subject.MinBudgetForProbes {
+		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput)
 	}
-	if system.WantsAbsences {
-		// The test derives its rate from the time of an election.
-		system.Throughput = cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
-	} else if s.subject.Timing.WallClock && s.subject.DrawnTests%subject.BasicEvery != busyAt {
-		quietRate := max(subject.MinQuietRate, quietOperations/system.ElectionOf(seed).Seconds())
-		system.Throughput = min(system.Throughput, quietRate)
-	}
-	groupsHadTheirShare := s.manyGroupsTook > time.Since(s.subject.Started)/manyGroupsShare
-	avoidsManyGroups := isEarly || groupsHadTheirShare
-	if !s.subject.Timing.WallClock && avoidsManyGroups {
+	if s.avoidsManyGroups() {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
-	system.Workloads = withMoreWatches(system.Workloads)
+	system.Workloads = s.nextWorkloads(system)
+}
+
+// isEarly reports whether the next test is one of the first earlyTests.
+func (s *Source) isEarly() bool { return s.subject.DrawnTests <= earlyTests }
+
+// nextThroughput returns the number of operations per second that the next test may use.
+func (s *Source) nextThroughput(system *explore.System, seed uint64) float64 {
+	isBusy := s.subject.DrawnTests%subject.BasicEvery == busyAt
+	switch {
+	case system.WantsAbsences:
+		// Such a test derives its rate from the time of an election, so this is only an upper bound.
+		return cmp.Or(s.subject.Timing.BacklogRate, system.Throughput)
+	case s.subject.Timing.WallClock && !isBusy:
+		quietRate := max(subject.MinQuietRate, quietOperations/system.ElectionOf(seed).Seconds())
+		return min(system.Throughput, quietRate)
+	default:
+		return system.Throughput
+	}
+}
+
+// avoidsManyGroups reports whether the next test is limited to fewGroups.
+func (s *Source) avoidsManyGroups() bool {
+	if s.subject.Timing.WallClock {
+		return false
+	}
+	hadTheirShare := s.manyGroupsTook > time.Since(s.subject.Started)/manyGroupsShare
+	return s.isEarly() || hadTheirShare
+}
+
+// nextWorkloads returns the workloads from which the next test draws. The first test with absences has watches if the
+// system does, because the scripts cause snapshots too, but never while a watch is open.
+func (s *Source) nextWorkloads(system *explore.System) []string {
 	hasFirstAbsences := system.WantsAbsences && s.subject.DrawnTests == s.subject.Timing.AbsencesAt[0]
 	if hasFirstAbsences && slices.Contains(system.Workloads, "watch") {
-		// The scripts have snapshots too, but never below an open watch.
-		system.Workloads = []string{"watch"}
+		return []string{"watch"}
 	}
+	return withMoreWatches(system.Workloads)
 }
 
 // withMoreWatches lists the workload watch several times among many others, because the others share most of their
@@ -151,8 +204,9 @@ func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, sch
 		return s.subject.Plan.Draw(seed, system, s.subject.Set.HasNamed)
 	}
 	plan, faults := s.drawOnly(powerFailure, seed, system)
-	// A file that a node writes only at its first start is durable after its first power failure. So that one hits all
-	// nodes, and loses pages, which leaves such a file empty on some nodes and full of zeros on others.
+	// Some files are written only at the first start of a node. Only its first power failure can show that such a file
+	// was not synced, because whatever survives that one is durable. So the first timed step hits all nodes. It loses
+	// pages, which leaves such a file empty on some nodes and full of zeros on others.
 	first := slices.IndexFunc(faults.Steps, func(step schedule.Step) bool { return step.When == nil })
 	if first >= 0 {
 		faults.Steps[first].Target = schedule.All
@@ -172,16 +226,21 @@ func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration
 	return plan, faults
 }
 
-// lowerSnapshotSettings gives a plan the values that make snapshots frequent. The plan must be a drawn one, which has
-// an entry for each setting of the system.
+// lowerSnapshotSettings replaces the values that were drawn for the settings of a plan with those that make snapshots
+// frequent.
 func (s *Source) lowerSnapshotSettings(plan *harness.Plan) {
 	for _, setting := range s.subject.System.Settings {
 		if setting.Low != "" {
-			drawn := slices.IndexFunc(plan.Settings, func(entry string) bool {
-				return strings.HasPrefix(entry, setting.Name+"=")
-			})
-			plan.Settings[drawn] = setting.Name + "=" + setting.Low
+			replaceValue(plan.Settings, setting.Name, setting.Low)
 		}
+	}
+}
+
+// replaceValue changes the first of the entries NAME=VALUE that has the given name. It does nothing if there is none.
+func replaceValue(entries []string, name, value string) {
+	prefix := name + "="
+	if i := slices.IndexFunc(entries, func(entry string) bool { return strings.HasPrefix(entry, prefix) }); i >= 0 {
+		entries[i] = prefix + value
 	}
 }
 
@@ -197,10 +256,7 @@ func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
 		return t, false
 	}
 	turn := s.subject.DrawnTests / every
-	kinds := uint64(len(rules.Random))
-	// Each script in rules.Random has more kinds of crashes than the one before. They take turns, because crashes can
-	// hide what partitions cause. If the system does not support a script, the one before it is tried.
-	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) {
+	for _, rule := range randomRulesAt(turn) {
 		// ScriptTest makes snapshots frequent if the rule says that it needs them, which it does in every second turn.
 		rule.Snapshots = turn%2 == 1
 		if t, support := s.subject.ScriptTest(rule, seed); support.Works {
@@ -209,6 +265,20 @@ func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
 		}
 	}
 	return t, false
+}
+
+// randomRulesAt returns the scripts with random moves in the order in which a turn tries them, until the system
+// supports one. Each script in [rules.Random] has more kinds of crashes than the one before. They take turns in being
+// tried first, because crashes can hide what partitions cause:
+//
+//	turns 0, 3, 6, ...: with power loss, with restarts, without crashes
+//	turns 1, 4, 7, ...: with restarts, without crashes
+//	turns 2, 5, 8, ...: without crashes
+func randomRulesAt(turn uint64) []rules.Rule {
+	mostCrashesFirst := slices.Clone(rules.Random)
+	slices.Reverse(mostCrashesFirst)
+	skipped := turn % uint64(len(mostCrashesFirst))
+	return mostCrashesFirst[skipped:]
 }
 
 // scaleLimits adapts the limits of a test in real time to the time of an election with its settings, because the longer

@@ -32,6 +32,7 @@ func newSource(plan harness.Plan, isDurable bool) *Source {
 }
 
 func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
+	// afterTest lets a source observe a test with the first preload, in which the given problems have occurred.
 	afterTest := func(problems ...rundir.Problem) func(*Source) {
 		return func(s *Source) {
 			o := subjecttest.Ran(t, "")
@@ -197,8 +198,11 @@ func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *tes
 			s := newSource(harness.DefaultPlan(), isDurable)
 			s.subject.DrawnTests = 2
 			third, err := s.Next()
-			if err != nil || len(third.Faults.Steps) == 0 {
-				t.Fatalf("got %+v and the error %v, want a test with steps", third, err)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(third.Faults.Steps) == 0 {
+				t.Fatalf("got %+v, want a test with steps", third)
 			}
 			for _, step := range third.Faults.Steps {
 				if got := step.Fault == orderlyStop; got != isDurable {
@@ -218,8 +222,11 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 		}
 		s.subject.DrawnTests = 1
 		second, err := s.Next()
-		if err != nil || !second.Faults.HasFaults() {
-			t.Fatalf("got %+v and the error %v, want a test with faults", second, err)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !second.Faults.HasFaults() {
+			t.Fatalf("got %+v, want a test with faults", second)
 		}
 		steps := second.Faults.Steps
 		if len(steps) == 0 {
@@ -310,13 +317,14 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 				return c.members || !f.About().ChangesMembers()
 			}
 			tests := 0
-			for s.subject.DrawnTests = range uint64(subject.BasicEvery) {
+			for position := range uint64(subject.BasicEvery) {
+				s.subject.DrawnTests = position
 				if s.hasAbsences() {
 					tests++
 				}
 			}
 			if tests != c.want {
-				t.Errorf("%d tests have absences, want %d", tests, c.want)
+				t.Errorf("%d of %d tests have absences, want %d", tests, subject.BasicEvery, c.want)
 			}
 		})
 	}

@@ -35,8 +35,8 @@ func (s *Source) isDue(position uint64) bool {
 	return s.subject.DrawnTests%subject.BasicEvery == position && !s.subject.Set.HasAny(plankey.ChoosesFaults)
 }
 
-// hasAbsences reports whether an absent node is to miss many changes in the next test. Without snapshots or changes of
-// the members it would only get entries, which the other tests cover.
+// hasAbsences reports whether an absent node is to miss many changes in the next test. Such a test needs snapshots or
+// changes of the members. Without them the node would only catch up from the log, which the other tests cover.
 func (s *Source) hasAbsences() bool {
 	hasSnapshots := slices.ContainsFunc(s.subject.System.Settings, func(own explore.Setting) bool { return own.Low != "" })
 	isUseful := hasSnapshots || s.subject.System.Works(subject.WithDefaults("remove"))
