@@ -195,6 +195,10 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *comparison, rele
 		if err != nil {
 			return err
 		}
+		if ctx.Err() != nil {
+			// A repetition that was interrupted would wrongly count as passed.
+			return nil
+		}
 		c.Repeated++
 		if failed[0] {
 			c.Shared++
