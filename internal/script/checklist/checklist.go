@@ -17,6 +17,7 @@ import (
 // system takes to replace a leader, and resets says whether the cluster can reset connections. The limit is generous,
 // because most scripts end by themselves after a tenth of it.
 func Script(rule rules.Rule, election time.Duration, resets bool) (script *schedule.Script, limit time.Duration) {
+	// No attempt begins in the second half of the limit, so lower values would leave a script fewer attempts.
 	const (
 		minLimit         = 2 * time.Minute
 		limitInElections = 120
@@ -93,7 +94,8 @@ func (c *Count) Add(line Line) {
 	}
 }
 
-// heldPerUnreached is how many rules must have held for each one that was not reached.
+// heldPerUnreached is how many rules must have held for each one that was not reached. A lower value would pass
+// a checklist that has tested little, and a higher one would fail a correct system whose scripts miss by chance.
 const heldPerUnreached = 3
 
 // IsEnough reports whether so many rules have held that a checklist without a violation passes. Rules that were not

@@ -33,7 +33,7 @@ func TestARuleHoldsOnlyInAValidRunThatReachedItsSituation(t *testing.T) {
 
 func TestAChecklistPassesOnlyIfEnoughRulesHeld(t *testing.T) {
 	for count, want := range map[Count]bool{
-		{NotApplicable: 51}:      false,
+		{NotApplicable: 1}:       false,
 		{Held: 1}:                true,
 		{Held: 3, NotReached: 1}: true,
 		{Held: 2, NotReached: 1}: false,
@@ -48,9 +48,9 @@ func TestAChecklistPassesOnlyIfEnoughRulesHeld(t *testing.T) {
 
 func TestUnconfirmedRulesAreCounted(t *testing.T) {
 	var count Count
-	for _, line := range []Line{{Held, ""}, {Held, "no status"}, {NotApplicable, "no members"}} {
-		count.Add(line)
-	}
+	count.Add(Line{Result: Held})
+	count.Add(Line{Result: Held, Why: "no status"}) // The reason marks it as unconfirmed.
+	count.Add(Line{Result: NotApplicable, Why: "no members"})
 	const want = "3 rules: 2 held (1 unconfirmed), 0 violated, 0 not reached, 1 not applicable"
 	if got := count.String(); got != want {
 		t.Errorf("the summary is %q, want %q", got, want)

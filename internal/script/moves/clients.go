@@ -111,7 +111,8 @@ func (s *Clients) Read(node string) {
 	s.completeAll(read, node, s.keys[s.attempt.firstKey:])
 }
 
-// thoroughEvery is the distance between the new keys that [Clients.ReadThoroughly] reads.
+// thoroughEvery is the distance between the new keys that [Clients.ReadThoroughly] reads. A larger one
+// could skip a short range of lost keys, and a smaller one costs more reads.
 const thoroughEvery = 3
 
 // ReadThoroughly is like [Clients.Read] with a denser sample, which shows a lost part of a snapshot.
@@ -142,12 +143,13 @@ func (s *Clients) drain(node string) {
 	}
 }
 
-// Glance sends the reads of [Clients.Read] all at once, and waits for their answers for three link delays at
-// most, which is enough for one delayed round trip.
+// Glance sends the reads of [Clients.Read] all at once, and waits only briefly for their answers.
 func (s *Clients) Glance(node string) {
+	// A delayed round trip between the nodes takes two link delays, and the third one is a margin.
+	const limitInDelays = 3
 	s.core.tell("the keys are read at %s", node)
 	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
-	s.core.await(3*s.core.linkDelay(), func() bool { return haveEnded(requests) })
+	s.core.await(limitInDelays*s.core.linkDelay(), func() bool { return haveEnded(requests) })
 }
 
 // PrepareTail opens the clients for a long [Clients.Tail] at a leader that still has its quorum. Client programs could
@@ -157,17 +159,23 @@ func (s *Clients) PrepareTail(leader string, count int) {
 	if count <= batchSize || s.concurrency == 1 {
 		return
 	}
+	// answerLimit is how long the writes may take, in elections. A client whose write is still open after that is not
+	// free for the tail.
+	const answerLimit = 3
 	requests := s.sendAll(write, leader, s.newKeys(count))
-	s.core.await(s.core.timeOf(3), func() bool { return haveEnded(requests) })
+	s.core.await(s.core.timeOf(answerLimit), func() bool { return haveEnded(requests) })
 }
 
 // Tail sends count writes to a leader that has lost its quorum, so that they stay uncommitted in its log. Their
 // requests stay open. The attempt ends if the leader refuses more than half of them. If a partition is active,
 // [Links.checkTail] later reports any of these writes that was acknowledged.
 func (s *Clients) Tail(leader string, count int) Writes {
+	// storeTime is how long the leader gets to store or refuse the writes, in elections. A shorter time would overlook
+	// refusals, and a longer one uses up the time until the leader steps down.
+	const storeTime = 0.1
 	w := s.offer(leader, count)
 	w.cameLate = s.nodes.hasRoles && s.nodes.Status(leader).Role == "follower"
-	s.core.Wait(0.1) // Wait for the leader to store or refuse the writes.
+	s.core.Wait(storeTime)
 	mostWereTaken := s.core.holdsNow(func() bool {
 		refusals := lists.Filter(w.requests, (*request).hasFailed)
 		return 2*len(refusals) <= count
@@ -182,8 +190,9 @@ func (s *Clients) Tail(leader string, count int) Writes {
 // Offer sends two writes to each of the nodes, and does not wait for the answers. A node may refuse them or leave them
 // open. A node that is named several times gets two writes each time.
 func (s *Clients) Offer(nodes ...string) (all Writes) {
+	const writesPerNode = 2
 	for _, node := range nodes {
-		all.requests = append(all.requests, s.offer(node, 2).requests...)
+		all.requests = append(all.requests, s.offer(node, writesPerNode).requests...)
 	}
 	return all
 }
@@ -206,8 +215,11 @@ func (s *Clients) offer(node string, count int) Writes {
 
 // Ask sends a read of the last acknowledged key to a node, which may refuse it or leave it open.
 func (s *Clients) Ask(node string) {
+	// arrivalTime is how long the read gets to reach the node, in elections. No event shows its arrival, and with a
+	// shorter time the next move could overtake it.
+	const arrivalTime = 0.05
 	s.AskSoon(node)
-	s.core.Wait(0.05) // Wait for the request to arrive.
+	s.core.Wait(arrivalTime)
 }
 
 // AskSoon is like [Clients.Ask], but returns before the request has arrived.
@@ -260,8 +272,8 @@ func (s *Clients) ClientsWait(w Writes) Observation {
 	return Seen("%d of its clients wait, and the others have their answers", s.Unanswered(w).Count())
 }
 
-// CutInTime observes that the last move on the links came so soon after the last acknowledgement that the followers
-// cannot have heard of the commit. It needs [Links.Delay].
+// CutInTime observes that the active partition began so soon after the last acknowledgement that the followers cannot
+// have heard of the commit. It needs [Links.Delay], and the last move on the links must have cut some of them.
 func (s *Clients) CutInTime() Observation {
 	return s.Followed(s.links.attempt.partition, s.links.attempt.delay)
 }

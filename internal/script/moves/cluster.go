@@ -18,13 +18,13 @@ type Cluster struct {
 	Nodes []string // Nodes has the names of all nodes.
 	// ScriptNodes is the number of nodes for which the script is written. If it is 0, the script uses all nodes.
 	ScriptNodes  int
-	ScriptFaults []schedule.Step // ScriptFaults has one step of each kind that the script needs.
-	Options      []string        // Options has the names in [schedule.Script].May.
-	NeverLead    []string        // NeverLead lists the witnesses.
-	Clock        clock.Clock
-	Seed         uint64
-	Callers      *clientloop.Callers
-	Marks        marks.Marks // Marks turns a write or a read of a key into an operation of the workload.
+	ScriptFaults []schedule.Step     // ScriptFaults has one step of each kind that the script needs.
+	Options      []string            // Options names what else the script may use, such as "restarts".
+	NeverLead    []string            // NeverLead lists the witnesses, which vote but never lead.
+	Clock        clock.Clock         // Clock tells the time of the run, which is real or virtual.
+	Seed         uint64              // Seed determines the random choices of the script.
+	Callers      *clientloop.Callers // Callers sends the requests of the clients.
+	Marks        marks.Marks         // Marks turns a write or a read of a key into an operation of the workload.
 	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 	// Status returns the status of a node, whose term is 0 if it is unknown. It is nil if neither a status nor a log
@@ -55,17 +55,20 @@ type Cluster struct {
 	// ReviewVoters records anything that may explain why the node could commit without the lacking nodes. at is the
 	// time of that commit in the history. It may be nil.
 	ReviewVoters func(ctx context.Context, node string, lacking []string, at time.Duration)
-	Demands      Demands
+	Demands      Demands               // Demands has the checks that the script can request.
 	Record       func(histories.Event) // Record adds an event of the observer to the history.
 
-	Updates          []string // Updates lists the operations that change a register.
-	SingleTries      bool     // SingleTries is true if an attempt that has missed its situation is not repeated.
-	OnlyLeaderWrites bool     // OnlyLeaderWrites is true if followers refuse writes.
-	AllVote          bool     // AllVote is true if each node has a vote, and a copy of every key.
-	AsksNodes        bool     // AsksNodes is true if a status is a new answer, and not a log line or an earlier poll.
-	NoDemotion       bool     // NoDemotion is true if a node becomes a learner only by joining as one.
-	IsReference      bool     // IsReference is true in the simulation of reference nodes.
-	Resets           bool     // Resets is true if [Links.ConnectAndReset] can reset connections.
+	// Updates names the operations by which the workload changes a register, such as a compare-and-set or a deletion.
+	// It is empty if the workload has no registers.
+	Updates []string
+
+	SingleTries      bool // SingleTries is true if an attempt that has missed its situation is not repeated.
+	OnlyLeaderWrites bool // OnlyLeaderWrites is true if followers refuse writes.
+	AllVote          bool // AllVote is true if each node has a vote, and a copy of every key.
+	AsksNodes        bool // AsksNodes is true if a status is a new answer, and not a log line or an earlier poll.
+	NoDemotion       bool // NoDemotion is true if a node becomes a learner only by joining as one.
+	IsReference      bool // IsReference is true in the simulation of reference nodes.
+	Resets           bool // Resets is true if [Links.ConnectAndReset] can reset connections.
 
 	Election  time.Duration // Election is about how long it takes to replace a leader. The default is a second.
 	OpTimeout time.Duration // OpTimeout is the usual timeout of a client's request.
@@ -84,6 +87,7 @@ type Demands struct {
 	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
 	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
 	CatchUp func(ctx context.Context, learner string) (isMet bool)
-	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile.
+	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile. Unlike the other
+	// demands, it must not be nil.
 	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
 }

@@ -20,9 +20,9 @@ type core struct {
 	cluster  Cluster
 	ctx      context.Context // ctx is the context that [Player.Play] was given.
 	work     *clock.Group    // work runs the open requests.
-	attempt  attempt
-	misses   int // misses counts the attempts that have missed their situation.
-	obstacle obstacle
+	attempt  attempt         // attempt is the outcome of the current attempt so far.
+	misses   int             // misses counts the attempts that have missed their situation.
+	obstacle obstacle        // obstacle says why no further attempt begins, or is noObstacle.
 
 	// mu guards the following fields, the keys of [Clients], and the states of requests and faults. It is never held
 	// while time passes.
@@ -121,12 +121,13 @@ func (s *core) Watch(elections float64, holds func() bool) bool {
 
 // watchFor is like [core.Watch] with a limit that is a duration. It polls, and does not hold the lock.
 func (s *core) watchFor(limit time.Duration, holds func() bool) bool {
+	// Polling several times within a link delay leaves time for a move before the next delayed message arrives.
+	const pollsPerDelay = 4
 	for end := s.now() + limit; s.isActive() && s.now() < end; {
 		if holds() {
 			return true
 		}
-		// The pause is so short that a move still fits before the next message.
-		clock.Sleep(s.ctx, s.cluster.Clock, s.linkDelay()/4)
+		clock.Sleep(s.ctx, s.cluster.Clock, s.linkDelay()/pollsPerDelay)
 	}
 	return false
 }
@@ -180,16 +181,31 @@ func (s *core) timeOf(elections float64) time.Duration {
 	return time.Duration(elections * float64(s.cluster.Election)).Round(time.Microsecond)
 }
 
-// linkDelay returns the usual delay of [Links.Delay]. It is long enough for a script to cut a link while a message is
-// on its way, and short enough for elections to succeed. It has an upper bound, because a system with slow elections
-// may have other timeouts of a second, which a round trip must not exceed.
-func (s *core) linkDelay() time.Duration { return min(s.timeOf(0.08), 200*time.Millisecond) }
+// linkDelay returns the usual delay of [Links.Delay].
+func (s *core) linkDelay() time.Duration {
+	const (
+		// With a shorter delay, a script could not cut a link while a message is on its way. With a longer one,
+		// elections would fail.
+		delayInElections = 0.08
+		// A system with slow elections may have other timeouts of a second, which a round trip must not exceed.
+		maxDelay = 200 * time.Millisecond
+	)
+	return min(s.timeOf(delayInElections), maxDelay)
+}
 
 // requestTimeout returns the timeout of a request that is to succeed.
-func (s *core) requestTimeout() time.Duration { return max(s.cluster.OpTimeout, s.timeOf(3)) }
+func (s *core) requestTimeout() time.Duration {
+	// A timeout ends the attempt, so a request must be able to outlast an election or two.
+	const minElections = 3
+	return max(s.cluster.OpTimeout, s.timeOf(minElections))
+}
 
-// faultLimit returns how long a fault may take to begin or to end. The nemesis has limits of its own, which are lower.
-func (s *core) faultLimit() time.Duration { return 4 * s.cluster.Patience }
+// faultLimit returns how long a fault may take to begin or to end.
+func (s *core) faultLimit() time.Duration {
+	// The limit is generous so that the nemesis, which has limits of its own, gives up first and reports the reason.
+	const patienceFactor = 4
+	return patienceFactor * s.cluster.Patience
+}
 
 // Interrupts records that the next moves interrupt a procedure. how names the interruption and the stage of the
 // procedure, and completes the sentence "the script causes".

@@ -23,9 +23,15 @@ type Trap struct {
 // nothing until it affects an operation, so there is no event to wait for.
 const diskFaultDelay = 0.05
 
+// maxSyncDelay is the longest delay that the nemesis accepts for [SlowSync].
+const maxSyncDelay = time.Minute
+
 // SetTrap begins a fault of a node's disk, which waits for its operation for the time of some elections.
 func (s *Disks) SetTrap(kind Kind, node string, elections float64) Trap {
-	const minPatience, maxPatience = time.Second, 9 * time.Second // The fault accepts no other patience.
+	const (
+		minPatience = time.Second     // Even if elections are fast, the later moves need time to cause the operation.
+		maxPatience = 9 * time.Second // The fault "disk" accepts no longer patience.
+	)
 	patience := min(max(s.core.timeOf(elections), minPatience), maxPatience).Round(time.Millisecond)
 	expires := s.core.now() + patience
 	f := s.faults.begin(kind.With("patience", patience), []string{node})
@@ -61,8 +67,11 @@ func (s *Disks) InjectAtWrite(kind Kind, node, leader string) *Fault {
 // InjectAtConnect is [Disks.InjectAtWrite] for a node that is isolated. It connects all nodes when the fault has
 // begun, so that the fault meets the node while it catches up.
 func (s *Disks) InjectAtConnect(kind Kind, node, leader string) *Fault {
+	// The node catches up only once, so the fault must be installed by then. The node stays isolated meanwhile, so it
+	// does no harm to wait longer than usual.
+	const installTime = 2 * diskFaultDelay
 	f := s.faults.begin(kind, []string{node})
-	s.core.Wait(0.1) // Wait for the fault to be installed.
+	s.core.Wait(installTime)
 	s.links.Connect(s.core.cluster.Nodes...)
 	s.writeUntilDecided(f, leader)
 	s.faults.awaitEffect(f)
@@ -73,7 +82,13 @@ func (s *Disks) InjectAtConnect(kind Kind, node, leader string) *Fault {
 // be about to hold an election with other. If the election has too few disk operations, the fault strikes at the
 // entries that follow it.
 func (s *Disks) InjectInElection(kind Kind, node, other string) *Fault {
-	const patience = 4 * time.Second // The fault accepts no longer patience.
+	const (
+		patience = 4 * time.Second // The fault "kill-at" accepts no longer patience.
+		// Writes are offered several times in each election, so that the winner soon has entries to store. If elections
+		// are slow, they are offered more often than that, so that enough of them fall within the patience.
+		intervalInElections = 0.25
+		maxInterval         = patience / 16
+	)
 
 	// If elections are slow, begin so late that half of the patience is left when the election is due.
 	halfPatienceInElections := float64(patience/2) / float64(s.core.cluster.Election)
@@ -81,7 +96,7 @@ func (s *Disks) InjectInElection(kind Kind, node, other string) *Fault {
 	f := s.faults.begin(kind.With("patience", patience), []string{node})
 
 	// Either node may win, so both get writes.
-	interval := min(s.core.timeOf(0.25), patience/16)
+	interval := min(s.core.timeOf(intervalInElections), maxInterval)
 	s.repeatUntilDecided(f, interval, func() { s.clients.Offer(node, other) })
 	s.faults.awaitEffect(f)
 	return f
@@ -89,7 +104,10 @@ func (s *Disks) InjectInElection(kind Kind, node, other string) *Fault {
 
 // writeUntilDecided writes at the leader until a fault has taken effect or has missed.
 func (s *Disks) writeUntilDecided(f *Fault, leader string) {
-	interval := min(s.core.timeOf(0.1), 100*time.Millisecond)
+	// With longer intervals, the patience of the fault could end before the node has used its disk often enough.
+	// Shorter ones would pile up open requests while the disk is slow.
+	const intervalInElections, maxInterval = 0.1, 100 * time.Millisecond
+	interval := min(s.core.timeOf(intervalInElections), maxInterval)
 	s.repeatUntilDecided(f, interval, func() { s.clients.sendAll(write, leader, s.clients.newKeys(batchSize)) })
 }
 
@@ -133,7 +151,7 @@ func (s *Disks) beginSlowSyncs(node string) *Fault {
 
 // Stall lets each further fsync of a node take the time of an election, or a minute if that is shorter.
 func (s *Disks) Stall(node string) *Fault {
-	f := s.faults.begin(SlowSync.With("delay", min(s.core.timeOf(1), time.Minute)), []string{node})
+	f := s.faults.begin(SlowSync.With("delay", min(s.core.timeOf(1), maxSyncDelay)), []string{node})
 	s.core.tell("each fsync of %s takes the time of an election", node)
 	return f
 }
@@ -141,14 +159,19 @@ func (s *Disks) Stall(node string) *Fault {
 // StallOnce lets a number of fsyncs of a node pass, and holds the next one until the fault is ended, or for a minute at
 // most.
 func (s *Disks) StallOnce(node string, after int) *Fault {
-	f := s.faults.begin(SlowSync.With("delay", time.Minute).With("after", after).With("count", 1), []string{node})
+	f := s.faults.begin(SlowSync.With("delay", maxSyncDelay).With("after", after).With("count", 1), []string{node})
 	s.core.Wait(diskFaultDelay)
 	s.core.tell("one of the next fsyncs of %s stalls", node)
 	return f
 }
 
 // SyncDelay returns how much longer an fsync takes after [Disks.SlowDown].
-func (s *Disks) SyncDelay() time.Duration { return min(s.core.timeOf(0.15), 200*time.Millisecond) }
+func (s *Disks) SyncDelay() time.Duration {
+	// With a shorter delay, the fsync could end before a script has cut the power. With a longer one, a few fsyncs in
+	// a row could let a timeout of the system expire.
+	const delayInElections, maxDelay = 0.15, 200 * time.Millisecond
+	return min(s.core.timeOf(delayInElections), maxDelay)
+}
 
 // WaitForSyncs lets the time of a number of slow fsyncs pass.
 func (s *Disks) WaitForSyncs(count float64) {

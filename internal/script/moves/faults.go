@@ -23,8 +23,8 @@ type Faults struct {
 
 // faultState has the faults of one attempt.
 type faultState struct {
-	faults []*Fault
-	delays *Fault // delays is the active fault of [Faults.DelayGoroutines], or nil.
+	faults []*Fault // faults has the faults that have begun, including those that were ended since.
+	delays *Fault   // delays is the active fault of [Faults.DelayGoroutines], or nil.
 }
 
 // Fault is a fault that a script has injected. The zero value is no fault, so ending it does nothing.
@@ -148,10 +148,12 @@ func (s *Faults) TookEffect(f *Fault) Observation {
 // DelayGoroutines lets one kind of goroutine on each node fall behind, until the attempt ends or demands something that
 // the delays could prevent. Each delay lasts up to the time of some elections.
 func (s *Faults) DelayGoroutines(elections float64) {
+	const maxDelay = time.Minute // The fault accepts no longer delay.
+
 	// Kind.With would keep the delay that the kind already has, so replace it in a copy of the parameters.
 	kind := DelayGoroutines
 	kind.params = maps.Clone(kind.params)
-	kind.params["delay"] = min(s.core.timeOf(elections), time.Minute).String()
+	kind.params["delay"] = min(s.core.timeOf(elections), maxDelay).String()
 	s.attempt.delays = s.Inject(kind, s.core.cluster.Nodes...)
 }
 
@@ -164,9 +166,9 @@ func (s *Faults) endDelays() {
 	}
 }
 
-// setAside takes the votes from the nodes that the script has no part for, by a fault of the given kind, and returns
-// the other nodes. These faults are kept apart from those of the script, so that [Player.Heal] does not end them before
-// the attempt is over.
+// setAside takes the votes from all but the first [Cluster].ScriptNodes of the nodes, by a fault of the given kind, and
+// returns those first nodes. These faults are kept apart from those of the script, so that [Player.Heal] does not end
+// them before the attempt is over.
 func (s *Faults) setAside(kind Kind, nodes []string) []string {
 	size := s.core.cluster.ScriptNodes
 	for _, node := range nodes[size:] {
@@ -237,15 +239,17 @@ func (s *Faults) placeSpareFor(kind Kind, node string) {
 	onlySlowsDown := kind.params["kind"] == SlowSync.params["kind"]
 	switch {
 	case onlySlowsDown:
-		// A slow node still serves, so the spare can share its fault.
+		// A slow node still serves, so the spare shares its fault even if the others could serve without it.
 		s.nodes.moveSpare(node)
 	case s.nodes.isMajority(others):
+		// The others serve on, and need the spare for their quorum. In the cases below, they cannot serve.
 		s.nodes.moveSpare(others...)
 		s.nodes.attempt.spare.majority = others
 	case kind.fault == Pause.fault:
 		// A paused node loses nothing, so the spare can stay with the nodes that run.
 		s.nodes.moveSpare(lists.Filter(others, func(other string) bool { return !s.isStopped(other) })...)
 	case !s.isStopped(s.nodes.attempt.spare.node):
+		// The spare must lose what the node loses. If it is already down or paused, it stays where it is.
 		s.nodes.moveSpare(node)
 	}
 }

@@ -36,8 +36,8 @@ func (s *core) expectMinority(node string) {
 	}
 }
 
-// forbidAcknowledgement records an unproven finding for writes that were acknowledged without a majority. It does
-// nothing if w is empty.
+// forbidAcknowledgement records an unproven finding for writes that were acknowledged without a majority. It
+// attributes all of them to the node of the first one, and does nothing if w is empty.
 func (s *core) forbidAcknowledgement(w Writes) {
 	if w.Count() > 0 {
 		node := w.requests[0].node

@@ -13,7 +13,9 @@ import (
 
 func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsIt(t *testing.T) {
 	// The script writes key 1 at n1, while n3 is beyond the cut.
-	otherKey, writtenKey := stored(1, 9, 9), stored(1, 1, 1)
+	const file, writtenKey, otherKey = 1, 1, 9
+	storesWrittenKey := stored(file, writtenKey, writtenKey)
+	storesOtherKey := stored(file, otherKey, otherKey)
 	for name, c := range map[string]struct {
 		answer   histories.Type
 		answerer string
@@ -22,17 +24,26 @@ func TestAnAcknowledgementWithoutAMajorityIsAViolationOnlyIfNothingElseExplainsI
 		allVote bool
 		want    []string
 	}{
-		"half commits":              {histories.OK, "n1", otherKey, true, []string{evidence.ScriptViolated}},
-		"not every node may vote":   {histories.OK, "n1", otherKey, false, []string{evidence.ScriptForbidden}},
-		"the cut has leaked":        {histories.OK, "n1", writtenKey, true, []string{evidence.ScriptForbidden}},
-		"the write times out":       {histories.Info, "n1", otherKey, true, nil},
-		"the client was redirected": {histories.OK, "n3", otherKey, true, nil},
+		"nothing explains the commit": {
+			answer: histories.OK, answerer: "n1", beyond: storesOtherKey, allVote: true,
+			want: []string{evidence.ScriptViolated},
+		},
+		"not every node may vote": {
+			answer: histories.OK, answerer: "n1", beyond: storesOtherKey, allVote: false,
+			want: []string{evidence.ScriptForbidden},
+		},
+		"the cut has leaked": {
+			answer: histories.OK, answerer: "n1", beyond: storesWrittenKey, allVote: true,
+			want: []string{evidence.ScriptForbidden},
+		},
+		"the write times out":       {answer: histories.Info, answerer: "n1", beyond: storesOtherKey, allVote: true},
+		"the client was redirected": {answer: histories.OK, answerer: "n3", beyond: storesOtherKey, allVote: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := withFiles(map[string][]follow.Change{"n3": {c.beyond}})
 			cluster.AllVote = c.allVote
 			got := withPlayer(t, cluster, func(s *Player) {
-				w := writesOf(1, 1)
+				w := writesOf(writtenKey, writtenKey)
 				w.requests[0].node, w.requests[0].ended = "n1", true
 				w.requests[0].result = histories.Operation{Type: c.answer, Node: c.answerer}
 				s.Logs.ForbidCommits(w, "n3")
@@ -58,9 +69,9 @@ func TestATailMustStayOpenOnlyUntilTheLinksChange(t *testing.T) {
 				r := s.Links.attempt.tail.requests[0]
 				r.result.Type = histories.OK
 				r.ended = c.isEarly
-				s.Links.setCuts(nil)
+				s.Links.setCuts(nil) // The links change.
 				r.ended = true
-				s.Links.checkTail()
+				s.Links.checkTail() // The script ends.
 			})
 			if !slices.Equal(got, c.want) {
 				t.Errorf("the events are %q, want %q", got, c.want)
@@ -78,7 +89,7 @@ func TestATailIsJudgedEvenIfALaterMoveHasMissed(t *testing.T) {
 					s.Links.attempt.tail.requests[0].result.Type = answer
 					s.Links.attempt.tail.requests[0].ended = true
 					s.Expect(false, "nobody was elected")
-					s.giveUp(stuck)
+					s.giveUp(stuck) // Skip the requests after the attempt, because this cluster has no clients.
 				})
 			})
 			isForbidden := slices.Contains(got, evidence.ScriptForbidden)

@@ -14,8 +14,8 @@ import (
 //
 // The nodes of a script are called A, B, C and so on, in the order in which [Player.Begin] returns them. There are
 // three special cases:
-//   - If seven nodes form five groups, the groups of C and E have two members. Three groups are then a majority only if
-//     they include C or E, and two groups are a minority only if they are not C and E.
+//   - If seven nodes form five groups, the groups of C and E have two members. There are then two exceptions to the
+//     usual quorums: A, B and D together are no majority, whereas C and E together are one.
 //   - A single extra node moves between the groups. See [spare].
 //   - A script that changes the members forms no groups, and takes the votes from the extra nodes instead.
 

@@ -16,17 +16,18 @@ func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) 
 			// connected is nil if the links stay as they are.
 			connected []string
 			// wantLinks counts the directed links that work. Two connected nodes and the fourth one have 6.
-			wantLinks  int
-			node, want string
+			wantLinks int
+			restarted string
+			wantStep  string // wantStep is the step that begins the restart.
 		}{
 			// The other two nodes serve without n3, so the fourth node stays with them.
-			{node: "n3", want: "kill n3"},
+			{restarted: "n3", wantStep: "kill n3"},
 			// The majority needs n2, so the fourth node must lose what n2 loses.
-			{connected: []string{"n1", "n2"}, wantLinks: 6, node: "n2", want: "kill n2,n4"},
+			{connected: []string{"n1", "n2"}, wantLinks: 6, restarted: "n2", wantStep: "kill n2,n4"},
 			// n2 is outside the majority that the fourth node completes.
-			{connected: []string{"n1", "n3"}, wantLinks: 6, node: "n2", want: "kill n2"},
+			{connected: []string{"n1", "n3"}, wantLinks: 6, restarted: "n2", wantStep: "kill n2"},
 			// All links are cut, and n3 was a part of the last majority.
-			{connected: []string{}, wantLinks: 0, node: "n3", want: "kill n3,n4"},
+			{connected: []string{}, wantLinks: 0, restarted: "n3", wantStep: "kill n3,n4"},
 		} {
 			if c.connected != nil {
 				s.Links.Connect(c.connected...)
@@ -34,10 +35,11 @@ func TestTheFourthNodeCompletesEachMajorityAndSharesOnlyItsLosses(t *testing.T) 
 					t.Errorf("%s have %d links, want %d", c.connected, links, c.wantLinks)
 				}
 			}
-			s.Faults.Restart(Kill, c.node)
+			s.Faults.Restart(Kill, c.restarted)
 			// The last step ends the kill, and the one before it begins it.
-			if got := (*steps)[len(*steps)-2]; got != c.want {
-				t.Errorf("with %s connected, a restart of %s performs %q, want %q", c.connected, c.node, got, c.want)
+			if got := (*steps)[len(*steps)-2]; got != c.wantStep {
+				t.Errorf("with %s connected, a restart of %s performs %q, want %q",
+					c.connected, c.restarted, got, c.wantStep)
 			}
 		}
 	})
@@ -56,14 +58,14 @@ func TestAnAttemptMissesIfTheFourthNodeLeadsWhenItMustChangeItsGroup(t *testing.
 	}
 }
 
-func TestAScriptThatChangesTheMembersSetsTheFurtherNodesAside(t *testing.T) {
+func TestAScriptThatChangesTheMembersSetsTheExtraNodesAside(t *testing.T) {
 	for _, c := range []struct {
 		kind       Kind
 		noDemotion bool
 		want       string
 	}{
-		// The script is written for five of the seven nodes, so n6 and n7 are the further ones.
-		{kind: Kill, want: ""},
+		// The script is written for five of the seven nodes, so n6 and n7 are the extra ones.
+		{kind: Kill, want: ""}, // A kill changes no members, so n6 and n7 join groups.
 		{kind: Remove, want: "remove n6; remove n7"},
 		{kind: Learners, want: "demote n6; demote n7"},
 		{kind: Learners, noDemotion: true, want: "remove n6; remove n7"},
@@ -71,7 +73,7 @@ func TestAScriptThatChangesTheMembersSetsTheFurtherNodesAside(t *testing.T) {
 		t.Run(fmt.Sprint(c.kind.fault, " noDemotion=", c.noDemotion), func(t *testing.T) {
 			cluster := Cluster{ScriptNodes: 5, ScriptFaults: []schedule.Step{c.kind.Step()}, NoDemotion: c.noDemotion}
 			onNodes(t, 7, cluster, func(s *Player, steps *[]string) {
-				s.Heal()
+				s.Heal() // It must not bring back the extra nodes, so no step may end.
 				if got := strings.Join(*steps, "; "); got != c.want {
 					t.Errorf("the steps are %q, want %q", got, c.want)
 				}
@@ -110,6 +112,7 @@ func TestAScriptDoesNotWaitForAWitnessToWin(t *testing.T) {
 }
 
 func TestAnyTwoGroupsAreAMajorityAndNoneIsOneAlone(t *testing.T) {
+	// Four nodes cannot be divided in this way, which is why they have a spare.
 	for _, size := range []int{3, 5, 6, 7} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			onNodes(t, size, Cluster{ScriptNodes: 3}, func(s *Player, _ *[]string) {

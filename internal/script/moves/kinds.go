@@ -24,8 +24,10 @@ type Kind struct {
 var (
 	Partition = Kind{fault: "partition", params: schedule.Params{"kind": "links"}}
 	// Reset is what [Links.ConnectAndReset] needs.
-	Reset            = Partition.With("connections", "reset")
-	Delay            = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
+	Reset = Partition.With("connections", "reset")
+	Delay = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
+	// BreakConnections resets a connection at a share of its packets. With a lower share, a short transfer would often
+	// get through unharmed, and with a higher one few connections would carry any data before they break.
 	BreakConnections = Kind{
 		fault:  "packet",
 		params: schedule.Params{"kind": "reset", "share": "0.6", "direction": "in"},
@@ -38,6 +40,8 @@ var (
 		begins: "the links to %s carry little data",
 		ends:   "the links to %s are fast again",
 	}
+	// LosePackets loses a share of the packets. A much higher share would stall a connection instead of delaying some
+	// of its data.
 	LosePackets = Kind{
 		fault:  "packet",
 		params: schedule.Params{"kind": "loss", "share": "0.2", "direction": "in"},
@@ -83,6 +87,7 @@ var (
 		begins: "the wall clock of %s is set back by a minute",
 		ends:   "the clock of %s is right again",
 	}
+	// Remove may leave as few as two voters. By default the nemesis keeps three, and so removes none of three nodes.
 	Remove = Kind{
 		fault:     "remove",
 		params:    schedule.Params{"voters": "2"},
@@ -115,16 +120,12 @@ var (
 		ends:      "%s is promoted",
 		requested: "the demotion of %s is requested",
 	}
-	// Learners promotes a learner. A script also lists it in order to use [Members.MakeLearners], because a system can
-	// promote a node if it has any way to make a learner.
+	// Learners is what a script lists in order to use [Members.MakeLearners]. As a fault it promotes a learner, which a
+	// system can do if it has any way to make one.
 	Learners = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
 	// Transfer is never injected. A script lists it in order to use [Leaders.Transfer], which sends its own request,
 	// because a transfer is allowed to fail.
-	Transfer = Kind{fault: "transfer"}
-)
-
-// These faults stall the disk of a node, or erase its data.
-var (
+	Transfer    = Kind{fault: "transfer"}
 	StalledSync = Kind{
 		fault:  "disk",
 		params: schedule.Params{"kind": "stall", "on": faultspec.OnFsync},
@@ -145,7 +146,7 @@ var (
 	}
 )
 
-// DelayGoroutines is what [Faults.DelayGoroutines] needs.
+// DelayGoroutines is what [Faults.DelayGoroutines] needs. That move replaces the delay with its own.
 var DelayGoroutines = Kind{
 	fault:  "cpu",
 	params: schedule.Params{"delay": "1s"},

@@ -21,7 +21,8 @@ type Leaders struct {
 	hidesCampaigns bool
 }
 
-// winLimit is how long a script waits for an election that it must see happen, in elections.
+// winLimit is how long a script waits for an election that it must see happen, in elections. It allows for
+// several split votes in a row. A higher limit would only prolong the attempts in which nobody can win.
 const winLimit = 10
 
 // Serve waits until the nodes, which must be a connected quorum, have committed a write, and returns their leader. If
@@ -45,11 +46,13 @@ func (s *Leaders) TryServe(elections float64, nodes ...string) string {
 // and must reach each other and nobody else, because it is reported as a violation if they commit nothing.
 func (s *Leaders) Need(node string, quorum ...string) (leader string) {
 	if s.core.cluster.Demands.Write == nil || !s.core.isActive() {
+		// Nothing can be demanded, so a quorum that does not serve only lets the attempt miss.
 		leader = s.TryServe(winLimit, quorum...)
 		s.core.Expect(leader != "", "no write succeeded at %s", lists.And(quorum))
 		return cmp.Or(leader, quorum[0])
 	}
 	leader = s.Serve(quorum...)
+	// Serve sets the silence only if it has given up on the quorum.
 	if s.clients.attempt.silence > 0 {
 		s.core.cluster.Demands.Write(s.core.ctx, node, quorum, s.clients.attempt.silence)
 	}
@@ -197,9 +200,12 @@ const campaignTime = 3
 func (s *Leaders) AwaitCampaign(ago float64, term uint64, nodes ...string) Observation {
 	// minWait leaves time to poll the statuses, even if the campaign is overdue.
 	const minWait = 0.1
+	// likelyTime is the number of elections after which a campaign is likely. It is not worth waiting longer for one
+	// that cannot be seen.
+	const likelyTime = 1
 	limit := float64(campaignTime)
 	if !s.nodes.hasTerms || s.hidesCampaigns {
-		limit = 1
+		limit = likelyTime
 	}
 	o := Hidden("a node that campaigns keeps its term, as with PreVote, so its status shows no campaign")
 	s.core.Watch(max(limit-ago, minWait), func() bool {
@@ -241,6 +247,9 @@ func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observ
 	if !s.core.isActive() {
 		return accepted
 	}
+	// An error within refusalTime, which is in elections, counts as a refusal. A transfer that has begun is usually
+	// given up only after an election timeout, so the value must be well below 1.
+	const refusalTime = 0.25
 	began := s.core.now()
 	s.core.tell("a transfer of the leadership to %s is requested", to)
 	s.core.cluster.Record(evidence.Request(evidence.TransferRequested, to))
@@ -249,7 +258,7 @@ func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observ
 		defer cancel()
 		// An error is no failure of the harness, because a system may refuse a transfer or give it up.
 		err := s.core.cluster.Transfer(ctx, to)
-		endedAtOnce := s.core.now()-began < s.core.timeOf(0.25)
+		endedAtOnce := s.core.now()-began < s.core.timeOf(refusalTime)
 		if err != nil && endedAtOnce {
 			s.core.locked(func() { o = Hidden("the request for the transfer failed at once, so none may have begun") })
 		}

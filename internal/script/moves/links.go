@@ -82,13 +82,15 @@ func (s *Links) Deafen(node string) {
 	s.core.tell("the messages to %s are held back", node)
 }
 
-// Hold holds back what one node sends to another one, in addition to the links that are already cut.
+// Hold holds back what one node sends to another one, in addition to the links that are already cut. Unlike
+// [Links.Deafen], it does not affect the other members of their groups.
 func (s *Links) Hold(from, to string) {
 	s.setCuts(append(slices.Clone(s.attempt.cuts), faultspec.Pair{From: from, To: to}))
 	s.core.tell("the messages from %s to %s are held back", from, to)
 }
 
-// Release delivers what one node has sent to another one over a cut link. The opposite direction stays as it is.
+// Release delivers what one node has sent to another one over a cut link. The opposite direction stays as it is,
+// and so do the links of the other members of their groups.
 func (s *Links) Release(from, to string) {
 	released := faultspec.Pair{From: from, To: to}
 	s.setCuts(lists.Filter(s.attempt.cuts, func(pair faultspec.Pair) bool { return pair != released }))
@@ -96,7 +98,8 @@ func (s *Links) Release(from, to string) {
 }
 
 // Block cuts what some nodes send to others until the fault is ended, whatever other moves do to the links. The kind is
-// [Partition], which delivers the messages then, or [Reset], which loses them with their connections.
+// [Partition], which delivers the messages then, or [Reset], which loses them with their connections. It cuts only
+// the links of the given nodes, and not those of the other members of their groups.
 func (s *Links) Block(kind Kind, from, to []string) *Fault {
 	f := s.BlockSoon(kind, from, to)
 	s.faults.awaitEffect(f)
@@ -119,6 +122,8 @@ func (s *Links) BlockSoon(kind Kind, from, to []string) *Fault {
 
 // delayFactors scale the delay of [Links.Delay], indexed by the number of missed attempts. In some systems the measured
 // election includes more than one timeout, so the usual delay is too long, and their leaders lose their lease under it.
+// The retries therefore alternate between shorter delays and the usual one. The last one doubles the delay, in case the
+// moves were too slow to fit between two messages.
 var delayFactors = [maxMisses]float64{1, 0.5, 1, 0.25, 2}
 
 // Delay delays all messages between nodes, so that a later move fits between two of them.
@@ -132,7 +137,8 @@ func (s *Links) Delay() *Fault {
 	return f
 }
 
-// DelayLinks is like [Links.Delay] for the links of one node, with a share of the usual delay.
+// DelayLinks is like [Links.Delay] for the links of one node, with a share of the usual delay. The delay is the
+// same in every attempt, because [delayFactors] do not apply.
 func (s *Links) DelayLinks(node string, share float64) *Fault {
 	by := max(time.Duration(share*float64(s.core.linkDelay())).Round(time.Millisecond), time.Millisecond)
 	pairs := linksBothWays(node, s.nodes.Others(node))
@@ -158,7 +164,8 @@ func (s *Links) CutsStopSentMessages() bool { return !s.core.cluster.IsReference
 // ResetsConnections reports whether [Links.ConnectAndReset] loses what is sent over a cut link.
 func (s *Links) ResetsConnections() bool { return s.core.cluster.Resets }
 
-// FollowedCut observes that a fault took effect within the time of some elections after the last move on the links.
+// FollowedCut observes that a fault took effect within the time of some elections after the last move on the links,
+// which must have cut some of them.
 func (s *Links) FollowedCut(f *Fault, elections float64) Observation {
 	if !s.core.isActive() {
 		return Observation{}
