@@ -51,7 +51,10 @@ func (c *conclusion) abilityAdvice() (advice []string) {
 	if missing := missingAbility(c.subject.Described.Works, c.performs); missing != "" {
 		advice = append(advice, missing)
 	}
-	advice = append(advice, c.lifecycleAdvice()...)
+	advice = append(advice, c.groupAdvice()...)
+	if c.hasPreloaded && c.subject.System.MaxValueSize == 0 && slices.Contains(c.subject.System.Workloads, "register") {
+		advice = append(advice, "`max-value-size` in the system file, so that a test can begin with a large state")
+	}
 	if unpromised := c.missingPromises(); unpromised != "" {
 		advice = append(advice, unpromised)
 	}
@@ -80,7 +83,8 @@ func (c *conclusion) variationAdvice() (advice []string) {
 	}
 	hasOnlyRegisters := !slices.ContainsFunc(system.Workloads, needsOperations)
 	if hasOnlyRegisters && !c.subject.Set[plankey.Workload] {
-		advice = append(advice, "`operations`, or `workloads` for a client program, to test lists, queues and transactions")
+		advice = append(advice,
+			"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
 	}
 	return advice
 }
@@ -109,7 +113,7 @@ func (c *conclusion) checkAdvice() (advice []string) {
 
 // machineAdvice returns the faults that another machine would make possible.
 func (c *conclusion) machineAdvice() (advice []string) {
-	// The other faults work on every cluster, or depend on the system.
+	// Only these two faults depend on the machine. All others work on every cluster, or depend on the system.
 	for _, name := range []string{"clock", "disk"} {
 		fault, params := subject.WithDefaults(name)
 		support := c.subject.Described.Survey.Support(fault.About(), params)
@@ -145,10 +149,11 @@ func (c *conclusion) missingPromises() string {
 
 // abilities lists the optional parts of a system file. The part that gives access to the most public bugs comes first.
 var abilities = []struct {
-	// The system has the ability if one of these faults works, or if it performs the workload.
+	// The system has the ability if one of these faults works, or if it performs the workload, which may be "".
 	faults   []string
 	workload string
-	advice   string
+	// advice is given to a system that lacks the ability.
+	advice string
 }{
 	{
 		faults: []string{"remove", "replace", "demote", "move-group"},
@@ -181,8 +186,8 @@ func (c *conclusion) performs(workload string) bool {
 	return isRestricted || slices.Contains(c.subject.System.Workloads, workload)
 }
 
-// lifecycleAdvice returns what a system file lacks for changes of its Raft groups, and for a large state.
-func (c *conclusion) lifecycleAdvice() (advice []string) {
+// groupAdvice returns what a system file lacks for changes of its Raft groups.
+func (c *conclusion) groupAdvice() (advice []string) {
 	lacks := func(fault string) bool {
 		return c.allowsGroups() && !c.subject.Described.Works(subject.WithDefaults(fault))
 	}
@@ -191,9 +196,6 @@ func (c *conclusion) lifecycleAdvice() (advice []string) {
 	}
 	if lacks("recreate-group") {
 		advice = append(advice, "`recreate` in the system file, if a group can be deleted and created again")
-	}
-	if c.hasPreloaded && c.subject.System.MaxValueSize == 0 && slices.Contains(c.subject.System.Workloads, "register") {
-		advice = append(advice, "`max-value-size` in the system file, so that a test can begin with a large state")
 	}
 	return advice
 }

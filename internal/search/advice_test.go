@@ -12,6 +12,7 @@ import (
 )
 
 func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
+	// Each key is the only promise of the system, and the value says whether the advice must name traits.LateNode.
 	for promise, wantsAdvice := range map[string]bool{traits.LateNode: false, traits.EmptyNode: true} {
 		t.Run(promise, func(t *testing.T) {
 			s := calibrated(t, harness.DefaultPlan())
@@ -46,21 +47,22 @@ func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 
 func TestTheChangesOfGroupsAreAdvisedOnlyToASystemThatHasGroups(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
+	// The system of the default plan can have several groups.
 	system, err := s.subject.Plan.Space()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("describing the system of the default plan: %v", err)
 	}
 	s.subject.System = system
 	// The node has no ability, so no fault of the groups works.
 	s.subject.Described.Survey = schedule.Survey{"n1": nil}
-	advice := strings.Join(s.conclusion().lifecycleAdvice(), " ")
+	advice := strings.Join(s.conclusion().groupAdvice(), " ")
 	for _, want := range []string{"`.Group`", "`recreate`"} {
 		if !strings.Contains(advice, want) {
 			t.Errorf("with groups the advice is %q, want %s in it", advice, want)
 		}
 	}
 	s.subject.System.MaxGroups = 0
-	if advice := s.conclusion().lifecycleAdvice(); advice != nil {
+	if advice := s.conclusion().groupAdvice(); advice != nil {
 		t.Errorf("without groups the advice is %q, want none", advice)
 	}
 }

@@ -37,12 +37,14 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 	if !hasRule {
 		return f
 	}
+	// A cluster of another size than in the calibration is one more thing that the failure may depend on.
 	if rule.Size() != subject.CalibrationNodes {
 		f.Circumstances = append(f.Circumstances, "another size")
 	}
 	f.reach = rule.ReachAt(history, at, o.LowersSnapshots())
 	f.isUnrelated = !rule.IsViolatedBy(f.Failure)
-	f.InSituation = f.reach.Why == "" && !f.isUnrelated
+	hasReachedSituation := f.reach.Why == ""
+	f.InSituation = hasReachedSituation && !f.isUnrelated
 	if attempts := evidence.Attempts(history); len(attempts) > 0 {
 		f.Moves = len(attempts[0].With(evidence.ScriptMoved, evidence.ScriptLeftOpen))
 	}
@@ -52,6 +54,7 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 // blameRules keeps one failure for each bug, in the order in which a person should read them, and enters them in the
 // checklist.
 func (c *conclusion) blameRules() {
+	// A bug names its failures by their indexes, which are the same in found and in c.ledger.scriptFailures.
 	found := c.ledger.result.Failures
 	bugs := c.groupFailures()
 	c.ledger.result.Failures = nil
@@ -60,7 +63,7 @@ func (c *conclusion) blameRules() {
 		c.blame(shown, c.ledger.scriptFailures[bug.Shown])
 		for _, i := range bug.Repeats {
 			shown.Tests += found[i].Tests
-			c.block(found[i], c.ledger.scriptFailures[i], shown)
+			c.markRuleBlocked(found[i], c.ledger.scriptFailures[i], shown)
 		}
 		c.ledger.result.Failures = append(c.ledger.result.Failures, shown)
 	}
@@ -113,8 +116,9 @@ func (c *conclusion) blame(f reports.Failure, script scriptFailure) {
 	}
 }
 
-// block notes in the line of a rule that its run has failed because of a bug which the failure shown already reports.
-func (c *conclusion) block(f reports.Failure, script scriptFailure, shown reports.Failure) {
+// markRuleBlocked notes in the line of the rule of f that its run has failed because of a known bug. shown is the
+// failure that reports this bug.
+func (c *conclusion) markRuleBlocked(f reports.Failure, script scriptFailure, shown reports.Failure) {
 	line := c.checklistLine(f.Rule)
 	if line == nil || f.Rule == shown.Rule {
 		return
@@ -122,6 +126,7 @@ func (c *conclusion) block(f reports.Failure, script scriptFailure, shown report
 	// The line gets the situation and the report of its own run, but the result and its reason are replaced.
 	c.blame(f, script)
 	line.Result = reports.RuleNotReached
+	// A failure without a rule comes from the calibration.
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
 	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"
 }

@@ -11,6 +11,7 @@ type interruption struct {
 	strikesLeader bool
 	// strike begins the interruption, releases the holds of the scene, and ends its own faults other than cuts.
 	strike func(*scene)
+	// faults lists what strike injects besides partitions.
 	faults []moves.Kind
 }
 
@@ -61,6 +62,12 @@ const (
 	nodeTimeout      = "node-timeout"
 )
 
+// These are the values of the parameter strikesLeader of [crash].
+const (
+	crashOfLeader = true
+	crashOfNode   = false
+)
+
 // interruptions lists all interruptions in the order of the table.
 var interruptions = []interruption{
 	{name: newLeader, what: "a new leader", kind: deposes, strikesLeader: true, strike: replaceLeader},
@@ -79,10 +86,10 @@ var interruptions = []interruption{
 		strikesLeader: true,
 		strike:        reelectLeader,
 	},
-	crash(leaderRestart, "a restart of the leader", moves.Kill, true),
-	crash(nodeRestart, "a restart of the node", moves.Kill, false),
-	crash(leaderPower, "a power failure of the leader", moves.PowerLoss, true),
-	crash(nodePower, "a power failure of the node", moves.PowerLoss, false),
+	crash(leaderRestart, "a restart of the leader", moves.Kill, crashOfLeader),
+	crash(nodeRestart, "a restart of the node", moves.Kill, crashOfNode),
+	crash(leaderPower, "a power failure of the leader", moves.PowerLoss, crashOfLeader),
+	crash(nodePower, "a power failure of the node", moves.PowerLoss, crashOfNode),
 	{
 		name:   breakToNode,
 		what:   "a broken connection from the leader",
@@ -120,12 +127,14 @@ func replaceLeader(sc *scene) {
 	}
 }
 
-// electRepeatedly lets other nodes win two or three elections without any request. It stops after the second one if the
-// node of the procedure has won that. The first leader then returns with a log that conflicts with theirs, but is
-// hardly behind. It is paused meanwhile, so that it does not campaign.
+// electRepeatedly lets other nodes win several elections, and sends them no requests. The first leader then returns
+// with a log that conflicts with theirs, but is hardly behind. Unless it may have left the cluster, it is paused
+// meanwhile, so that it does not campaign.
 func electRepeatedly(sc *scene) {
+	// returnTime lets the first leader catch up. With less, it may be exposed before its log is repaired.
+	const returnTime = 0.5
 	depose(sc, sc.Links.ConnectAndReset)
-	sc.Wait(0.05) // Wait for the writes to be stored.
+	sc.Wait(oneStepPause) // Wait for the writes to be stored.
 	pause := new(moves.Fault)
 	if !sc.leaderMayHaveLeft {
 		pause = sc.Faults.Inject(moves.Pause, sc.leader)
@@ -140,22 +149,24 @@ func electRepeatedly(sc *scene) {
 	sc.reunite(pause)
 	sc.Clients.Ask(sc.leader)
 	sc.Faults.End(pause)
-	sc.Wait(0.5)
+	sc.Wait(returnTime)
 }
 
-// runElections lets the voters elect leaders for [electRepeatedly], and restarts each winner but the last. It returns
-// the last winner, or "" if an election had none.
+// runElections lets the voters elect three leaders, or only two if the second one is the node of the procedure. It
+// restarts each winner but the last. It returns the last winner, or "" if an election had none.
 func runElections(sc *scene, voters []string) string {
 	const minElections, maxElections = 2, 3
+	// downTime gives the others a head start over a killed winner, so that one of them is likely to campaign first.
+	const downTime = 0.25
 	for elections := 1; ; elections++ {
 		winner := sc.Leaders.TryVictory(serveLimit, voters...)
-		sc.Wait(0.1) // Wait for its first entry to arrive.
+		sc.Wait(requestPause) // Wait for its first entry to arrive.
 		mayStopEarly := elections >= minElections && winner == sc.node
 		if winner == "" || mayStopEarly || elections == maxElections {
 			return winner
 		}
 		down := sc.Faults.Inject(moves.Kill, winner)
-		sc.Wait(0.25) // Keep the winner down for a moment, so that another node campaigns first.
+		sc.Wait(downTime)
 		sc.restart(down, winner)
 	}
 }
@@ -191,7 +202,7 @@ func breakConnection(sc *scene, from, to string) {
 	sc.release()
 	sc.Registers.OfferUpdates(sc.node)
 	sc.Clients.Ask(sc.node)
-	sc.Wait(0.1)
+	sc.Wait(requestPause) // Wait for these requests to run into the broken connection.
 	// During a change of the members the leader may have no quorum for further writes.
 	if sc.change == nil {
 		sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
@@ -209,7 +220,7 @@ func delayRequests(sc *scene) {
 	sc.Clients.Ask(sc.node)
 	if sc.oneIn(2) {
 		sc.Registers.OfferUpdates(sc.node)
-		sc.Wait(0.05) // Wait for the node to forward it.
+		sc.Wait(oneStepPause) // Wait for the node to forward it.
 		depose(sc, sc.Links.Connect)
 		sc.proceedWithout(sc.leader)
 	} else {
@@ -222,7 +233,7 @@ func delayRequests(sc *scene) {
 	sc.Links.Connect(sc.nodes...)
 	sc.endAndAwait(late)
 	sc.Clients.Ask(sc.node)
-	sc.Wait(0.25)
+	sc.Wait(deliveryPause) // Wait for the late messages to be handled.
 }
 
 // delayAnswers delivers the messages of the node to the leader after the cluster has proceeded, perhaps with the same
@@ -240,13 +251,13 @@ func delayAnswers(sc *scene) {
 	}
 	sc.endAndAwait(late)
 	sc.Clients.Offer(sc.leader)
-	sc.Wait(0.25)
+	sc.Wait(deliveryPause) // Wait for the late messages to be handled.
 }
 
 // timeOutNode lets the node hear nothing until it campaigns. Each further fsync of a slow disk takes an election
 // meanwhile, so that the node campaigns at each of the remaining steps of its snapshot.
 func timeOutNode(sc *scene) {
-	// silence is how long the node hears nothing, in elections.
+	// silence is how long the node hears nothing. It exceeds one election, because election timeouts are random.
 	silence := 1.5
 	var faults []*moves.Fault
 	if sc.slowDisk != nil {
@@ -282,7 +293,9 @@ func loseQuorum(sc *scene) {
 	sc.Links.IsolateAllAndReset()
 	sc.release()
 	sc.Clients.Offer(sc.leader)
-	sc.Wait(1) // Wait for the others to campaign.
-	sc.Watch(stepDownLimit-1, func() bool { return !sc.Nodes.Leads(sc.leader) })
+	// The links stay cut for one election even if the leader steps down sooner, so that the others campaign.
+	const shortestCut = 1
+	sc.Wait(shortestCut)
+	sc.Watch(stepDownLimit-shortestCut, func() bool { return !sc.Nodes.Leads(sc.leader) })
 	sc.Links.Connect(sc.Nodes.Others(sc.node)...)
 }

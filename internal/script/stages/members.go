@@ -100,14 +100,14 @@ var removeMember = procedure{
 		{
 			name:     "unsent",
 			when:     "while a removal is the only entry that the leader has not sent",
-			reach:    func(sc *scene) { holdRemoval(sc, false) },
+			reach:    func(sc *scene) { holdRemoval(sc, false /* hasTail */) },
 			likely:   []string{newLeader},
 			keepsLog: true,
 		},
 		{
 			name:     "behind-tail",
 			when:     "while only the leader has some writes and a later removal",
-			reach:    func(sc *scene) { holdRemoval(sc, true) },
+			reach:    func(sc *scene) { holdRemoval(sc, true /* hasTail */) },
 			likely:   []string{newLeader},
 			keepsLog: true,
 		},
@@ -154,8 +154,11 @@ const (
 type lossOfChange int
 
 const (
+	// notLost means that there is no such change, or that it is requested again.
 	notLost lossOfChange = iota
+	// replacedByAppend means that entries of the next leader overwrite the change.
 	replacedByAppend
+	// replacedBySnapshot means that the next leader commits a backlog, so that its snapshot overwrites the change.
 	replacedBySnapshot
 )
 
@@ -189,7 +192,7 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 		sc.requestChangeAfter(requestTime, func() {
 			heldAnswers = sc.Links.Block(moves.Partition, followers, only(sc.leader))
 			earlier = sc.Clients.Offer(slices.Repeat(only(sc.leader), fewChanges/2)...)
-			sc.Logs.Has(sc.bystander(), earlier, 1)
+			sc.Logs.Has(sc.bystander(), earlier, anyOfTheWrites)
 			sc.holdMessages(only(sc.leader), followers)
 			appends = sc.Members.Appends(sc.leader)
 		})
@@ -220,7 +223,9 @@ func holdRemoval(sc *scene, hasTail bool) {
 		sc.holdMessages(only(sc.leader), sc.Nodes.Others(sc.leader))
 		if hasTail {
 			sc.Clients.Offer(sc.leader)
-			sc.Wait(0.03) // Wait for the leader to append them.
+			// The leader needs a moment to append the writes, but its lease may expire if the wait is longer.
+			const appendTime = 0.03
+			sc.Wait(appendTime)
 		}
 		appends = sc.Members.Appends(sc.leader)
 	})
@@ -273,11 +278,11 @@ func replicated(prepare func(*scene) *memberChange) func(*scene) {
 // removalAcknowledged lets the leader commit a removal while it has later writes that reach nobody.
 func removalAcknowledged(sc *scene) {
 	isReplicated := holdUncommitted(sc, toRemove)
-	sc.Wait(0.05) // Wait for the other followers.
+	sc.Wait(oneStepPause) // Wait for the other followers.
 	commits := sc.Logs.CommitsChange(sc.leader)
 	heldAppends := sc.Links.Block(moves.Partition, only(sc.leader), sc.Nodes.Others(sc.leader))
 	sc.Clients.Offer(sc.leader)
-	sc.Wait(0.05) // Wait for the leader to append them.
+	sc.Wait(oneStepPause) // Wait for the leader to append them.
 	sc.release()
 	sc.addHold(heldAppends)
 	sc.interrupt(isReplicated, sc.AwaitSeen(releaseLimit, commits))
@@ -292,7 +297,9 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 		sc.leaderMayHaveLeft = sc.change.member == sc.leader
 		listed := sc.Members.ListsNewMembers(sc.Nodes.Others(sc.node, sc.change.member)...)
 		sc.requestChangeAfter(lastingRequest, func() { sc.holdLinks(sc.node) })
-		known := sc.AwaitSeen(2, listed)
+		// listLimit bounds the wait for the others to list the new members. With less, slow systems miss the stage.
+		const listLimit = 2
+		known := sc.AwaitSeen(listLimit, listed)
 		if sc.change.member != sc.leader {
 			hasWritten := sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
 			isDeposedInPromotion := sc.change.kind.Is(moves.Learners) && sc.interruption.kind == deposes
@@ -307,7 +314,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 // They are not held for a node that is started afterwards, which may need them in order to start.
 func newMemberCatchingUp(sc *scene) {
 	prepareChange(sc, toAdd)
-	delay := sc.Links.DelayLinks(sc.node, 1)
+	delay := sc.Links.DelayLinks(sc.node, fullLinkDelay)
 	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, sc.change.missed)
 	sc.requestChangeAfter(lastingRequest, func() {
 		if sc.Nodes.Status(sc.node).Up {
@@ -338,18 +345,18 @@ func newMemberUnknown(sc *scene) {
 	sc.Faults.Inject(moves.Remove, sc.node)
 	missed := sc.Registers.Change(sc.leader, fewChanges)
 	sc.exposed = sc.bystander()
-	sc.Logs.Has(sc.exposed, missed, 1)
+	sc.Logs.Has(sc.exposed, missed, anyOfTheWrites)
 
 	// Add the node while the exposed voter hears nothing.
 	sc.holdLinks(sc.exposed)
 	sc.Members.MakeVoters(sc.node)
 	sc.hasNewVoter = true
 	missed = sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges))
-	sc.Wait(0.15) // Wait for the others to learn of the commit.
+	sc.Wait(spreadPause) // Wait for the others to learn of the commit.
 
 	// Send the last writes only to the new member, so that no other follower can win.
 	sc.holdMessages(only(sc.leader), sc.Nodes.Others(sc.leader, sc.node, sc.exposed))
-	sc.Logs.Has(sc.node, sc.Clients.Offer(sc.leader), 1)
+	sc.Logs.Has(sc.node, sc.Clients.Offer(sc.leader), anyOfTheWrites)
 	sc.mustServe = sc.interruption.kind == deposes
 	sc.interrupt(moves.Seen("%s has joined as a voter", sc.node), sc.Logs.Lacks(missed, sc.exposed))
 }

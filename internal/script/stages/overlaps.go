@@ -15,6 +15,7 @@ type overlap struct {
 	begin func(*scene)
 }
 
+// These are the overlaps. A removal or a demotion needs four nodes, because it must leave three voters.
 var (
 	withRemoval = overlap{
 		Option: Option{Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4},
@@ -71,8 +72,9 @@ func (sc *scene) beginOverlap() {
 	begin(sc)
 }
 
-// overlapWithChange takes the vote from the node or from a bystander. The interruption strikes when that is requested,
-// or when it is replicated but not committed.
+// overlapWithChange takes the vote from the node or from a bystander. In two of three attempts the acknowledgements
+// are held back, so that the interruption meets a change that is replicated but not committed. In the others the change
+// proceeds freely.
 func overlapWithChange(sc *scene, kind moves.Kind) {
 	sc.change = &memberChange{member: pick(sc, sc.node, sc.lastBystander()), kind: kind}
 	isCommitHeld := !sc.oneIn(3)
@@ -81,13 +83,13 @@ func overlapWithChange(sc *scene, kind moves.Kind) {
 			sc.holdMessages(sc.Nodes.Others(sc.leader), only(sc.leader))
 		}
 	})
-	sc.Wait(0.1) // Wait for the followers to get the entry.
+	sc.Wait(requestPause) // Wait for the followers to get the entry.
 }
 
 // overlapWithTransfer requests a transfer of the leadership to the node or to a bystander.
 func (sc *scene) overlapWithTransfer() {
-	sc.Leaders.Transfer(pick(sc, sc.node, sc.bystander()), 1)
-	sc.Wait(0.1) // Wait for the request to arrive.
+	sc.Leaders.Transfer(pick(sc, sc.node, sc.bystander()), transferRequestLife)
+	sc.Wait(requestPause) // Wait for the request to arrive.
 }
 
 // overlapWithProposal requests the removal of a bystander as a second change. It asks the leader directly, because the
@@ -125,7 +127,9 @@ func (sc *scene) missDemotion() {
 // removeBystander removes a node that has no part in the procedure, if the test may remove nodes and the cluster has
 // more than three. It does nothing if the test has an overlap, because that changes the members itself.
 func (sc *scene) removeBystander() {
-	if len(sc.nodes) <= 3 || !sc.May(moves.Remove) || sc.overlap.Name != "" {
+	// Fewer voters could not elect another leader when the interruption strikes one of them.
+	const minVotersLeft = 3
+	if len(sc.nodes) <= minVotersLeft || !sc.May(moves.Remove) || sc.overlap.Name != "" {
 		return
 	}
 	bystanders := schedule.Without(sc.nodes, []string{sc.leader, sc.node})

@@ -31,13 +31,16 @@ var replay = procedure{
 	},
 }
 
+// offersBeforeCrash is the number of offers, of two writes each, that are open at the node when it crashes.
+const offersBeforeCrash = 3
+
 // crashWithLog lets the node crash with changes in its log and with open requests, whose answers the leader sends too
 // late. The others then make further changes. It returns the crash, and the writes that the node has missed.
 func crashWithLog(sc *scene) (down *moves.Fault, missed moves.Writes) {
 	sc.removeBystander()
 	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
 	sc.holdMessages(only(sc.leader), only(sc.node))
-	sc.Clients.Offer(sc.node, sc.node, sc.node)
+	sc.Clients.Offer(slices.Repeat(only(sc.node), offersBeforeCrash)...)
 	sc.Clients.Ask(sc.node)
 	down = sc.Faults.Inject(moves.Kill, sc.node)
 	sc.missDemotion()
@@ -52,7 +55,10 @@ func nodeStarting(sc *scene) {
 	// This stage ends before the node catches up, so it does not matter which writes it has missed.
 	down, _ := crashWithLog(sc)
 	sc.Faults.End(down)
-	sc.Wait(0.02 + sc.Random.Float64()/5)
+	// The strike falls into the first fifth of an election after minStartTime. An earlier one would often precede the
+	// process, and a later one would often find the start complete.
+	const minStartTime, windowsPerElection = 0.02, 5
+	sc.Wait(minStartTime + sc.Random.Float64()/windowsPerElection)
 	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.No, "%s was still starting"))
 }
 
@@ -62,9 +68,9 @@ func nodeAlone(sc *scene) {
 	sc.restart(down, sc.node)
 	lags := sc.Logs.Lacks(missed, sc.node)
 	sc.Registers.OfferUpdates(sc.node)
-	// Send so many requests that a node which numbers them from its start reuses numbers from before the crash. The
-	// late answers of the leader must not be taken for answers to these.
-	sc.Clients.Offer(slices.Repeat(only(sc.node), 4)...)
+	// Send more requests than were open at the crash, so that a node which numbers them from its start reuses their
+	// numbers. The late answers of the leader must not be taken for answers to these.
+	sc.Clients.Offer(slices.Repeat(only(sc.node), offersBeforeCrash+1)...)
 	sc.Clients.Ask(sc.node)
 	sc.interrupt(lags, sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"))
 }
@@ -72,13 +78,14 @@ func nodeAlone(sc *scene) {
 // nodeCatchingUp interrupts while the restarted node gets the missed entries over slow links.
 func nodeCatchingUp(sc *scene) {
 	down, missed := crashWithLog(sc)
-	delay := sc.Links.DelayLinks(sc.node, 1)
+	delay := sc.Links.DelayLinks(sc.node, fullLinkDelay)
 	catchUp := sc.Snapshots.BeginCatchUp(sc.node, sc.leader, missed)
 	sc.restart(down, sc.node)
 	sc.release()
 	sc.addHold(delay)
 	sc.Clients.Ask(sc.node)
 	// Usually interrupt almost at once, and in a third of the tests after a round trip.
-	sc.awaitCatchUp(catchUp, pick(sc, 0.1, 0.1, 2))
+	const almostAtOnce, roundTrip = 0.1, 2.0 // These are numbers of link delays.
+	sc.awaitCatchUp(catchUp, pick(sc, almostAtOnce, almostAtOnce, roundTrip))
 	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Snapshots.Lags(catchUp))
 }

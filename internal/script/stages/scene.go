@@ -21,6 +21,25 @@ const (
 // serveLimit is how long a script waits for nodes that may be unable to serve, in elections.
 const serveLimit = 5
 
+// These are the pauses, in elections, for steps that a script does not observe. Their values come from experience. If a
+// pause is too short, the next move overtakes the step. If it is too long, a timeout may end the stage first.
+const (
+	// oneStepPause lets one message arrive, or lets a node store what it has just received.
+	oneStepPause = 0.05
+	// requestPause lets a node handle a request, and lets the resulting messages arrive.
+	requestPause = 0.1
+	// spreadPause lets the followers store recent entries, learn of their commit, and apply them.
+	spreadPause = 0.15
+	// deliveryPause lets a node receive and handle a whole series of messages, such as those that were held back.
+	deliveryPause = 0.25
+)
+
+// fullLinkDelay is the share with which [moves.Links.DelayLinks] adds the whole usual delay.
+const fullLinkDelay = 1
+
+// anyOfTheWrites is the count with which [moves.Logs.Has] is content with one write. It still waits for all of them.
+const anyOfTheWrites = 1
+
 // A scene is the state of one attempt of a script.
 type scene struct {
 	*moves.Player
@@ -31,6 +50,7 @@ type scene struct {
 	// overlap is the zero value if there is no second procedure.
 	overlap overlap
 
+	// nodes has all nodes of the attempt, beginning with its first leader.
 	nodes []string
 	// leader and node are the two sides of the procedure.
 	leader, node string
@@ -90,7 +110,8 @@ func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 	}
 	if s.HasOption(slowGoroutines.Name) {
 		// The delays stay below three elections, after which a request of the script may time out.
-		s.Faults.DelayGoroutines(pick(sc, 0.5, 1, 2))
+		const short, medium, long = 0.5, 1.0, 2.0
+		s.Faults.DelayGoroutines(pick(sc, short, medium, long))
 	}
 	return sc
 }
@@ -106,7 +127,8 @@ func (sc *scene) runInterruption() {
 	sc.beginOverlap()
 	sc.Interrupts(strings.ReplaceAll(sc.interruption.what+" "+sc.when, "the node", sc.node))
 	sc.interruption.strike(sc)
-	sc.reunite(new(moves.Fault))
+	noPause := new(moves.Fault) // Ending the zero fault does nothing.
+	sc.reunite(noPause)
 }
 
 // struck returns the side of the procedure that the interruption strikes.
@@ -219,10 +241,11 @@ func (sc *scene) lastBystander() string {
 	return others[len(others)-1]
 }
 
-// reunite connects all nodes again. With the option bareQuorum, it first ends the pause, and lets the struck node meet
-// only a bare quorum without the leader. That quorum must elect a leader although its nodes have different terms. A
-// leader that reached the struck node would tell it the term, and so hide that the nodes cannot agree on one by
-// themselves.
+// reunite connects all nodes again. pause is the fault that pauses the struck node, or the zero fault.
+//
+// With the option bareQuorum, it first lets the struck node meet only a bare quorum without the leader, and ends the
+// pause. That quorum must elect a leader although its nodes have different terms. A leader that reached the struck node
+// would tell it the term, and so hide that the nodes cannot agree on one by themselves.
 func (sc *scene) reunite(pause *moves.Fault) {
 	struck := sc.struck()
 	quorumMustServe := sc.mustServe && sc.change == nil && sc.slowDisk == nil && len(sc.holds) == 0

@@ -2,6 +2,9 @@ package stages
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// multipartState is the [Cell].Habit with which a snapshot is so large that it is unlikely to arrive in one piece.
+const multipartState = "state-bytes=1500000"
+
 // sendSnapshot is the procedure in which the leader sends a snapshot to a node that lags.
 var sendSnapshot = procedure{
 	name:      "send-snapshot",
@@ -44,7 +47,7 @@ var sendSnapshot = procedure{
 			when:   "after the sender of a snapshot has crashed",
 			reach:  snapshotCutShort,
 			faults: []moves.Kind{moves.StalledCreation, moves.Kill},
-			habit:  "state-bytes=1500000",
+			habit:  multipartState,
 			likely: []string{nodeRestart},
 		},
 	},
@@ -63,7 +66,7 @@ func (sc *scene) fallBehind() moves.Writes {
 		sc.Clients.Tail(sc.node, pick(sc, fewChanges/2, someChanges/2))
 		sc.leader = sc.Leaders.Serve(sc.Nodes.Others(sc.node)...)
 	} else {
-		sc.Wait(0.15) // Wait for the node to apply them.
+		sc.Wait(spreadPause) // Wait for the node to apply them.
 		isolateWithRequests(sc)
 	}
 
@@ -91,7 +94,7 @@ func (sc *scene) fallBehind() moves.Writes {
 func isolateWithRequests(sc *scene) {
 	sc.holdMessages(only(sc.leader), only(sc.node))
 	sc.Registers.OfferUpdates(sc.node)
-	sc.Wait(0.05) // Wait for the node to forward them.
+	sc.Wait(oneStepPause) // Wait for the node to forward them.
 	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 	sc.release()
 }
@@ -116,7 +119,8 @@ func (sc *scene) updateLeader() {
 // parts are acknowledged one by one, and by a limit of the rate for one that is a stream.
 func snapshotOnItsWay(sc *scene) {
 	missed := sc.fallBehind()
-	slow := []*moves.Fault{sc.Links.DelayLinks(sc.node, 1)}
+	slow := []*moves.Fault{sc.Links.DelayLinks(sc.node, fullLinkDelay)}
+	// A third of the attempts do without the limit, so that the delay is also tested alone.
 	if sc.May(moves.LimitRate) && !sc.oneIn(3) {
 		slow = append(slow, sc.Links.Throttle(sc.node))
 	}
@@ -147,14 +151,17 @@ const betweenMessages = 0.2
 func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) moves.Observation) {
 	sc.mustServe = false
 	began := sc.Elapsed()
+	// The wait is usually the short one, because a long one outlasts the transfer in a system that shows no beginning.
 	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
-	if changeDuring(sc, c, sc.Delays(delaysBeforeStrike(sc))) {
+	if letTransferRun(sc, c, sc.Delays(delaysBeforeStrike(sc))) {
 		// The node has caught up too soon. Let it fall behind again, and interrupt the second transfer after most of
 		// the time that the first one took.
 		took := sc.Elapsed() - began
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 		c = sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
-		changeDuring(sc, c, took*pick(sc, 0.6, 0.75))
+		// A smaller share may end before the transfer begins, and a larger one after it is complete.
+		const earlyShare, lateShare = 0.6, 0.75
+		letTransferRun(sc, c, took*pick(sc, earlyShare, lateShare))
 		beginning = sc.Snapshots.Sends(c.From(sc.leader))
 	}
 	sc.interrupt(beginning, sc.Snapshots.Lags(c))
@@ -163,17 +170,19 @@ func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) mo
 // delaysBeforeStrike draws the number of link delays for which [interruptOnce] lets a transfer run. That is usually the
 // time for one or two parts. Deposing the leader loses the parts that are on their way, so it waits for four or five.
 func delaysBeforeStrike(sc *scene) float64 {
+	// These are the numbers of delays after which the parts arrive. See [betweenMessages].
+	const firstPart, secondPart, fourthPart, fifthPart = 1.0, 3.0, 7.0, 9.0
 	// This is drawn even if it is not used. Saved tests depend on the order of the random draws.
-	early := pick(sc, 1.0, 3.0)
+	early := pick(sc, firstPart, secondPart)
 	if sc.interruption.kind == deposes {
-		return pick(sc, 7.0, 9.0) + betweenMessages
+		return pick(sc, fourthPart, fifthPart) + betweenMessages
 	}
 	return early + betweenMessages
 }
 
-// changeDuring lets a node catch up for the time of some elections, and reports whether it has. If the
+// letTransferRun lets a node catch up for the time of some elections, and reports whether it has. If the
 // interruption deposes the leader, it makes changes meanwhile, so that the next leader has a newer snapshot to send.
-func changeDuring(sc *scene, c moves.CatchUp, elections float64) (hasCaughtUp bool) {
+func letTransferRun(sc *scene, c moves.CatchUp, elections float64) (hasCaughtUp bool) {
 	end := sc.Elapsed() + elections
 	isDone := func() bool { return sc.Snapshots.HasCaughtUp(c).IsSeen() }
 	if sc.interruption.kind == deposes && !isDone() {
@@ -182,9 +191,13 @@ func changeDuring(sc *scene, c moves.CatchUp, elections float64) (hasCaughtUp bo
 	return isDone() || sc.Watch(end-sc.Elapsed(), isDone)
 }
 
-// These say how long a leader takes to reach a node again, in elections. connectLimit suffices for most systems, and
-// catchUpLimit also for those that back off.
-const connectLimit, catchUpLimit = 1.25, 5
+// These say how long a leader takes to reach a node again, in elections.
+const (
+	// connectLimit suffices for most systems.
+	connectLimit = 1.25
+	// catchUpLimit also suffices for systems that back off.
+	catchUpLimit = 5
+)
 
 // awaitBeginning waits until a node has begun to catch up, or has caught up. It returns the last result of hasBegun.
 func (sc *scene) awaitBeginning(
@@ -256,7 +269,9 @@ func snapshotBeingStored(sc *scene) {
 	// Strike during the first, second or third fsync. An election timeout strikes at once, because it needs a further
 	// fsync that it can stall.
 	if sc.interruption.kind != timesOut {
-		sc.Disks.WaitForSyncs(pick(sc, 0, 1.3, 1.3, 2.3))
+		// These count slow fsyncs. The fraction leaves time for the work between them, so that the next one has begun.
+		const inFirst, inSecond, inThird = 0.0, 1.3, 2.3
+		sc.Disks.WaitForSyncs(pick(sc, inFirst, inSecond, inSecond, inThird))
 	}
 	sc.runInterruption()
 }
@@ -274,7 +289,9 @@ func snapshotCutShort(sc *scene) {
 	sc.updateLeader()
 	down := sc.Faults.Inject(moves.Kill, sc.leader)
 	sc.endAndAwait(held.Fault)
-	sc.Wait(0.2) // Wait for the node to read what has arrived.
+	// readTime lets the node read what has arrived. With less, it may not reach the early end of the data.
+	const readTime = 0.2
+	sc.Wait(readTime)
 	sc.Confirm(hasBegun, sc.Snapshots.Lags(catchUp))
 	sc.holdLinks(sc.node)
 	sc.restart(down, sc.leader)
@@ -284,7 +301,7 @@ func snapshotCutShort(sc *scene) {
 
 // awaitSnapshotOfLeader makes enough changes for another snapshot, and waits for it, because large ones are rare.
 func awaitSnapshotOfLeader(sc *scene) {
-	// limit is the longest wait, in elections.
+	// limit is the longest wait, in elections. It is spent in full on a system whose snapshots cannot be observed.
 	const limit = 15
 	synced := sc.Snapshots.Stores(sc.leader, moves.FileSynced)
 	compacted := sc.Snapshots.Stores(sc.leader, moves.FileReplaces)
@@ -295,13 +312,16 @@ func awaitSnapshotOfLeader(sc *scene) {
 // snapshotStored interrupts when the node has installed a snapshot, but the leader has not got its answer.
 func snapshotStored(sc *scene) {
 	missed := sc.fallBehind()
-	sc.addHold(sc.Links.DelayLinks(sc.node, 1))
+	sc.addHold(sc.Links.DelayLinks(sc.node, fullLinkDelay))
 	catchUp := sc.beginCatchUp(missed)
+	// Allow one catchUpLimit for the leader to connect, and another one for the transfer over the slow links.
 	sc.AwaitSeen(2*catchUpLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
 	sc.updateLeader()
 	sc.holdMessages(only(sc.node), only(sc.leader))
 	gotSnapshot := func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp.From(sc.leader)) }
-	sc.interrupt(sc.AwaitSeen(0.2, gotSnapshot))
+	// evidenceLimit is short, because the leader may send the snapshot again while it lacks the answer.
+	const evidenceLimit = 0.2
+	sc.interrupt(sc.AwaitSeen(evidenceLimit, gotSnapshot))
 }
 
 // snapshotStalled lets the leader send later entries, or a newer snapshot, while the node still syncs the first one.
@@ -312,7 +332,7 @@ func snapshotStalled(sc *scene) {
 	isStalled := sc.awaitTrap(stall, catchUpLimit)
 	sc.updateLeader()
 	sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
-	sc.Wait(0.25) // Wait for the leader to send them.
+	sc.Wait(deliveryPause) // Wait for the leader to send them.
 	interruptStalled(sc, sc.node, stall, isStalled)
 	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }))
 }

@@ -7,7 +7,7 @@
 // it is needed for a quorum, leads, serves reads, and restarts. The seed chooses the details, so that a second test of
 // a cell differs from the first. The options of a test can add a second procedure, a bare quorum or slow goroutines.
 //
-// All times in the scripts are multiples of the time of an election.
+// Unless a comment names another unit, the times in the scripts are multiples of the time of an election.
 package stages
 
 import (
@@ -19,12 +19,13 @@ import (
 
 // Cell is one way to interrupt one stage of a procedure. Saved runs have its name, so that must not change.
 type Cell struct {
+	// Procedure, Stage and Interruption are the three parts of the name.
 	Procedure, Stage, Interruption string
-	// Statement is a sentence without its full stop.
+	// Statement says what the script tests, as a sentence without its full stop.
 	Statement string
 	// Play plays one attempt of the script.
 	Play func(*moves.Player)
-	// Repeats is how often a test plays the script. The default is once.
+	// Repeats is how often a test plays the script. Zero means once.
 	Repeats int
 
 	// Faults lists what the script injects besides partitions.
@@ -70,14 +71,21 @@ type Option struct {
 var (
 	// Removals lets a node miss or replay the removal of another one, in a script that otherwise changes no members. It
 	// has an effect only if the cluster has more than three nodes.
-	Removals       = Option{Name: "removals", Fault: moves.Remove}
-	restarts       = Option{Name: "restarts", Fault: moves.Kill}
-	learners       = Option{Name: "learners", Fault: moves.AddLearner}
+	Removals = Option{Name: "removals", Fault: moves.Remove}
+	// restarts lets a script kill nodes although its interruption does not.
+	restarts = Option{Name: "restarts", Fault: moves.Kill}
+	// learners lets a node join as a learner.
+	learners = Option{Name: "learners", Fault: moves.AddLearner}
+	// runningRemoved lets a removed node keep running.
 	runningRemoved = Option{Name: "running-removed", Fault: moves.RemoveRunning}
-	slowDisks      = Option{Name: "slow-disks", Fault: moves.SlowSync}
-	throttle       = Option{Name: "rate-limits", Fault: moves.LimitRate}
+	// slowDisks makes the fsyncs of the node slow while it starts.
+	slowDisks = Option{Name: "slow-disks", Fault: moves.SlowSync}
+	// throttle limits the rate at which a snapshot reaches the node.
+	throttle = Option{Name: "rate-limits", Fault: moves.LimitRate}
 
-	bareQuorum     = Option{Name: "bare-quorum", Fault: moves.Reset}
+	// bareQuorum lets the struck node first meet no more than a quorum. See [scene.reunite].
+	bareQuorum = Option{Name: "bare-quorum", Fault: moves.Reset}
+	// slowGoroutines lets one kind of goroutine on each node fall behind.
 	slowGoroutines = Option{Name: "slow-goroutines", Fault: moves.DelayGoroutines}
 	// Hardships are the options of every cell that only some of its tests should have, because they hide other bugs.
 	Hardships = []Option{bareQuorum, slowGoroutines}

@@ -35,10 +35,17 @@ var syncEntries = procedure{
 // stallEntries stalls the fsync of one entry on the given node, and interrupts. The other nodes can commit that entry,
 // so a new leader replaces only later ones.
 func stallEntries(sc *scene, node string) {
-	sc.Wait(0.15) // Wait for the earlier writes to be stored.
-	stall := sc.Disks.SetTrap(moves.StalledSync, node, 1)
-	sc.Clients.TryWrite(sc.leader, 0.1)
-	interruptStalled(sc, node, stall, sc.awaitTrap(stall, 0.25))
+	const (
+		// trapLife is how long the trap waits for an fsync. It must outlast the two waits that follow.
+		trapLife = 1
+		// stallLimit bounds the wait for the trap to catch the fsync. With less, slow systems miss the stage. With
+		// more, a stalled leader may lose its leadership before the interruption.
+		stallLimit = 0.25
+	)
+	sc.Wait(spreadPause) // Wait for the earlier writes to be stored.
+	stall := sc.Disks.SetTrap(moves.StalledSync, node, trapLife)
+	sc.Clients.TryWrite(sc.leader, requestPause) // The stall may keep this write from being answered.
+	interruptStalled(sc, node, stall, sc.awaitTrap(stall, stallLimit))
 }
 
 // awaitTrap waits for at most the given number of elections until a trap has caught an operation.
@@ -46,7 +53,7 @@ func (sc *scene) awaitTrap(trap moves.Trap, elections float64) moves.Observation
 	return sc.AwaitSeen(elections, func() moves.Observation { return sc.Disks.Affected(trap) })
 }
 
-// interruptStalled interrupts while an fsync of the node stalls, with observed as the evidence of the stage. It ends
+// interruptStalled interrupts while an fsync of the given node stalls. observed is the evidence of the stage. It ends
 // the stall only when the messages that follow the interruption have reached the node. No quorum has to serve until
 // then, because it may need that node.
 func interruptStalled(sc *scene, node string, stall moves.Trap, observed moves.Observation) {
@@ -58,7 +65,7 @@ func interruptStalled(sc *scene, node string, stall moves.Trap, observed moves.O
 		sc.addHold(stall.Fault)
 	}
 	sc.interrupt(observed)
-	sc.Wait(connectLimit)
+	sc.Wait(connectLimit) // Wait for the leader to reach the node again.
 	sc.endAndAwait(stall.Fault)
 	sc.restartsFirst = sc.May(moves.Kill) && sc.oneIn(2)
 }
