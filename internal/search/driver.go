@@ -15,12 +15,16 @@ import (
 )
 
 // A driver starts the tests of the sources in the turns that [driver.phases] gives them.
+//
+// Its methods take two contexts. budget ends when the time of the search is over, after which no test begins. ctx
+// outlasts it, and bounds the few tests that must finish even then. See [runner.test].
 type driver struct {
 	subject *subject.Subject
 	ledger  *ledger
 	testers *testers
-	// test runs a test of a source, and passes its outcome to the source and the ledger.
-	test func(ctx, budget context.Context, source sources.Source, t trial.Test) error
+	// runTest runs a test of a source, and passes its outcome to the source and the ledger. It is [runner.test], except
+	// in unit tests, which have no cluster.
+	runTest func(ctx, budget context.Context, source sources.Source, t trial.Test) error
 
 	// These sources are also used before or after the phases.
 	rules       *rulelist.Source
@@ -28,15 +32,16 @@ type driver struct {
 	drawn       *drawn.Source
 	cells       *cells.Source
 
-	// hasPlace is true if the testers have admitted a test that no source has started yet.
-	hasPlace bool
+	// isAdmitted is true if the testers have admitted a test that no source has started yet. The admission is kept
+	// for the next source, so that a source without a test does not cause a second wait.
+	isAdmitted bool
 }
 
-// run plays phases, waits for their tests, and lets the sources report. A test that is active when the budget ends is
-// interrupted, unless it has stalled, and is judged.
+// run starts the tests of the phases in their order, waits for all tests, and lets each source report once. A test that
+// is still active when the budget ends is interrupted, unless it has stalled. An interrupted test is judged too.
 func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
 	for _, p := range phases {
-		d.play(ctx, budget, p)
+		d.startRounds(ctx, budget, p)
 	}
 	err := d.testers.group.Wait()
 
@@ -55,29 +60,30 @@ func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
 	return err
 }
 
-// play starts the rounds of a phase.
-func (d *driver) play(ctx, budget context.Context, p phase) {
-	for round := 0; d.awaitPlace(budget); round++ {
+// startRounds starts the tests of a phase, round by round, and does not wait for the last ones to end. It returns when
+// the budget ends, the phase does not continue, or no main source starts a test.
+func (d *driver) startRounds(ctx, budget context.Context, p phase) {
+	for round := 0; d.awaitAdmission(budget); round++ {
 		if !d.ledger.ask(func() bool { return p.continues(round) }) {
 			return
 		}
 		hasStarted := false
 		for i := 0; i < len(p.main) && !hasStarted; i++ {
-			hasStarted = d.offer(ctx, budget, &p.main[i], round)
+			hasStarted = d.startIfDue(ctx, budget, &p.main[i], round)
 		}
 		if !hasStarted {
 			return
 		}
 		for i := range p.extra {
-			d.offer(ctx, budget, &p.extra[i], round)
+			d.startIfDue(ctx, budget, &p.extra[i], round)
 		}
 	}
 }
 
-// offer starts the next test of a source if its turn is due, and reports whether it has started one.
-func (d *driver) offer(ctx, budget context.Context, t *turn, round int) bool {
+// startIfDue starts the next test of a source if its turn is due, and reports whether it has started one.
+func (d *driver) startIfDue(ctx, budget context.Context, t *turn, round int) bool {
 	isDue := d.ledger.ask(func() bool { return t.isDue(round, t.begun) })
-	if !isDue || !d.awaitPlace(budget) || !d.hasTimeFor(t.elections) {
+	if !isDue || !d.awaitAdmission(budget) || !d.hasTimeFor(t.elections) {
 		return false
 	}
 	source := t.source
@@ -86,27 +92,28 @@ func (d *driver) offer(ctx, budget context.Context, t *turn, round int) bool {
 		return false
 	}
 	// An error of the source takes the place of its test, so that it ends the search as the error of a test does.
-	d.hasPlace = false
+	d.isAdmitted = false
 	t.begun++
 	d.start(func() error {
 		if err != nil {
 			return err
 		}
-		return d.test(ctx, budget, source, *next)
+		return d.runTest(ctx, budget, source, *next)
 	})
 	return true
 }
 
-// awaitPlace waits until a test may begin, and reports false if the budget ends first.
-func (d *driver) awaitPlace(budget context.Context) bool {
-	if !d.hasPlace {
-		d.hasPlace = d.testers.await(budget)
+// awaitAdmission waits until a test may begin, and reports false if the budget ends first.
+func (d *driver) awaitAdmission(budget context.Context) bool {
+	if !d.isAdmitted {
+		d.isAdmitted = d.testers.await(budget)
 	}
-	return d.hasPlace && budget.Err() == nil
+	return d.isAdmitted && budget.Err() == nil
 }
 
 // hasTimeFor reports whether a script that lasts the given number of election times can end within the budget.
-// In virtual time it always can, because election times are not real time there.
+// In virtual time it always can, because election times are not real time there. A turn that states no duration
+// has 0 elections, and always has time.
 func (d *driver) hasTimeFor(elections int) bool {
 	if elections == 0 || !d.subject.Timing.WallClock {
 		return true

@@ -12,38 +12,42 @@ import (
 // calibrateBesideRules calibrates the search. As soon as the system has served, it also starts the scripts that need no
 // measured time. If the system turns out not to replace its leader, it cancels them, and no further rule runs.
 func (s *search) calibrateBesideRules(ctx context.Context) error {
-	list := s.driver.rules
-	scripts, cancelScripts := context.WithCancel(ctx)
-	calibrating, endCalibration := context.WithCancel(context.Background())
+	ruleSource := s.driver.rules
+	scriptsCtx, cancelScripts := context.WithCancel(ctx)
+	// admissionCtx ends when the measurements do, so that no further script starts early.
+	admissionCtx, endAdmission := context.WithCancel(context.Background())
+	// calibrated is closed later, on return, because the early scripts need to know whether the search runs rules.
 	calibrated := make(chan struct{})
 	defer close(calibrated)
 	var starting sync.WaitGroup
 	startEarlyRules := func() {
 		maxEarlyRules := int(s.subject.Budget / budgetPerEarlyRule)
 		for range maxEarlyRules {
-			if !list.HasEarly() || !s.runner.testers.awaitRoom(calibrating) {
+			if !ruleSource.HasEarly() || !s.runner.testers.awaitRoom(admissionCtx) {
 				return
 			}
-			name := list.Take()
-			s.driver.start(func() error { return s.testRuleEarly(scripts, name, calibrated) })
+			name := ruleSource.Take()
+			s.driver.start(func() error { return s.testRuleEarly(scriptsCtx, name, calibrated) })
 		}
 	}
+
 	hasServed := false
 	c := calibrator{subject: s.subject, ledger: s.ledger, runner: s.runner, parallel: s.options.Parallel}
-	err := c.calibrate(ctx, func(start time.Duration) {
+	onServing := func(startTime time.Duration) {
 		hasServed = true
 		if s.followsLoad {
-			s.runner.testers.load = newLoad(busyTime, s.runner.stalls.Total, memory.Available, start)
+			s.runner.testers.load = newLoad(busyTime, s.runner.stalls.Total, memory.Available, startTime)
 		}
 		starting.Go(startEarlyRules)
-	})
-	endCalibration()
+	}
+	err := c.calibrate(ctx, onServing)
+	endAdmission()
 	starting.Wait()
 
 	s.ledger.mu.Lock()
 	defer s.ledger.mu.Unlock()
 	runsRules := err == nil && (s.subject.OnlyRules != nil || s.subject.HasScripts())
-	list.EndCalibration(runsRules, hasServed)
+	ruleSource.EndCalibration(runsRules, hasServed)
 	if !runsRules {
 		cancelScripts()
 		return err
@@ -53,14 +57,14 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	return nil
 }
 
-// testRuleEarly runs the script of a rule before the calibration has ended. Its limits may be too short for the system,
-// so the script runs again unless its result does not depend on them.
+// testRuleEarly runs the script of a rule before the calibration has ended. The time limits are not yet measured, and
+// may be too short for the system. If the result could be due to them, the script runs again once calibrated is closed.
 func (s *search) testRuleEarly(ctx context.Context, name string, calibrated <-chan struct{}) error {
-	list := s.driver.rules
+	ruleSource := s.driver.rules
 	testOfRule := func() *trial.Test {
 		s.ledger.mu.Lock()
 		defer s.ledger.mu.Unlock()
-		return list.TestOf(name)
+		return ruleSource.TestOf(name)
 	}
 	t := testOfRule()
 	if t == nil {
@@ -73,9 +77,9 @@ func (s *search) testRuleEarly(ctx context.Context, name string, calibrated <-ch
 		return err
 	}
 	// A violation counts even if no other script will run.
-	isWanted := list.IsListed() || o.Violation(nil) != nil
+	isWanted := ruleSource.IsListed() || o.Violation(nil) != nil
 	if isWanted && standsWithAnyLimits(o) {
-		s.ledger.observe(list, o)
+		s.ledger.observe(ruleSource, o)
 		return nil
 	}
 	discard(o.Run.Dir)
@@ -83,7 +87,8 @@ func (s *search) testRuleEarly(ctx context.Context, name string, calibrated <-ch
 	if t == nil || ctx.Err() != nil {
 		return nil
 	}
-	return s.runner.test(ctx, ctx, list, *t)
+	// ctx already ends with the budget, so it serves as both contexts.
+	return s.runner.test(ctx, ctx, ruleSource, *t)
 }
 
 // standsWithAnyLimits reports whether a test has passed, or has found a violation that does not depend on time.

@@ -18,7 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// This file reads the events by which tests are compared.
+// This file turns the history and the logs of a run into the events by which package contrast compares failed tests
+// with passed ones.
 
 // timelineOf returns the timeline of the history and the faults of a run.
 func timelineOf(run *reports.Run) *timeline.Timeline {
@@ -31,8 +32,8 @@ func hasGroups(run *reports.Run) bool {
 	return run != nil && slices.ContainsFunc(run.History, listsGroups)
 }
 
-// passedTest returns a passed test with all its events. They include the lines of the first start, so that a line which
-// a node logs at every start cannot seem to explain a failure.
+// passedTest describes a run that has passed by all its events. Unlike those of a failed run, they include the lines of
+// the first start, so that a line which a node logs at every start cannot seem to explain a failure.
 func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	t := timelineOf(run)
 	for _, e := range timeline.EventsOf(t, t.End()) {
@@ -46,7 +47,8 @@ func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	return test
 }
 
-// failedTest returns a test with the events that have preceded its violation.
+// failedTest describes a run that has failed by the events that have preceded its violation. A forbidden log line
+// counts as the beginning of the violation if there is one by then. For family, see [contrast.Test].
 func failedTest(run *reports.Run, family string) contrast.Test {
 	cause := run.Cause()
 	if line, found := firstForbiddenLine(run, cause.Began); found {
@@ -106,6 +108,7 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 	seen := map[string]bool{"": true}
 	for _, e := range slices.Backward(lines) {
 		e.Kind = templateOf(e.Line)
+		// A template holds a secret if masking changes it. This is a function so that only new templates are masked.
 		hasSecret := func() bool { return templateOf(mask.Text(e.Line)) != e.Kind }
 		if !seen[e.Kind] && !isCausedByFault(e.Line) && !hasSecret() {
 			events = append(events, e)
@@ -149,7 +152,8 @@ func withoutCrash(lines []contrast.Event, results []checkers.Result, node string
 	return lines
 }
 
-// connectionLine matches what a node logs because a fault has cut, ended or restored a connection, and Capsize's marks.
+// connectionLine matches what a node logs because a fault has cut, ended or restored a connection. It also matches the
+// lines that Capsize itself adds to a log, which are marked with "capsize:".
 var connectionLine = lazy.Compile(`(?i)connect|\bdial|\bEOF\b|broken pipe|i/o timeout|deadline exceeded|no route|` +
 	`context cancell?ed|unreachable|be reached|to (contact|heartbeat)|transport (is )?(shut|clos)|\bsocket\b|` +
 	`peer became (in)?active|\bcapsize:`)

@@ -15,27 +15,30 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// runWithLog returns a run of one node that has logged a line in each second. The first line precedes the clients by a
-// second, so "transferring to n2" is at 0 s, "compacted the log" at 4 s, and "panic: index is missing" at 6 s.
+// runWithLog returns a run of one node that has logged a line in each second. The times count from the start of the
+// clients, so the first line precedes them.
 func runWithLog(t *testing.T) *reports.Run {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db.log")
 	run := &reports.Run{Started: time.Now(), Nodes: []string{"n1"}, Logs: map[string]string{"n1": path}}
 	var log []byte
 	var arrivals logtime.Arrivals
-	for i, line := range []string{
-		"starting the server",
-		"transferring to n2",
-		"dial tcp 10.0.0.2: connection refused",
-		"transferring to n3",
-		"login with password=swordfish",
-		"compacted the log",
-		"PANIC index is missing",
-		"panic: index is missing",
-		"goroutine 1 [running]:",
+	for _, line := range []struct {
+		at   time.Duration
+		text string
+	}{
+		{-time.Second, "starting the server"},
+		{0, "transferring to n2"},
+		{time.Second, "dial tcp 10.0.0.2: connection refused"},
+		{2 * time.Second, "transferring to n3"},
+		{3 * time.Second, "login with password=swordfish"},
+		{4 * time.Second, "compacted the log"},
+		{5 * time.Second, "PANIC index is missing"},
+		{6 * time.Second, "panic: index is missing"},
+		{7 * time.Second, "goroutine 1 [running]:"},
 	} {
-		log = append(log, line+"\r\n"...)
-		at := run.Started.Add(time.Duration(i-1) * time.Second)
+		log = append(log, line.text+"\r\n"...)
+		at := run.Started.Add(line.at)
 		arrivals.Add(int64(len(log)), at, at)
 	}
 	if err := os.WriteFile(path, log, 0o644); err != nil {
@@ -83,8 +86,10 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 
 func TestTheLastLinesOfANodeAreOmittedUnlessItWasKilled(t *testing.T) {
 	run := runWithLog(t)
+	// A node that exits by itself may give the reason in its last line, so the events end before "compacted the log".
+	// The last line of a killed node is no reason, so nothing is cut off.
 	for signal, want := range map[string]string{"": "transferring to n3", "SIGKILL": "goroutine 1 [running]:"} {
-		t.Run(fmt.Sprintf("signal=%v", signal), func(t *testing.T) {
+		t.Run(fmt.Sprintf("signal=%q", signal), func(t *testing.T) {
 			exit := &histories.Exit{Code: 1, Signal: signal, Tail: []string{"an earlier error", "compacted the log"}}
 			run.Results = exitedAt(4*time.Second, exit)
 			if got := lastComparedLine(t, run); got != want {
@@ -97,7 +102,7 @@ func TestTheLastLinesOfANodeAreOmittedUnlessItWasKilled(t *testing.T) {
 func TestTheEventsEndBeforeAForbiddenLineUnlessItIsExcused(t *testing.T) {
 	run := runWithLog(t)
 	for excuse, want := range map[string]string{"": "compacted the log", "known": "goroutine 1 [running]:"} {
-		t.Run(fmt.Sprintf("excuse=%v", excuse), func(t *testing.T) {
+		t.Run(fmt.Sprintf("excuse=%q", excuse), func(t *testing.T) {
 			found := []checkers.LogLine{{Node: "n1", Text: "PANIC index is missing", Excused: excuse}}
 			run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LogsEvidence{Found: found}}}
 			if got := lastComparedLine(t, run); got != want {

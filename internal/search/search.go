@@ -287,7 +287,7 @@ func newSearchOf(o Options, of *subject.Subject) *search {
 		subject:     of,
 		ledger:      s.ledger,
 		testers:     s.runner.testers,
-		test:        s.runner.test,
+		runTest:     s.runner.test,
 		rules:       rulelist.New(of, s.ledger.note, repeated.AddIfHeld),
 		repetitions: repeated,
 		drawn:       drawn.New(of, s.ledger),

@@ -45,7 +45,7 @@ func (f *fakeSource) Report(*reports.Exploration) { f.reported++ }
 // withoutCluster returns the driver of a search whose tests end at once, and tell their sources so.
 func withoutCluster(t *testing.T, s *search) *driver {
 	s.driver.cells = cells.New(s.subject)
-	s.driver.test = func(_, _ context.Context, source sources.Source, test trial.Test) error {
+	s.driver.runTest = func(_, _ context.Context, source sources.Source, test trial.Test) error {
 		o := subjecttest.Ran(t, "")
 		o.Test = test
 		s.ledger.mu.Lock()

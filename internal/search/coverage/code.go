@@ -11,17 +11,17 @@ import (
 
 // packagesOf returns the coverage of each package of a program, sorted by path. It leaves out the functions that are
 // meant for tests. If one of them has run, however, it keeps all of them in that file, because they are evidently a
-// part of the program.
+// part of the program. The functions of each package must be adjacent in the profile.
 func packagesOf(profile *statements.Profile) (packages []reports.PackageCoverage) {
 	type file struct{ pkg, name string }
-	isUsed := make(map[file]bool)
+	hasRunTestCode := make(map[file]bool)
 	profile.Each(func(f statements.Function, _, ran int) {
 		if f.ForTests && ran > 0 {
-			isUsed[file{f.Package, f.File}] = true
+			hasRunTestCode[file{f.Package, f.File}] = true
 		}
 	})
 	profile.Each(func(f statements.Function, total, ran int) {
-		if f.ForTests && !isUsed[file{f.Package, f.File}] {
+		if f.ForTests && !hasRunTestCode[file{f.Package, f.File}] {
 			return
 		}
 		if len(packages) == 0 || packages[len(packages)-1].Path != f.Package {
@@ -44,7 +44,7 @@ func byPath(a, b reports.PackageCoverage) int { return strings.Compare(a.Path, b
 
 // mergeCode combines the coverage of one program from two parts of a search. A function counts as unused only if
 // neither part has run it. The parts may have run the same statements, so each package gets the higher of the two
-// counts.
+// counts, which is a lower bound. a must be sorted by path, and so is the result.
 func mergeCode(a, b []reports.PackageCoverage) []reports.PackageCoverage {
 	merged := slices.Clone(a)
 	for _, other := range b {

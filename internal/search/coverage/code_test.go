@@ -8,9 +8,18 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// coverageAfter returns the coverage of a program with four blocks, which have 2, 3, 1 and 4 statements. Each test has
-// one byte for each block, which is 1 if the block has run.
-func coverageAfter(tests ...[]byte) reports.Coverage {
+// These are the blocks of the program of [coverageAfter], in the order of its profile.
+const (
+	firstBlockOfStep = iota
+	secondBlockOfStep
+	blockOfSnapshot
+	blockOfUsage
+	blocksOfProgram
+)
+
+// coverageAfter returns the coverage of a program with 10 statements in 2 packages. Each test is given as the list of
+// the blocks that it has run.
+func coverageAfter(tests ...[]int) reports.Coverage {
 	functions := []statements.Function{
 		{Package: "m/raft", Name: "Node.step", Blocks: []int{2, 3}},
 		{Package: "m/raft", Name: "Node.installSnapshot", File: "node.go", Line: 7, Blocks: []int{1}},
@@ -19,15 +28,21 @@ func coverageAfter(tests ...[]byte) reports.Coverage {
 	c := New()
 	// A test whose simulator has crashed has no profile.
 	c.Add(Test{}, 0)
-	for _, ran := range tests {
+	for _, blocks := range tests {
+		ran := make([]byte, blocksOfProgram)
+		for _, block := range blocks {
+			ran[block] = 1
+		}
 		c.Add(Test{Code: statements.Profile{Functions: functions, Ran: ran}}, 0)
 	}
 	return reports.Coverage{Code: packagesOf(&c.code)}
 }
 
 func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
-	onlyStep := coverageAfter([]byte{1, 0, 0, 0}, []byte{0, 1, 0, 0})
-	// The line about the seed follows that about the code, so "seed" shows that nothing else is printed between them.
+	onlyStep := coverageAfter([]int{firstBlockOfStep}, []int{secondBlockOfStep})
+	// These words surround the line about the code in the report. A case includes them to show that nothing more is
+	// printed there.
+	const wordBefore, wordAfter = "judging", "seed"
 	for name, c := range map[string]struct {
 		coverage reports.Coverage
 		want     string
@@ -37,15 +52,14 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 			"50 % of 10 statements in 2 packages ran, and 2 functions never did: raft.Node.installSnapshot, m.<usage>",
 		},
 		"several workers": {
-			Merge([]reports.Coverage{{}, onlyStep, coverageAfter([]byte{1, 0, 0, 1}), {}}),
+			Merge([]reports.Coverage{{}, onlyStep, coverageAfter([]int{firstBlockOfStep, blockOfUsage}), {}}),
 			"90 % of 10 statements in 2 packages ran, and 1 function never did: raft.Node.installSnapshot",
 		},
 		"everything ran": {
-			coverageAfter([]byte{1, 1, 1, 1}),
-			"100 % of 10 statements in 2 packages ran, and 0 functions never did seed",
+			coverageAfter([]int{firstBlockOfStep, secondBlockOfStep, blockOfSnapshot, blockOfUsage}),
+			"100 % of 10 statements in 2 packages ran, and 0 functions never did " + wordAfter,
 		},
-		// Without a profile there is no line about the code, so "seed" follows "judging" in the line before.
-		"no profile": {coverageAfter(), "judging seed"},
+		"no line without a profile": {coverageAfter(), wordBefore + " " + wordAfter},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var text strings.Builder
@@ -61,7 +75,8 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 
 func TestThePageListsTheFunctionsThatNoTestRan(t *testing.T) {
 	var page strings.Builder
-	if err := (&reports.Exploration{Coverage: coverageAfter([]byte{1, 1, 0, 0})}).WriteHTML(&page); err != nil {
+	onlyStep := coverageAfter([]int{firstBlockOfStep, secondBlockOfStep})
+	if err := (&reports.Exploration{Coverage: onlyStep}).WriteHTML(&page); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"node.go:7", "&lt;usage&gt;"} {
@@ -77,6 +92,7 @@ func TestCodeForTestsIsLeftOutUnlessItsFileIsUsed(t *testing.T) {
 		{Package: "m/mock", Name: "Store.Get", File: "store.go", ForTests: true, Blocks: []int{1}},
 		{Package: "m/mock", Name: "Store.Put", File: "store.go", ForTests: true, Blocks: []int{1}},
 	}
+	// Each function has one block, so Ran has one byte for each function.
 	unused := packagesOf(&statements.Profile{Functions: functions, Ran: []byte{1, 0, 0}})
 	if len(unused) != 1 || unused[0].Percent() != 100 {
 		t.Errorf("with an unused mock: got %+v, want one package that is fully covered", unused)

@@ -16,11 +16,12 @@ import (
 const (
 	// maxStates bounds the memory of a long search. Further states are not counted.
 	maxStates = 1_000_000
-	// resolution bounds the points in the curve of states. A point replaces the previous one if the last two intervals
-	// together are shorter than the elapsed time divided by resolution.
-	resolution = 500
+	// curveResolution thins out the curve of states, so that it stays small in a long search. A new point replaces the
+	// last one if it lies within 1/curveResolution of the elapsed time from the point before that. A higher value gives
+	// a finer curve and a larger report.
+	curveResolution = 500
 	// The list of tests takes any test until it has maxListedAny entries. After that it takes only tests that are not
-	// valid, until it has maxListedTotal.
+	// valid, until it has maxListedTotal. This bounds the size of the report, and keeps room for late failures.
 	maxListedAny   = 500
 	maxListedTotal = 2 * maxListedAny
 )
@@ -67,6 +68,7 @@ func (c *Counter) Add(t Test, at time.Duration) {
 	}
 	measured := checkers.MeasurementsOf(t.Results...)
 	if measured.Operations != nil {
+		// The key "" has the counts of all kinds of operations together.
 		t.Operations = measured.Operations[""].OK
 	}
 	if measured.Faults.ByName != nil {
@@ -110,14 +112,14 @@ func (c *Counter) addStates(states map[string]bool, at time.Duration) {
 		return
 	}
 	c.States = len(c.states)
-	if n := len(c.Growth); n >= 2 && at-c.Growth[n-2].At < at/resolution {
+	if n := len(c.Growth); n >= 2 && at-c.Growth[n-2].At < at/curveResolution {
 		c.Growth = c.Growth[:n-1]
 	}
 	c.Growth = append(c.Growth, reports.StatesAt{At: at, States: c.States})
 }
 
-// Merge returns the coverage of several parts of one search. The parts may have seen the same states and log lines, so
-// for these it takes the highest count of one part instead of the sum.
+// Merge returns the coverage of several parts of one search. The parts may have seen the same states and the same
+// templates of log lines, so for these it takes the highest count of one part instead of the sum.
 func Merge(parts []reports.Coverage) reports.Coverage {
 	sum := New().Coverage
 	for i, part := range parts {
@@ -125,7 +127,7 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 		addCounts(sum.Workloads, part.Workloads)
 		addCounts(sum.Faults, part.Faults)
 		for _, t := range part.Listed {
-			// The report is on another machine.
+			// The path of the report is valid only on the worker's machine.
 			t.Report = ""
 			sum.Listed = withListed(sum.Listed, t)
 		}

@@ -8,36 +8,51 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	_ "github.com/capsize-raft/capsize/nemesis/builtin" // Registers the faults that schedule.Faults returns.
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
-	state := func(leader, follower string, term, behind uint64, paused string) string {
+	type pair struct {
+		leader, follower, paused string
+		leaderTerm, followerTerm uint64
+	}
+	stateOf := func(p pair) string {
 		return cluster{
 			nodes:  []string{"n1", "n2"},
-			faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{paused}}},
+			faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{p.paused}}},
 			status: map[string]histories.Status{
-				leader:   {Up: true, Role: "leader", Term: term},
-				follower: {Up: true, Role: "follower", Term: term - behind},
+				p.leader:   {Up: true, Role: "leader", Term: p.leaderTerm},
+				p.follower: {Up: true, Role: "follower", Term: p.followerTerm},
 			},
 		}.abstract()
 	}
-	first := state("n1", "n2", 5, 0, "n1")
-	if got := state("n2", "n1", 9, 0, "n2"); got != first {
+	original := pair{leader: "n1", follower: "n2", paused: "n1", leaderTerm: 5, followerTerm: 5}
+	first := stateOf(original)
+
+	renamed := pair{leader: "n2", follower: "n1", paused: "n2", leaderTerm: 9, followerTerm: 9}
+	if got := stateOf(renamed); got != first {
 		t.Errorf("with other names and terms the state is %q, want %q", got, first)
 	}
-	if got := state("n1", "n2", 5, 1, "n1"); got == first {
+
+	behind := original
+	behind.followerTerm--
+	if got := stateOf(behind); got == first {
 		t.Errorf("with a follower that is a term behind the state is still %q, want another one", got)
 	}
-	if got := state("n1", "n2", 5, 0, "n2"); got == first {
+
+	pausedFollower := original
+	pausedFollower.paused = original.follower
+	if got := stateOf(pausedFollower); got == first {
 		t.Errorf("with a paused follower the state is still %q, want another one", got)
 	}
 }
 
-// covered returns the coverage of one test that has a workload, has a fault twice, and skips one of two checkers.
-func covered(workload, fault, skipped string) reports.Coverage {
+// coverageOfOneTest returns the coverage of a search whose only test has the workload, has the fault twice, and skips
+// one of the checkers "traces" and "states". The search allows three workloads and three faults, of which "clock" is
+// impossible.
+func coverageOfOneTest(workload, fault, skipped string) reports.Coverage {
 	results := []checkers.Result{{Evidence: &checkers.FaultsEvidence{ByName: map[string]int{fault: 2}}}}
 	for _, name := range []string{"traces", "states"} {
 		results = append(results,
@@ -63,7 +78,7 @@ func whyUntested(c reports.Coverage, name string) string {
 }
 
 func TestWhatNoTestHasHadIsNamedWithItsReason(t *testing.T) {
-	c := covered("register", "kill", "traces")
+	c := coverageOfOneTest("register", "kill", "traces")
 	for name, want := range map[string]string{
 		"kill": "", "register": "", "states": "",
 		"pause":     "supported, but not drawn, or without effect",
@@ -79,7 +94,10 @@ func TestWhatNoTestHasHadIsNamedWithItsReason(t *testing.T) {
 }
 
 func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
-	sum := Merge([]reports.Coverage{covered("register", "kill", "traces"), covered("set", "pause", "states")})
+	sum := Merge([]reports.Coverage{
+		coverageOfOneTest("register", "kill", "traces"),
+		coverageOfOneTest("set", "pause", "states"),
+	})
 	for _, name := range []string{"register", "set", "kill", "pause", "traces", "states"} {
 		if why := whyUntested(sum, name); why != "" {
 			t.Errorf("%s is untested because %q, want it tested", name, why)
@@ -91,7 +109,7 @@ func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
 		}
 	}
 	if got := sum.FaultCount(); got != 4 {
-		t.Errorf("the workers have had %d faults, want 4", got)
+		t.Errorf("the workers have had %d faults, want 4, two from each", got)
 	}
 }
 

@@ -18,10 +18,12 @@ func States(nodes []string, history []histories.Event) map[string]bool {
 		case e.Status != nil:
 			state.status[e.Node] = *e.Status
 		case e.Fault == nil:
+			// Only statuses and faults change the state.
 			continue
 		case e.Fault.Phase == histories.TookEffect:
 			state.faults[e.Fault.ID] = e.Fault
 		default:
+			// A fault is active only from the moment when it takes effect until the nemesis begins to heal it.
 			delete(state.faults, e.Fault.ID)
 		}
 		// While the first statuses arrive, the state would only show in which order the nodes were polled.
@@ -68,8 +70,9 @@ func (c cluster) abstract() string {
 	return strings.Join(nodes, " ")
 }
 
-// AimedAt returns the history of the first Raft group at which a fault was aimed, because the other groups may serve
-// without an election. If no fault names a group, it returns the whole history.
+// AimedAt returns the history of the first Raft group at which a fault was aimed. The other groups are left out,
+// because they may keep serving without an election, which would hide the effect of the fault. If no fault names a
+// group, AimedAt returns the whole history.
 func AimedAt(history []histories.Event) []histories.Event {
 	at := slices.IndexFunc(history, func(e histories.Event) bool { return e.Fault != nil && e.Fault.Group != "" })
 	if at >= 0 {

@@ -58,9 +58,12 @@ func (c *Counter) Result(scope Scope) reports.Coverage {
 	return result
 }
 
-// promiseOf maps each fault that is drawn only for a system with a certain promise to that promise.
-var promiseOf = map[string]string{
-	faultspec.LateStart: traits.LateNode, faultspec.DNS: traits.UnresolvedNames, "amnesia": traits.EmptyNode,
+// promiseNeededByFault has the faults that are drawn only if the system makes a certain promise. Its values are entries
+// of [Scope].Survives.
+var promiseNeededByFault = map[string]string{
+	faultspec.LateStart: traits.LateNode,
+	faultspec.DNS:       traits.UnresolvedNames,
+	"amnesia":           traits.EmptyNode,
 }
 
 // whyNot returns why a fault has taken effect in no test.
@@ -74,9 +77,12 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 	possible := obstacle == "" || slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 		return s.Obstacle(fault, about.WithDefaults(c.Params)) == ""
 	})
-	neededPromise := promiseOf[about.Name]
-	// The changes of the members that have no template, such as add and promote, are drawn after other steps.
+	neededPromise := promiseNeededByFault[about.Name]
+	// Most faults are drawn from their templates. Those that need a promise are drawn without one, and so are changes
+	// of the members such as add and promote, which follow other steps.
 	isNeverDrawn := len(about.Cards) == 0 && neededPromise == "" && !about.ChangesMembers()
+	// Several reasons can apply, and the first is reported. The user's own choices come first, then what the system
+	// cannot have, and last the conditions for drawing the fault, which matter only if it is allowed and possible.
 	switch {
 	case s.Scheduled:
 		return "all tests have the faults of your schedule"

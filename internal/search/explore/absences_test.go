@@ -8,7 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// withAbsences returns a system that asks for tests in which an absent node needs a snapshot.
+// withAbsences returns a system that asks for tests in which an absent node needs a snapshot. Its only setting
+// makes snapshots frequent with "snapshot=1", and it has no events for which a step could wait.
 func withAbsences() System {
 	system := described
 	system.Settings = []Setting{{Name: "snapshot", Values: []string{"1", "100"}, Low: "1"}}
@@ -20,11 +21,13 @@ func withAbsences() System {
 }
 
 func TestAnAbsentNodeMissesDeletesUnderFrequentSnapshots(t *testing.T) {
+	// Even the lowest rate of such a test gets this many keys.
+	minKeys := keysPerOperation * slices.Min(operationsPerElection)
 	seen := make(map[string]bool)
 	for _, test := range drawn(withAbsences(), Test{}) {
 		checkValid(t, test, test.TimeLimit+test.Overtime)
-		if test.Settings[0] != "snapshot=1" || !test.Deletes || test.Nodes < 3 || test.Keys < 32 {
-			t.Fatalf("got %+v, want snapshot=1, deletes, at least 3 nodes and at least 32 keys", test)
+		if test.Settings[0] != "snapshot=1" || !test.Deletes || test.Nodes < 3 || test.Keys < minKeys {
+			t.Fatalf("got %+v, want snapshot=1, deletes, at least 3 nodes and at least %d keys", test, minKeys)
 		}
 		seen[test.Workload] = true
 		for _, step := range test.Schedule.Steps {
@@ -43,6 +46,7 @@ func TestAbsencesKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
 	system.Leaderless = true
 	system.Works = func(f schedule.Fault, _ schedule.Params) bool { return f.About().Name == "pause" }
 	isImpossible := func(s schedule.Step) bool { return s.Fault != "pause" || s.Target == schedule.Leader }
+	// One node is too few for absences, so that case checks the ordinary test that is drawn instead.
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprintf("nodes=%v", nodes), func(t *testing.T) {
 			for _, test := range drawn(system, Test{Nodes: nodes, Rate: 7, Keys: 2, Workload: "set"}) {

@@ -2,9 +2,17 @@ package explore
 
 import "testing"
 
-// withBacklog returns those of 200 tests that have enough operations for a backlog.
-func withBacklog(system System, fixed Test) (tests []Test) {
-	for seed := range uint64(200) {
+const (
+	// backlogSeeds is the number of tests that are drawn in each case.
+	backlogSeeds = 200
+	// At fastBacklogRate, in operations per second, the absence fits into maxBacklogTime. At slowBacklogRate it does not.
+	fastBacklogRate = 1000
+	slowBacklogRate = 300
+)
+
+// drawnWithBacklog draws backlogSeeds tests, and returns those that have enough operations for a backlog.
+func drawnWithBacklog(system System, fixed Test) (tests []Test) {
+	for seed := range uint64(backlogSeeds) {
 		test := Draw(seed, system, fixed)
 		if test.Rate*test.TimeLimit.Seconds() >= backlogOperations {
 			tests = append(tests, test)
@@ -14,10 +22,11 @@ func withBacklog(system System, fixed Test) (tests []Test) {
 }
 
 func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
-	tests := withBacklog(System{BacklogRate: 1000}, Test{})
-	// With backlogOdds, about 5 of 200 tests have a backlog.
-	if len(tests) < 1 || len(tests) > 15 {
-		t.Errorf("%d of 200 tests have a backlog, want 1 to 15", len(tests))
+	tests := drawnWithBacklog(System{BacklogRate: fastBacklogRate}, Test{})
+	// The bounds are wide, because the expected number is small and varies much with the seeds.
+	most := 3 * backlogSeeds * backlogOdds.n / backlogOdds.m
+	if len(tests) < 1 || len(tests) > most {
+		t.Errorf("%d of %d tests have a backlog, want 1 to %d", len(tests), backlogSeeds, most)
 	}
 	for _, test := range tests {
 		checkValid(t, test, test.TimeLimit)
@@ -40,16 +49,15 @@ func TestNoTestHasABacklogIfTheSystemOrTheUserRulesItOut(t *testing.T) {
 		backlogRate float64
 		fixed       Test
 	}{
-		"no backlog rate": {backlogRate: 0},
-		// At this rate the node would be absent for longer than maxBacklogTime.
-		"a slow system":      {backlogRate: 300},
-		"a rate that is set": {backlogRate: 1000, fixed: Test{Rate: 10}},
-		"a single node":      {backlogRate: 1000, fixed: Test{Nodes: 1}},
-		"named faults":       {backlogRate: 1000, fixed: Test{Nemesis: []string{"kill"}}},
+		"no backlog rate":    {backlogRate: 0},
+		"a slow system":      {backlogRate: slowBacklogRate},
+		"a rate that is set": {backlogRate: fastBacklogRate, fixed: Test{Rate: 10}},
+		"a single node":      {backlogRate: fastBacklogRate, fixed: Test{Nodes: 1}},
+		"named faults":       {backlogRate: fastBacklogRate, fixed: Test{Nemesis: []string{"kill"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := len(withBacklog(System{BacklogRate: c.backlogRate}, c.fixed)); got != 0 {
-				t.Errorf("%d of 200 tests have a backlog, want 0", got)
+			if got := len(drawnWithBacklog(System{BacklogRate: c.backlogRate}, c.fixed)); got != 0 {
+				t.Errorf("%d of %d tests have a backlog, want 0", got, backlogSeeds)
 			}
 		})
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // Each optional part of a test draws from a random stream of its own, so that the rest of the test stays the same with
-// and without it. The numbers are words in ASCII. Changing one gives every seed another test.
+// and without it. The numbers spell words in ASCII, but only need to differ from each other. They must not change,
+// because a seed would then draw another test than it did before.
 const (
 	mainStream         = 0x6578706c6f7265
 	backlogStream      = 0x6261636b6c6f67
@@ -27,6 +28,7 @@ const (
 // dice draws random values. It avoids floating-point functions, because their results differ between processors.
 type dice struct{ *rand.Rand }
 
+// newDice returns the dice of one stream of a seed. The same arguments always give the same draws.
 func newDice(seed, stream uint64) dice { return dice{rand.New(rand.NewPCG(seed, stream))} }
 
 // chance returns true with the given odds.
@@ -53,7 +55,7 @@ func (d dice) duration(least, most time.Duration) time.Duration {
 // pick returns one of the choices, which must not be empty.
 func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
 
-// some returns about half of the choices, and at least one.
+// some returns about half of the choices, and at least one. The choices must not be empty.
 func some[T any](d dice, choices []T) (chosen []T) {
 	// The coin is tossed for the certain choice too, because skipping it would change all later draws.
 	certain := d.IntN(len(choices))
