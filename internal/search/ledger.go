@@ -48,12 +48,12 @@ type ledger struct {
 	storage  storage
 	// suspects has one violation of each kind that the load of the machine may explain.
 	suspects []*trial.Outcome
-	// scriptFailures has an element for each failure of the result.
+	// scriptFailures has an element for each of result.Failures, at the same index.
 	scriptFailures []scriptFailure
 	// timedCheckers says for each checker with a failure whether that failure depends on time.
 	timedCheckers map[string]bool
-	// comparisons has an element for each known finding that is shipped with Capsize, and has excused a test of a working
-	// copy.
+	// comparisons has an element for each known finding that has excused a test of a working copy. Only the findings
+	// that are shipped with Capsize are included.
 	comparisons []*comparison
 	// testingTime adds up the time from the first operation to the last final read of each test.
 	testingTime time.Duration
@@ -89,14 +89,14 @@ func (l *ledger) ask(question func() bool) bool {
 	return question()
 }
 
-// next returns the next test of a source.
+// next returns the next test of a source. It takes the lock.
 func (l *ledger) next(source sources.Source) (*trial.Test, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return source.Next()
 }
 
-// observe passes an outcome to its source, and then counts, keeps or removes its run.
+// observe passes an outcome to its source, which decides what [ledger.use] does with it. It takes the lock.
 func (l *ledger) observe(source sources.Source, o *trial.Outcome) {
 	l.mu.Lock()
 	use := source.Observe(o)
@@ -104,7 +104,7 @@ func (l *ledger) observe(source sources.Source, o *trial.Outcome) {
 	l.use(o, use)
 }
 
-// use counts, keeps or removes the run of a test.
+// use counts, keeps or removes the run of a test. The caller must not hold the lock.
 func (l *ledger) use(o *trial.Outcome, use sources.Use) {
 	switch use {
 	case sources.Count:
@@ -118,18 +118,18 @@ func (l *ledger) use(o *trial.Outcome, use sources.Use) {
 	}
 }
 
-// MeanOverhead implements [drawn.Progress]. The caller holds the lock, as for the three methods below.
+// MeanOverhead implements [drawn.Progress]. The caller must hold the lock.
 func (l *ledger) MeanOverhead() time.Duration {
 	return l.overhead / time.Duration(max(1, l.tally.Tests()))
 }
 
-// Events implements [drawn.Progress].
+// Events implements [drawn.Progress]. The caller must hold the lock.
 func (l *ledger) Events() []explore.Event { return l.coverage.events() }
 
-// Faults implements [drawn.Progress].
+// Faults implements [drawn.Progress]. The caller must hold the lock.
 func (l *ledger) Faults() map[string]int { return l.coverage.Faults }
 
-// LeaveOut implements [drawn.Progress].
+// LeaveOut implements [drawn.Progress]. The caller must hold the lock.
 func (l *ledger) LeaveOut(what string) { l.tally.LeaveOut(what) }
 
 // warn prints a warning and adds it to the tally. It takes the lock.
@@ -141,7 +141,7 @@ func (l *ledger) warn(kind, text string) {
 }
 
 // noteAccident says why a test was repeated, because its run is not kept. Only the first accident with each title gets
-// a note, since the details of the later ones differ in times and ports.
+// a note, since the details of the later ones differ in times and ports. It takes the lock.
 func (l *ledger) noteAccident(o *trial.Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,6 +150,7 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 		return
 	}
 	details := lists.Map(o.Judgement.Failures, func(p rundir.Problem) string { return p.Text })
+	// The details are cut off, so that a long error does not bury the other notes.
 	const maxDetails = 300
 	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
 }
@@ -158,7 +159,8 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 // lock.
 func (l *ledger) hasFoundEnough() bool { return !l.collects && len(l.result.Failures) > 0 }
 
-// reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set.
+// reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set. It does not take the
+// lock.
 func (l *ledger) reportProgress() {
 	if l.onProgress != nil {
 		l.onProgress(l.tally.Tests(), len(l.result.Failures))

@@ -13,8 +13,9 @@ const (
 	// averagedIntervals is about how far back the average load looks. One interval would not do, because a test that
 	// waits for an election uses no processor for a while.
 	averagedIntervals = 5
-	// spareShare is the share of the processors below which they have time for a further test.
-	spareShare = 0.9
+	// A further test begins only while the processors are busy for less than maxBusyShare of the time. A higher value
+	// would leave them no room for that test, and a lower one would leave them idle.
+	maxBusyShare = 0.9
 	// Even overloaded processors are idle for a moment when several tests wait. A test that began in each such moment
 	// would keep them overloaded. A further test therefore begins only if timers are late for at most maxLateShare of the
 	// time, averaged over latePeriod.
@@ -47,19 +48,22 @@ type load struct {
 	lateShare float64
 }
 
-// newLoad begins to measure the load. start is the time that a cluster takes to start, and the other arguments become
-// the fields of the same names. Two thirds of the memory that is free now are reserved, and at least memoryPerTest.
+// newLoad begins to measure the load. startDuration is the time that a cluster takes to start, and the other arguments
+// become the fields of the same names.
 func newLoad(
-	busy func() (time.Duration, error), late func() time.Duration, available func() int64, start time.Duration,
+	busy func() (time.Duration, error), late func() time.Duration, available func() int64, startDuration time.Duration,
 ) *load {
-	// [load.hasRoom] gets the same error, and handles it.
+	// An error is ignored here, because [load.hasRoom] calls busy again, and admits no test if that fails.
 	worked, _ := busy()
+	// Further tests may take only a third of the free memory, because a measurement does not show what the checkers of
+	// the running tests will need later.
+	reserve := max(memoryPerTest, 2*available()/3)
 	return &load{
 		busy:       busy,
 		late:       late,
 		available:  available,
-		reserve:    max(memoryPerTest, 2*available()/3),
-		interval:   max(minLoadInterval, start/intervalsPerStart),
+		reserve:    reserve,
+		interval:   max(minLoadInterval, startDuration/intervalsPerStart),
 		measuredAt: time.Now(),
 		busyBefore: worked,
 		lateBefore: late(),
@@ -85,7 +89,7 @@ func (l *load) hasRoom() bool {
 	l.measuredAt = time.Now()
 	l.busyBefore = worked
 	l.lateBefore = late
-	hasSpareTime := max(share, l.busyShare) < spareShare
+	hasSpareTime := max(share, l.busyShare) < maxBusyShare
 	areTimersPunctual := l.lateShare <= maxLateShare
 	return hasSpareTime && areTimersPunctual && l.available() > l.reserve
 }

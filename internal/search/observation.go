@@ -21,15 +21,16 @@ type observation struct {
 	states map[string]bool
 	// events counts the changes of roles and the log lines, by the trigger that would wait for them.
 	events map[schedule.Trigger]int
-	// began says for each step that was due, by its number, whether its fault began. It does not begin if the step has
-	// waited for an event in vain.
+	// began has an entry for each step that was due, by its number, which counts from 1. The entry is false if the fault
+	// did not begin, for example because the step waited for an event in vain.
 	began map[int]bool
 
-	// templates counts the log lines of each node by their templates.
+	// templates counts the log lines, first by node and then by template.
 	templates map[string]map[string]int
 }
 
-// observe reads the history and the logs of a test. lowSettings has its settings that make snapshots frequent.
+// observe returns the observation of a test, for which it reads the history and the logs. lowSettings is the result of
+// [ledger.lowSettingsOf], or nil if the caller does not need the settings among the causes.
 func observe(o *trial.Outcome, lowSettings []string) observation {
 	history := coverage.AimedAt(o.Run.History)
 	seen := observation{

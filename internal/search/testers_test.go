@@ -53,7 +53,7 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		start                   time.Duration
 		want, besideCalibration int64
 	}{
-		// Tests begin until they use more than spareShare of the processors, which takes 31 of them.
+		// Tests begin until they use more than maxBusyShare of the processors, which takes 31 of them.
 		"tests that mostly wait": {machine: machine{share: 0.03}, want: 31, besideCalibration: 31},
 		// The load is measured twice in five seconds. Beside the calibration, the two fixed places are not used.
 		"tests that start slowly": {

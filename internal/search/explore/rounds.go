@@ -9,12 +9,16 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// The drawn steps of a round have the lanes 1 to 3. The steps that accompany them have these.
+// These are the lanes of the steps that accompany a round. The drawn faults count their lanes from 1, so these must
+// stay above the largest value in faultsOfRound.
 const (
 	racesLane    = 4
 	crashLane    = 5
 	minorityLane = 6
 )
+
+// fewestNodesWithMinority is the size of the smallest cluster that keeps its quorum when it loses a node.
+const fewestNodesWithMinority = 3
 
 // drawRounds gives a test rounds of a few overlapping faults. Each round begins when the cluster has recovered from the
 // one before.
@@ -28,7 +32,8 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes))
+	const minClientsPerNode = 2
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, minClientsPerNode*t.Nodes))
 	t.ProbeEachNode = true
 	halvings := pick(f.dice, halvingsOfRounds)
 	if t.Nodes == 1 {
@@ -40,15 +45,19 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 		f.letClientsWait(t, fixed)
 	}
 	f.nodes = NodeNames(t.Nodes)
-	f.groups = weighted(f.groupsFor(t.Nodes))
+	f.groups = weightedForRounds(f.groupsFor(t.Nodes))
 
 	hasRaces := f.system.HidesRaces && f.chance(racesOdds)
-	if f.system.ServeWithin > 0 && t.Nodes >= 3 {
+	if f.system.ServeWithin > 0 && t.Nodes >= fewestNodesWithMinority {
 		t.Overtime = f.overtime(t)
 	}
 
 	t.Schedule = schedule.Schedule{Seed: seed}
-	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
+	// The clients begin without faults for one election time, but for at most a tenth of the test.
+	calmStart := min(f.election, f.timeLimit/10)
+	// The clients also work without faults between two rounds. Longer gaps would leave time for fewer rounds.
+	minGap, maxGap := f.election/8, f.election/2
+	for at := calmStart; at < f.timeLimit && len(f.groups) > 0; {
 		round := f.round()
 		if hasRaces {
 			round = f.withRaces(round)
@@ -58,7 +67,7 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 		if t.Overtime > 0 && f.chance(absentMinorityOdds) {
 			f.addAbsentMinority(t, round, at, end)
 		}
-		at = end + f.duration(f.election/8, f.election/2)
+		at = end + f.duration(minGap, maxGap)
 	}
 	t.normalizeSchedule()
 }
@@ -96,8 +105,11 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 		return
 	}
 	step := pick(f.dice, templates).step()
-	// The minority leaves during the last two thirds of the round.
-	step.At = until - f.duration(min(f.election/8, until-from), (until-from)*2/3)
+	// The minority must be gone before the round ends, but the round should first have some time with a quorum. In a
+	// very short round the bounds cross, and minOverlap applies.
+	length := until - from
+	minOverlap, maxOverlap := min(f.election/8, length), length*2/3
+	step.At = until - f.duration(minOverlap, maxOverlap)
 	step.Duration = t.Overtime
 	step.Until = &schedule.Trigger{State: schedule.Acknowledged}
 	step.Entry = f.entry
@@ -105,9 +117,10 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }
 
-// weighted returns the groups with further copies of the common ones, and of the other faults that end a process,
-// such as power failures, so that these are drawn more often. The requests of an operator get no copies.
-func weighted(groups []group) []group {
+// weightedForRounds returns the groups with copies of those that a round should draw more often. A common group is
+// copied as a whole. Of any other group, only the faults that end a process are copied, such as power failures. The
+// requests of an operator get no copies.
+func weightedForRounds(groups []group) []group {
 	more := slices.Clone(groups)
 	endsProcess := func(templates []template) bool { return templates[0].endsProcess() }
 	for _, g := range groups {
@@ -140,7 +153,7 @@ func (f *faults) templateAt(position int) template {
 // round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
 // each begins during the one before or just after it. They often hit the same node.
 func (f *faults) round() (steps []schedule.Step) {
-	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(scenarioAsRoundOdds) {
+	if len(f.scenarios) > 0 && len(f.nodes) >= fewestNodesWithMinority && f.chance(scenarioAsRoundOdds) {
 		if own := f.scenarioRound(); len(own) > 0 {
 			return own
 		}
@@ -148,16 +161,18 @@ func (f *faults) round() (steps []schedule.Step) {
 	node := pick(f.dice, f.nodes)
 	sameNode := f.chance(sameNodeOdds)
 	var at time.Duration
-	for lane := range pick(f.dice, faultsOfRound) {
-		c := f.vary(f.templateAt(lane), nil)
+	// Some faults end before the others can elect a leader, and some last through several elections.
+	minDuration, maxDuration := f.election/3, 3*f.election
+	for position := range pick(f.dice, faultsOfRound) {
+		c := f.vary(f.templateAt(position), nil)
 		if sameNode {
 			c = f.aimedAt(node, c)
 		}
 		step := c.step()
 		step.At = at
-		step.Duration = f.durationOf(c, f.duration(f.election/3, 3*f.election))
+		step.Duration = f.durationOf(c, f.duration(minDuration, maxDuration))
 		step.Entry = f.entry
-		step.Lane = lane + 1
+		step.Lane = position + 1
 		if c.about.Crashes && f.chance(crashAtAcknowledgementOdds) {
 			step.When = &schedule.Trigger{State: schedule.Acknowledged}
 		}
@@ -208,10 +223,11 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 		Entry:  f.entry,
 		Lane:   racesLane,
 	}
-	if !f.system.Leaderless && len(f.nodes) >= 3 && f.chance(racesOnLeaderOdds) {
+	if !f.system.Leaderless && len(f.nodes) >= fewestNodesWithMinority && f.chance(racesOnLeaderOdds) {
 		limit.Target = schedule.Leader
 		limit.Params["cores"] = pick(f.dice, coresOfLeader)
 	}
+	// The round is postponed, so that the nodes are already slow when its first fault begins.
 	headStart := f.duration(f.election/4, f.election)
 	for i := range round {
 		round[i].At += headStart
@@ -231,6 +247,7 @@ func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 		return round
 	}
 	crash := pick(f.dice, templates).step()
+	// The crash comes in the last millisecond of the step, when the node has had the most time to begin its work.
 	crash.At = round[i].At + round[i].Duration - time.Millisecond
 	crash.Duration = f.duration(time.Millisecond, f.election)
 	crash.Entry = f.entry

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// hasRounds reports whether a test has at least two rounds. A single one cannot be told from lanes in this way.
 func hasRounds(test Test) bool {
 	steps := withoutAdditions(test.Schedule.Steps)
 	return slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.AfterRecovery })
@@ -23,13 +24,14 @@ func withoutAdditions(steps []schedule.Step) []schedule.Step {
 	isAdded := func(s schedule.Step) bool { return leavesTwoVoters(s) || isJoin(s) || s.DelaysGoroutines() }
 	steps = slices.DeleteFunc(slices.Clone(steps), isAdded)
 	if len(steps) > 0 {
+		// The first remaining step can only have waited for an addition, which is no sign of a round.
 		steps[0].AfterRecovery = false
 	}
 	return steps
 }
 
-// withRounds returns the drawn tests that have rounds, for a system whose nemesis can wait.
-func withRounds(system System) []Test {
+// drawnWithRounds returns the drawn tests that have rounds, for a system whose nemesis can wait.
+func drawnWithRounds(system System) []Test {
 	system.AwaitsRecovery = true
 	return lists.Filter(drawn(system, Test{}), hasRounds)
 }
@@ -43,8 +45,8 @@ func stepsOfRounds(test Test) []schedule.Step {
 	return withoutAdditions(test.Schedule.Steps)
 }
 
-func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
-	tests := withRounds(described)
+func TestAlmostHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
+	tests := drawnWithRounds(described)
 	if len(tests) < 80 || len(tests) > 100 {
 		t.Errorf("%d of 200 tests have rounds, want 80 to 100", len(tests))
 	}
@@ -57,7 +59,7 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 }
 
 func TestARoundBeginsAfterTheEndOfTheStepBeforeIt(t *testing.T) {
-	for _, test := range withRounds(described) {
+	for _, test := range drawnWithRounds(described) {
 		steps := stepsOfRounds(test)
 		for i := 1; i < len(steps); i++ {
 			before, step := steps[i-1], steps[i]
@@ -70,7 +72,7 @@ func TestARoundBeginsAfterTheEndOfTheStepBeforeIt(t *testing.T) {
 
 func TestRoundsHaveSeveralSizesScenariosAndTwoFaultsOnOneNode(t *testing.T) {
 	seen := make(map[string]bool)
-	for _, test := range withRounds(described) {
+	for _, test := range drawnWithRounds(described) {
 		seen[fmt.Sprint(test.Nodes, " nodes")] = true
 		steps := stepsOfRounds(test)
 		for i := 1; i < len(steps); i++ {
@@ -104,13 +106,17 @@ func TestNoTestHasRoundsIfTheUserHasNamedTheFaults(t *testing.T) {
 	}
 }
 
-// featuresOfRounds returns which of the steps that accompany a round the tests of a system have.
+// featuresOfRounds returns a sorted list of the accompanying steps and the triggers in the rounds of a system.
 func featuresOfRounds(t *testing.T, system System) string {
 	t.Helper()
 	seen := make(map[string]bool)
-	for _, test := range withRounds(system) {
+	for _, test := range drawnWithRounds(system) {
 		checkValid(t, test, test.TimeLimit+test.Overtime)
-		for _, step := range lists.Filter(test.Schedule.Steps, func(s schedule.Step) bool { return s.Entry == "all" }) {
+		for _, step := range test.Schedule.Steps {
+			if step.Entry != schedule.AllGroups {
+				// A scenario has its own name as the entry, and brings its own lanes and triggers.
+				continue
+			}
 			switch {
 			case step.Lane == racesLane:
 				seen["races on "+step.Target] = true

@@ -14,6 +14,7 @@ import (
 type template struct {
 	schedule.StepTemplate
 	fault schedule.Fault
+	// about is the result of fault.About. The templates that [faults.templatesOf] returns for one fault share it.
 	about *schedule.About
 }
 
@@ -27,7 +28,11 @@ func (c template) step() schedule.Step {
 func templateOf(step schedule.Step) template {
 	fault := builtIn(step.Fault)
 	about := fault.About()
-	return template{schedule.StepTemplate{Target: step.Target, Params: step.Params}, fault, &about}
+	return template{
+		StepTemplate: schedule.StepTemplate{Target: step.Target, Params: step.Params},
+		fault:        fault,
+		about:        &about,
+	}
 }
 
 // endsProcess reports whether the fault of the template ends the process of its target.
@@ -76,20 +81,22 @@ func (f *faults) works(c template) bool {
 	return f.system.Works == nil || f.system.Works(c.fault, params)
 }
 
-// freeParams are the parameters of faults with which a correct system is correct whatever their values are.
+// freeParams are the parameters that [faults.vary] may change, because a correct system survives any of their values.
 var freeParams = []string{"direction", "clients", "lost", "up", "down"}
 
 // vary returns the template with some other parameters, and possibly another target: the node at which the awaited
 // event happens, or a minority instead of one node. when is that event, or nil for a step that begins at a fixed time.
 // Changes that the fault or the system rejects are omitted.
 func (f *faults) vary(c template, when *schedule.Trigger) template {
+	// The durations range from far less than an election, which the nodes hardly notice, to enough for a new leader.
+	minDuration, maxDuration := f.election/16, 2*f.election
 	for _, param := range c.about.Params {
 		if !slices.Contains(freeParams, param.Name) || !f.chance(otherParameterOdds) {
 			continue
 		}
 		// A free parameter is a duration or a choice. The duration is drawn for a choice too, because skipping it would
 		// change all later draws.
-		value := f.duration(f.election/16, 2*f.election).String()
+		value := f.duration(minDuration, maxDuration).String()
 		if param.Kind == schedule.Choice {
 			value = pick(f.dice, param.Allowed)
 		}
@@ -119,7 +126,7 @@ func (f *faults) drawTarget(c template, when *schedule.Trigger) string {
 	singleNodeTargets := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}
 	switch {
 	case c.about.Effect.Rejoins || f.corrupts:
-		// The target stays, because several nodes that lose their data may have had the only copies.
+		// These faults erase or damage data. They keep their target, because several nodes may have had the only copies.
 		return c.Target
 	case when != nil && c.Target != schedule.All && f.chance(atOriginOdds):
 		return schedule.Origin

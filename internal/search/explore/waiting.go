@@ -14,9 +14,19 @@ import (
 // letClientsWait lets many clients wait through several elections. A node that has lost its leadership, and perhaps
 // regained it, must not give them the answer to another request, or execute theirs again.
 func (f *faults) letClientsWait(t *Test, fixed Test) {
-	const minClients, minKeys = 16, 3
-	timeout := max(t.OpTimeout, f.duration(6*f.election, 16*f.election))
-	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(timeout, time.Minute))
+	const (
+		// A client that waits sends nothing else, so with fewer clients few requests would be under way.
+		minClients = 16
+		// With several keys, the answer to another request is more likely to be a visibly wrong one.
+		minKeys = 3
+		// A client waits for this many election times. With fewer, it would often give up before its node leads again.
+		// With more, it would send even fewer requests.
+		minElections, maxElections = 6, 16
+		// maxTimeout bounds the wait if elections are slow.
+		maxTimeout = time.Minute
+	)
+	timeout := max(t.OpTimeout, f.duration(minElections*f.election, maxElections*f.election))
+	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(timeout, maxTimeout))
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, minClients))
 	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, minKeys))
 }
@@ -44,16 +54,21 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 		return
 	}
 	step := pick(f.dice, templates).step()
-	step.At = max(0, f.phaseEnd-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
+	// The fault begins before the last phase ends, so that it meets the faults of that phase. A longer overlap would
+	// take too much of the test away from those, which then often find no quorum.
+	minOverlap, maxOverlap := f.election/4, min(6*f.election, f.timeLimit/2)
+	step.At = max(0, f.phaseEnd-f.duration(minOverlap, maxOverlap))
 	step.Duration = f.timeLimit + overtime - step.At
 	step.Entry = f.entry
+	// The step gets the first unused lane, so that it neither waits for another step nor holds one up.
 	step.Lane = maxTimedLanes + f.triggeredLanes + 1
 	t.Overtime = overtime
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 	t.normalizeSchedule()
 }
 
-// lastingFaults are the faults during which it is certain what the nodes can do.
+// lastingFaults are the faults that may last through the overtime. They stop a node or cut a link completely, so the
+// step alone tells whether a quorum remains.
 var lastingFaults = []string{"kill", "pause", "partition"}
 
 // leavesQuorum reports whether the step of a template leaves a quorum that the system claims to serve with.
@@ -82,13 +97,15 @@ func (f *faults) leavesQuorum(c template) bool {
 }
 
 // quorumMustServeDespite reports whether a quorum is still expected to serve while the given links are cut. It is not
-// if clients are cut off, or if some node still reaches both sides of a cut and the system does not promise AnyQuorum.
+// if clients are cut off, or if a cut is partial and the system does not promise AnyQuorum.
 func (f *faults) quorumMustServeDespite(cuts []faultspec.Pair) bool {
 	isCut := func(from, to string) bool { return slices.Contains(cuts, faultspec.Pair{From: from, To: to}) }
 	for _, p := range cuts {
 		if p.From == clusters.Client || p.To == clusters.Client {
 			return false
 		}
+		// A cut is partial if messages can still travel in the opposite direction, through a third node or directly.
+		// The direct way is covered because via may be one of the two ends.
 		isPartial := slices.ContainsFunc(f.nodes, func(via string) bool { return !isCut(p.To, via) && !isCut(via, p.From) })
 		if isPartial && !f.system.AnyQuorum {
 			return false

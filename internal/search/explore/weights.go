@@ -23,25 +23,26 @@ var (
 var (
 	// Many clients reveal races, but their history is slow to check.
 	clientChoices = []int{2, 4, 6, 6, 8, 10, 12, 16, 24, 32}
-	// These say how often the throughput is halved. A full load fills queues and logs, and a low one leaves the logs
-	// almost equal.
+	// The rate is the throughput of the system, halved this many times. A full load fills queues and logs, and a low one
+	// leaves the logs almost equal.
 	rateHalvings = []int{0, 0, 0, 1, 1, 2, 3, 5}
-	// Requests take most of the processor time, which further tests can use for more rounds.
+	// Tests with rounds tend to have lower rates. Requests take most of the processor time, and what they save lets
+	// further tests run.
 	halvingsOfRounds = []int{0, 1, 2, 3, 3, 4}
-	// These say how often the largest size of a value is halved. The limit itself is the likeliest to be mishandled.
+	// The largest size of a value is halved this many times. The limit itself is the likeliest to be mishandled.
 	valueHalvings = []int{0, 0, 1, 2, 4, 6, 8}
 	// Large values and pauses both lower the number of operations, so most tests have neither.
 	largeValuesOdds = odds{1, 3}
 	idleClientsOdds = odds{1, 3}
-	// A read that finds nothing does not name its delete, so deletes can hide a lost write.
+	// A read that finds nothing does not show which delete it has seen, so deletes can hide a lost write.
 	deletesOdds = odds{1, 3}
 	// Clients that wait through elections can get the answer to another request, but send few requests.
 	waitingInRoundsOdds = odds{1, 3}
-	// A write with each node as the leader, and without it, takes several elections after the test.
+	// Few tests probe each node, because a write with it as the leader and one without it take several elections.
 	probeEachNodeOdds = odds{1, 4}
-	// The search for latent damage takes about as long as the test before it. Without transfers, or without one kind of
-	// absence, it uses the other faults more.
-	probeFaultsOdds    = odds{1, 5}
+	// Few tests end with a search for latent damage, because that takes about as long as the test before it.
+	probeFaultsOdds = odds{1, 5}
+	// That search sometimes omits one of its faults, so that it uses the others more.
 	eachProbeFaultOdds = odds{5, 6}
 )
 
@@ -56,7 +57,7 @@ var (
 	halfOfAGroupOdds = odds{1, 2}
 	// With n scenarios, each is tried in one of n*scenarioRarity phases, which leaves most phases to the lanes.
 	scenarioRarity = 2
-	// A phase has fewer lanes than this that wait for events. More would disturb each other.
+	// This is the exclusive upper bound of the lanes in a phase that wait for events. More would disturb each other.
 	triggeredLanesBound = 4
 )
 
@@ -78,19 +79,20 @@ var (
 	atOriginOdds = odds{3, 4}
 	// A fault on the node that leads the most Raft groups causes the most elections at once.
 	atBusiestOdds = odds{1, 4}
-	// An event is accepted in this many of d² cases, where d is one more than the number of binary digits of its count.
-	// Rare events mark code that seldom runs.
+	// Rare events are preferred, because they mark code that seldom runs. An event whose count has d binary digits is
+	// accepted in rarestEventCases of (d+1)² cases. The value is 2², so that an event seen once is always accepted.
 	rarestEventCases = 4
 )
 
 // These weights decide how a test with lanes ends.
 var (
-	// Of each 8 tests with lanes, one has clients that wait through elections. Four end with a fault that lasts until a
-	// write succeeds, which costs time only if the system is stuck.
+	// One of endingCases equally likely cases is drawn. In waitingCases of them, the clients wait through elections. In
+	// lastingCases others, a fault lasts until a write succeeds, which costs time only if the system is stuck. The
+	// remaining cases add nothing.
 	endingCases  = 8
 	waitingCases = 1
 	lastingCases = 4
-	// Partitions have more templates than the other faults together.
+	// The lasting fault is often drawn without the partitions, which have more templates than the others together.
 	lastingWithoutPartitionOdds = odds{1, 2}
 )
 

@@ -16,8 +16,9 @@ import (
 type Case struct {
 	Steps []schedule.Step
 	// TimeLimit is how long the clients run.
-	TimeLimit   time.Duration
-	Nodes       int
+	TimeLimit time.Duration
+	Nodes     int
+	// Concurrency is the number of clients.
 	Concurrency int
 	Keys        int
 	// Rate is the number of operations per second, or 0 for no limit.
@@ -35,7 +36,7 @@ func (c Case) String() string {
 }
 
 // size returns the number that each change must reduce. Steps and nodes weigh most, because they cost a reader of the
-// case the most effort.
+// case the most effort. [reduce] only asks whether the size has changed, so the exact weights do not matter.
 func (c Case) size() float64 {
 	const stepWeight, nodeWeight = 100, 10
 	size := c.TimeLimit.Seconds() + c.Rate + float64(nodeWeight*c.Nodes+c.Concurrency+c.Keys)
@@ -48,6 +49,8 @@ func (c Case) size() float64 {
 // Minimize returns the smallest case that it finds to fail like the first one. It tries one change after the other, and
 // repeats all of them until none helps (Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input,
 // 2002). After an error, such as the end of ctx, the case is the smallest so far.
+//
+// Time is removed first, because that makes all later trials faster.
 func Minimize(
 	ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error),
 ) (Case, error) {
@@ -110,7 +113,8 @@ func applyPass(ctx context.Context, c Case, fails func(context.Context, Case) (b
 		}
 		c = candidates[at]
 		candidates = p(c)
-		// The earlier candidates of this pass did not fail, so their counterparts are not tried again.
+		// The pass continues at the same index, because the candidates before it resemble ones that have just passed.
+		// If the new list is too short for that, it continues with the last one. [reduce] returns to the skipped ones.
 		at = min(at, max(0, len(candidates)-1))
 	}
 	return c, nil
@@ -119,14 +123,16 @@ func applyPass(ctx context.Context, c Case, fails func(context.Context, Case) (b
 // maxRepetitions bounds how often one case is repeated, however rarely the test fails.
 const maxRepetitions = 20
 
-// Repetitions returns how often a candidate must pass before it counts as one that does not fail. If it failed as often
-// as the smallest case so far, at least one of these runs would fail with the given confidence. runs is the number of
-// runs that the smallest case needed to fail, or 0 if it has not run.
+// Repetitions returns how often a candidate must pass before it counts as one that does not fail. runs is the number of
+// runs that the smallest case so far needed to fail, or 0 if it has not run. confidence is the probability with which
+// the repetitions should catch a candidate that fails as often as that case. The result is at most maxRepetitions.
 func Repetitions(runs int, confidence float64) int {
 	if runs == 0 {
 		return maxRepetitions
 	}
-	// This is Laplace's estimate, because a case that has failed at once need not always fail.
+	// This is Laplace's estimate (failures+1)/(runs+2) for one failure. Unlike 1/runs, it does not assume that a case
+	// which has failed at once always fails.
 	rate := 2 / float64(runs+2)
+	// The result is the smallest n for which (1-rate)^n, the probability of n passes, is at most 1-confidence.
 	return min(maxRepetitions, int(math.Ceil(math.Log(1-confidence)/math.Log(1-rate))))
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// large is a case with 40 faults.
+// large returns a case with 40 steps that repeat a pause, a kill, a partition and a packet fault. Each step overlaps
+// the next one, so each kill and the partition after it suffice for [simulatedBug].
 func large() Case {
 	c := Case{TimeLimit: 2 * time.Minute, Nodes: 7, Concurrency: 20, Keys: 5, Rate: 1000}
 	for i := range 40 {
@@ -51,6 +52,7 @@ func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
 	if len(got.Steps) != 2 || got.Nodes != 2 || got.Concurrency != 2 || got.Keys != 1 {
 		t.Errorf("got %s, want 2 faults, 2 nodes, 2 clients and 1 key", got)
 	}
+	// The bug needs a rate of 20, so a rate of 40 or more could still have been halved.
 	if got.Rate >= 40 || got.TimeLimit > 10*time.Second {
 		t.Errorf("got %s, want a rate below 40 and at most 10 s", got)
 	}
@@ -58,8 +60,10 @@ func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
 	if fails, _ := simulatedBug(t.Context(), got); !fails {
 		t.Error("the smallest case passes, want it to fail like the first one")
 	}
-	if trials > 300 {
-		t.Errorf("it took %d trials, want at most 300", trials)
+	// Each trial stands for a run of a cluster, so a change that needs many more of them is a regression.
+	const maxTrials = 300
+	if trials > maxTrials {
+		t.Errorf("it took %d trials, want at most %d", trials, maxTrials)
 	}
 }
 
@@ -163,29 +167,31 @@ func TestARateIsPrintedWithOneDecimal(t *testing.T) {
 
 func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 	steps := large().Steps
-	for name, c := range map[string]struct {
+	// These subsets follow the order of the faults in large. Only killAndPartition causes the bug.
+	pause, packetAndPause := steps[:1], steps[3:5]
+	partition, killAndPartition := steps[30:31], steps[29:31]
+	for name, tc := range map[string]struct {
 		suspects [][]schedule.Step
 		// want is the number of steps after two trials.
 		want int
 	}{
-		// Step 29 is a kill, and step 30 a partition that overlaps it.
-		"the second set": {[][]schedule.Step{steps[30:31], steps[29:31]}, 2},
-		"wrong ones":     {[][]schedule.Step{steps[:1], steps[3:5]}, 40},
+		"the second set": {suspects: [][]schedule.Step{partition, killAndPartition}, want: 2},
+		"wrong ones":     {suspects: [][]schedule.Step{pause, packetAndPause}, want: len(steps)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			trials := 0
 			// The error is not checked, because it only ends the search after two trials.
-			got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
+			got, _ := WithSuspects(t.Context(), large(), tc.suspects, func(ctx context.Context, c Case) (bool, error) {
 				trials++
 				if trials > 2 {
 					return false, context.DeadlineExceeded
 				}
 				return simulatedBug(ctx, c)
 			})
-			if len(got.Steps) != c.want {
-				t.Errorf("got %s after two trials, want %d faults", got, c.want)
+			if len(got.Steps) != tc.want {
+				t.Errorf("got %s after two trials, want %d faults", got, tc.want)
 			}
-			smallest, err := WithSuspects(t.Context(), large(), c.suspects, simulatedBug)
+			smallest, err := WithSuspects(t.Context(), large(), tc.suspects, simulatedBug)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,6 +16,9 @@ const usualNodes = 3
 // nodeName matches the name of a node, such as n1.
 var nodeName = lazy.Compile(`\bn\d+\b`)
 
+// paramsWithNodes are the parameters of a step that can name nodes, each in a comma-separated list.
+var paramsWithNodes = []string{"pairs", "chain"}
+
 // fewerNodes returns the case with fewer nodes, the fewest first. Many systems do not start with fewer than three, so
 // only a case with at most three gets fewer. The nodes that steps name are renamed to the remaining ones where
 // possible, and a step that becomes impossible is removed.
@@ -44,7 +47,11 @@ func fewerNodes(c Case) (cases []Case) {
 // nodesNamedBy returns the nodes that the steps name, in the order of their first use.
 func nodesNamedBy(steps []schedule.Step) (named []string) {
 	for _, step := range steps {
-		for _, text := range []string{step.Target, step.Params["pairs"], step.Params["chain"]} {
+		texts := []string{step.Target}
+		for _, param := range paramsWithNodes {
+			texts = append(texts, step.Params[param])
+		}
+		for _, text := range texts {
 			for _, node := range nodeName.FindAllString(text, -1) {
 				if !slices.Contains(named, node) {
 					named = append(named, node)
@@ -78,7 +85,7 @@ func renamed(step schedule.Step, names map[string]string, nodes []string) (_ sch
 		return step, false
 	}
 	step.Params = maps.Clone(step.Params)
-	for _, param := range []string{"pairs", "chain"} {
+	for _, param := range paramsWithNodes {
 		list, has := step.Params[param]
 		if !has {
 			continue

@@ -12,19 +12,33 @@ import (
 const (
 	minTime         = 100 * time.Millisecond
 	minStepDuration = 10 * time.Millisecond
-	minRate         = 1
+	minRate         = 1 // in operations per second
 )
 
-// A pass returns the candidates that are smaller than a case in one respect.
+// These are the shares that the passes try, with the largest reduction first, because it saves the most trials if it
+// works. The last share of each list decides how close a case gets to its minimum. Each further one costs a trial
+// whenever the pass makes no progress.
+var (
+	// keptTimeShares are the shares of the time limit that remain.
+	keptTimeShares = []float64{0.25, 0.5, 0.75, 0.9}
+	// removedLeadShares are the shares of the time before the first step that are removed.
+	removedLeadShares = []float64{0.75, 0.5}
+	// keptRateShares are the shares of the rate that remain.
+	keptRateShares = []float64{0.1, 0.5, 0.8}
+)
+
+// A pass returns the candidates that are smaller than a case in one respect, in the order in which to try them. Each
+// must have a smaller [Case.size], or [applyPass] might not end.
 type pass func(Case) []Case
 
-// finalPasses follow the passes that remove steps and time.
-var finalPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
+// finalPasses follow the passes that remove steps and time, because a short case with few steps makes their trials
+// fewer and faster.
+var finalPasses = []pass{shorterSteps, fewerClients, fewerKeys, lowerRates, fewerNodes}
 
 // withLessTime returns the case with earlier time limits, the earliest first.
 func withLessTime(c Case) (cases []Case) {
-	for _, part := range []float64{0.25, 0.5, 0.75, 0.9} {
-		limit := time.Duration(part * float64(c.TimeLimit)).Round(time.Millisecond)
+	for _, share := range keptTimeShares {
+		limit := time.Duration(share * float64(c.TimeLimit)).Round(time.Millisecond)
 		if limit >= minTime {
 			cases = append(cases, Until(c, limit))
 		}
@@ -85,8 +99,8 @@ func withEarlierSteps(c Case) (cases []Case) {
 	// A shift of less than minShift is not worth a trial.
 	const minShift = 10 * time.Millisecond
 	first := slices.MinFunc(c.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
-	for _, part := range []float64{0.75, 0.5} {
-		removed := time.Duration(part * float64(first.At)).Round(time.Millisecond)
+	for _, share := range removedLeadShares {
+		removed := time.Duration(share * float64(first.At)).Round(time.Millisecond)
 		remaining := min(first.At, c.TimeLimit) - removed
 		if removed < minShift || remaining < minTime {
 			continue
@@ -102,7 +116,7 @@ func withEarlierSteps(c Case) (cases []Case) {
 	return cases
 }
 
-// shorterSteps returns the case with one fault that is active for half of the time.
+// shorterSteps returns a candidate for each step that is long enough, in which that step lasts half as long.
 func shorterSteps(c Case) (cases []Case) {
 	for i, step := range c.Steps {
 		if half := (step.Duration / 2).Round(time.Millisecond); half >= minStepDuration {
@@ -125,7 +139,8 @@ func fewerKeys(c Case) []Case {
 	return fewer(c, c.Keys, func(smaller *Case, n int) { smaller.Keys = n })
 }
 
-// fewer returns copies of the case in which set has replaced one of its numbers, now at current, by a smaller one.
+// fewer returns copies of the case with smaller values of one count. current is its present value, and set stores a new
+// one. The values 1 and 2 come first, because they often suffice. A small count can give the same candidate twice.
 func fewer(c Case, current int, set func(smaller *Case, n int)) (cases []Case) {
 	for _, n := range []int{1, 2, current / 2, current - 1} {
 		if n >= 1 && n < current {
@@ -137,11 +152,11 @@ func fewer(c Case, current int, set func(smaller *Case, n int)) (cases []Case) {
 	return cases
 }
 
-// slower returns the case with lower rates, the lowest first. A case without a limit on its rate has no such
+// lowerRates returns the case with lower rates, the lowest first. A case without a limit on its rate has no such
 // candidates.
-func slower(c Case) (cases []Case) {
-	for _, part := range []float64{0.1, 0.5, 0.8} {
-		if rate := part * c.Rate; rate >= minRate {
+func lowerRates(c Case) (cases []Case) {
+	for _, share := range keptRateShares {
+		if rate := share * c.Rate; rate >= minRate {
 			smaller := c
 			smaller.Rate = rate
 			cases = append(cases, smaller)

@@ -26,13 +26,15 @@ const (
 	unchangedOneIn = 8
 	// Each time between two steps is multiplied by a factor in this range.
 	minFactor, maxFactor = 0.7, 3.0
-	// maxRounds is how often a variant may play the steps of the test.
+	// maxRounds is how often a variant may play the steps of the test. Each round is a further attempt at the bug that
+	// needs no new cluster.
 	maxRounds = 4
 	// maxLength limits a variant with several rounds. A longer test already has room for many attempts.
 	maxLength = 30 * time.Second
-	// A script takes its unit of time from a measurement, which had about this error.
+	// The election time of a script is multiplied by a factor in this range, because it comes from a measurement that
+	// has about this error.
 	minElectionFactor, maxElectionFactor = 0.8, 1.5
-	// The times of a similar variant differ by at most a share between these.
+	// [Test.Similar] draws a deviation from this range. It then multiplies or divides each time by at most 1+deviation.
 	minDeviation, maxDeviation = 0.01, 0.5
 )
 
@@ -64,7 +66,8 @@ func (t Test) Variant(seed uint64) Test {
 }
 
 // Similar returns a variant for the original seed of the test, whose times differ only a little. After a small edit of
-// the system, that seed still chooses the same nodes, operations and timeouts, which a rare bug may all need.
+// the system, that seed still chooses the same nodes, operations and timeouts, which a rare bug may all need. The
+// argument selects only the new times.
 func (t Test) Similar(seed uint64) Test {
 	random := rand.New(rand.NewPCG(seed, 0))
 	if t.Faults.Script != nil {
@@ -159,8 +162,8 @@ func (t *Test) addLastMargin(original Test, random *rand.Rand) {
 // margin draws a time before or after a round, during which the clients work without faults. It is at most a quarter of
 // the original test, or a second if that is longer.
 func margin(original Test, random *rand.Rand) time.Duration {
-	const minMargin = time.Second
-	return scale(max(original.TimeLimit/4, minMargin), random.Float64())
+	longest := max(original.TimeLimit/4, time.Second)
+	return scale(longest, random.Float64())
 }
 
 // hasLastingEffect reports whether a step changes the cluster for good. Repeating such a step would give a different
@@ -168,6 +171,7 @@ func margin(original Test, random *rand.Rand) time.Duration {
 func hasLastingEffect(step schedule.Step) bool {
 	fault, known := schedule.Named(step.Fault)
 	if !known || step.DuringStart {
+		// Nothing says what an unknown fault leaves behind, and a cluster has only one first start.
 		return true
 	}
 	about := fault.About()

@@ -12,23 +12,23 @@ import (
 
 const ms = time.Millisecond
 
-// saved returns a test of two seconds with the given steps.
-func saved(steps ...schedule.Step) Test {
+// twoSecondTest returns a test of two seconds with the given steps.
+func twoSecondTest(steps ...schedule.Step) Test {
 	return Test{Faults: schedule.Schedule{Seed: 1, Steps: steps}, TimeLimit: 2000 * ms}
 }
 
 // overlapping returns a test with a step during another one, and a step that begins when another one ends.
 func overlapping() Test {
-	return saved(
+	return twoSecondTest(
 		schedule.Step{At: 0, Duration: 600 * ms, Fault: "pause", Target: schedule.Leader},
 		schedule.Step{At: 300 * ms, Duration: ms, Fault: "kill", Target: "n2"},
 		schedule.Step{At: 600 * ms, Duration: 1400 * ms, Fault: "partition", Target: schedule.Leader},
 	)
 }
 
-// instants returns the beginnings and ends of the first steps.
-func instants(t Test, steps int) (all []time.Duration) {
-	for _, step := range t.Faults.Steps[:steps] {
+// instants returns the beginning and the end of each step.
+func instants(steps []schedule.Step) (all []time.Duration) {
+	for _, step := range steps {
 		all = append(all, step.At, endOf(step))
 	}
 	return all
@@ -36,13 +36,14 @@ func instants(t Test, steps int) (all []time.Duration) {
 
 func TestAVariantIsValidAndKeepsTheOrderOfItsSteps(t *testing.T) {
 	original := overlapping()
-	before := instants(original, len(original.Faults.Steps))
+	before := instants(original.Faults.Steps)
 	for seed := range uint64(200) {
 		variant := original.Variant(seed)
 		if err := variant.Faults.Validate([]string{"n1", "n2", "n3"}, variant.TimeLimit); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		after := instants(variant, len(original.Faults.Steps))
+		firstRound := variant.Faults.Steps[:len(original.Faults.Steps)]
+		after := instants(firstRound)
 		for i := range before {
 			for j := range i {
 				if cmp.Compare(before[i], before[j]) != cmp.Compare(after[i], after[j]) {
@@ -89,7 +90,7 @@ func TestVariantsDifferAndLeaveTheOriginalUnchanged(t *testing.T) {
 func TestAFaultWithALastingEffectIsNotRepeated(t *testing.T) {
 	for _, fault := range []string{"amnesia", "remove", "upgrade", "restore"} {
 		t.Run(fault, func(t *testing.T) {
-			original := saved(schedule.Step{At: 100 * ms, Duration: 500 * ms, Fault: fault, Target: "n2"})
+			original := twoSecondTest(schedule.Step{At: 100 * ms, Duration: 500 * ms, Fault: fault, Target: "n2"})
 			for seed := range uint64(50) {
 				if steps := original.Variant(seed).Faults.Steps; len(steps) != 1 {
 					t.Fatalf("%s has become %+v, want a single step", fault, steps)
@@ -99,18 +100,20 @@ func TestAFaultWithALastingEffectIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestAStepThatOutlastsTheTimeLimitStillDoesSoAsLong(t *testing.T) {
-	original := saved(schedule.Step{At: 1000 * ms, Duration: 31000 * ms, Fault: "pause", Target: "n2"})
+func TestAStepThatOutlastsTheTimeLimitKeepsItsOvertime(t *testing.T) {
+	const overtime = 30 * time.Second
+	pause := schedule.Step{At: time.Second, Duration: time.Second + overtime, Fault: "pause", Target: "n2"}
+	original := twoSecondTest(pause)
 	for seed := range uint64(50) {
 		variant := original.Variant(seed)
-		if steps := variant.Faults.Steps; len(steps) != 1 || endOf(steps[0])-variant.TimeLimit != 30*time.Second {
-			t.Fatalf("got %+v, want one step that ends 30 s after the time limit", variant)
+		if steps := variant.Faults.Steps; len(steps) != 1 || endOf(steps[0])-variant.TimeLimit != overtime {
+			t.Fatalf("got %+v, want one step that ends %s after the time limit", variant, overtime)
 		}
 	}
 }
 
 func TestAScriptKeepsItsRuleAndItsTimeLimit(t *testing.T) {
-	original := saved()
+	original := twoSecondTest()
 	original.Faults.Script = &schedule.Script{Rule: "log-survives-restart", Election: time.Second}
 	elections := make(map[time.Duration]bool)
 	for seed := range uint64(20) {
