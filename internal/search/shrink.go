@@ -35,7 +35,8 @@ type shrinker struct {
 // shrinkConfidence is lower than the default of "checker shrink", since a search has little time for many cases.
 const shrinkConfidence = 0.75
 
-// variantsShare divides the time for a failure. Shrinking leaves at least one of these parts to the variants.
+// One part in variantsShare of the time for a failure is reserved for its variants, which are the tests that it is
+// compared with. Shrinking may use the rest.
 const variantsShare = 4
 
 // shrinkAll repeats and shrinks the failures, each in an equal part of the time that is left. A failure that does not
@@ -75,10 +76,10 @@ func (s *shrinker) shrinkAndCompare(ctx context.Context, f *reports.Failure, bud
 	varying, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	original := f.Run.Dir
-	f.Repeated = s.shrink(ctx, f, options)
-	made := s.runsBeside(original)
-	s.compareShrunk(f, made)
-	for _, dir := range made {
+	f.Repeated = s.replaceWithSmallest(ctx, f, options)
+	attempts := s.runsOfShrinking(original)
+	s.compareShrunk(f, attempts)
+	for _, dir := range attempts {
 		if dir != f.Run.Dir {
 			// Only the smallest run is worth its space.
 			discard(dir)
@@ -87,15 +88,15 @@ func (s *shrinker) shrinkAndCompare(ctx context.Context, f *reports.Failure, bud
 	s.compareVariants(varying, f)
 }
 
-// runsBeside returns the directories of the runs that shrinking has made of a test, whose original run is in
-// first. It omits the runs that the result needs as examples of known findings.
-func (s *shrinker) runsBeside(first string) (dirs []string) {
+// runsOfShrinking returns the directories of the runs that shrinking has made next to the directory original. It omits
+// the runs that the result needs as examples of known findings.
+func (s *shrinker) runsOfShrinking(original string) (dirs []string) {
 	// After an error the runs are merely neither compared nor removed.
-	others, _ := os.ReadDir(filepath.Dir(first))
+	others, _ := os.ReadDir(filepath.Dir(original))
 	for _, other := range others {
-		dir := filepath.Join(filepath.Dir(first), other.Name())
+		dir := filepath.Join(filepath.Dir(original), other.Name())
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
-		isKept := dir == first || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
+		isKept := dir == original || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
 		// A name that is not a time gives the zero time, so its directory counts as older than the search.
 		createdAt, _ := harness.DirectoryTime(other.Name())
 		isFromThisSearch := !createdAt.Before(s.subject.Started.Truncate(time.Second))
@@ -109,8 +110,9 @@ func (s *shrinker) runsBeside(first string) (dirs []string) {
 // seeTroubleshooting ends the text about a failure that does not repeat.
 const seeTroubleshooting = "; see " + reports.Troubleshooting
 
-// shrink replaces the run of a failure by the smallest one that fails, and says how the repetitions went.
-func (s *shrinker) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
+// replaceWithSmallest replaces the run of a failure by the smallest one that fails. It returns a text that says how the
+// repetitions went, which is empty if ctx ended before they had a result.
+func (s *shrinker) replaceWithSmallest(ctx context.Context, f *reports.Failure, options shrink.Options) string {
 	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.ledger.line})
 	if smallest == nil && ctx.Err() != nil {
 		return ""

@@ -70,7 +70,7 @@ func New(of *subject.Subject) *Source {
 	return s
 }
 
-// Next returns a test of the cell that has had the fewest for its weight.
+// Next returns a test of the cell that has had the fewest for its weight, or nil if the source has no cell.
 func (s *Source) Next() (*trial.Test, error) {
 	c := s.nextCell()
 	if c == nil {
@@ -83,8 +83,8 @@ func (s *Source) Next() (*trial.Test, error) {
 	return &t, nil
 }
 
-// Observe counts a test in the line of its cell. If the test shows that followers do not forward writes, Observe gives
-// up all cells that need this instead.
+// Observe counts a test in the line of its cell. A test which shows that followers do not forward writes is not counted
+// there. It makes the source give up all cells that need forwarding.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	c := s.byName[o.Rule()]
 	reach := c.ReachIn(o.Run.History)
@@ -122,7 +122,7 @@ func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
 		return t, false
 	}
 	seed := s.subject.NextScriptSeed()
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(seed, neighbourStream))
 	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
 }
 

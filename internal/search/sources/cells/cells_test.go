@@ -16,13 +16,21 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// withCells returns the source of a calibrated search with the default plan.
-func withCells(isDurable bool) *Source {
-	return New(subjecttest.Calibrated(harness.DefaultPlan(), isDurable))
+// manySeeds is a number of seeds that is enough for every random choice that these tests look for to occur.
+const manySeeds uint64 = 40
+
+// newDurableSource returns the source of a search with the default plan, for a system that keeps its data.
+func newDurableSource() *Source {
+	return New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
+}
+
+// newSourceWithoutData is like newDurableSource, but for a system that keeps no data.
+func newSourceWithoutData() *Source {
+	return New(subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */))
 }
 
 func TestAnOutcomeCountsInTheLineOfItsCell(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	next, err := s.Next()
 	if err != nil {
 		t.Fatal(err)
@@ -74,9 +82,10 @@ func playCells(s *Source, count int) (played []*cell) {
 }
 
 func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
+	// This many procedures have a likely cell.
 	const procedureCount = 8
 	procedures := make(map[string]bool)
-	for _, c := range playCells(withCells(true), procedureCount) {
+	for _, c := range playCells(newDurableSource(), procedureCount) {
 		procedures[c.Cell.Procedure] = c.Cell.IsLikely
 	}
 	if len(procedures) != procedureCount {
@@ -90,7 +99,7 @@ func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
 }
 
 func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	playCells(s, len(rules.Cells())+countLikely(s))
 	wantByLikelihood := map[bool]int{false: 1, true: likelyCellWeight}
 	for _, c := range s.cells {
@@ -101,7 +110,7 @@ func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
 }
 
 func TestALikelyCellWaitsForTheOthersIfNoTestObservesItsStage(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	c := cellNamed(t, s, "replay.alone.late-to-node")
 	c.line.Add(reports.Interruption{Tests: unobservedTests})
 	playCells(s, countLikely(s)-1)
@@ -111,7 +120,7 @@ func TestALikelyCellWaitsForTheOthersIfNoTestObservesItsStage(t *testing.T) {
 }
 
 func TestALikelyCellKeepsItsPriorityIfOneTestObservesItsStage(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	c := cellNamed(t, s, "replay.alone.late-to-node")
 	c.line.Add(reports.Interruption{Tests: unobservedTests, Reached: 1})
 	playCells(s, countLikely(s))
@@ -121,7 +130,7 @@ func TestALikelyCellKeepsItsPriorityIfOneTestObservesItsStage(t *testing.T) {
 }
 
 func TestNoCellForwardsWritesAfterFollowersHaveRefusedThem(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	forwards := func(c *cell) bool { return c.Cell.Forwards }
 	i := slices.IndexFunc(s.cells, forwards)
 	if i < 0 {
@@ -143,7 +152,7 @@ func TestNoCellForwardsWritesAfterFollowersHaveRefusedThem(t *testing.T) {
 }
 
 func TestALikelyCellIsUntriedUntilEachOneHasBegun(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	playCells(s, countLikely(s)-1)
 	if !s.HasUntriedLikelyCell() {
 		t.Error("before the last likely cell, HasUntriedLikelyCell() = false, want true")
@@ -155,12 +164,12 @@ func TestALikelyCellIsUntriedUntilEachOneHasBegun(t *testing.T) {
 }
 
 func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
-	s := withCells(false)
+	s := newSourceWithoutData()
 	if len(s.cells) == 0 {
 		t.Fatal("no cell remains, want some")
 	}
 	for _, c := range s.cells {
-		script := s.cellTest(c.Rule, 1, true).Faults.Script
+		script := s.cellTest(c.Rule, 1 /* seed */, true /* isVaried */).Faults.Script
 		for _, step := range c.With(script.May).Faults() {
 			if step.Fault == "kill" || step.Fault == "power-failure" {
 				t.Errorf("%s has the fault %s, want none that ends a process", c.Name, step.Fault)
@@ -170,7 +179,7 @@ func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 }
 
 func TestTheTableSaysWhyANodeThatKeepsNoDataIsNotRestarted(t *testing.T) {
-	s := withCells(false)
+	s := newSourceWithoutData()
 	i := slices.IndexFunc(s.table, func(c reports.Interruption) bool { return c.By == "node-restart" })
 	if i < 0 {
 		t.Fatal("the table has no line for node-restart, want some")
@@ -181,20 +190,21 @@ func TestTheTableSaysWhyANodeThatKeepsNoDataIsNotRestarted(t *testing.T) {
 }
 
 func TestTheTestsOfACellDiffer(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	s.subject.System.Deletes = true
 	s.subject.System.Workloads = []string{"register", "list-append", "lock"}
 	s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"10000", "100", "20", "5"}}}
 	rule := ruleNamed(t, "send-snapshot.sending.new-leader")
 	var seen []string
-	for seed := range uint64(40) {
-		plan := s.cellTest(rule, seed, true).Plan
+	for seed := range manySeeds {
+		plan := s.cellTest(rule, seed, true /* isVaried */).Plan
 		if plan.Workload == "register" && !plan.Deletes {
 			t.Errorf("the seed %d has registers without deletes, want deletes", seed)
 		}
 		seen = lists.Union(seen, append(plan.Settings, plan.Workload, trial.ClustersOf(plan.Nodes)))
 	}
 	slices.Sort(seen)
+	// The workload lock is not among nonIdempotentWorkloads, and 10000 entries exceed maxDrawnThreshold.
 	want := []string{
 		"clusters of 3 nodes", "clusters of 4 nodes", "list-append", "register",
 		"snapshot-entries=100", "snapshot-entries=20", "snapshot-entries=5",
@@ -205,15 +215,15 @@ func TestTheTestsOfACellDiffer(t *testing.T) {
 }
 
 func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	// The first cell would have large entries in any case.
 	s.hadLargeEntries = true
 	s.subject.System.MaxValueSize = 1 << 20
 	s.subject.System.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
 	rule := ruleNamed(t, "transfer.elected.new-leader")
 	large := 0
-	for seed := range uint64(40) {
-		plan := s.cellTest(rule, seed, true).Plan
+	for seed := range manySeeds {
+		plan := s.cellTest(rule, seed, true /* isVaried */).Plan
 		if plan.ValueSize == 0 {
 			continue
 		}
@@ -227,15 +237,17 @@ func TestSomeEntriesOfACellExceedTheLimitOfAMessage(t *testing.T) {
 	}
 }
 
-func TestTheEntriesOfTheFirstShortCellExceedTheLimitOfAMessage(t *testing.T) {
-	s := withCells(true)
+func TestTheEntriesOfTheFirstCellWithoutRepeatsExceedTheLimitOfAMessage(t *testing.T) {
+	s := newDurableSource()
 	s.subject.System.MaxValueSize = 1 << 20
 	s.subject.System.Workloads = []string{"register", "list-append"}
 	s.subject.System.Settings = []explore.Setting{{Name: "message-bytes", Values: []string{"0", "256"}}}
 	rule := ruleNamed(t, "transfer.elected.new-leader")
-	for seed := range uint64(20) {
+	// Other cells get large entries by chance, so a single seed could pass by luck.
+	const seeds uint64 = 20
+	for seed := range seeds {
 		s.hadLargeEntries = false
-		plan := s.cellTest(rule, seed, false).Plan
+		plan := s.cellTest(rule, seed, false /* isVaried */).Plan
 		if !slices.Contains(plan.Settings, "message-bytes=256") || plan.ValueSize == 0 {
 			t.Errorf("the seed %d has values of %s with %q, want large values with message-bytes=256",
 				seed, plan.ValueSize, plan.Settings)
@@ -244,7 +256,7 @@ func TestTheEntriesOfTheFirstShortCellExceedTheLimitOfAMessage(t *testing.T) {
 }
 
 func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
-	s := withCells(true)
+	s := newDurableSource()
 	rule := ruleNamed(t, "send-snapshot.sending.new-leader")
 	isIn := func(options []stages.Option) func(string) bool {
 		return func(name string) bool {
@@ -252,19 +264,22 @@ func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 		}
 	}
 	isOverlap, isHardship := isIn(rule.Cell.Overlaps), isIn(stages.Hardships)
+	// The second procedures of this cell need at least this many nodes.
+	const minNodesForOverlap = 4
 	var drawn []string
-	for seed := range uint64(40) {
-		plain := s.cellTest(rule, seed, false).Faults.Script.May
+	for seed := range manySeeds {
+		plain := s.cellTest(rule, seed, false /* isVaried */).Faults.Script.May
 		if slices.ContainsFunc(plain, isOverlap) || slices.ContainsFunc(plain, isHardship) {
 			t.Errorf("the plain test of the seed %d has %q, want no second procedure and no hardship", seed, plain)
 		}
-		varied := s.cellTest(rule, seed, true)
+		varied := s.cellTest(rule, seed, true /* isVaried */)
 		overlaps := lists.Filter(varied.Faults.Script.May, isOverlap)
 		if len(overlaps) > 1 {
 			t.Errorf("the seed %d has the second procedures %q, want at most one", seed, overlaps)
 		}
-		if len(overlaps) == 1 && varied.Plan.Nodes < 4 {
-			t.Errorf("the seed %d has %q on %d nodes, want at least 4 nodes", seed, overlaps, varied.Plan.Nodes)
+		if len(overlaps) == 1 && varied.Plan.Nodes < minNodesForOverlap {
+			t.Errorf("the seed %d has %q on %d nodes, want at least %d nodes",
+				seed, overlaps, varied.Plan.Nodes, minNodesForOverlap)
 		}
 		drawn = lists.Union(drawn, varied.Faults.Script.May)
 	}
@@ -299,7 +314,7 @@ func TestACellDrawsTheEntriesThatACompactionKeepsToSuitItsStage(t *testing.T) {
 func TestACellGetsItsHabitAndIsLikelyOnlyIfTheSystemHasTheHabit(t *testing.T) {
 	for _, hasHabit := range []bool{false, true} {
 		t.Run(fmt.Sprintf("hasHabit=%v", hasHabit), func(t *testing.T) {
-			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+			of := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
 			if hasHabit {
 				of.System.Habits = []explore.Setting{{Name: "joint", Values: []string{"auto", "explicit", "lasting"}}}
 			}
@@ -308,8 +323,8 @@ func TestACellGetsItsHabitAndIsLikelyOnlyIfTheSystemHasTheHabit(t *testing.T) {
 			if c.Cell.IsLikely != hasHabit {
 				t.Errorf("the cell is likely: %t, want %t", c.Cell.IsLikely, hasHabit)
 			}
-			for seed := range uint64(10) {
-				habits := s.habitsOf(c.Cell, seed, true)
+			for seed := range manySeeds {
+				habits := s.habitsOf(c.Cell, seed, true /* isVaried */)
 				if got := slices.Equal(habits, []string{"joint=lasting"}); got != hasHabit {
 					t.Errorf("the habits %q of the seed %d are joint=lasting: %t, want %t", habits, seed, got, hasHabit)
 				}

@@ -15,28 +15,30 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// These chances decide the test of a cell. A chance of n applies to one test in n.
+// These odds decide the test of a cell. Odds of n apply to one test in n. They are low, because each cell gets only a
+// few tests, which should differ.
 const (
-	// snapshotsChance and smallMessagesChance lower the thresholds for snapshots and for messages, although the cell
+	// snapshotsOdds and smallMessagesOdds lower the thresholds for snapshots and for messages, even if the cell
 	// does not need that.
-	snapshotsChance     = 2
-	smallMessagesChance = 2
-	// removalChance lets another member leave, which needs a larger cluster.
-	removalChance = 2
-	// soleProcedureChance leaves a varied test without a second procedure.
-	soleProcedureChance = 3
-	// hardshipChance adds one of [stages.Hardships] to a varied test, and is drawn for each of them.
-	hardshipChance = 3
-	// nonIdempotentChance chooses a workload that reveals every entry which is applied twice.
-	nonIdempotentChance = 3
-	// largeValuesChance lets a snapshot have several chunks, or an entry exceed the limit of a message.
-	largeValuesChance = 3
+	snapshotsOdds     = 2
+	smallMessagesOdds = 2
+	// removalOdds lets another member leave, which needs a larger cluster.
+	removalOdds = 2
+	// soleProcedureOdds leaves a varied test without a second procedure.
+	soleProcedureOdds = 3
+	// hardshipOdds adds one of [stages.Hardships] to a varied test, and is drawn for each of them.
+	hardshipOdds = 3
+	// nonIdempotentOdds chooses a workload that reveals every entry which is applied twice.
+	nonIdempotentOdds = 3
+	// largeValuesOdds lets a snapshot have several chunks, or an entry exceed the limit of a message.
+	largeValuesOdds = 3
 )
 
 const (
-	// randomStream is the second half of the seeds of this source. Its value is arbitrary, but changing it gives every
-	// seed another test.
-	randomStream = 1000
+	// The streams are the second halves of the seeds of the random generators. neighbourStream chooses a neighbour, and
+	// randomStream decides everything else. Their values are arbitrary, but a change gives a seed another test.
+	randomStream    = 1000
+	neighbourStream = 0
 	// largeValueSize is the size of a large value in bytes.
 	largeValueSize = 1 << 10
 	// nodesForRemoval is the smallest cluster that can still lose a node after a member has left.
@@ -44,7 +46,8 @@ const (
 )
 
 // cellTest draws the test of a cell that the search is able to play. A varied test may also have a second procedure
-// that overlaps the first, and some of [stages.Hardships].
+// that overlaps the first, and some of [stages.Hardships]. All steps draw from one generator, so a change of their
+// order, or of the conditions under which they draw, gives a seed another test.
 func (s *Source) cellTest(original rules.Rule, seed uint64, isVaried bool) trial.Test {
 	random := rand.New(rand.NewPCG(seed, randomStream))
 	var drawnOptions []stages.Option
@@ -88,8 +91,8 @@ func (s *Source) drawDemands(rule rules.Rule, hasLargeEntries bool, random *rand
 	canKeepLog := rule.Cell.KeepsLog && slices.ContainsFunc(s.subject.System.Settings, limitsKeptEntries)
 	// A cell that needs the whole log gets frequent snapshots if a setting can make the nodes keep their entries anyway.
 	// Only then does [thresholdsFor] raise that setting.
-	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(random, snapshotsChance)
-	rule.Batches = oneIn(random, smallMessagesChance) || hasLargeEntries
+	rule.Snapshots = rule.Cell.Snapshots || canKeepLog || oneIn(random, snapshotsOdds)
+	rule.Batches = oneIn(random, smallMessagesOdds) || hasLargeEntries
 	// ScriptTest reads Timed only to choose a longer minimum for the election time. A cell gets that minimum if its
 	// script waits for a snapshot from the leader.
 	rule.Timed = rule.Cell.CatchesUp
@@ -105,7 +108,7 @@ func (s *Source) allowOptions(t *trial.Test, rule rules.Rule, drawn []stages.Opt
 		t.Faults.Script.May = append(t.Faults.Script.May, option.Name)
 		minNodes = max(minNodes, option.MinNodes)
 	}
-	if slices.Contains(t.Faults.Script.May, stages.Removals.Name) && oneIn(random, removalChance) {
+	if slices.Contains(t.Faults.Script.May, stages.Removals.Name) && oneIn(random, removalOdds) {
 		minNodes = max(minNodes, nodesForRemoval)
 	}
 	if size := s.subject.SizeOfAtLeast(rule, minNodes); size > t.Plan.Nodes {
@@ -123,8 +126,8 @@ func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntri
 	revealing := lists.Filter(s.subject.System.Workloads, func(name string) bool {
 		return slices.Contains(nonIdempotentWorkloads, name)
 	})
-	// The chance is drawn even for a test with large entries. Skipping it would change the test of a seed.
-	isChosen := len(revealing) > 0 && oneIn(random, nonIdempotentChance)
+	// This draw is made even for a test with large entries. Skipping it would change the test of a seed.
+	isChosen := len(revealing) > 0 && oneIn(random, nonIdempotentOdds)
 	if isChosen && !hasLargeEntries {
 		plan.Workload = revealing[random.IntN(len(revealing))]
 		return
@@ -133,7 +136,7 @@ func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntri
 	// Large values give a snapshot several chunks, and exceed the limit of a small message.
 	sizeMatters := rule.Cell.Snapshots || rule.Batches
 	if !hasLargeValues && sizeMatters {
-		hasLargeValues = oneIn(random, largeValuesChance)
+		hasLargeValues = oneIn(random, largeValuesOdds)
 	}
 	s.varyRegisters(plan, hasLargeValues)
 }
@@ -163,11 +166,11 @@ func (s *Source) claimLargeEntries(rule rules.Rule) bool {
 // drawOptions draws at most one second procedure for the test of a cell, and some hardships.
 func (s *Source) drawOptions(rule rules.Rule, random *rand.Rand) (drawn []stages.Option) {
 	overlaps := lists.Filter(rule.Cell.Overlaps, s.subject.SupportsOption(rule))
-	if len(overlaps) > 0 && !oneIn(random, soleProcedureChance) {
+	if len(overlaps) > 0 && !oneIn(random, soleProcedureOdds) {
 		drawn = append(drawn, overlaps[random.IntN(len(overlaps))])
 	}
 	for _, hardship := range lists.Filter(stages.Hardships, s.subject.SupportsOption(rule)) {
-		if oneIn(random, hardshipChance) {
+		if oneIn(random, hardshipOdds) {
 			drawn = append(drawn, hardship)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// These bounds are numbers of log entries.
+// These bounds are numbers of log entries. Each has its own reason, so they need not be equal.
 const (
 	// A node takes a snapshot after minDrawnThreshold to maxDrawnThreshold entries. With a higher threshold, a script
 	// might not write enough entries to cause a snapshot.

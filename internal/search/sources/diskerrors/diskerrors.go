@@ -47,7 +47,9 @@ func New(of *subject.Subject) *Source {
 		line := &s.table[i]
 		*line = reports.Interruption{Procedure: series.Procedure, Stage: series.Operation, By: "disk-error"}
 		line.Why = of.WhyUntestable(series.Scripts[0])
-		if line.Why == "" && i%of.Shards == of.Shard-1 {
+		// The shards are numbered from 1, and take the series in turn.
+		isOfThisShard := i%of.Shards == of.Shard-1
+		if line.Why == "" && isOfThisShard {
 			s.series = append(s.series, &diskSeries{DiskSeries: series, line: line})
 		}
 	}
@@ -63,7 +65,8 @@ func (s *Source) NextPass() int {
 	return series.passes + 1
 }
 
-// Next returns the next test of the series that has come least far.
+// Next returns the next test of the series that has come least far. It returns nil if no series waits for a test, or if
+// the system does not support that test.
 func (s *Source) Next() (*trial.Test, error) {
 	series := s.nextSeries()
 	if series == nil {
@@ -78,6 +81,7 @@ func (s *Source) Next() (*trial.Test, error) {
 		return nil, nil
 	}
 	if series.passes > 0 {
+		// A later pass lets the same operations fail again, so it draws habits to differ from the first.
 		t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
 	}
 	series.isRunning = true
@@ -86,13 +90,14 @@ func (s *Source) Next() (*trial.Test, error) {
 
 // Observe counts a test in the line of its series, and lets the series continue.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
-	// A series stays at its script while the test runs, so the search always finds it.
+	// A series stays at its script while the test runs, so the index is never negative.
 	at := slices.IndexFunc(s.series, func(d *diskSeries) bool { return d.Scripts[d.next].Name == o.Rule() })
 	series := s.series[at]
 	script := series.Scripts[series.next]
 	series.line.Add(sources.InterruptionOf(script, o))
+	// A bug may have ended the script before it saw the error, and must not keep the later operations from failing. So
+	// a test with a bug keeps the zero Reach, with which the series moves on to its next script.
 	var reach rules.Reach
-	// A bug may have ended the script before it saw the error, and must not keep the later operations from failing.
 	if !o.HasFailed() && !o.HasKnown() {
 		reach = script.ReachIn(o.Run.History)
 	}
@@ -110,7 +115,9 @@ func (s *Source) nextSeries() *diskSeries {
 	if len(waiting) == 0 {
 		return nil
 	}
-	return slices.MinFunc(waiting, func(a, b *diskSeries) int { return cmp.Or(a.passes-b.passes, a.cost()-b.cost()) })
+	return slices.MinFunc(waiting, func(a, b *diskSeries) int {
+		return cmp.Or(cmp.Compare(a.passes, b.passes), cmp.Compare(a.cost(), b.cost()))
+	})
 }
 
 // A diskSeries lets one operation of a procedure fail after the other, each in a test of its own. A pass ends when the
@@ -128,7 +135,8 @@ type diskSeries struct {
 	isRunning bool
 }
 
-// cost says how far the series has come in its pass. The series with the lowest cost gets the next test.
+// cost says how far the series has come in its pass. Within a pass, the series with the lowest cost gets the next test.
+// A test of any operation other than an fsync counts fsyncWeight times, so those series advance more slowly.
 func (d *diskSeries) cost() int {
 	if d.Operation == faultspec.OnFsync {
 		return d.next + 1

@@ -13,16 +13,17 @@ import (
 )
 
 func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
 	// The simulated procedures have two fsyncs and one write, and create no file. The system takes no snapshots.
 	operations := map[string]int{"fsync": 2, "write": 1}
 	played := make(map[string][]string)
 	for s.NextPass() == 1 {
 		series := s.nextSeries()
 		next, err := s.Next()
-		if next == nil {
-			t.Fatalf("the series %s returned the error %v, want a test", series.Procedure, err)
+		if next == nil || err != nil {
+			t.Fatalf("Next() = %v, %v, want a test of %s", next, err, series.Procedure)
 		}
+		// The last part of the name of a script is the operation that fails, such as fsync-2.
 		name := next.Rule()
 		played[series.Procedure] = append(played[series.Procedure], name[strings.LastIndex(name, ".")+1:])
 		switch {
@@ -35,7 +36,7 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 		}
 	}
 	for procedure, want := range map[string]string{
-		// Each series ends with the first operation that does not exist.
+		// Each series ends with the first operation that does not exist. The fsyncs come first because of fsyncWeight.
 		"vote": "fsync-1 fsync-2 fsync-3 write-1 create-1 write-2",
 		// Each series ends after its first script has missed the procedure maxSeriesMisses times.
 		"take-snapshot": "fsync-1 fsync-1 write-1 write-1 create-1 create-1",
@@ -47,12 +48,12 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 }
 
 func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
 	var running []*trial.Test
 	for s.NextPass() > 0 {
 		next, err := s.Next()
-		if next == nil {
-			t.Fatalf("a waiting series returned the error %v, want a test", err)
+		if next == nil || err != nil {
+			t.Fatalf("Next() = %v, %v while a series waits, want a test", next, err)
 		}
 		running = append(running, next)
 	}
@@ -75,7 +76,7 @@ func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
 }
 
 func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.DefaultPlan(), false))
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */))
 	var result reports.Exploration
 	s.Report(&result)
 	if got := s.NextPass(); got != 0 {

@@ -32,6 +32,28 @@ const (
 	earlyTests = 2 * subject.BasicEvery
 )
 
+// These values bound the time for which the clients of a test run. They are rules of thumb.
+const (
+	// Many short tests find more than a few long ones, but each of them pays the overhead of starting, stopping and
+	// judging. So the clients run for at least minLengthInOverheads times the overhead. With a lower value, more of the
+	// budget would go to overhead, and with a higher one there would be fewer tests.
+	minLengthInOverheads = 3.5
+	// A test gets at most one part in longestTestShare of the budget, so that a search has several tests. It may always
+	// last for electionsBeyondShare elections, so that a slow system can still elect several leaders.
+	longestTestShare     = 4
+	electionsBeyondShare = 6
+	// maxTimeLimitFactor is the factor by which a drawn time limit can exceed [explore.System.Length].
+	maxTimeLimitFactor = 1.5
+)
+
+// minLimitFactor is the lowest factor by which scaleLimits multiplies a limit. Not all timers of a system become
+// shorter with its elections, so with a much lower factor a healthy cluster could miss its limits.
+const minLimitFactor = 0.4
+
+// quietOperations is the number of operations per election time in most tests in real time. It is low, because the
+// requests of one test take processor time from the other tests.
+const quietOperations = 20
+
 // In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after
 // earlyTests, and only while they have had less than one part in manyGroupsShare of the search.
 const (
@@ -96,8 +118,8 @@ func (s *Source) drawNearBounds(
 	if shortest <= plan.TimeLimit && plan.TimeLimit <= longest {
 		return plan, faults
 	}
-	// A time limit can be drawn as 3/2 of system.Length, so that should not exceed 2/3 of the longest one.
-	system.Length = max(shortest, min(plan.TimeLimit, 2*longest/3))
+	maxLength := time.Duration(float64(longest) / maxTimeLimitFactor)
+	system.Length = max(shortest, min(plan.TimeLimit, maxLength))
 	return s.drawPlan(seed, system)
 }
 
@@ -116,11 +138,9 @@ func (s *Source) limitCheckTimeout(plan *harness.Plan) {
 func (s *Source) lengthBounds(overhead time.Duration) (shortest, longest time.Duration) {
 	// The last tests end with the budget.
 	left := max(s.subject.Left()-overhead, minLength)
-	// Many short tests find more than a few long ones, but each of them pays the overhead. So the clients run for at
-	// least 3.5 times the overhead, which is 7 seconds for an overhead of 2.
-	shortest = min(max(7*overhead/2, minLength), left)
-	// A test gets at most a quarter of the budget, unless that is too short for six elections.
-	longest = min(max(shortest, s.subject.Budget/4, 6*s.subject.System.Election), left)
+	shortest = min(max(time.Duration(minLengthInOverheads*float64(overhead)), minLength), left)
+	shareOfBudget := s.subject.Budget / longestTestShare
+	longest = min(max(shortest, shareOfBudget, electionsBeyondShare*s.subject.System.Election), left)
 	return shortest, longest
 }
 
@@ -180,6 +200,7 @@ func (s *Source) nextWorkloads(system *explore.System) []string {
 // withMoreWatches lists the workload watch several times among many others, because the others share most of their
 // code, so each of them needs fewer tests.
 func withMoreWatches(workloads []string) []string {
+	// The list gets one more copy of watch for every workloadsPerCopy workloads. A lower value favours watches more.
 	const workloadsPerCopy = 6
 	if !slices.Contains(workloads, "watch") {
 		return workloads
@@ -244,9 +265,10 @@ func replaceValue(entries []string, name, value string) {
 	}
 }
 
-// librarySnapshots has the values of --library-snapshots that the drawn tests get in turn, beginning with the second
-// one. Some tests leave the program as it is, because frequent snapshots hide the bugs of long logs. The number of
-// values has no common divisor with [subject.BasicEvery], so each kind of test gets all of them.
+// librarySnapshots has the values of --library-snapshots that the drawn tests get in turn. The tests are numbered from
+// 1, so the first one gets the value at index 1. The value 0 leaves the program as it is, because frequent snapshots
+// hide the bugs of long logs. The number of values has no common divisor with [subject.BasicEvery], so each kind of
+// test gets all of them.
 var librarySnapshots = []int{0, 20, 50, 10, 0, 100, 1000}
 
 // randomMoves returns a test whose script draws its moves, if one is due.
@@ -257,7 +279,7 @@ func (s *Source) randomMoves(seed uint64) (t trial.Test, due bool) {
 	}
 	turn := s.subject.DrawnTests / every
 	for _, rule := range randomRulesAt(turn) {
-		// ScriptTest makes snapshots frequent if the rule says that it needs them, which it does in every second turn.
+		// Every second turn has frequent snapshots, which ScriptTest arranges for a rule that says that it needs them.
 		rule.Snapshots = turn%2 == 1
 		if t, support := s.subject.ScriptTest(rule, seed); support.Works {
 			t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
@@ -282,14 +304,12 @@ func randomRulesAt(turn uint64) []rules.Rule {
 }
 
 // scaleLimits adapts the limits of a test in real time to the time of an election with its settings, because the longer
-// a stuck cluster is given, the likelier a chance election repairs it. The factor has a lower bound, because not all
-// timers of a system become shorter with its elections.
+// a stuck cluster is given, the likelier a chance election repairs it. It keeps a limit that the user has set.
 func (s *Source) scaleLimits(plan *harness.Plan, seed uint64) {
 	if !s.subject.Timing.WallClock {
 		return
 	}
-	const leastFactor = 0.4
-	factor := max(float64(s.subject.System.ElectionOf(seed))/float64(s.subject.System.Election), leastFactor)
+	factor := max(float64(s.subject.System.ElectionOf(seed))/float64(s.subject.System.Election), minLimitFactor)
 	limits := map[*plankey.Key]*time.Duration{
 		plankey.RecoveryLimit: &plan.RecoveryLimit, plankey.ReadyLimit: &plan.ReadyLimit,
 	}

@@ -17,11 +17,11 @@ import (
 type Progress interface {
 	// Events returns the events at which a test can aim its faults.
 	Events() []explore.Event
-	// Faults counts the faults that have taken effect.
+	// Faults returns how often each fault has taken effect, by its name.
 	Faults() map[string]int
 	// MeanOverhead returns how long it takes to start, stop and judge a test.
 	MeanOverhead() time.Duration
-	// LeaveOut names something in the verdict that cannot be tested.
+	// LeaveOut records a kind of test that the search cannot run, so that the verdict names it.
 	LeaveOut(what string)
 }
 
@@ -49,6 +49,7 @@ func (s *Source) Next() (*trial.Test, error) {
 			next.HasDrawnValues = true
 			return &next, nil
 		}
+		// If the number of nodes alone is invalid, no test will have it, which the user should learn.
 		if s.subject.WithNodes(next.Plan.Nodes).Validate() != nil {
 			s.progress.LeaveOut(trial.ClustersOf(next.Plan.Nodes) + ", which the description of the system does not allow")
 		}

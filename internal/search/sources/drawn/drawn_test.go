@@ -27,6 +27,7 @@ func (noProgress) Faults() map[string]int      { return nil }
 func (noProgress) MeanOverhead() time.Duration { return 0 }
 func (noProgress) LeaveOut(string)             {}
 
+// newSource returns the source of a calibrated search with an hour of budget, which has drawn no test yet.
 func newSource(plan harness.Plan, isDurable bool) *Source {
 	return New(subjecttest.Calibrated(plan, isDurable), noProgress{})
 }
@@ -36,7 +37,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 	afterTest := func(problems ...rundir.Problem) func(*Source) {
 		return func(s *Source) {
 			o := subjecttest.Ran(t, "")
-			o.Plan.Preload = firstPreload
+			o.Plan.Preload = maxFirstPreload
 			o.Facts.Failures = problems
 			o.Judgement.Failures = problems
 			s.preloads.drawn++
@@ -47,20 +48,24 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 		change func(*Source)
 		want   harness.Bytes
 	}{
-		"long":           {func(*Source) {}, firstPreload},
-		"short":          {func(s *Source) { s.subject.Budget = 2 * time.Minute }, 0},
-		"virtual":        {func(s *Source) { s.subject.Timing = subject.TimingOf("virtual") }, 0},
-		"turned off":     {func(s *Source) { s.subject.Set = s.subject.Set.With(plankey.Preload) }, 0},
-		"over its share": {func(s *Source) { s.preloads.took = time.Hour }, 0},
-		"accepted":       {afterTest(), 2 * firstPreload},
-		"refused":        {afterTest(rundir.Problem{Kind: rundir.PreloadFailed}), firstPreload / refusalDivisor},
+		"long":           {change: func(*Source) {}, want: maxFirstPreload},
+		"short":          {change: func(s *Source) { s.subject.Budget = 2 * time.Minute }, want: 0},
+		"virtual":        {change: func(s *Source) { s.subject.Timing = subject.TimingOf("virtual") }, want: 0},
+		"turned off":     {change: func(s *Source) { s.subject.Set = s.subject.Set.With(plankey.Preload) }, want: 0},
+		"over its share": {change: func(s *Source) { s.preloads.took = time.Hour }, want: 0},
+		"accepted":       {change: afterTest(), want: 2 * maxFirstPreload},
+		"refused": {
+			change: afterTest(rundir.Problem{Kind: rundir.PreloadFailed}),
+			want:   maxFirstPreload / refusalDivisor,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true)
+			s := newSource(harness.DefaultPlan(), true /* isDurable */)
+			// With entries of this size, the first preload reaches its upper bound.
 			s.subject.System.PreloadEntrySize = 32 << 10
 			s.subject.DrawnTests = preloadAt - 1
 			c.change(s)
-			plan := s.drawSeed(s.subject.NextSeed(), 0).Plan
+			plan := s.drawSeed(s.subject.NextSeed(), 0 /* overhead */).Plan
 			if c.want > 0 && !slices.Contains(plan.ProbeFaults, faultspec.ProbeKill) {
 				t.Errorf("the probes are %q, want one that restarts all nodes", plan.ProbeFaults)
 			}
@@ -72,10 +77,11 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 }
 
 func TestASearchDrawsEachDeclaredSizeAndNoOther(t *testing.T) {
-	s := newSource(harness.DefaultPlan(), true)
+	s := newSource(harness.DefaultPlan(), true /* isDurable */)
 	s.subject.System.Sizes = []int{1, 4, 9}
 	seen := make(map[int]bool)
-	for range 16 {
+	// With the fixed seed of the search, two cycles are enough for each size to occur.
+	for range 2 * subject.BasicEvery {
 		next, err := s.Next()
 		if err != nil {
 			t.Fatal(err)
@@ -91,7 +97,9 @@ func TestASearchDrawsEachDeclaredSizeAndNoOther(t *testing.T) {
 func drawnFaults(t *testing.T, s *Source) map[string]bool {
 	t.Helper()
 	drawn := make(map[string]bool)
-	for range 30 {
+	// With the fixed seed of the search, this many tests have every fault that the callers look for.
+	const tests = 30
+	for range tests {
 		next, err := s.Next()
 		if err != nil {
 			t.Fatal(err)
@@ -126,13 +134,14 @@ func checkFaults(t *testing.T, s *Source, wanted, unwanted []string) {
 
 func TestASystemWithDataIsKilled(t *testing.T) {
 	testenv.Slow(t)
-	checkFaults(t, newSource(harness.DefaultPlan(), true), []string{"kill", "power-failure"}, []string{"upgrade"})
+	s := newSource(harness.DefaultPlan(), true /* isDurable */)
+	checkFaults(t, s, []string{"kill", "power-failure"}, []string{"upgrade"})
 }
 
 func TestASystemWithoutDataIsNotKilled(t *testing.T) {
 	testenv.Slow(t)
 	mayEndProcess := slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"})
-	checkFaults(t, newSource(harness.DefaultPlan(), false), []string{"partition"}, mayEndProcess)
+	checkFaults(t, newSource(harness.DefaultPlan(), false /* isDurable */), []string{"partition"}, mayEndProcess)
 }
 
 func TestASwarmDoesNotKillASystemWithoutData(t *testing.T) {
@@ -142,7 +151,8 @@ func TestASwarmDoesNotKillASystemWithoutData(t *testing.T) {
 			plan := harness.DefaultPlan()
 			plan.Swarm = true
 			plan.Nemesis = entries
-			checkFaults(t, newSource(plan, false), []string{"partition", "pause"}, []string{"kill", "disk", "all"})
+			s := newSource(plan, false /* isDurable */)
+			checkFaults(t, s, []string{"partition", "pause"}, []string{"kill", "disk", "all"})
 		})
 	}
 }
@@ -153,7 +163,7 @@ func TestASystemWithoutDataIsKilledOnlyIfTheUserNamesTheFault(t *testing.T) {
 		t.Run(entry, func(t *testing.T) {
 			plan := harness.DefaultPlan()
 			plan.Nemesis = []string{entry}
-			if got := drawnFaults(t, newSource(plan, false))["kill"]; got != want {
+			if got := drawnFaults(t, newSource(plan, false /* isDurable */))["kill"]; got != want {
 				t.Errorf("--nemesis %s has kills: %t, want %t", entry, got, want)
 			}
 		})
@@ -161,7 +171,7 @@ func TestASystemWithoutDataIsKilledOnlyIfTheUserNamesTheFault(t *testing.T) {
 }
 
 func TestTheFirstTestIsTheBasicOne(t *testing.T) {
-	s := newSource(harness.DefaultPlan(), true)
+	s := newSource(harness.DefaultPlan(), true /* isDurable */)
 	first, err := s.Next()
 	if err != nil {
 		t.Fatal(err)
@@ -183,7 +193,7 @@ func TestTheFirstTestIsTheBasicOne(t *testing.T) {
 func TestTheFirstTestHasTheFaultsThatTheUserHasChosen(t *testing.T) {
 	plan := harness.DefaultPlan()
 	plan.Nemesis = []string{"clock"}
-	first, err := newSource(plan, true).Next()
+	first, err := newSource(plan, true /* isDurable */).Next()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +206,7 @@ func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *tes
 	for _, isDurable := range []bool{true, false} {
 		t.Run(fmt.Sprintf("isDurable=%v", isDurable), func(t *testing.T) {
 			s := newSource(harness.DefaultPlan(), isDurable)
-			s.subject.DrawnTests = 2
+			s.subject.DrawnTests = groupsAt - 1
 			third, err := s.Next()
 			if err != nil {
 				t.Fatal(err)
@@ -214,50 +224,60 @@ func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *tes
 }
 
 func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
-	onlyPowerFailures := func(kind subject.Timing, hasData bool) bool {
-		s := newSource(harness.DefaultPlan(), true)
-		s.subject.Timing = kind
-		s.subject.System.Works = func(fault schedule.Fault, _ schedule.Params) bool {
-			return hasData || fault.About().GroupName() != "disk"
-		}
-		s.subject.DrawnTests = 1
-		second, err := s.Next()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !second.Faults.HasFaults() {
-			t.Fatalf("got %+v, want a test with faults", second)
-		}
-		steps := second.Faults.Steps
-		if len(steps) == 0 {
-			// The test has a script.
-			return false
-		}
-		hasOthers := slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
-		return !hasOthers && steps[0].Target == schedule.All && steps[0].Params["lost"] == faultspec.PowerPages
+	for name, c := range map[string]struct {
+		cluster       string
+		hasDiskFaults bool
+		want          bool
+	}{
+		"virtual time":        {cluster: "virtual", hasDiskFaults: true, want: true},
+		"without disk faults": {cluster: "virtual", hasDiskFaults: false, want: false},
+		"real time":           {cluster: "local", hasDiskFaults: true, want: false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSource(harness.DefaultPlan(), true /* isDurable */)
+			s.subject.Timing = subject.TimingOf(c.cluster)
+			s.subject.System.Works = func(fault schedule.Fault, _ schedule.Params) bool {
+				return c.hasDiskFaults || fault.About().GroupName() != "disk"
+			}
+			s.subject.DrawnTests = powerFailuresAt - 1
+			second, err := s.Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !second.Faults.HasFaults() {
+				t.Fatalf("got %+v, want a test with faults", second)
+			}
+			steps := second.Faults.Steps
+			if got := isPowerFailureTest(steps); got != c.want {
+				t.Errorf("isPowerFailureTest(%+v) = %t, want %t", steps, got, c.want)
+			}
+		})
 	}
-	if !onlyPowerFailures(subject.TimingOf("virtual"), true) {
-		t.Error("the second test in virtual time differs, want only power failures, beginning with lost pages on all nodes")
+}
+
+// isPowerFailureTest reports whether all steps are power failures, and the first one loses pages on all nodes. It
+// returns false for a test with a script, which has no steps.
+func isPowerFailureTest(steps []schedule.Step) bool {
+	isOtherFault := func(step schedule.Step) bool { return step.Fault != powerFailure }
+	if len(steps) == 0 || slices.ContainsFunc(steps, isOtherFault) {
+		return false
 	}
-	if onlyPowerFailures(subject.TimingOf("virtual"), false) {
-		t.Error("without data, the second test has only power failures, want other faults")
-	}
-	if onlyPowerFailures(subject.TimingOf("local"), true) {
-		t.Error("in real time, the second test has only power failures, want other faults")
-	}
+	return steps[0].Target == schedule.All && steps[0].Params["lost"] == faultspec.PowerPages
 }
 
 func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 	testenv.Slow(t)
 	mostGroups := func(took time.Duration) (most int) {
-		s := newSource(harness.DefaultPlan(), true)
+		s := newSource(harness.DefaultPlan(), true /* isDurable */)
 		s.subject.Timing = subject.TimingOf("virtual")
 		s.subject.Started = time.Now().Add(-10 * time.Minute)
 		s.subject.System.MaxGroups = 64
 		s.subject.System.Groups = func(int, string) explore.Groups { return explore.Groups{} }
 		s.manyGroupsTook = took
-		for range 100 {
-			most = max(most, s.drawSeed(s.subject.NextSeed(), 0).Plan.Groups)
+		// Most of these tests come after earlyTests, so some of them can draw many groups.
+		const tests = 100
+		for range tests {
+			most = max(most, s.drawSeed(s.subject.NextSeed(), 0 /* overhead */).Plan.Groups)
 		}
 		return most
 	}
@@ -272,12 +292,12 @@ func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 
 func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 	third := func(plan harness.Plan, maxGroups int) harness.Plan {
-		s := newSource(plan, true)
+		s := newSource(plan, true /* isDurable */)
 		s.subject.System.MaxGroups = maxGroups
 		s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"1000", "200", "8", "1"}}}
 		s.subject.DescribeSystem()
 		s.subject.DrawnTests = groupsAt - 1
-		return s.drawSeed(s.subject.NextSeed(), 0).Plan
+		return s.drawSeed(s.subject.NextSeed(), 0 /* overhead */).Plan
 	}
 	plan := third(harness.DefaultPlan(), 6)
 	if plan.Groups != 6 {
@@ -302,16 +322,19 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 
 func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembers(t *testing.T) {
 	for _, c := range []struct {
-		low     string
+		// low is the value of the setting that makes snapshots frequent, or empty if there is none.
+		low string
+		// members is true if the members can be changed.
 		members bool
-		want    int
+		// want is the number of tests with absences in one cycle.
+		want int
 	}{
 		{want: 0},
 		{low: "5", want: 2},
 		{members: true, want: 2},
 	} {
 		t.Run(fmt.Sprintf("low=%v,members=%v", c.low, c.members), func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true)
+			s := newSource(harness.DefaultPlan(), true /* isDurable */)
 			s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
 			s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool {
 				return c.members || !f.About().ChangesMembers()
@@ -331,13 +354,13 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 }
 
 func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
-	// The limit of a minute is multiplied by the pace, but by no less than 0.4.
+	// The limit of a minute is multiplied by the pace, but by no less than minLimitFactor, which leaves 24s.
 	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
 		t.Run(fmt.Sprintf("pace=%v", pace), func(t *testing.T) {
 			plan := harness.DefaultPlan()
 			// A limit that the user has set must stay.
 			plan.ReadyLimit = time.Second
-			s := newSource(plan, true)
+			s := newSource(plan, true /* isDurable */)
 			s.subject.System.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
 			plan.RecoveryLimit = time.Minute
 			s.scaleLimits(&plan, 1)
@@ -354,12 +377,14 @@ func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemSupportsThem(t *testing.T) {
 	for _, workloads := range [][]string{{"watch", "register", "set"}, {"register"}} {
 		t.Run(workloads[0], func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true)
+			s := newSource(harness.DefaultPlan(), true /* isDurable */)
 			s.subject.System.Workloads = workloads
 			s.subject.System.Works = s.subject.Described.Works
 			s.subject.DrawnTests = s.subject.Timing.AbsencesAt[0]
-			for seed := range uint64(4) {
-				if got := s.drawSeed(seed, 0).Plan.Workload; got != workloads[0] {
+			// A single seed could draw the wanted workload by luck.
+			const seeds uint64 = 4
+			for seed := range seeds {
+				if got := s.drawSeed(seed, 0 /* overhead */).Plan.Workload; got != workloads[0] {
 					t.Errorf("%v, seed %d: the workload is %s, want %s", workloads, seed, got, workloads[0])
 				}
 			}

@@ -17,17 +17,14 @@ const (
 	powerFailuresAt = 2
 	// groupsAt is the position of a basic test with several Raft groups.
 	groupsAt = 3
-	// randomMovesAt is the position of a test whose script draws its moves.
+	// randomMovesAt is the position of a test whose script draws its moves. Such a test recurs after every
+	// [subject.Timing.MovesEvery] tests, so a cycle can have several of them.
 	randomMovesAt = 4
 	// preloadAt is the position of a test with a preload. If one is due, it replaces the test at randomMovesAt.
 	preloadAt = randomMovesAt
 	// busyAt is the position of the test that has the full rate in real time. See quietOperations.
 	busyAt = 7
 )
-
-// quietOperations is the number of operations per election time in most tests in real time. It is low, because the
-// requests of one test take processor time from the other tests.
-const quietOperations = 20
 
 // isDue reports whether the next test is at the given position of its cycle, and the user has left the faults to the
 // search.
@@ -53,7 +50,8 @@ func (s *Source) hasOnlyPowerFailures() bool {
 // hasOnlyStops reports whether the next test has only orderly stops. In real time a minute has too few faults to leave
 // it to chance whether the code for a shutdown runs, so the first test whose faults are not fixed is such a test.
 func (s *Source) hasOnlyStops() bool {
-	// The position groupsAt is free unless the system can have several groups.
+	// The position groupsAt is free unless the system can have several groups. The next free one is busyAt, because in
+	// real time the positions in between are for random moves and absences.
 	position := uint64(groupsAt)
 	if s.subject.System.MaxGroups > 1 {
 		position = busyAt

@@ -33,19 +33,22 @@ const (
 	preloadShare = 4
 	// An amount that the system has refused is divided by refusalDivisor.
 	refusalDivisor = 4
+	// A test with a preload begins only while more than minLeftForPreload of the budget is left, because it writes its
+	// state before any fault. With a lower value, such a test would more often outlast the budget.
+	minLeftForPreload = time.Minute
 
-	// firstPreload bounds the size of the first preload, in bytes.
-	firstPreload = 64 << 20
+	// maxFirstPreload bounds the size of the first preload, in bytes.
+	maxFirstPreload = 64 << 20
 	// largestPreload bounds every preload, because several clusters must fit into the memory of the machine.
 	largestPreload = 256 << 20
-	// The first preload has as many keys as a test can write in this many seconds.
+	// The first preload aims at no fewer keys than a test can write in firstPreloadSeconds.
 	firstPreloadSeconds = 5
-	// fewestPreloadKeys and mostPreloadKeys bound the number of keys in a preload.
+	// The first preload aims at no fewer than fewestPreloadKeys keys, and doubling stops at mostPreloadKeys.
 	fewestPreloadKeys = 256
 	mostPreloadKeys   = 1 << 20
 
-	// Most systems compact nothing before about 10,000 entries, so the first preload has compactionKeys keys, or as
-	// many of them as the system can write in compactionSeconds.
+	// Most systems compact nothing before about 10,000 entries, so a smaller first preload is raised to compactionKeys
+	// keys, or to as many of them as the system can write in compactionSeconds.
 	compactionKeys    = 12_000
 	compactionSeconds = 15
 )
@@ -56,25 +59,32 @@ const (
 func (s *Source) nextPreload() harness.Bytes {
 	p := &s.preloads
 	isPossible := s.subject.Timing.WallClock && !s.subject.Set[plankey.Preload] && s.subject.System.PreloadEntrySize > 0
-	hasTime := s.subject.Budget >= subject.MinBudgetForProbes && s.subject.Left() > time.Minute
+	hasTime := s.subject.Budget >= subject.MinBudgetForProbes && s.subject.Left() > minLeftForPreload
 	isWithinShare := p.took <= time.Since(s.subject.Started)/preloadShare
 	if !isPossible || !hasTime || !isWithinShare || !s.isDue(preloadAt) {
 		return 0
 	}
 	if p.drawn == 0 {
-		rate := int64(cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput))
-		keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
-		if measured := s.subject.Calibration; measured != nil {
-			keys = max(keys, min(int64(compactionSeconds*measured.Throughput), compactionKeys))
-		}
-		p.amount = harness.Bytes(min(keys*s.subject.System.PreloadEntrySize, firstPreload))
+		p.amount = s.firstPreloadAmount()
 	}
 	return p.amount
 }
 
+// firstPreloadAmount returns the size of the first preload. It takes the largest of the numbers of keys that the first
+// preload aims at, and limits their size to maxFirstPreload.
+func (s *Source) firstPreloadAmount() harness.Bytes {
+	rate := int64(cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput))
+	keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
+	if measured := s.subject.Calibration; measured != nil {
+		keysForCompaction := min(int64(compactionSeconds*measured.Throughput), compactionKeys)
+		keys = max(keys, keysForCompaction)
+	}
+	return harness.Bytes(min(keys*s.subject.System.PreloadEntrySize, maxFirstPreload))
+}
+
 // drawWithPreload draws a test with a preload, and counts it in s.preloads. Such a test takes too long to leave its
-// faults to chance, so they always make nodes recover their state, and its probes restart all nodes. Every second one
-// has frequent snapshots instead of a long log.
+// faults to chance, so they always make nodes recover their state, and its probes restart all nodes. Every second one,
+// beginning with the first, has frequent snapshots instead of a long log.
 func (s *Source) drawWithPreload(
 	seed uint64, system explore.System, amount harness.Bytes,
 ) (harness.Plan, schedule.Schedule) {
