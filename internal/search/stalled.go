@@ -16,20 +16,22 @@ import (
 )
 
 const (
-	// A test has stalled if no update has succeeded for stallElections, and for minStall at least. Faults seldom keep a
-	// correct system from serving that long.
+	// A test in real time has stalled if no update has succeeded for stallElections election times, and for at least
+	// minStall. A correct system is seldom unavailable for that long, even under faults.
 	stallElections = 8
 	minStall       = 3 * time.Second
 	// stallPoll is how often a test is checked for a stall.
 	stallPoll = 250 * time.Millisecond
-	// A test in virtual time has stalled if it has taken twice as long as any other, and minVirtualStall at least. Its
-	// time hardly advances while the nodes exchange messages in an endless loop.
-	minVirtualStall = 10 * time.Second
+	// A test in virtual time has stalled if it has taken virtualStallFactor times as long as the longest other test, and
+	// at least minVirtualStall. Both refer to the wall clock, because virtual time hardly advances while the nodes
+	// exchange messages in an endless loop. Lower values would mistake slow tests for stalled ones.
+	virtualStallFactor = 2
+	minVirtualStall    = 10 * time.Second
 	// maxProof is how long a test that has stalled may continue after the budget, to prove that its cluster is stuck. It
 	// is enough for the default of --serve-within, and for the recovery after it.
 	maxProof = 45 * time.Second
-	// maxVirtualStall is when a simulation that has stalled is given up within the budget. It would otherwise keep its
-	// processor, and a search for a number of tests would never end.
+	// A test in virtual time that has stalled is given up once it has run for maxVirtualStall, even within the budget.
+	// It would otherwise keep its processor, and a search for a number of tests would never end.
 	maxVirtualStall = 10 * time.Minute
 )
 
@@ -58,6 +60,7 @@ func (r *runner) watchStall(ctx context.Context) (running context.Context, done 
 func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() bool) error {
 	began := time.Now()
 	wasStalled := false
+	// A test that has ended must no longer count as stalled.
 	defer func() { r.testers.noteStall(wasStalled, false) }()
 	for running.Err() == nil {
 		stalled := hasStalled()
@@ -74,7 +77,7 @@ func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() boo
 			if !stalled || r.wasStopped() {
 				return nil
 			}
-			if r.subject.Left() < -maxProof {
+			if overrun := -r.subject.Left(); overrun > maxProof {
 				return trial.ErrStuck
 			}
 			// The channel of the budget is closed, so waiting for it again would make this loop spin.
@@ -100,9 +103,12 @@ func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasSt
 		return ctx, func() bool {
 			r.ledger.mu.Lock()
 			defer r.ledger.mu.Unlock()
-			return r.ledger.longestTest > 0 && time.Since(began) > max(minVirtualStall, 2*r.ledger.longestTest)
+			// Until another test has ended, there is nothing to compare this one with.
+			longest := r.ledger.longestTest
+			return longest > 0 && time.Since(began) > max(minVirtualStall, virtualStallFactor*longest)
 		}
 	}
+	// The lock of the ledger also guards the subject, whose election time the calibration may still change.
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
 	limit := max(minStall, stallElections*r.subject.System.Election)

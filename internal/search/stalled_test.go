@@ -24,35 +24,43 @@ func startedSearch(cluster string, budget time.Duration) *search {
 
 func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 	const (
-		budget       = time.Minute
-		never        = time.Hour
+		budget = time.Minute
+		never  = time.Hour
+		// A cluster that stalls at early has been quiet for longer than minStall at withinBudget.
 		early        = budget / 2
 		withinBudget = budget - 9*time.Second
-		afterBudget  = budget + 9*time.Second
+		// afterBudget is less than maxProof after the budget, so a stalled test is still running then.
+		afterBudget = budget + 9*time.Second
+		// updateInterval is the time between the updates of a cluster that serves. It is far below minStall.
+		updateInterval = 100 * time.Millisecond
+		// tolerance allows for one poll of the watcher, and for the loop below to notice the end.
+		tolerance = 2 * stallPoll
 	)
 	// The cases give the times at which the cluster stalls and recovers, the search stops, and the test must end.
 	for name, c := range map[string]struct {
 		stalls, recovers, stopped, want time.Duration
-		// isCounted is true if the testers must learn of the stall, and isStuck if the test must be given up.
-		isCounted, isStuck bool
+		// wantCounted is 1 if the testers must learn of the stall, and 0 otherwise.
+		wantCounted int64
+		// isStuck is true if the test must be given up.
+		isStuck bool
 	}{
 		"it serves":          {stalls: never, recovers: never, stopped: never, want: budget},
 		"it has just paused": {stalls: budget - time.Second, recovers: never, stopped: never, want: budget},
 		"it stays stuck": {
 			stalls: early, recovers: never, stopped: never,
-			want: budget + maxProof, isCounted: true, isStuck: true,
+			want: budget + maxProof, wantCounted: 1, isStuck: true,
 		},
 		"it recovers after the budget": {
 			stalls: early, recovers: afterBudget, stopped: never,
-			want: afterBudget, isCounted: true,
+			want: afterBudget, wantCounted: 1,
 		},
 		"the search stops after the budget": {
 			stalls: early, recovers: never, stopped: afterBudget,
-			want: afterBudget, isCounted: true,
+			want: afterBudget, wantCounted: 1,
 		},
 		"the search stops within the budget": {
 			stalls: early, recovers: never, stopped: withinBudget,
-			want: withinBudget, isCounted: true,
+			want: withinBudget, wantCounted: 1,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +73,7 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				s.runner.stopped = searching.Done()
 				running, done := s.runner.watchStall(ctx)
 				var counted int64
-				for ; running.Err() == nil; time.Sleep(100 * time.Millisecond) {
+				for ; running.Err() == nil; time.Sleep(updateInterval) {
 					if now := time.Since(s.subject.Started); now < c.stalls || now >= c.recovers {
 						activity.Of(running).Note()
 					}
@@ -75,11 +83,11 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != c.isStuck {
 					t.Errorf("stuck is %t, want %t", stuck, c.isStuck)
 				}
-				if took := time.Since(s.subject.Started); took < c.want || took > c.want+2*stallPoll {
+				if took := time.Since(s.subject.Started); took < c.want || took > c.want+tolerance {
 					t.Errorf("the test ended after %s, want %s", took, c.want)
 				}
-				if (counted == 1) != c.isCounted {
-					t.Errorf("%d tests were counted as stalled, want one: %t", counted, c.isCounted)
+				if counted != c.wantCounted {
+					t.Errorf("%d tests were counted as stalled, want %d", counted, c.wantCounted)
 				}
 				if remaining := s.runner.testers.stalled.Load(); remaining != 0 {
 					t.Errorf("%d tests count as stalled after the end, want 0", remaining)
@@ -90,7 +98,13 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 }
 
 func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) {
-	for longest, want := range map[time.Duration]bool{0: false, time.Second: true, 40 * time.Second: false} {
+	// The keys are the durations of the longest other test. The watched test never ends, and the budget is a minute.
+	isStuck := map[time.Duration]bool{
+		0:                false, // There is no other test to compare with.
+		time.Second:      true,  // The test stalls after minVirtualStall.
+		40 * time.Second: false, // The test would stall only after the budget.
+	}
+	for longest, want := range isStuck {
 		t.Run(fmt.Sprintf("longest=%v", longest), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := startedSearch("virtual", time.Minute)
@@ -137,6 +151,7 @@ func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
 	for stuck, want := range map[bool]harness.Status{false: harness.StatusValid, true: harness.StatusUnknown} {
 		t.Run(fmt.Sprintf("stuck=%v", stuck), func(t *testing.T) {
 			s := calibrated(t, harness.DefaultPlan())
+			// The search needs a majority of decided tests, so that only the last test can keep it from being valid.
 			for range 5 {
 				s.ledger.record(subjecttest.Ran(t, ""))
 			}

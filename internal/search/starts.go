@@ -12,13 +12,20 @@ import (
 // This file finds the value with which the cluster of a test did not start. A value is blamed only if the cluster fails
 // with it again, without any fault, and starts without it. The run itself has already examined what its faults need.
 
-// testSizes starts a cluster of each declared size, so that even a short search misses none.
+// testSizes starts a cluster of each declared size, so that even a short search misses none. It skips the
+// sizes that have already worked, and does nothing unless the system has been calibrated.
 func (r *runner) testSizes(ctx context.Context) error {
 	for _, size := range r.subject.System.Sizes {
-		if r.ledger.result.Calibration == nil || ctx.Err() != nil || r.ledger.hasFoundEnough() {
+		// The lock is needed because early rules may still run.
+		r.ledger.mu.Lock()
+		isCalibrated := r.ledger.result.Calibration != nil
+		hasFoundEnough := r.ledger.hasFoundEnough()
+		hasWorked := r.ledger.reach.worksWith(size)
+		r.ledger.mu.Unlock()
+		if !isCalibrated || hasFoundEnough || ctx.Err() != nil {
 			break
 		}
-		if r.ledger.reach.worksWith(size) {
+		if hasWorked {
 			continue
 		}
 		if err := r.testStart(ctx, *r.subject.WithNodes(size)); err != nil {
@@ -28,8 +35,9 @@ func (r *runner) testSizes(ctx context.Context) error {
 	return nil
 }
 
-// findCulprit resets the groups, the size and the settings of a test to the usual ones, in that order, until its
-// cluster starts. It records a failure if the system has promised the value that is to blame.
+// findCulprit looks for the value that kept the cluster of a test from starting. In a copy of the plan, it resets the
+// groups, the size and the settings to the usual ones, in that order, until the cluster starts. If the system has
+// promised the value that is to blame, a start test follows, which may record a failure. Otherwise it sets o.Culprit.
 func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	r.ledger.mu.Lock()
 	usual := r.subject.CalibrationPlan()
@@ -39,6 +47,7 @@ func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	r.ledger.mu.Unlock()
 	usual.Seed = o.Plan.Seed
 	usual.ReadyLimit = o.Plan.ReadyLimit
+	// Each of these plans adds one more of the values of the test to the plan before it.
 	withSettings := usual
 	withSettings.Settings = o.Plan.Settings
 	withSize := withSettings
@@ -55,10 +64,12 @@ func (r *runner) findCulprit(ctx context.Context, o *trial.Outcome) error {
 	case first == &withSize:
 		o.Culprit = trial.GroupsCulprit
 	case first == &withSettings && isSizePromised:
+		// The size is to blame, and the system has promised to work with it.
 		return r.testStart(ctx, withSize)
 	case first == &withSettings:
 		o.Culprit = trial.SizeCulprit
 	case first == &usual:
+		// The settings are to blame. A system promises to support every value that it lists.
 		return r.testStart(ctx, withSettings)
 	}
 	return nil

@@ -36,7 +36,8 @@ func (s *Subject) CheckFaults() error {
 	return plan.CheckFaults(s.Works, s.survey())
 }
 
-// survey returns what the cluster supports in drawn tests.
+// survey returns what the cluster supports in drawn tests. In real time it omits the limit on I/O if the fault "disk"
+// works, because that fault can slow a disk too.
 func (s *Subject) survey() schedule.Survey {
 	survey := s.Described.Survey
 	if survey.Works(WithDefaults("disk")) && s.Timing.WallClock {
@@ -54,7 +55,8 @@ func (s *Subject) Works(fault schedule.Fault, params schedule.Params) bool {
 func (s *Subject) Support(fault schedule.Fault, params schedule.Params) schedule.Support {
 	about := fault.About()
 	support := s.survey().Support(about, params)
-	// A missing claim takes precedence over a lack of the machine or the cluster, because another one would not help.
+	// If the system does not claim to survive the fault, that reason replaces a lack of the machine or the cluster,
+	// because a different machine or cluster would not help.
 	if support.Lack != faultspec.SystemLacks && !s.claims(&about, params) {
 		why := "the system " + phases.LacksData
 		if s.Plan.System == "maelstrom" {
@@ -103,8 +105,8 @@ func (s *Subject) claims(about *schedule.About, params schedule.Params) bool {
 }
 
 // Survivable returns the entries of --nemesis that a run can be given, because a run demands that each entry takes
-// effect. It omits the entries that the cluster lacks, and the ones with a fault that the system does not claim to
-// survive.
+// effect. It omits the entries that the cluster lacks, the ones with an upgrade if the plan has no release to upgrade
+// to, and the ones with a fault that the system does not claim to survive.
 func (s *Subject) Survivable(entries []string) []string {
 	if slices.Contains(entries, schedule.AllGroups) {
 		// Replace "all" by the groups that are not listed anyway.
@@ -112,6 +114,7 @@ func (s *Subject) Survivable(entries []string) []string {
 		others := schedule.Without(schedule.Groups(), entries)
 		entries = slices.Concat(named, others)
 	}
+	// A fault is unclaimed if any of the variants that a run may draw for it is unclaimed.
 	isUnclaimed := func(name string) bool {
 		about := builtIn(name).About()
 		return slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {

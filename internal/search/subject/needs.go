@@ -13,11 +13,13 @@ import (
 )
 
 // SupportOfRule says whether the script of a rule can run. If it cannot, the result says what is missing, and whether
-// the system, the cluster or the machine lacks it.
+// the system, the cluster or the machine lacks it. If several things are missing, it names only the first, in the order
+// of the size, the workload, the reads and the faults.
 func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 	if support := s.supportOfSize(rule, s.sizeFor(rule)); !support.Works {
 		return support
 	}
+	// A script must be able to read back what it writes. In an application that takes a pair of a change and a read.
 	if s.scriptWorkload() == "" {
 		return schedule.Support{Lack: faultspec.SystemLacks, Why: "it needs a pair: " + pairs.WhatToAdd}
 	}
@@ -30,7 +32,8 @@ func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 // supportOfFaults says whether all faults in the script of a rule work. If several do not, it prefers to name one that
 // the system lacks, because another machine or cluster would not help then.
 func (s *Subject) supportOfFaults(rule rules.Rule) schedule.Support {
-	firstLack := schedule.Support{Works: true}
+	// result keeps the first lack of the cluster or the machine, while the loop looks for a lack of the system.
+	result := schedule.Support{Works: true}
 	for _, step := range rule.Faults() {
 		fault := builtIn(step.Fault)
 		support := s.Support(fault, fault.About().WithDefaults(step.Params))
@@ -39,13 +42,13 @@ func (s *Subject) supportOfFaults(rule rules.Rule) schedule.Support {
 			continue
 		case support.Lack == faultspec.SystemLacks:
 			return support
-		case firstLack.Works:
-			firstLack = support
+		case result.Works:
+			result = support
 			needed := s.describeUnsupported(fault, step.Params)
-			firstLack.Why = fmt.Sprintf("it needs the fault %s: %s", needed, support.Why)
+			result.Why = fmt.Sprintf("it needs the fault %s: %s", needed, support.Why)
 		}
 	}
-	return firstLack
+	return result
 }
 
 // sizeFor returns the first of the rule's cluster sizes that this search can start. If it can start none, sizeFor

@@ -14,7 +14,8 @@ const (
 	CalibrationNodes = 3
 	// calibrationClients gives each of the CalibrationNodes three clients.
 	calibrationClients = 3 * CalibrationNodes
-	// calibrationLength is how long the clients of the calibration run.
+	// calibrationLength is how long the clients of the calibration run. A longer time would delay the drawn tests of
+	// every search, and a shorter one would measure fewer operations.
 	calibrationLength = 1500 * time.Millisecond
 )
 
@@ -24,6 +25,18 @@ const MinQuietRate = 40
 
 // BasicEvery says that one in this many drawn tests is a basic one, beginning with the first. See [Subject.Basic].
 const BasicEvery = 8
+
+// These constants scale the times of the basic test to the system.
+const (
+	// basicElectionsPerFault is the number of election times between faults. It leaves the cluster time to replace its
+	// leader and to serve clients again.
+	basicElectionsPerFault = 3
+	// basicTimeoutsPerElection makes the timeout of an operation a fraction of an election, so that a client turns to
+	// another node before a deposed leader has noticed that it is deposed.
+	basicTimeoutsPerElection = 4
+	// basicLatenciesPerTimeout keeps that timeout well above the median latency, so that ordinary operations succeed.
+	basicLatenciesPerTimeout = 10
+)
 
 // CalibrationPlan returns the plan of a short run without faults, with which a search measures the system. Unless the
 // user has set a rate, the clients of a run in real time send as many requests as the system can serve.
@@ -64,7 +77,7 @@ func (s *Subject) WithNodes(nodes int) *harness.Plan {
 }
 
 // calibrationSize returns the smallest size of the system that can lose a node. If the system declares only smaller
-// sizes, it returns the largest of them.
+// sizes, it returns the largest of them. It relies on the sizes being in increasing order.
 func (s *Subject) calibrationSize() int {
 	nodes := CalibrationNodes
 	for _, size := range s.System.Sizes {
@@ -83,8 +96,7 @@ func (s *Subject) calibrationSize() int {
 func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	election := s.System.ElectionOf(seed).Round(time.Millisecond)
 	plan := s.Plan
-	// Three elections between faults leave the cluster time to replace its leader and to serve clients again.
-	plan.NemesisInterval = 3 * election
+	plan.NemesisInterval = basicElectionsPerFault * election
 	plan.NemesisOverlap = 1
 	if !s.Set[plankey.Nodes] {
 		plan.Nodes = s.CalibrationPlan().Nodes
@@ -99,9 +111,8 @@ func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harnes
 		plan.ExtraClients = !s.Set[plankey.Concurrency]
 	}
 	if !s.Set[plankey.OpTimeout] {
-		// The timeout is a fraction of an election, so that a client turns to another node before a deposed leader has
-		// noticed that it is deposed. It still leaves an operation ten times its usual latency.
-		plan.OpTimeout = min(max(election/4, 10*s.System.Latency), plan.OpTimeout).Round(time.Millisecond)
+		timeout := max(election/basicTimeoutsPerElection, basicLatenciesPerTimeout*s.System.Latency)
+		plan.OpTimeout = min(timeout, plan.OpTimeout).Round(time.Millisecond)
 	}
 	// Marking every key as set makes Draw keep the values above. MinOK is exempt unless the user has set it, so that
 	// Draw lowers the required number of successful operations, as it does for every other drawn test.

@@ -25,8 +25,9 @@ const (
 	minScriptElection = 250 * time.Millisecond
 	// minTimedElection is the shortest election in which a real fault fits between two messages.
 	minTimedElection = 500 * time.Millisecond
-	// MinThreshold is the number of entries at which a script aims when it lowers a threshold. With fewer, a node would
-	// take a snapshot for nearly every entry, and would hardly use its log.
+	// MinThreshold is the lowest threshold, in log entries, that a script asks for. With fewer, a node would take a
+	// snapshot for nearly every entry, and would hardly use its log. A setting of the system offers only certain values,
+	// so [LowThreshold] may have to choose one on either side of it.
 	MinThreshold = 5
 )
 
@@ -47,7 +48,8 @@ const (
 	FirstScriptSeed = 1000
 )
 
-// WhyUntestable says why the script of a rule or a cell cannot run. It returns "" if it can.
+// WhyUntestable says why the script of a rule or a cell cannot run. It returns "" if it can. Unlike
+// [Subject.SupportOfRule], it also validates the plan of the test.
 func (s *Subject) WhyUntestable(rule rules.Rule) string {
 	if _, support := s.ScriptTest(rule, 0); !support.Works {
 		return support.Why
@@ -110,6 +112,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	plan.Nodes = s.sizeFor(rule)
 	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
 	plan.Settings = slices.Concat(plan.Settings, settings)
+	// A script sends only the requests that it needs, so the usual minimum of successful operations does not suit it.
 	plan.MinOK = 1
 	if rule.Snapshots {
 		s.LowerSnapshots(&plan, MinThreshold)
@@ -117,6 +120,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	sequels := s.sequelsOf(rule)
 	// The script injects its own faults, so this list only informs a reader of the plan.
 	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
+	// Every test that looks for a bug has the role Drawn, even if it plays a script.
 	t = trial.Test{Role: trial.Drawn}
 	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, s.canReset())
 	t.Faults.Script.May = sequels

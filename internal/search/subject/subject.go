@@ -30,12 +30,22 @@ const (
 	// assumedElection applies if no election can be measured.
 	assumedElection = time.Second
 
-	// ModestRate is the number of operations per second that each test gets at least, if the system has served that many.
-	// Concurrent tests need not share so low a rate, because a slow system is limited by its timers and not by the
-	// processors.
+	// ModestRate is the number of operations per second below which the throughput is not divided among concurrent
+	// tests. A system that is so slow is limited by its timers and not by the processors, so its tests do not compete.
 	ModestRate = 200
 	// maxRate is the highest number of operations per second, because a longer history takes too long to check.
 	maxRate = 5000
+	// throughputHeadroom is the ratio of the measured throughput to the rate of all concurrent tests together. With less
+	// headroom the tests would saturate the machine, and with more they would have fewer operations.
+	throughputHeadroom = 2
+)
+
+// The time limit for a start or a recovery is at least each of these multiples of a measurement. The exact factors are
+// not critical: lower ones risk accusing a system that is merely slow, and higher ones delay the report of a failure.
+const (
+	limitInElections      = 20
+	limitInSlowOperations = 50 // A slow operation is one at the 99th percentile of the latency.
+	limitInStarts         = 3
 )
 
 // MinLimit is the least time that a node has to start or to recover.
@@ -120,15 +130,19 @@ func (s *Subject) DescribeSystem() {
 // number of concurrent tests. The limits are generous, because they only cost time when a system fails.
 func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
 	s.Calibration = &measured
+	// If no election was measured, the time of a start stands in for it, because a start includes an election.
 	election := cmp.Or(measured.Election, max(assumedElection, measured.Start))
 	election = max(election, minElection).Round(time.Millisecond)
 	s.System.Election = election
 	s.System.Latency = measured.Latency
-	// All concurrent tests together get half of the measured throughput.
-	share := measured.Throughput / float64(2*parallel)
+	share := measured.Throughput / float64(throughputHeadroom*parallel)
 	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
-	// A start or a recovery may take many times as long as an election, a slow operation or the measured start.
-	limit := max(MinLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	limit := max(
+		MinLimit,
+		limitInElections*election,
+		limitInSlowOperations*measured.LatencyP99,
+		limitInStarts*measured.Start,
+	).Round(time.Second)
 	limit *= time.Duration(s.Timing.limitFactor)
 	if !s.Set[plankey.RecoveryLimit] {
 		s.Plan.RecoveryLimit = limit
@@ -141,6 +155,7 @@ func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
 // NextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
 // random number so that searches with similar seeds share no tests.
 func (s *Subject) NextSeed() uint64 {
+	// The bound keeps the seeds, which name the runs, to at most ten digits.
 	const firstSeedBound = 1 << 31
 	s.DrawnTests++
 	first := rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(firstSeedBound)

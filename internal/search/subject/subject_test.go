@@ -17,41 +17,66 @@ import (
 	"github.com/capsize-raft/capsize/systems/example"
 )
 
+// mustFindRule returns the rule with the given name, and fails the test if there is none.
+func mustFindRule(t *testing.T, name string) rules.Rule {
+	t.Helper()
+	rule, found := rules.Named(name)
+	if !found {
+		t.Fatalf("there is no rule named %q", name)
+	}
+	return rule
+}
+
 func TestShardsShareNoTest(t *testing.T) {
+	const shards, testsPerShard = 3, 10
 	seen := make(map[uint64]bool)
-	for shard := 1; shard <= 3; shard++ {
-		s := &subject.Subject{Plan: harness.Plan{Seed: 7}, Shard: shard, Shards: 3}
-		for range 10 {
+	for shard := 1; shard <= shards; shard++ {
+		s := &subject.Subject{Plan: harness.Plan{Seed: 7}, Shard: shard, Shards: shards}
+		for range testsPerShard {
 			seen[s.NextSeed()] = true
 		}
 	}
-	if len(seen) != 30 {
-		t.Errorf("the shards have %d different seeds, want 30", len(seen))
+	if want := shards * testsPerShard; len(seen) != want {
+		t.Errorf("the shards have %d different seeds, want %d", len(seen), want)
 	}
 }
 
-func TestARuleSaysWhoLacksWhatForIt(t *testing.T) {
+func TestAnUnsupportedRuleSaysWhetherTheSystemOrTheMachineIsTheCause(t *testing.T) {
 	noRoot := []faultspec.Ability{{Name: faultspec.Disks, Why: "it takes root"}}
-	plain := phases.Abilities("mine", new(systems.Capabilities))
-	for _, c := range []struct {
-		rule    string
+	noCapabilities := phases.Abilities("mine", new(systems.Capabilities))
+	for name, c := range map[string]struct {
+		rule string
+		// missing takes precedence over the abilities of the cluster, which otherwise has all of them.
 		missing []faultspec.Ability
 		durable bool
-		lack    faultspec.Lack
-		says    string
+		// lack is empty if the rule must work, and says is a part of the expected reason.
+		lack faultspec.Lack
+		says string
 	}{
-		{"failed-sync", nil, true, "", ""},
-		{"failed-sync", noRoot, true, faultspec.MachineLacks, "it needs the fault disk: it takes root"},
-		{"failed-sync", noRoot, false, faultspec.SystemLacks, "`data`"},
-		{"log-survives-restart", nil, false, faultspec.SystemLacks, "`data`"},
-		{"new-member-catches-up", plain, true, faultspec.SystemLacks, "`members`"},
-		{"new-member-catches-up", nil, false, faultspec.SystemLacks, "`data`"},
-		{"failed-transfer-ends", plain, true, faultspec.SystemLacks, "`transfer`"},
+		"nothing is missing": {rule: "failed-sync", durable: true},
+		"no root": {
+			rule: "failed-sync", missing: noRoot, durable: true,
+			lack: faultspec.MachineLacks, says: "it needs the fault disk: it takes root",
+		},
+		"neither root nor data": {
+			rule: "failed-sync", missing: noRoot,
+			lack: faultspec.SystemLacks, says: "`data`",
+		},
+		"no data for a restart":    {rule: "log-survives-restart", lack: faultspec.SystemLacks, says: "`data`"},
+		"no data for a new member": {rule: "new-member-catches-up", lack: faultspec.SystemLacks, says: "`data`"},
+		"no membership changes": {
+			rule: "new-member-catches-up", missing: noCapabilities, durable: true,
+			lack: faultspec.SystemLacks, says: "`members`",
+		},
+		"no transfer of leadership": {
+			rule: "failed-transfer-ends", missing: noCapabilities, durable: true,
+			lack: faultspec.SystemLacks, says: "`transfer`",
+		},
 	} {
-		t.Run(c.rule, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			s := subjecttest.Calibrated(harness.DefaultPlan(), c.durable)
 			s.Described.Survey["n1"] = slices.Concat(c.missing, s.Described.Survey["n1"])
-			rule, _ := rules.Named(c.rule)
+			rule := mustFindRule(t, c.rule)
 			got := s.SupportOfRule(rule)
 			if want := c.lack == ""; got.Works != want {
 				t.Errorf("the rule works: %t, want %t", got.Works, want)
@@ -67,14 +92,14 @@ func TestARuleSaysWhoLacksWhatForIt(t *testing.T) {
 }
 
 func TestVirtualTimeNamesTheMissingKeyOrKindOfFault(t *testing.T) {
-	s := subjecttest.Calibrated(harness.DefaultPlan(), true)
+	s := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
 	s.Described.Survey = (&virtual.System{Adapter: example.System{}, Data: "data"}).Survey()
 	for name, want := range map[string]string{
 		"snapshot-is-sent-again": "cluster: it needs the fault packet with kind=reset",
 		"new-member-catches-up":  "system: example has no interface for membership changes (`members`",
 	} {
 		t.Run(name, func(t *testing.T) {
-			rule, _ := rules.Named(name)
+			rule := mustFindRule(t, name)
 			if got := s.SupportOfRule(rule); !strings.HasPrefix(string(got.Lack)+": "+got.Why, want) {
 				t.Errorf("the support of the rule is %+v, want a lack and a reason that begin with %q", got, want)
 			}
@@ -82,9 +107,10 @@ func TestVirtualTimeNamesTheMissingKeyOrKindOfFault(t *testing.T) {
 	}
 }
 
-func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
-	s := subjecttest.Calibrated(harness.DefaultPlan(), false)
+func TestAScriptIsRefusedIfItNeedsAPromiseThatTheSystemDoesNotMake(t *testing.T) {
+	s := subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */)
 	s.System.Sizes = []int{3, 5}
+	// Each rule maps to a part of the reason for its refusal, or to "" if it must work.
 	for name, want := range map[string]string{
 		"log-is-repaired":      "",
 		"log-survives-restart": "`data`",
@@ -92,7 +118,7 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 		"follower-read":        "linearizable reads",
 	} {
 		t.Run(name, func(t *testing.T) {
-			rule, _ := rules.Named(name)
+			rule := mustFindRule(t, name)
 			_, support := s.ScriptTest(rule, 1)
 			if wantWorks := want == ""; support.Works != wantWorks {
 				t.Errorf("the rule works: %t, want %t", support.Works, wantWorks)
@@ -105,8 +131,8 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 }
 
 func TestAScriptOfThreeNodesRunsOnTheBestDeclaredSize(t *testing.T) {
-	s := subjecttest.Calibrated(harness.DefaultPlan(), true)
-	rule, _ := rules.Named("log-survives-restart")
+	s := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	rule := mustFindRule(t, "log-survives-restart")
 	for _, c := range []struct {
 		name  string
 		sizes []int
@@ -129,7 +155,7 @@ func TestAScriptOfThreeNodesRunsOnTheBestDeclaredSize(t *testing.T) {
 }
 
 func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T) {
-	rule, _ := rules.Named("follower-catches-up")
+	rule := mustFindRule(t, "follower-catches-up")
 	for _, c := range []struct {
 		isDurable      bool
 		survives, want string

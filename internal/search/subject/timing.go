@@ -10,40 +10,49 @@ import (
 type Timing struct {
 	// WallClock says that a test lasts as long as its time limit, and that the machine can disturb it.
 	WallClock bool
-	// calibrationRate is in operations per second. With 0 the system gets as many as it can serve.
+	// calibrationRate is the number of operations per second in the calibration. If it is 0, the system gets as many as
+	// it can serve.
 	calibrationRate float64
-	// BacklogRate is the rate at which a node misses operations. With 0 it is the throughput of other tests.
+	// BacklogRate is the number of operations per second in a test that fills the logs, for example while a node is
+	// absent. If it is 0, such a test uses the same throughput as the others.
 	BacklogRate float64
 	// minOperations is the least number of operations in a test, or 0 for the default.
 	minOperations int
 	// limitFactor multiplies the timeouts for a start and a recovery.
 	limitFactor int
-	// ShortestTest is the least remaining budget with which a drawn test still begins.
+	// ShortestTest is the time that must remain of the budget, beyond the overhead of a test, for another test to begin.
 	ShortestTest time.Duration
 	// TestsPowerAlone is true if some tests have only power failures.
 	TestsPowerAlone bool
-	// MovesEvery is the number of drawn tests for each one with random moves.
+	// MovesEvery says that one in this many drawn tests plays random moves. It must be positive.
 	MovesEvery uint64
-	// AbsencesAt has the positions of the tests with an absent node among each [BasicEvery] tests.
+	// AbsencesAt says which drawn tests have an absent node. Its values are remainders of [Subject.DrawnTests] divided by
+	// [BasicEvery], in increasing order, and there must be at least one. Package drawn reserves other remainders for
+	// other kinds of tests, so a change must take those into account.
 	AbsencesAt []uint64
 
-	// TestsPerRepetition is the number of other tests for each rule that is repeated.
+	// TestsPerRepetition says that a rule is repeated once in this many rounds of other tests. A lower value finds more
+	// of the bugs that a rule reveals only sometimes, but leaves less time to drawn tests.
 	TestsPerRepetition int
-	// TestsPerDiskError is the number of other tests for each one in which a single operation of a disk fails.
+	// TestsPerDiskError is the number of rounds between the tests in which a single operation of a disk fails, during
+	// the first pass over those tests. A lower value completes the pass sooner, but leaves less time to other tests.
 	TestsPerDiskError int
-	// ComparedFailures is the number of failed variants that suffice for a comparison.
+	// ComparedFailures is the number of failed tests that the search wants to compare with passed ones, in order to
+	// explain a failure. A higher value leaves fewer coincidences in the explanation, but delays the report.
 	ComparedFailures int
 }
 
+// realTime applies to clusters of real processes. Their tests are slow, so it spends few of them on repetitions, disk
+// errors and comparisons.
 var realTime = Timing{
 	WallClock:    true,
 	limitFactor:  1,
 	ShortestTest: time.Second,
-	// The processors limit the number of tests, and requests take most of their time.
+	// Requests take most of the processor time, which limits the number of tests, so a test needs only a few of them.
 	minOperations: 100,
-	// Random moves never wait in vain and send few requests, so they have the most elections for their cost.
+	// Random moves never wait in vain and send few requests, so they cause the most elections for their cost.
 	MovesEvery: 2,
-	// The scripts leave a short search the time for only a few drawn tests.
+	// The first absence comes early, because the scripts leave a short search the time for only a few drawn tests.
 	AbsencesAt: []uint64{2, 5},
 	// A rule takes about as long as another test.
 	TestsPerRepetition: 8,
@@ -51,9 +60,10 @@ var realTime = Timing{
 	ComparedFailures:   5,
 }
 
+// virtualTime applies to simulations, whose tests cost only processor time.
 var virtualTime = Timing{
 	ShortestTest: 100 * time.Millisecond,
-	// A system is never too slow, but each operation takes the processor from further faults.
+	// A simulated system can serve any rate, but each operation costs processor time that is better spent on faults.
 	calibrationRate: 50,
 	BacklogRate:     1000,
 	// Few operations leave more processor time to faults, and logs that differ in only a few entries have bugs of their

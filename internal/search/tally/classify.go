@@ -16,8 +16,8 @@ import (
 type Test struct {
 	// Outcome says how the test is counted.
 	Outcome Outcome
-	// Obstacle says why the search cannot be valid, however many other tests pass. Its status is valid if there is no
-	// such reason.
+	// Obstacle says why the search cannot be valid, however many other tests pass. If there is no such reason, it is
+	// the zero verdict, whose status is valid.
 	Obstacle Verdict
 	// Caveats say how the test was weaker than it seems.
 	Caveats []string
@@ -41,6 +41,7 @@ func Classify(j *rundir.Judgement, waived ...string) Test {
 		Warnings: j.Warnings,
 		Features: j.Features,
 	}
+	// The order of the cases matters, because a run can match several of them and must count as the gravest one.
 	switch {
 	case checkers.Overall(j.Results) == checkers.Invalid:
 		test.Outcome = Violation
@@ -56,16 +57,17 @@ func Classify(j *rundir.Judgement, waived ...string) Test {
 	return test
 }
 
-// HarnessFailed reports whether a run has a problem that the system does not explain. A system can keep a node from
-// starting, or a fault from being healed.
+// HarnessFailed reports whether a run has a problem that the system under test cannot have caused. Failures of a node
+// or of the nemesis do not count, because the system can keep a node from starting, or a fault from being healed.
 func HarnessFailed(j *rundir.Judgement) bool {
 	return slices.ContainsFunc(j.Failures, func(p rundir.Problem) bool {
 		return p.Kind != rundir.NodeFailed && p.Kind != rundir.NemesisFailed
 	})
 }
 
-// firstUndecided returns the first result that leaves a test undecided, or nil. waived is as for [Classify]. A test
-// whose faults left the clients no quorum is decided, like one whose faults had no effect, but it is only [Calm].
+// firstUndecided returns the first result that leaves a test undecided, or nil. waived is as for [Classify], but a
+// result that casts doubt on the whole search is never waived. Too few successful operations after a fault do not leave
+// a test undecided either, because its faults may have left the clients no quorum. [Classify] counts it as [Calm].
 func firstUndecided(j *rundir.Judgement, waived ...string) *checkers.Result {
 	for i, result := range j.Results {
 		isWaived := slices.Contains(waived, result.Checker) && doubtOf(result) == ""

@@ -12,23 +12,25 @@ import (
 )
 
 func TestTheOutcomeOfATestAndItsEffectOnASearch(t *testing.T) {
-	with := func(r checkers.Result) rundir.Judgement { return rundir.Judgement{Results: []checkers.Result{r}} }
+	withResult := func(r checkers.Result) rundir.Judgement {
+		return rundir.Judgement{Results: []checkers.Result{r}}
+	}
 	unknown := func(name string, evidence checkers.Evidence) rundir.Judgement {
-		return with(checkers.Result{Checker: name, Verdict: checkers.Unknown, Evidence: evidence})
+		return withResult(checkers.Result{Checker: name, Verdict: checkers.Unknown, Evidence: evidence})
 	}
 	failed := func(kind rundir.ProblemKind) rundir.Judgement {
 		return rundir.Judgement{Failures: []rundir.Problem{{Kind: kind}}}
 	}
 	excused := func(rule string) rundir.Judgement {
 		finding := checkers.Finding{Excuse: &checkers.Excuse{Rule: rule, Verdict: checkers.Unknown}}
-		return with(checkers.Result{Verdict: checkers.Unknown}.WithFindings(finding))
+		return withResult(checkers.Result{Verdict: checkers.Unknown}.WithFindings(finding))
 	}
 	tooShort := unknown(rundir.NeedAfterFault, nil)
 	tooShort.Missing = []string{rundir.NeedAfterFault}
 	mistaken := unknown(rundir.NeedSystemFile, nil)
 	mistaken.Mistake = "a template fails"
-	violation := with(checkers.Result{Verdict: checkers.Invalid})
-	beyondModel := with(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"})
+	violation := withResult(checkers.Result{Verdict: checkers.Invalid})
+	beyondModel := withResult(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"})
 	missedStep := unknown(rundir.NeedFaults, new(checkers.FaultsEvidence))
 	escapedNode := unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1})
 	for name, c := range map[string]struct {
@@ -85,15 +87,18 @@ func TestADoubtAboutTheSystemFileIsJudgedOnTheWholeSearch(t *testing.T) {
 		worked, doubted int
 		want            rundir.Status
 	}{
+		// An ordinary feature must have worked in more tests than those that doubt it.
 		{feature: "cas", worked: 1000, doubted: 1, want: rundir.StatusValid},
 		{feature: "cas", worked: 2, doubted: 1, want: rundir.StatusValid},
 		{feature: "cas", worked: 0, doubted: 1, want: rundir.StatusUnknown},
 		{feature: "cas", worked: 5, doubted: 20, want: rundir.StatusUnknown},
+		// The rules for answers must have worked in more than matchedPerUnmatched tests for each one that doubts them.
 		{feature: rundir.NeedAnswerRules, worked: 1000, doubted: 1, want: rundir.StatusValid},
 		{feature: rundir.NeedAnswerRules, worked: 1000, doubted: 20, want: rundir.StatusUnknown},
 	} {
 		t.Run(fmt.Sprintf("feature=%v,worked=%v,doubted=%v", c.feature, c.worked, c.doubted), func(t *testing.T) {
 			var working, doubting Tally
+			// These tests keep the undecided ones in the minority, so that only a doubt can change the verdict.
 			working.Add(Passed, 1000)
 			for range c.worked {
 				working.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Worked: 1}}}))

@@ -3,6 +3,7 @@ package subjecttest
 
 import (
 	"cmp"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,7 +17,8 @@ import (
 )
 
 // Calibrated returns a system with an hour of budget, on a cluster that has every fault. The values of plan that differ
-// from the defaults count as set by the user.
+// from the defaults count as set by the user. The system elects a leader in 300ms, answers in 1ms, and serves 1000
+// operations per second. isDurable says whether it claims to keep its data across a restart.
 func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 	var abilities []faultspec.Ability
 	for _, fault := range schedule.Faults() {
@@ -25,7 +27,8 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 		}
 	}
 	set := subject.ChangedKeys(plan)
-	// With a random seed, a few dozen tests sometimes lack a fault.
+	// The seed is fixed, because callers expect certain faults among a few dozen drawn tests, which not every seed gives.
+	// This follows ChangedKeys, so that the seed does not count as set by the user.
 	plan.Seed = cmp.Or(plan.Seed, 1)
 	s := &subject.Subject{
 		Plan:      plan,
@@ -44,7 +47,8 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 }
 
 // Ran returns the outcome of a test in which a kill took effect and 100 operations succeeded. Its judgement has the
-// given kind and findings, and its run has a temporary directory.
+// given kind and findings, and its run has a temporary directory. kind names the failure, such as "stale-read", and is
+// empty for a test without one.
 func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome {
 	t.Helper()
 	// The verdict is unknown, which a search waives because it checks the faults of all its tests together.
@@ -57,9 +61,10 @@ func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome 
 		Verdict:  checkers.Valid,
 		Evidence: &checkers.Statistics{Operations: map[string]checkers.Counts{"": {OK: 100}}},
 	}
+	results := slices.Concat(findings, []checkers.Result{faults, statistics})
 	return &trial.Outcome{
 		Test:      trial.Test{Plan: harness.DefaultPlan()},
 		Run:       &reports.Run{Dir: t.TempDir()},
-		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings, faults, statistics)},
+		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: results},
 	}
 }
