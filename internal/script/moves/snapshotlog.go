@@ -18,17 +18,18 @@ type SnapshotLog struct {
 
 // snapshotLine is a line about a snapshot from the log of a node.
 type snapshotLine struct {
-	node  string
-	text  loglines.SnapshotLine
-	isOld bool // isOld is true if the line was logged before the script began.
+	node           string
+	text           loglines.SnapshotLine
+	isBeforeScript bool // isBeforeScript is true if the line was logged before the script began.
 }
 
-// maxSnapshotLines bounds a [SnapshotLog], which ignores further lines.
+// maxSnapshotLines bounds the memory of a [SnapshotLog] if a node logs about snapshots all the time. Further lines are
+// ignored, so a lower bound would lose the evidence of late snapshots.
 const maxSnapshotLines = 1 << 14
 
-// Add notes a line of a node's log if it is about the transfer of a snapshot. isOld says whether the line was logged
-// before the script began.
-func (l *SnapshotLog) Add(node, line string, isOld bool) {
+// Add notes a line of a node's log if it is about the transfer of a snapshot. isBeforeScript says whether the line was
+// logged before the script began.
+func (l *SnapshotLog) Add(node, line string, isBeforeScript bool) {
 	if !loglines.SnapshotLine(line).IsAboutTransfer() {
 		return
 	}
@@ -37,7 +38,7 @@ func (l *SnapshotLog) Add(node, line string, isOld bool) {
 	if len(l.lines) < maxSnapshotLines {
 		// Reports quote the line, so it must be short and free of secrets.
 		text := loglines.SnapshotLine(answers.Shorten(secrets.Hide(line)))
-		l.lines = append(l.lines, snapshotLine{node: node, text: text, isOld: isOld})
+		l.lines = append(l.lines, snapshotLine{node: node, text: text, isBeforeScript: isBeforeScript})
 	}
 }
 

@@ -21,10 +21,12 @@ type Snapshots struct {
 type CatchUp struct {
 	node, leader string
 	missed       Writes
-	lines        int // lines is the length of the [SnapshotLog] at that moment.
-	// copies and changes count what had happened in the files of the node until then. See [follow.Record.Copies].
-	copies, changes int
-	lastIndex       uint64 // lastIndex is the node's last index at that moment, or 0 if that is unknown.
+	// earlierLines is the length of the [SnapshotLog] at that moment.
+	earlierLines int
+	// earlierCopies and earlierChanges count the node's [follow.Record.Copies] and the changes in its files until then.
+	earlierCopies, earlierChanges int
+	// lastIndex is the node's last index at that moment, or 0 if that is unknown.
+	lastIndex uint64
 }
 
 // From returns a copy of c in which the node catches up from another leader.
@@ -37,10 +39,10 @@ func (c CatchUp) From(leader string) CatchUp {
 // returns.
 func (s *Snapshots) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 	lines := len(s.core.cluster.Snapshots.all())
-	c := CatchUp{node: node, leader: s.nodes.frontOf(leader), missed: missed, lines: lines}
+	c := CatchUp{node: node, leader: s.nodes.frontOf(leader), missed: missed, earlierLines: lines}
 	if record := s.core.scanFiles(); record != nil {
-		c.copies = len(record.Copies(node))
-		c.changes = len(record.Nodes[node].Changes)
+		c.earlierCopies = len(record.Copies(node))
+		c.earlierChanges = len(record.Nodes[node].Changes)
 	}
 	if s.nodes.hasLastIndex {
 		c.lastIndex = s.nodes.statusOf(node).Last
@@ -48,7 +50,8 @@ func (s *Snapshots) BeginCatchUp(node, leader string, missed Writes) CatchUp {
 	return c
 }
 
-// logLag is how long it may take until a line that a node has logged is read.
+// logLag is how long it may take until a line that a node has logged is read. With a shorter time,
+// [Snapshots.ConfirmSnapshot] could miss the only evidence of a snapshot.
 const logLag = 200 * time.Millisecond
 
 // ConfirmSnapshot is like [Player.Confirm] for the condition that a node has caught up by a snapshot. Without evidence
@@ -91,7 +94,7 @@ func (s *Snapshots) evidenceOfSnapshot(c CatchUp) string {
 func arrivedInCopy(record *follow.Record, c CatchUp) bool {
 	first := follow.Key(c.missed.keys()[0])
 	copies := record.Copies(c.node)
-	copies = copies[min(c.copies, len(copies)):]
+	copies = copies[min(c.earlierCopies, len(copies)):]
 	i := slices.IndexFunc(copies, func(one follow.Copy) bool { return one.Fresh.Has(first) })
 	if i < 0 || len(record.Copies(c.leader)) == 0 {
 		return false
@@ -119,6 +122,7 @@ func (s *Snapshots) Interrupted(c CatchUp) Observation {
 		if l.text.Fails() {
 			return Seen("%s", l.quote())
 		}
+		// A sender that logs the same message twice is taken to have begun the transfer again.
 		isOfSender := l.node != c.node
 		isAlike := func(earlier snapshotLine) bool { return earlier.node == l.node && earlier.kind() == l.kind() }
 		if isOfSender && slices.ContainsFunc(lines[:i], isAlike) {
@@ -140,11 +144,11 @@ func (s *Snapshots) linesDuring(c CatchUp) []snapshotLine {
 	// atStart maps each kind of line to the nodes that have logged it before the script began.
 	atStart := make(map[string][]string)
 	for _, l := range all {
-		if l.isOld {
+		if l.isBeforeScript {
 			atStart[l.kind()] = lists.Union(atStart[l.kind()], []string{l.node})
 		}
 	}
-	return lists.Filter(all[c.lines:], func(l snapshotLine) bool {
+	return lists.Filter(all[c.earlierLines:], func(l snapshotLine) bool {
 		receives := l.node == c.node && l.text.MayReceive()
 		sends := l.node == c.leader && l.text.MaySend()
 		isLoggedByEveryStart := len(atStart[l.kind()]) >= len(s.core.cluster.Nodes)
@@ -161,11 +165,12 @@ func (s *Snapshots) HasCaughtUp(c CatchUp) Observation {
 	case where == nowhere:
 		return s.logs.hiddenWrites()
 	case caughtUp && where == inLog && c.lastIndex > c.missed.lastIndex:
-		// The node's own tail already reached those indexes, so its last index must have changed.
+		// The node's own tail already covered indexes of the missed writes, so the length of its log proves nothing.
+		// Only a change of its last index shows that the leader has replaced the tail.
 		caughtUp = s.nodes.statusOf(c.node).Last != c.lastIndex
 	case caughtUp && where == inFiles && count < c.missed.Count():
 		// The keys may be in an incomplete snapshot, which counts only when it has replaced an older file.
-		caughtUp = hasReplacedFiles(s.core.scanFiles().Nodes[c.node].Changes, c.changes)
+		caughtUp = hasReplacedFiles(s.core.scanFiles().Nodes[c.node].Changes, c.earlierChanges)
 	}
 	return Saw(caughtUp, "%s has writes in its %s that it had missed", c.node, where)
 }
@@ -200,7 +205,8 @@ func (s *Snapshots) GotSnapshot(c CatchUp) Observation {
 	return Saw(false, "a log line or a file showed a snapshot")
 }
 
-// NeedIdleCatchUp lets the probes demand that a follower of a connected cluster catches up while nobody writes.
+// NeedIdleCatchUp demands that a follower of a connected cluster catches up while nobody writes, and observes that
+// it does. If it does not, the script gives up. If the attempt has already ended, the result is the zero observation.
 func (s *Snapshots) NeedIdleCatchUp(follower string) Observation {
 	if !s.core.isActive() {
 		return Observation{}

@@ -33,26 +33,33 @@ func TestAFormerLeaderHasNotCaughtUpWhileItHasOnlyItsTail(t *testing.T) {
 }
 
 func TestANodeHasNotCaughtUpWhileItHasOnlyThePartsOfASnapshot(t *testing.T) {
-	log := stored(0, 1, 4)
+	// The node has the keys 1 to 4 in its log, and has missed the keys 5 to 40.
+	const logFile, snapshotFile, secondSnapshotFile = 0, 1, 2
+	log := stored(logFile, 1, 4)
+	partOfSnapshot := stored(snapshotFile, 1, 20)
+	// gone returns the change in which a file loses the keys of the log, later than all other changes.
 	gone := func(file int) follow.Change {
 		return follow.Change{Kind: follow.Gone, File: file, Keys: log.Keys, By: time.Hour}
 	}
 	for name, c := range map[string]struct {
-		changes []follow.Change
-		want    bool
+		changes      []follow.Change
+		wantCaughtUp bool
 	}{
-		"some parts":               {[]follow.Change{stored(1, 1, 20)}, false},
-		"a second attempt":         {[]follow.Change{stored(1, 1, 20), gone(1), stored(2, 1, 10)}, false},
-		"a snapshot without a log": {[]follow.Change{stored(1, 1, 20), gone(0)}, true},
-		"all writes":               {[]follow.Change{stored(0, 5, 40)}, true},
+		"some parts": {changes: []follow.Change{partOfSnapshot}, wantCaughtUp: false},
+		"a second attempt": {
+			changes:      []follow.Change{partOfSnapshot, gone(snapshotFile), stored(secondSnapshotFile, 1, 10)},
+			wantCaughtUp: false,
+		},
+		"a snapshot without a log": {changes: []follow.Change{partOfSnapshot, gone(logFile)}, wantCaughtUp: true},
+		"all writes":               {changes: []follow.Change{stored(logFile, 5, 40)}, wantCaughtUp: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			files := map[string][]follow.Change{"n1": {log}}
 			withPlayer(t, withFiles(files), func(s *Player) {
 				catchUp := s.Snapshots.BeginCatchUp("n1", "n2", writesOf(5, 40))
 				files["n1"] = append(files["n1"], c.changes...)
-				if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() != c.want {
-					t.Errorf("HasCaughtUp returned %+v, want it to be seen: %t", o, c.want)
+				if o := s.Snapshots.HasCaughtUp(catchUp); o.IsSeen() != c.wantCaughtUp {
+					t.Errorf("HasCaughtUp returned %+v, want it to be seen: %t", o, c.wantCaughtUp)
 				}
 			})
 		})
@@ -99,17 +106,21 @@ func TestALogLineShowsASnapshotOnlyFromTheRightNodeAtTheRightTime(t *testing.T) 
 }
 
 func TestANewFileShowsASnapshotOnlyIfTheLogNeverHadTheKey(t *testing.T) {
-	log := []follow.Change{stored(0, 1, 2), stored(0, 3, 4)}
-	compacted := append(slices.Clone(log), stored(0, 5, 9), stored(1, 1, 9))
-	received := append(slices.Clone(log), stored(1, 1, 9))
+	// Both nodes begin with the keys 1 to 4 in their logs, and n3 has missed the keys 5 to 9.
+	const logFile, snapshotFile = 0, 1
+	log := []follow.Change{stored(logFile, 1, 2), stored(logFile, 3, 4)}
+	// These two changes have the same time, as if one scan of the files had found both.
+	entries, snapshot := stored(logFile, 5, 9), stored(snapshotFile, 1, 9)
+	compacted := append(slices.Clone(log), entries, snapshot)
+	received := append(slices.Clone(log), snapshot)
 	for name, c := range map[string]struct {
 		leader, node []follow.Change
 		shows        bool
 	}{
-		"received":                     {compacted, received, true},
-		"taken by the node":            {compacted, compacted, false},
-		"taken in the same look":       {compacted, append(slices.Clone(received), stored(0, 5, 9)), false},
-		"the leader has none to offer": {log, received, false},
+		"received":                     {leader: compacted, node: received, shows: true},
+		"taken by the node":            {leader: compacted, node: compacted},
+		"taken in the same scan":       {leader: compacted, node: append(slices.Clone(received), entries)},
+		"the leader has none to offer": {leader: log, node: received},
 	} {
 		t.Run(name, func(t *testing.T) {
 			record := withFiles(map[string][]follow.Change{"n1": c.leader, "n3": c.node}).Follow(t.Context())
@@ -121,24 +132,41 @@ func TestANewFileShowsASnapshotOnlyIfTheLogNeverHadTheKey(t *testing.T) {
 }
 
 func TestTheStageOfASnapshotFollowsFromItsFile(t *testing.T) {
+	const logFile, snapshotFile = 0, 1
+	// after returns a change that concerns all keys of the log, and that happens after the log was written.
 	after := func(kind keyscan.Kind, file int) follow.Change {
-		return follow.Change{Kind: kind, File: file, Keys: stored(0, 1, 8).Keys, After: time.Minute, By: time.Minute}
+		return follow.Change{Kind: kind, File: file, Keys: stored(logFile, 1, 8).Keys, After: time.Minute, By: time.Minute}
 	}
-	log := []follow.Change{stored(0, 1, 4), stored(0, 5, 8)}
-	own, received := after(follow.Stored, 1), stored(1, 1, 60)
-	compacted := []follow.Change{own, after(follow.Synced, 1), after(follow.Gone, 0)}
+	log := []follow.Change{stored(logFile, 1, 4), stored(logFile, 5, 8)}
+	// The node's own snapshot has only the keys of its log, whereas one of the leader brings further keys.
+	own, received := after(follow.Stored, snapshotFile), stored(snapshotFile, 1, 60)
+	compacted := []follow.Change{own, after(follow.Synced, snapshotFile), after(follow.Gone, logFile)}
 	for name, c := range map[string]struct {
 		changes []follow.Change
 		onlyOwn bool
 		want    SnapshotFile
 	}{
-		"only the log":             {nil, true, noFile},
-		"a new file":               {[]follow.Change{own}, true, FileWritten},
-		"the log is synced":        {[]follow.Change{own, after(follow.Synced, 0)}, true, FileWritten},
-		"the file is synced":       {[]follow.Change{own, after(follow.Synced, 1)}, true, FileSynced},
-		"the log is compacted":     {compacted, true, FileReplaces},
-		"a snapshot of the leader": {[]follow.Change{received}, false, FileWritten},
-		"not its own snapshot":     {[]follow.Change{received}, true, noFile},
+		"only the log": {
+			onlyOwn: true, want: noFile,
+		},
+		"a new file": {
+			changes: []follow.Change{own}, onlyOwn: true, want: FileWritten,
+		},
+		"the log is synced": {
+			changes: []follow.Change{own, after(follow.Synced, logFile)}, onlyOwn: true, want: FileWritten,
+		},
+		"the file is synced": {
+			changes: []follow.Change{own, after(follow.Synced, snapshotFile)}, onlyOwn: true, want: FileSynced,
+		},
+		"the log is compacted": {
+			changes: compacted, onlyOwn: true, want: FileReplaces,
+		},
+		"a snapshot of the leader": {
+			changes: []follow.Change{received}, want: FileWritten,
+		},
+		"not its own snapshot": {
+			changes: []follow.Change{received}, onlyOwn: true, want: noFile,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, stage := range []SnapshotFile{FileWritten, FileSynced, FileReplaces} {

@@ -12,11 +12,12 @@ import (
 // means that there is none.
 //
 // Four nodes cannot be divided into three groups of which any two are a majority, and the same holds for six nodes and
-// five groups. Every majority of the script needs the spare, which therefore moves between the groups. It always joins
-// a node with which it has shared the last majority, so that both have the same committed entries and votes.
+// five groups. A bare majority of the script's nodes is a majority of the cluster only together with the spare, which
+// therefore moves between the groups. It always joins a node that was in the last majority, as the spare itself was, so
+// that both have the same committed entries and votes.
 type spare struct {
 	node     string
-	majority []string // majority has the nodes of the script whose quorum the spare has completed last.
+	majority []string // majority has the nodes of the script that were last connected as a majority.
 }
 
 // host returns the node of the script in whose group the spare is.
@@ -34,7 +35,8 @@ func (s *Nodes) moveSpare(hosts ...string) {
 	}
 	s.expectSpareDoesNotLead(s.attempt.leader)
 	former := s.groupOf(node)
-	former.members = former.members[:1] // The spare is the only extra member that a group can have.
+	// The host is the first member of its group, and the spare is the only other one.
+	former.members = former.members[:1]
 	former.front = former.members[0]
 	next := s.groupOf(hosts[0])
 	next.members = append(next.members, node)
@@ -54,6 +56,7 @@ func (s *Nodes) placeSpareIn(sets ...[]string) {
 		return
 	}
 	var connected []string
+	// Each set that is a majority narrows down the possible hosts.
 	hosts := s.attempt.spare.majority
 	for _, set := range sets {
 		set = schedule.Without(set, []string{s.attempt.spare.node})

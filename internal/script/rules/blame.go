@@ -21,11 +21,11 @@ type Failure struct {
 	Rule string
 	// InSituation is true if the situation of the rule had occurred.
 	InSituation bool
-	// Symptom is equal for failures of one kind.
+	// Symptom is the kind of the failure, such as "lost-write".
 	Symptom string
 	// Exit is the message with which a node has exited, or "" if none has.
 	Exit string
-	// Mechanism is the way in which the bug has done its harm, if the run shows that.
+	// Mechanism is the way in which the bug has done its harm, or "" if the run does not show that.
 	Mechanism evidence.Mechanism
 	// Circumstances are what the run had done to the cluster, as in [CircumstancesAt].
 	Circumstances []string
@@ -160,8 +160,8 @@ type Bug struct {
 }
 
 // Bugs groups failures by their bugs, in the order in which a person should read them. A failure of the calibration
-// comes first if it blocks a rule. The simplest scripts follow. The runs that failed outside of any situation come
-// last, because their stories say least.
+// comes first if it also explains the failure of a script. The simplest scripts follow. The runs that failed outside of
+// any situation come last, because their stories say least.
 func Bugs(failures []Failure) (bugs []Bug) {
 	// Add each failure to the first bug that explains it, or else begin a new bug.
 	for _, i := range rankFailures(failures) {
@@ -177,8 +177,8 @@ func Bugs(failures []Failure) (bugs []Bug) {
 	isInformative := func(bug Bug) bool {
 		isOfScript := func(i int) bool { return !failures[i].isOfCalibration() }
 		shown := failures[bug.Shown]
-		calibrationBlocksScript := shown.isOfCalibration() && slices.ContainsFunc(bug.Repeats, isOfScript)
-		return shown.InSituation || calibrationBlocksScript
+		calibrationExplainsScript := shown.isOfCalibration() && slices.ContainsFunc(bug.Repeats, isOfScript)
+		return shown.InSituation || calibrationExplainsScript
 	}
 	slices.SortStableFunc(bugs, func(a, b Bug) int { return lists.TrueFirst(isInformative(a), isInformative(b)) })
 	return bugs
@@ -220,6 +220,7 @@ func (f Failure) explains(other Failure) bool {
 		return !slices.Contains(other.Circumstances, circumstance)
 	})
 	haveMechanisms := f.Mechanism != "" && other.Mechanism != ""
+	// The cases go from the strongest evidence to the weakest: the exits, the mechanisms, and at last the symptoms.
 	switch {
 	case f.Exit != "" || other.Exit != "":
 		return f.Exit == other.Exit

@@ -27,18 +27,20 @@ func lostWrite(rule string, mechanism evidence.Mechanism, circumstances ...strin
 func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 	outside := lostWrite("snapshot-is-complete", "")
 	outside.InSituation = false
-	calibration := Failure{Symptom: "diverged-state"}
+	// A failure without a rule is one of the calibration.
+	divergedCalibration := Failure{Symptom: "diverged-state"}
+	lossInCalibration := lostWrite("", "")
 	exit := lostWrite("torn-write", "", "kill")
 	exit.Exit = "bad record"
 	otherExit := lostWrite("snapshot-is-durable", "", "kill", "snapshot")
 	otherExit.Exit = "bad snapshot"
 	for name, c := range map[string]struct {
 		failures []Failure
-		// want has for each bug the rule that is shown and the rules that it blocks, joined by plus signs.
+		// want has for each bug the rule that is shown and the rules whose failures it explains, joined by plus signs.
 		want []string
 	}{
 		"the calibration blocks every script": {
-			[]Failure{lostWrite("lost-append", ""), lostWrite("", "")}, []string{"calibration+lost-append"},
+			[]Failure{lostWrite("lost-append", ""), lossInCalibration}, []string{"calibration+lost-append"},
 		},
 		"a bug that needs no fault is not blamed on its rule": {
 			[]Failure{lostWrite("commit-needs-majority", evidence.CommitWithoutMajority), {Symptom: "lost-write"}},
@@ -52,7 +54,7 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 			[]string{"commit-needs-majority+calibration"},
 		},
 		"a script tells more than a calibration that blocks nothing": {
-			[]Failure{calibration, lostWrite("lost-append", "")}, []string{"lost-append", "calibration"},
+			[]Failure{divergedCalibration, lostWrite("lost-append", "")}, []string{"lost-append", "calibration"},
 		},
 		"a simpler script blocks another one": {
 			[]Failure{lostWrite("torn-write", "", "kill", "disk"), lostWrite("log-survives-restart", "", "kill")},
@@ -62,8 +64,10 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 			[]Failure{lostWrite("failed-sync", "", "kill", "disk"), lostWrite("late-append", "", "open writes")},
 			[]string{"late-append", "failed-sync"},
 		},
-		"the symptoms differ": {[]Failure{exit, lostWrite("lost-append", "")}, []string{"lost-append", "torn-write"}},
-		"the exits differ":    {[]Failure{exit, otherExit}, []string{"torn-write", "snapshot-is-durable"}},
+		"only one run has an exit": {
+			[]Failure{exit, lostWrite("lost-append", "")}, []string{"lost-append", "torn-write"},
+		},
+		"the exits differ": {[]Failure{exit, otherExit}, []string{"torn-write", "snapshot-is-durable"}},
 		"the mechanisms differ": {
 			[]Failure{lostWrite("late-append", evidence.EntryRemoved), lostWrite("log-is-repaired", evidence.NotApplied)},
 			[]string{"late-append", "log-is-repaired"},
@@ -123,6 +127,7 @@ func TestTheRulesOfTheMechanismsExist(t *testing.T) {
 }
 
 func TestTheCircumstancesEndWithTheFailure(t *testing.T) {
+	// The script begins round 0, and leaves writes open after one second.
 	history := storyOf("0 left-open")
 	for i, name := range []string{"partition", "power-failure", "pause"} {
 		fault := &histories.Fault{Name: name, Phase: histories.TookEffect}

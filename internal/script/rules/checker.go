@@ -19,7 +19,10 @@ import (
 // Checker judges the script of a run. The verdict is valid if the script has reached its situation, and unknown if it
 // has not. It is invalid if the script has seen something that its rule forbids, which need not show in any answer to
 // a client.
-type Checker struct{ Script *schedule.Script }
+type Checker struct {
+	// Script names the rule and the options that the run has played. It must not be nil.
+	Script *schedule.Script
+}
 
 // Name returns "script".
 func (Checker) Name() string { return "script" }
@@ -34,7 +37,7 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		f := findingOf(move)
 		return checkers.Result{Verdict: checkers.Invalid, Title: f.Title, Summary: f.Text, Evidence: table}.WithFindings(f)
 	}
-	if rule.Snapshots && !hasObservations(run.History) && logsTransfer(run.Logs) {
+	if rule.Snapshots && !hasObservations(run.History) && logsMentionTransfer(run.Logs) {
 		// The run comes from an older release, which recorded no evidence of snapshots. The logs show one, so the run
 		// counts as valid but unconfirmed.
 		rule.Snapshots = false
@@ -106,6 +109,7 @@ func findingOf(move *evidence.Move) checkers.Finding {
 		Text:  move.Text,
 		Title: "A script saw what its rule forbids",
 	}
+	// The only violation that a script can prove is the acknowledgement of a write that no majority had.
 	if move.Key == evidence.ScriptViolated {
 		f.Title = "Commit without a majority on " + move.Node
 	}
@@ -119,12 +123,12 @@ func hasObservations(history []histories.Event) bool {
 	})
 }
 
-// maxLogBytes is how much of the end of a log [logsTransfer] searches.
+// maxLogBytes is how much of the end of a log [logsMentionTransfer] searches. It bounds the memory for a verbose log.
 const maxLogBytes = 16 << 20
 
-// logsTransfer reports whether the last [maxLogBytes] of any log mention the transfer of a snapshot. logs has the
-// path of each log.
-func logsTransfer(logs map[string]string) bool {
+// logsMentionTransfer reports whether the last [maxLogBytes] of any log mention the transfer of a snapshot. logs has
+// the path of each log.
+func logsMentionTransfer(logs map[string]string) bool {
 	for _, path := range logs {
 		// The error is ignored, because the checker of the logs reports a log that cannot be read.
 		text, _ := files.Tail(path, 0, maxLogBytes)

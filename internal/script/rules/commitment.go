@@ -76,6 +76,15 @@ var commitment = []Rule{
 	},
 }
 
+// These are times of the scripts in this file, in elections.
+const (
+	// tailReplacementWait lets a node store the entries of a new leader, for which it must first drop its own tail. If
+	// it is too short, the script goes on without its situation.
+	tailReplacementWait = 0.25
+	// contestedElectionLimit bounds the wait for an election that may take several terms, for example after split votes.
+	contestedElectionLimit = 5
+)
+
 // commitNeedsMajority tests that a leader commits nothing alone.
 func commitNeedsMajority(s *moves.Player) {
 	a, b, c := beginWithThree(s)
@@ -112,7 +121,7 @@ func halfCommitsNothing(s *moves.Player) {
 // still search for the end of their common entries.
 func commitOnlyMatching(s *moves.Player) {
 	a, b, c, diverged := diverge(s, shortTail, 1, s.Links.ConnectAndReset)
-	s.Clients.Write(b, 2*shortTail)
+	s.Clients.Write(b, 2*shortTail) // Move the commit index well beyond the end of A's tail.
 	s.Confirm(diverged)
 	leader, other := b, c
 	if s.Round == 1 {
@@ -134,6 +143,8 @@ func commitOnlyMatching(s *moves.Player) {
 // reaches a majority in a later term, and B can still overwrite it. So A must not show the tail before it has committed
 // an entry of its own term, after which B cannot win.
 func oldEntriesNotCounted(s *moves.Player) {
+	// stepDownLimit bounds the wait for A to give up its first term once it reaches C.
+	const stepDownLimit = 2
 	s.Nodes.NeedRoles()
 	a, b, c := beginWithThree(s)
 
@@ -148,13 +159,13 @@ func oldEntriesNotCounted(s *moves.Player) {
 	// Let A win again with C's vote, and replicate its old tail to C.
 	oldCommit := s.Nodes.Status(a).Commit
 	s.Links.Connect(a, c)
-	s.Watch(2, func() bool { return !s.Nodes.Leads(a) }) // Wait for A to give up its first term.
+	s.Watch(stepDownLimit, func() bool { return !s.Nodes.Leads(a) })
 	s.Expect(s.Leaders.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
 	s.Confirm(hasRivalEntry)
 	s.Watch(replicationTimes[s.Round], func() bool { return s.Nodes.Status(a).Commit > oldCommit })
 	// Read at A, which must not show its tail yet. The long round has no read, because a read that goes through the log
 	// is an entry of A's new term, which A would then commit.
-	if s.Round == 0 {
+	if s.Round == shortReplicationRound {
 		s.Clients.Glance(a)
 	}
 
@@ -166,22 +177,31 @@ func oldEntriesNotCounted(s *moves.Player) {
 	s.Leaders.Inspect(a, b)
 }
 
+// These are the rounds of [oldEntriesNotCounted].
+const (
+	shortReplicationRound = iota
+	longReplicationRound
+)
+
 // replicationTimes says for each round how long A replicates its tail, in elections. The short round is for a leader
 // that appends an entry when it wins, and must be stopped before that entry arrives. The long round is for a leader
 // that needs a round trip for each entry by which it steps back in a follower's log.
-var replicationTimes = []float64{0.2, 4}
+var replicationTimes = []float64{shortReplicationRound: 0.2, longReplicationRound: 4}
 
 // openRequestNotDenied tests that a write that may still commit is not denied. A's last entries are on their way when
 // it stops, and its successor commits them.
 func openRequestNotDenied(s *moves.Player) {
+	// A gets writes earlyOffers times before its tail, with offerInterval after each. With a shorter interval they may
+	// all wait for one append, and with a longer one they may all be acknowledged before A stops.
+	const earlyOffers, offerInterval = 3, 0.06
 	a, b, c := beginWithThree(s)
 	s.Links.Delay()
 
 	// Spread the writes over several round trips, because a leader may send only one append at a time.
 	var sent []moves.Writes
-	for range 3 {
+	for range earlyOffers {
 		sent = append(sent, s.Clients.Offer(a))
-		s.Wait(0.06)
+		s.Wait(offerInterval)
 	}
 	sent = append(sent, s.Clients.Tail(a, shortTail))
 	open := s.Clients.Unanswered(sent...)
@@ -215,13 +235,13 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Links.Connect(a, c)
 	s.Faults.End(delay)
 	rival := s.Clients.Offer(c)
-	s.Wait(0.25) // Wait for A to store the entries of C.
+	s.Wait(tailReplacementWait)
 	voters := s.Nodes.Others(a, b, c)
 	s.Confirm(isCopied, s.Logs.Has(a, rival, 1), s.Clients.ClientsWait(tail))
 
 	// Let B win with the votes of D and E, and so commit the tail after all.
 	s.Links.Split([]string{b, voters[0]}, []string{b, voters[1]})
-	s.Expect(s.Leaders.TryServe(5, b) == b, "an entry of %s reached its voters before the cut", c)
+	s.Expect(s.Leaders.TryServe(contestedElectionLimit, b) == b, "an entry of %s reached its voters before the cut", c)
 	s.Clients.Read(b)
 }
 
@@ -231,7 +251,7 @@ func holdFirstEntries(s *moves.Player, nodes []string) {
 	oldTerm := s.Nodes.Term(nodes[0])
 	isAboutToWin := func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasVotesUnderWay(s, node, nodes) }
 	winner := -1
-	s.Watch(5, func() bool {
+	s.Watch(contestedElectionLimit, func() bool {
 		winner = slices.IndexFunc(nodes, isAboutToWin)
 		return winner >= 0 || slices.ContainsFunc(nodes, s.Nodes.Leads)
 	})
@@ -266,6 +286,9 @@ func hasVotesUnderWay(s *moves.Player, candidate string, nodes []string) bool {
 // overwritten. If A remembers that when it leads again, it takes itself, B and E for a majority, although only E has
 // its new entries. The same happens if it counts B's last answers, which arrive only then.
 func progressIsReset(s *moves.Player) {
+	// answerWait lets B store the writes that it was just sent, and answer them. If it is too short, A has no
+	// acknowledgement that it could count wrongly.
+	const answerWait = 0.1
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
 
@@ -273,14 +296,14 @@ func progressIsReset(s *moves.Player) {
 	s.Clients.PrepareTail(a, 2*longTail)
 	s.Links.Split([]string{a, b}, []string{c, d, e})
 	tail := s.Clients.Tail(a, 2*longTail)
-	s.Wait(0.1) // Wait for B to store the writes and to answer.
+	s.Wait(answerWait)
 	acknowledged := s.Logs.Has(b, tail, longTail)
 
 	// Hold back B's answers to two more writes. Pause B, because its requests for votes would follow these answers and
 	// depose A.
 	s.Links.Hold(b, a)
 	s.Clients.Offer(a)
-	s.Wait(0.1) // Wait for B to store the writes and to answer.
+	s.Wait(answerWait)
 	pause := s.Faults.Inject(moves.Pause, b)
 
 	// Let the other three elect a leader, which overwrites A's tail. If D leads, it swaps its part with C.
@@ -293,7 +316,7 @@ func progressIsReset(s *moves.Player) {
 	// Make A's log longer than the logs of D and E, so that A wins their votes.
 	s.Links.Connect(a, c)
 	s.Clients.Offer(a, c)
-	s.Wait(0.25) // Wait for A to store the writes.
+	s.Wait(tailReplacementWait)
 	s.Leaders.Elect(a, d, e)
 	s.Confirm(acknowledged, unseenArrival("the late acknowledgement"))
 

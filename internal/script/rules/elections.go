@@ -97,10 +97,14 @@ var elections = []Rule{
 // first leader, which must therefore have stepped down.
 func leaderIsReplaced(s *moves.Player) {
 	a, b, c := beginWithThree(s)
+
+	// Cut A off after a write that C has missed, so that only B can succeed it.
 	leaveBehind(s, a, c)
 	s.Links.Connect(b, c)
 	s.Confirm(s.Clients.Acknowledged())
 	s.Leaders.AwaitElected(b, c)
+
+	// B has now committed a write that A lacks, so of A and C only C can win.
 	s.Confirm(s.Clients.Acknowledged())
 	s.Leaders.Elect(c, a)
 	s.Clients.Read(c)
@@ -136,6 +140,14 @@ func minorityElectsNobody(s *moves.Player) {
 // oneVotePerTerm tests that a node votes for one candidate in a term. Two candidates of one term reach the same voter
 // at once, and do not hear of each other.
 func oneVotePerTerm(s *moves.Player) {
+	const (
+		// timeoutLimit bounds the wait for both followers to time out. A system with PreVote always uses it up.
+		timeoutLimit = 2
+		// sameTermLimit bounds the wait for their terms to be equal. A lower limit makes more attempts miss.
+		sameTermLimit = 3
+		// secondVoteWait lets a second vote of A cross the delayed link, so that its candidate leads before the writes.
+		secondVoteWait = 0.3
+	)
 	s.Nodes.NeedTerms()
 	a, b, c := beginWithThree(s)
 	firstTerm := s.Nodes.Term(a)
@@ -144,8 +156,8 @@ func oneVotePerTerm(s *moves.Player) {
 	// isolated node, so the first wait may time out, and its result is ignored.
 	s.Links.Delay()
 	s.Links.IsolateAll()
-	s.Watch(2, func() bool { return s.Nodes.Term(b) > firstTerm && s.Nodes.Term(c) > firstTerm })
-	inSameTerm := s.Watch(3, func() bool { return s.Nodes.Term(b) == s.Nodes.Term(c) })
+	s.Watch(timeoutLimit, func() bool { return s.Nodes.Term(b) > firstTerm && s.Nodes.Term(c) > firstTerm })
+	inSameTerm := s.Watch(sameTermLimit, func() bool { return s.Nodes.Term(b) == s.Nodes.Term(c) })
 	s.Expect(inSameTerm, "%s and %s never campaigned in the same term", b, c)
 	s.Confirm(moves.Seen("%s and %s are both in term %d", b, c, s.Nodes.Term(b)))
 
@@ -156,7 +168,7 @@ func oneVotePerTerm(s *moves.Player) {
 	s.Confirm(moves.Saw(competed, "one of two candidates won while the other was in its term"))
 
 	// If A has voted twice, both candidates now lead, and both accept writes.
-	s.Wait(0.3)
+	s.Wait(secondVoteWait)
 	s.Clients.Offer(b, c)
 	s.Wait(commitWait)
 }
@@ -198,6 +210,14 @@ func voteSurvivesTimeout(s *moves.Player) {
 // lateVote tests that a vote of an old term does not count. The link is cut while a vote is on its way, and the vote
 // arrives only after the other nodes have committed entries in a later term.
 func lateVote(s *moves.Player) {
+	const (
+		// requestLimit bounds the wait for the request for a vote to cross the delayed link.
+		requestLimit = 1
+		// isolatedFor is about how long the candidate has been alone when the other nodes have elected a leader.
+		isolatedFor = 1
+		// overtakeLimit bounds the wait for the candidate's term to pass the voter's, which may take several timeouts.
+		overtakeLimit = 4
+	)
 	s.Nodes.NeedTerms()
 	a, b, c := beginWithThree(s)
 	firstTerm := s.Nodes.Term(a)
@@ -210,7 +230,7 @@ func lateVote(s *moves.Player) {
 
 	// The voter's term rises when it gets the request. Isolate the candidate at that moment, so that the link holds the
 	// vote, and let the other two nodes commit a write.
-	asked := s.Watch(1, func() bool { return s.Nodes.Term(voter) > firstTerm })
+	asked := s.Watch(requestLimit, func() bool { return s.Nodes.Term(voter) > firstTerm })
 	s.Links.Connect(a, voter)
 	s.Expect(asked && !s.Nodes.Leads(candidate), "the cut did not come between the request and the vote")
 	s.Faults.End(delay)
@@ -219,9 +239,9 @@ func lateVote(s *moves.Player) {
 	// Wait until the candidate's term is above the voter's, because it would otherwise yield to the new leader as soon
 	// as it had counted the vote. A system with PreVote does not raise the term of an isolated candidate, so the second
 	// wait applies only if the term has risen again.
-	s.Leaders.AwaitCampaign(1, firstTerm+1, candidate)
+	s.Leaders.AwaitCampaign(isolatedFor, firstTerm+1, candidate)
 	if s.Nodes.Term(candidate) > firstTerm+1 {
-		s.Watch(4, func() bool { return s.Nodes.Term(candidate) > s.Nodes.Term(voter) })
+		s.Watch(overtakeLimit, func() bool { return s.Nodes.Term(candidate) > s.Nodes.Term(voter) })
 	}
 
 	// Deliver the vote. If the candidate counts it, it leads without the committed write.
@@ -231,10 +251,12 @@ func lateVote(s *moves.Player) {
 }
 
 // awaitFirstCandidate waits until one of two nodes has left the given term, and returns that node as the candidate and
-// the other one as the voter. If neither does within ten elections, their order is arbitrary.
+// the other one as the voter. If neither does in time, their order is arbitrary.
 func awaitFirstCandidate(s *moves.Player, term uint64, one, other string) (candidate, voter string) {
+	// firstCampaignLimit is generous, because the wait ends with the first campaign.
+	const firstCampaignLimit = 10
 	candidate, voter = one, other
-	s.Watch(10, func() bool {
+	s.Watch(firstCampaignLimit, func() bool {
 		// Either node may time out first, so the polls alternate between the two.
 		candidate, voter = voter, candidate
 		return s.Nodes.Term(candidate) > term
@@ -245,6 +267,12 @@ func awaitFirstCandidate(s *moves.Player, term uint64, one, other string) (candi
 // votesDoNotAddUp tests that votes of different terms make no majority. B gets C's vote in one term, and E's vote in a
 // later one. B lacks the last write, which would be lost if B became the leader.
 func votesDoNotAddUp(s *moves.Player) {
+	const (
+		// nextCampaignLimit bounds the wait for B to time out again and to ask the voter that it now reaches.
+		nextCampaignLimit = 2
+		// voteWait lets C's vote reach B. If the link is cut sooner, B has no vote that it could count wrongly.
+		voteWait = 0.1
+	)
 	s.NeedMajorities()
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
@@ -256,8 +284,8 @@ func votesDoNotAddUp(s *moves.Player) {
 
 	// Let B get C's vote. C still hears A, so it does not campaign itself.
 	s.Links.Split([]string{b, c}, []string{a, c, d, e})
-	s.Watch(2, func() bool { return s.Nodes.Term(c) > firstTerm })
-	s.Wait(0.1) // Wait for the vote to arrive.
+	s.Watch(nextCampaignLimit, func() bool { return s.Nodes.Term(c) > firstTerm })
+	s.Wait(voteWait)
 
 	// Commit a write without B and E.
 	s.Links.Connect(a, c, d)
@@ -271,7 +299,7 @@ func votesDoNotAddUp(s *moves.Player) {
 	secondVoteTerm := s.Nodes.Term(b)
 	isAheadOfE := secondVoteTerm > s.Nodes.Term(e)
 	s.Links.Split([]string{b, e}, []string{a, c, d})
-	s.Watch(2, func() bool { return s.Nodes.Leads(b) })
+	s.Watch(nextCampaignLimit, func() bool { return s.Nodes.Leads(b) })
 	s.Leaders.ForbidLeaders(electionsSoFar, b)
 	reachedE := isAheadOfE && s.Nodes.Term(e) >= secondVoteTerm && s.Nodes.Term(e) > firstVoteTerm
 	s.Confirm(moves.Saw(reachedE, "a second voter took a later term of the candidate"))
@@ -296,12 +324,13 @@ func awaitLoneCampaign(s *moves.Player, node string, term uint64) moves.Observat
 // voteForCompleteLog tests that a node that lacks a committed entry gets no vote. The node that lags has been waiting
 // for longer, so it usually asks first.
 func voteForCompleteLog(s *moves.Player) {
+	// maxJitter bounds a random wait, which lets each repetition meet C at another point of its election timeout.
+	const maxJitter = 0.25
 	a, b, c := beginWithThree(s)
 	firstTerm := s.Nodes.Term(a)
 	lags := s.Logs.Lacks(leaveBehind(s, a, c), c)
 	s.Confirm(lags, s.Leaders.AwaitCampaign(0, firstTerm, c))
-	// The random wait lets each repetition meet C at another point of its election timeout.
-	s.Wait(s.Random.Float64() / 4)
+	s.Wait(s.Random.Float64() * maxJitter)
 	s.Links.Connect(b, c)
 	s.Clients.Read(s.Leaders.Serve(b, c))
 }

@@ -61,6 +61,10 @@ var membership = []Rule{
 	},
 }
 
+// memberChangeWait is the time, in elections, in which the followers learn that a change of the members is committed.
+// If it is too short, a correct follower may still use the former members when the script goes on.
+const memberChangeWait = 0.5
+
 // newMemberCatchesUp tests that a new member gets the whole state.
 func newMemberCatchesUp(s *moves.Player) {
 	a, b, c := beginWithThree(s)
@@ -75,18 +79,20 @@ func newMemberCatchesUp(s *moves.Player) {
 // not of the four with which they were first started. Each has committed later entries, so it knows that the removal is
 // committed.
 func membersSurviveRestart(s *moves.Player) {
+	// replayWait lets the restarted followers apply their logs again, including the removal, before the links are cut.
+	const replayWait = 1
 	n := s.Begin()
 
 	// Remove the fourth node, and commit later entries.
 	removal := s.Faults.Inject(moves.Remove, n[3])
 	s.Clients.Write(s.Leaders.Serve(n[:3]...), longTail)
-	s.Wait(0.5) // Wait for the followers to learn of the commits.
+	s.Wait(memberChangeWait)
 	s.Confirm(s.Faults.TookEffect(removal))
 
 	// Restart the other three, which must restore the members from what they have stored.
 	restartAll(s, moves.Kill, n[:3]...)
 	s.Leaders.Serve(n[:3]...)
-	s.Wait(1)
+	s.Wait(replayWait)
 
 	// Two of them must now be able to serve.
 	s.Links.Connect(n[1:3]...)
@@ -100,7 +106,7 @@ func removedLeaderRetires(s *moves.Player) {
 	a, b, c, d := n[0], n[1], n[2], n[3]
 	s.Confirm(s.Faults.TookEffect(s.Faults.Inject(moves.RemoveRunning, a)))
 	s.Leaders.Serve(b, c, d)
-	s.Wait(0.5) // Wait for the followers to learn of the commits.
+	s.Wait(memberChangeWait)
 
 	// Connect A only to B. These two must commit no write and serve no read, while C and D go on.
 	s.Links.Split([]string{a, b}, []string{c, d})
@@ -113,13 +119,15 @@ func removedLeaderRetires(s *moves.Player) {
 // learnerDoesNotCount tests that a learner counts for no majority. A and two learners would be a majority if learners
 // counted, or if A still counted the voters that have elected it.
 func learnerDoesNotCount(s *moves.Player) {
+	// learnerElectionWait gives A's side the time for an election, in which it must not be able to choose a leader.
+	const learnerElectionWait = 2
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
 
 	// Take the votes from D and E, and let all nodes learn of that.
 	learners := s.Members.MakeLearners(d, e)
 	s.Clients.Write(a, 1)
-	s.Wait(0.5)
+	s.Wait(memberChangeWait)
 
 	// Leave A only these two. B and C are a majority of the voters, and elect a new leader.
 	s.Links.Split([]string{a, d, e}, []string{b, c})
@@ -129,7 +137,7 @@ func learnerDoesNotCount(s *moves.Player) {
 
 	// A must serve no read. Nobody on its side may commit a write, even after the time for an election.
 	s.Clients.Ask(a)
-	s.Wait(2)
+	s.Wait(learnerElectionWait)
 	s.Clients.Offer(a)
 	s.Clients.Offer(learners...)
 	s.Clients.Read(leader)
@@ -142,12 +150,12 @@ func oneChangeAtATime(s *moves.Player) {
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
 	proposals := s.Members.PrepareProposals()
 	defer s.Members.CompleteProposals(proposals)
-	appends := s.Members.Appends(a)
+	observeAppend := s.Members.Appends(a)
 
 	// Leave A only B, and ask it for two removals, of which the first cannot be committed.
 	s.Links.Split([]string{a, b}, []string{c, d, e})
 	s.Members.Propose(proposals, d)
-	s.Confirm(appends())
+	s.Confirm(observeAppend())
 	s.Members.Propose(proposals, e)
 
 	// A must commit no write and serve no read, while the other three go on.
@@ -164,37 +172,43 @@ func oneChangeAtATime(s *moves.Player) {
 // an entry on three nodes, because the first one could otherwise still win an election. Ongaro reported this bug on
 // raft-dev in 2015.
 func newLeaderCommitsFirst(s *moves.Player) {
+	const (
+		// prematureCommitLimit bounds the wait for B to commit with D alone. A correct system always uses it up.
+		prematureCommitLimit = 1
+		// comebackLimit bounds the wait for A to serve again. It is longer, because A must first win an election.
+		comebackLimit = 5
+	)
 	s.Nodes.NeedRoles()
 	n := s.Begin()
 	a, b, c, d := n[0], n[1], n[2], n[3]
 	proposals := s.Members.PrepareProposals()
 	defer s.Members.CompleteProposals(proposals)
-	appends := s.Members.Appends(a)
+	observeAppend := s.Members.Appends(a)
 
 	// Isolate A, and let it append the removal of D.
 	s.Links.Delay()
 	s.Links.ConnectAndReset(b, c, d)
 	s.Members.Propose(proposals, d)
-	isUncommitted := appends()
+	isUncommitted := observeAppend()
 
 	// As soon as a successor wins, leave it only D, and ask it to remove C. If C wins, it swaps its part with B.
-	bKeepsLog, cKeepsLog := s.Logs.KeepsLog(b), s.Logs.KeepsLog(c)
+	observeLogOfB, observeLogOfC := s.Logs.KeepsLog(b), s.Logs.KeepsLog(c)
 	if s.Leaders.AwaitVictory(b, c, d) == c {
 		b, c = c, b
-		cKeepsLog = bKeepsLog
+		observeLogOfC = observeLogOfB
 	}
 	s.Links.ConnectAndReset(b, d)
 	s.Members.Propose(proposals, c)
-	s.Confirm(isUncommitted, cKeepsLog())
+	s.Confirm(isUncommitted, observeLogOfC())
 
 	// A correct leader has not begun the removal, so it cannot commit with D alone.
-	if s.Leaders.TryServe(1, b, d) == "" {
+	if s.Leaders.TryServe(prematureCommitLimit, b, d) == "" {
 		return
 	}
 
 	// B and D have committed a write. If A can win with C's vote, its reads miss that write.
 	s.Links.Split([]string{a, c}, []string{b, d})
-	if leader := s.Leaders.TryServe(5, a, c); leader != "" {
+	if leader := s.Leaders.TryServe(comebackLimit, a, c); leader != "" {
 		s.Clients.Read(leader)
 	}
 }

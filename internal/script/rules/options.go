@@ -14,10 +14,11 @@ type Sequel struct {
 	stages.Option
 	// Promise is what a system file must list under the key "survives" for this round to be played, or "".
 	Promise string
-	script  func(*moves.Player)
+	// script plays one attempt of the round.
+	script func(*moves.Player)
 }
 
-// allOptions returns the options of the rule's cell, or else of its sequels.
+// allOptions returns the options of the rule's cell if it has one, and those of its sequels otherwise.
 func (r Rule) allOptions() []stages.Option {
 	if r.Cell != nil {
 		return r.Cell.AllOptions()
@@ -33,7 +34,7 @@ func (r Rule) Options() []string {
 // With returns a copy of the rule that uses the named [Rule.Options]. The copy needs their faults too, and plays each
 // chosen sequel as a further round after the rule's own rounds.
 func (r Rule) With(options []string) Rule {
-	r.faults = slices.Clone(r.faults)
+	r.faults = slices.Clone(r.faults) // The appends below must not write to the array of the original rule.
 	for _, o := range r.allOptions() {
 		if slices.Contains(options, o.Name) {
 			r.faults = append(r.faults, o.Fault)

@@ -154,9 +154,11 @@ func followerSyncsFirst(s *moves.Player) {
 func stallPastRetry(s *moves.Player) {
 	// retryLimit is how long the write may take, in elections.
 	const retryLimit = 3
+	// syncLimit is how long the fault waits for the fsync of B, which follows the write at once.
+	const syncLimit = 1
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
-	stall := s.Disks.SetTrap(moves.StalledSync, b, 1)
+	stall := s.Disks.SetTrap(moves.StalledSync, b, syncLimit)
 	last := s.Clients.TryWrite(a, retryLimit)
 	failure := s.Faults.Crash(moves.PowerLoss, b)
 	s.Confirm(s.Logs.Lacks(last, c), s.Disks.Affected(stall))
@@ -178,9 +180,11 @@ func leaderSyncsFirst(s *moves.Player) {
 // onlyCopyLosesPower commits a write without one node. Of the two that have it, the holder loses its power at the
 // acknowledgement, and the other one is cut off.
 func onlyCopyLosesPower(s *moves.Player, leader, holder, absent string) {
+	// earlierSyncWait lets an earlier fsync end. One that is still delayed would make the next write durable too.
+	const earlierSyncWait = 0.5
 	slow := s.Disks.SlowDown(holder, leader)
 	s.Links.Connect(s.Nodes.Others(absent)...)
-	s.Wait(0.5) // An earlier fsync that is still delayed would make the next write durable too.
+	s.Wait(earlierSyncWait)
 	last := s.Clients.Write(leader, 1)
 	failure := s.Faults.Inject(moves.PowerLoss, holder)
 	s.Confirm(s.Logs.Lacks(last, absent), s.Clients.Followed(failure, s.Disks.SyncDelay()))
@@ -196,11 +200,13 @@ func onlyCopyLosesPower(s *moves.Player, leader, holder, absent string) {
 // may have the last writes. The first round continues without B and loses them, so A must not have acknowledged them.
 // The second round continues without A and commits them, so A must not have denied them.
 func failedSync(s *moves.Player) {
+	// answerWait lets A answer its clients after the error. If its power fails sooner, a wrong answer is never sent.
+	const answerWait = 0.1
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	failing := s.Disks.InjectAtWrite(moves.FailedSync, a, a)
 	s.Confirm(s.Faults.TookEffect(failing))
-	s.Wait(0.1)
+	s.Wait(answerWait)
 	failure := s.Faults.Crash(moves.PowerLoss, a)
 
 	survivor := a
@@ -217,6 +223,8 @@ func failedSync(s *moves.Player) {
 // continues as the voter restarts, so it is the first to campaign, and does so in the term in which the voter has
 // already voted.
 func voteSurvives(crash moves.Kind) func(*moves.Player) {
+	// lastMessagesWait lets the last messages of A arrive before the followers are paused.
+	const lastMessagesWait = 0.1
 	return func(s *moves.Player) {
 		s.Nodes.NeedTerms()
 		a, b, c := beginWithThree(s)
@@ -226,7 +234,7 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 		// use up terms by campaigning alone.
 		delay := s.Links.Delay()
 		down := s.Faults.Inject(moves.Kill, a)
-		s.Wait(0.1)
+		s.Wait(lastMessagesWait)
 		pauseOfC := s.Faults.Inject(moves.Pause, c)
 		pauseOfB := s.Faults.Inject(moves.Pause, b)
 		s.Links.Connect(a, b)
@@ -254,14 +262,22 @@ func voteSurvives(crash moves.Kind) func(*moves.Player) {
 // holds the candidate, and pauses the voter until the candidate has had the time to reach that term. With PreVote the
 // candidate reaches it only after the voter has answered, so there is a second wait.
 func campaignFirst(s *moves.Player, candidate string, pause *moves.Fault, voter string, term uint64) {
+	const (
+		// headStartLimit bounds the pause of the voter. A system with PreVote always uses it up.
+		headStartLimit = 0.75
+		// preVoteLimit bounds the second wait, in which the candidate may have to time out again.
+		preVoteLimit = 2
+		// requestWait lets the candidate's request arrive. It is short, so that no node moves on to a later term.
+		requestWait = 0.05
+	)
 	s.Expect(s.Nodes.Term(voter) <= term, "%s campaigned before %s could", voter, candidate)
 	pauseOfVoter := s.Faults.Inject(moves.Pause, voter)
 	s.Faults.End(pause)
 	isInTerm := func() bool { return s.Nodes.Term(candidate) == term }
-	s.Watch(0.75, isInTerm)
+	s.Watch(headStartLimit, isInTerm)
 	s.Faults.End(pauseOfVoter)
-	s.Expect(s.Watch(2, isInTerm), "%s was not seen in the term of the vote", candidate)
-	s.Wait(0.05) // Wait for its request to arrive.
+	s.Expect(s.Watch(preVoteLimit, isInTerm), "%s was not seen in the term of the vote", candidate)
+	s.Wait(requestWait)
 	areInTerm := isInTerm() && s.Nodes.Term(voter) == term
 	s.Confirm(moves.Saw(areInTerm, "another candidate and the voter were both in that term"))
 }
@@ -294,13 +310,14 @@ func restartLatecomer(s *moves.Player) {
 // restartAlone restarts a node that hears from no other one, and records its term before and after that. The node has
 // answered another node in usedTerm, so it must not return to an earlier term.
 func restartAlone(s *moves.Player, node string, usedTerm uint64) {
+	// startLimit bounds the wait for the first status. A JVM may need several elections to start.
+	const startLimit = 4
 	s.Nodes.AwaitDurableTerm(node)
 	before := s.Nodes.AwaitRecordedTerm(node)
 	down := s.Faults.Inject(moves.Kill, node)
 	s.Confirm(s.Nodes.WithTerms(moves.Seen("%s was in term %d before its crash", node, before)))
 	s.Faults.End(down)
-	// A JVM may need several elections to start.
-	s.Watch(4, func() bool { return s.Nodes.Status(node).Up })
+	s.Watch(startLimit, func() bool { return s.Nodes.Status(node).Up })
 	if after := s.Nodes.AwaitRecordedTerm(node); after > 0 {
 		s.Confirm(moves.Seen("%s is in term %d after its restart", node, after))
 		s.Nodes.ForbidLowerTerm(node, usedTerm, after)
@@ -345,13 +362,15 @@ const (
 const (
 	// fixedWrites is the number of a node's first writes that each have a round of their own in [crashPoint].
 	fixedWrites = 3
-	// crashRounds is the number of rounds of [crashPoint]. One more is for the first fsync, and one for a random point.
+	// crashRounds is the number of rounds of [crashPoint]. Besides those of the fixed writes, there is one for the
+	// first fsync, and one for a random point.
 	crashRounds = fixedWrites + 2
 )
 
 // crashPoint returns the crash of a round. The first three rounds crash at the first, second and third write, and the
 // fourth one at the first fsync. The last round draws a later point, so that it differs when a search repeats the rule.
 func crashPoint(s *moves.Player) moves.Kind {
+	// These bound the random point. A higher bound makes it likelier that the election ends before the crash.
 	const lastRandomWrite, lastRandomFsync = 12, 6
 	// between returns a random number from first to last, including both.
 	between := func(first, last int) int { return first + s.Random.IntN(last-first+1) }
@@ -370,6 +389,8 @@ func crashPoint(s *moves.Player) moves.Kind {
 // destroys its stored term, the node reports a lower one, and lets the former leader A replace what was committed
 // without A.
 func crashInElection(role electionRole) func(*moves.Player) {
+	// termReportLimit bounds the wait for the restarted victim to report a term.
+	const termReportLimit = 3
 	return func(s *moves.Player) {
 		a, b, c := beginWithThree(s)
 
@@ -386,7 +407,8 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		s.Nodes.AwaitDurableTerm(victim)
 
 		// Restart their leader in order to cause an election. The node that has restarted is the last to time out, so
-		// it is the voter.
+		// it is the voter, and its follower is the candidate. If the voter is the victim, it must run before the election
+		// begins, so the follower is paused until then.
 		down := s.Faults.Inject(moves.Kill, leader)
 		if role == asVoter {
 			pauseOfOther := s.Faults.Inject(moves.Pause, other)
@@ -401,7 +423,7 @@ func crashInElection(role electionRole) func(*moves.Player) {
 		s.Links.IsolateAllAndReset()
 		s.Faults.End(crash)
 		// The victim may report term 0 while it is still starting. If usedTerm is 0, the system reports no terms at all.
-		s.Watch(3, func() bool { return usedTerm == 0 || s.Nodes.Term(victim) > 0 })
+		s.Watch(termReportLimit, func() bool { return usedTerm == 0 || s.Nodes.Term(victim) > 0 })
 		if after := s.Nodes.AwaitRecordedTerm(victim); after > 0 {
 			s.Nodes.ForbidLowerTerm(victim, usedTerm, after)
 		}
@@ -416,8 +438,9 @@ func crashInElection(role electionRole) func(*moves.Player) {
 // restartAndAwait ends the crash of a node, and returns as soon as the node reports a status again, which is before it
 // campaigns. It does not wait long, because some systems, such as etcd, report none until they have a quorum.
 func restartAndAwait(s *moves.Player, crash *moves.Fault, node string) {
+	const firstStatusLimit = 1
 	s.Faults.End(crash)
-	s.Watch(1, func() bool { return s.Nodes.Status(node).Up })
+	s.Watch(firstStatusLimit, func() bool { return s.Nodes.Status(node).Up })
 }
 
 // repairSurvivesRestart tests that replaced entries do not return at a restart. Fewer entries replace A's tail than it
