@@ -14,14 +14,15 @@ type Logs struct {
 	nodes *Nodes
 }
 
-// storeTime is how long a node may take to store writes that it has got, in elections.
+// storeTime is how long a node may take to store writes that it has received, in elections. With less, a slow node
+// would seem to lack them. With more, a script would lose time while a leader without a quorum is about to step down.
 const storeTime = 0.3
 
-// Has observes that a node has stored no fewer than least of the writes. It waits up to storeTime for the node to store
+// Has observes that a node has stored at least minCount of the writes. It waits up to storeTime for the node to store
 // all of them, so a script may also call it only in order to wait.
 //
 // If the node shows none of the writes, that alone refutes nothing, because it may keep uncommitted entries in memory.
-func (s *Logs) Has(node string, w Writes, least int) Observation {
+func (s *Logs) Has(node string, w Writes, minCount int) Observation {
 	if !s.core.isActive() {
 		return Observation{}
 	}
@@ -39,9 +40,9 @@ func (s *Logs) Has(node string, w Writes, least int) Observation {
 		return refutation("the leader stepped down before it got the writes that were to stay uncommitted")
 	case count == 0:
 		return Hidden("%s has none of the writes in its %s, but may keep them in memory", node, where)
-	case count < least:
+	case count < minCount:
 		return refutation("%s has only %d of %d open writes in its %s, and %d are needed; "+
-			"the system may handle one request at a time", node, count, w.Count(), where, least)
+			"the system may handle one request at a time", node, count, w.Count(), where, minCount)
 	case count < w.Count():
 		return Seen("%s has %d of %s in its %s", node, count, describeKeys(w.keys()), where)
 	}
@@ -150,7 +151,8 @@ func (s *Logs) ForbidCommits(w Writes, beyond ...string) {
 	}
 }
 
-// hiddenWrites returns the observation of writes that can be found neither in the files nor in the status of a node.
+// hiddenWrites returns the observation of writes that can be found neither in the files nor in the status of a node. It
+// advises the user to add `last` to the status only if the status lacks it and is described by a system file.
 func (s *Logs) hiddenWrites() Observation {
 	if s.nodes.hasLastIndex {
 		return Hidden("no key is visible in the files of the nodes, and after an election the last index does not show " +

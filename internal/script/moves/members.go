@@ -65,8 +65,8 @@ func (s *Members) MakeLearners(nodes ...string) []string {
 	return nodes[:1]
 }
 
-// MakeVoters undoes [Members.MakeLearners] for one node after the other. It gives up early, because some systems, such
-// as etcd, add no member while another one is down.
+// MakeVoters undoes [Members.MakeLearners] for one node after the other. It ends the script if a node does not get
+// its vote soon, because some systems, such as etcd, add no member while another one is down.
 func (s *Members) MakeVoters(nodes ...string) {
 	for _, node := range nodes {
 		for _, f := range s.faults.attempt.faults {
@@ -79,11 +79,14 @@ func (s *Members) MakeVoters(nodes ...string) {
 	}
 }
 
-// returnVote ends a fault that keeps a node without a vote, and waits until it is healed. The script ends if that takes
-// more than half of the cluster's patience.
+// returnVote ends a fault that keeps a node without a vote, and waits until it is healed. The script ends if the fault
+// is not over soon.
 func (s *Members) returnVote(node string, f *Fault) {
+	// A system that refuses the change goes on refusing it, so waiting for the whole fault limit would only use up the
+	// run. With a much shorter limit, a node that is slow to join would be taken for such a refusal.
+	limit := s.core.cluster.Patience / 2
 	s.faults.End(f)
-	isOver := s.core.await(s.core.cluster.Patience/2, func() bool { return f.over })
+	isOver := s.core.await(limit, func() bool { return f.over })
 	if !isOver && s.core.isActive() {
 		s.core.Expect(false, "%s did not become a voter; the system may change no member while another one is down", node)
 		s.core.giveUp(refused) // Further attempts would only wait as long.
@@ -91,7 +94,8 @@ func (s *Members) returnVote(node string, f *Fault) {
 	s.faults.AwaitHealed(f)
 }
 
-// interceptLimit is how long a request may take to become ready, in elections.
+// interceptLimit is how long a request may take to become ready, in elections. [Members.Intercept] then goes on
+// without it, so with a shorter limit the links could be cut while the request still lists the members.
 const interceptLimit = 1
 
 // Intercept calls begin, which must request a change of the members or a transfer. It holds the request back just
@@ -151,8 +155,10 @@ func (s *Members) NeedCatchUp(learner string) {
 	s.faults.endDelays()
 	s.core.tell("the learner %s has to catch up", learner)
 	if !s.core.cluster.Demands.CatchUp(s.core.ctx, learner) {
-		// The healing promotes the learner. Wait a moment, so that a report does not blame the failure on that.
-		s.core.Wait(0.05)
+		// The healing after the attempt promotes the learner. This gap, in elections, only has to put the promotion
+		// clearly after the failure in the history, so that a report does not blame the failure on it.
+		const gapBeforeHealing = 0.05
+		s.core.Wait(gapBeforeHealing)
 		s.core.Expect(false, "the learner %s was not seen to catch up", learner)
 		s.core.giveUp(refused) // Further attempts would only wait as long.
 	}
@@ -177,11 +183,12 @@ func (s *Members) Appends(node string) func() Observation {
 }
 
 // ListsNewMembers returns a function that observes whether each of the nodes lists other members than it did at this
-// call.
+// call. It is meant as evidence of a change. To tell unchanged members from a node that does not answer, use
+// [Members.MembersChange].
 func (s *Members) ListsNewMembers(nodes ...string) func() Observation {
 	before := lists.Map(nodes, s.listAt)
 	return func() Observation {
-		now := ""
+		now := "" // The observation quotes only the list of the last node.
 		for i, node := range nodes {
 			now = s.listAt(node)
 			if now == "" || before[i] == "" || now == before[i] {
@@ -193,7 +200,8 @@ func (s *Members) ListsNewMembers(nodes ...string) func() Observation {
 }
 
 // MembersChange returns a function that says whether a node lists other members than it did at this call. That is
-// unknown if the node has not answered both times.
+// unknown unless the node has answered both times. Unlike [Members.ListsNewMembers], it can thus show that the members
+// are unchanged.
 func (s *Members) MembersChange(node string) func() follow.Answer {
 	before := s.listAt(node)
 	return func() follow.Answer {
@@ -213,7 +221,10 @@ func (s *Members) listAt(node string) string {
 	if s.core.cluster.Members == nil || !s.core.isActive() {
 		return ""
 	}
-	ctx, cancel := s.core.cluster.Clock.WithTimeout(s.core.ctx, s.core.timeOf(0.25))
+	// listTimeout is in elections. A node without a quorum may never answer, and the script stands still meanwhile, so
+	// a longer timeout would let its situation pass. With a shorter one, a busy node would seem not to answer.
+	const listTimeout = 0.25
+	ctx, cancel := s.core.cluster.Clock.WithTimeout(s.core.ctx, s.core.timeOf(listTimeout))
 	defer cancel()
 	return s.core.cluster.Members(ctx, node)
 }

@@ -12,21 +12,22 @@ import (
 )
 
 func TestAnInterceptedRequestIsSentOnlyAfterTheScriptHasActed(t *testing.T) {
-	var before func(context.Context)
+	var beforeSending func(context.Context)
 	cluster := Cluster{Intercept: func(_ string, f func(context.Context)) func() {
-		before = f
+		beforeSending = f
 		return func() {}
 	}}
 	withPlayer(t, cluster, func(s *Player) {
 		events := make(chan string, 3)
 		request := func() {
-			time.Sleep(100 * time.Millisecond)
+			// Listing the members takes a while, but less than interceptLimit, so Intercept has to wait for it.
+			time.Sleep(s.timeOf(interceptLimit) / 10)
 			events <- "listed"
-			before(s.ctx)
+			beforeSending(s.ctx)
 			events <- "sent"
 		}
 		s.Members.Intercept("n1", func() { go request() }, func() {
-			s.Wait(1)
+			s.Wait(1) // A request that was not held back would be sent during this time.
 			events <- "cut"
 		})
 		got := []string{<-events, <-events, <-events}

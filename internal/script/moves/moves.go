@@ -74,11 +74,13 @@ func New(cluster Cluster) *Player {
 	}
 }
 
-// maxMisses is how many attempts may miss their situation.
+// maxMisses is the number of missed attempts, over all rounds, after which a script gives up. With fewer, bad luck in
+// the timing would leave a rule untested. With more, a script that cannot succeed would prolong the run.
 const maxMisses = 5
 
-// maxTries is how often a round is played to its end at most in the hope of observing its situation.
-const maxTries = 3
+// attemptsToObserve is how many complete attempts a round gets to observe its situation. It needs several because a
+// poll can miss a short state, but each of them takes time from the later rounds.
+const attemptsToObserve = 3
 
 // Play plays the given number of rounds of a script, and each round repeats times. A number below 1 counts as 1. An
 // error is a failure of the harness. Attempts begin only in the first half of the time limit, so that the last one has
@@ -95,13 +97,14 @@ func (s *Player) Play(ctx context.Context, script func(*Player), rounds, repeats
 	return s.err
 }
 
-// playRound plays one round of the script. It makes attempts until repeats of them count. If a further attempt might
-// still observe the situation, it goes on until maxTries count. An attempt that misses does not count, unless the
-// cluster has SingleTries, which rules out every kind of retry.
+// playRound plays one round of the script. It completes repeats attempts, and up to attemptsToObserve as long as a
+// further one might still observe the situation. An attempt that misses is not counted, and so is made again.
+//
+// If the cluster has SingleTries, there are no retries of either kind, so it makes at most repeats attempts.
 func (s *Player) playRound(script func(*Player), repeats int, lastBegin time.Duration) {
 	counted := 0
 	mayObserveMore := !s.cluster.SingleTries
-	needsRetry := func() bool { return mayObserveMore && counted < maxTries }
+	needsRetry := func() bool { return mayObserveMore && counted < attemptsToObserve }
 	for counted < repeats || needsRetry() {
 		if !s.mayBeginAttempt(lastBegin) {
 			return
@@ -200,7 +203,11 @@ func (s *Player) Begin() []string {
 	}
 	s.tell("%s leads%s", leader, histories.InTerm(" in term %d", s.Nodes.Term(leader)))
 	s.Clients.writeFirst(leader)
-	s.Wait(0.25) // Wait for the followers to learn of the commit.
+
+	// The followers learn of the commit only from the next message of the leader. commitSpreadTime, in elections, is
+	// meant to cover a heartbeat interval. With less, the script could cut off a follower that has not yet heard of it.
+	const commitSpreadTime = 0.25
+	s.Wait(commitSpreadTime)
 
 	// Find out what the statuses of this system contain.
 	status := s.Nodes.Status(leader)
@@ -225,6 +232,7 @@ func (s *Player) formGroups(nodes []string) []string {
 	}
 	size := s.cluster.ScriptNodes
 	if len(nodes) == size+1 {
+		// No fixed groups can form the majorities of the script, so the extra node has to move between them.
 		s.Nodes.attempt.spare = spare{node: nodes[size], majority: slices.Clone(nodes[:size])}
 	}
 	for _, node := range nodes[:size] {

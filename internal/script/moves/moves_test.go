@@ -16,7 +16,7 @@ import (
 )
 
 // withPlayer calls a function in virtual time with a player on three nodes, and returns the keys of the recorded
-// events.
+// events. It overwrites Nodes, Clock, Patience, Snapshots and Record of c.
 func withPlayer(t *testing.T, c Cluster, f func(*Player)) (recorded []string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -40,8 +40,8 @@ func writesOf(first, last int64) (w Writes) {
 	return w
 }
 
-// stored returns the change in which a file gets the keys with the numbers first to last. It happens after as many
-// seconds as the last number says.
+// stored returns the change in which a file gets the keys with the numbers first to last. Its time is last seconds,
+// so that changes with later keys happen later without a test having to give their times.
 func stored(file int, first, last int64) follow.Change {
 	keys := keyscan.Keys{{follow.NthKey(first), follow.NthKey(last)}}
 	return follow.Change{Kind: follow.Stored, File: file, Keys: keys, By: time.Duration(last) * time.Second}
@@ -58,8 +58,9 @@ func withFiles(changes map[string][]follow.Change) Cluster {
 	}}
 }
 
-// onNodes is like withPlayer on size nodes, which are divided into groups. Faults take effect and heal at once. steps
-// gets an entry such as "kill n1,n4" when a fault begins, and "end kill n1,n4" when it ends.
+// onNodes is like withPlayer on size nodes, which are divided into groups if c.ScriptNodes asks for fewer. Faults take
+// effect and heal at once. steps gets an entry such as "kill n1,n4" when a fault begins, and "end kill n1,n4" when it
+// ends.
 func onNodes(t *testing.T, size int, c Cluster, play func(s *Player, steps *[]string)) {
 	t.Helper()
 	var steps []string

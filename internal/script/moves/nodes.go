@@ -118,7 +118,8 @@ func hasCurrentTerm(status histories.Status) bool { return status.Term > 0 && !s
 
 // TimeOutWithPreVote lets an isolated follower time out, and ends a script if that raises its term.
 func (s *Nodes) TimeOutWithPreVote(node string) {
-	// silence is how long the node hears nothing, in elections.
+	// silence is how long the node hears nothing, in elections. It must outlast a randomized election timeout, or a
+	// node without PreVote could keep its term too.
 	const silence = 2
 	term := s.Term(node)
 	s.core.Expect(term > 0, "%s reported no term while it was isolated", node)
@@ -127,10 +128,13 @@ func (s *Nodes) TimeOutWithPreVote(node string) {
 	s.core.tell("%s hears nothing for the time of %d elections, and stays in term %d", node, silence, term)
 }
 
-// AwaitRecordedTerm waits for up to one election until the history has the current term of a node, so that the checkers
-// can compare it with other terms. It returns that term, or 0 if the node reports none.
+// AwaitRecordedTerm waits until the history has the current term of a node, so that the checkers can compare it with
+// other terms. It returns that term, even if the wait has timed out, or 0 if the node reports none.
 func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
-	s.core.Watch(1, func() bool {
+	// The history gets the term only with the next status that the run records. recordLimit, in elections, leaves time
+	// for that, and keeps the script from waiting forever for a node whose term goes on rising.
+	const recordLimit = 1
+	s.core.Watch(recordLimit, func() bool {
 		term = s.statusOf(node).Term
 		return term == 0 || s.core.cluster.Recorded(node).Term == term
 	})
@@ -140,6 +144,8 @@ func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
 // AwaitDurableTerm waits until the node has been in its current term for so long that the checkers expect the term to
 // survive a crash.
 func (s *Nodes) AwaitDurableTerm(node string) {
+	// timeToStore must exceed termStored in checkers/internal/traces, which is one second. The checkers excuse the loss
+	// of a term that a node has reported for less than that.
 	const timeToStore = 1200 * time.Millisecond
 	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {
 		clock.Sleep(s.core.ctx, s.core.cluster.Clock, timeToStore)
@@ -166,7 +172,8 @@ func (s *Nodes) SawUp(node string, want follow.Answer, format string) Observatio
 	return Saw(answer == want, format, node)
 }
 
-// StillLeads observes that a node which has lost its quorum says that it leads.
+// StillLeads observes that a node which has lost its quorum says that it leads. The caller must have sent it a read
+// before, because the text of the observation says so.
 func (s *Nodes) StillLeads(node string) Observation {
 	if !s.hasRoles {
 		advice := cmp.Or(s.core.cluster.StatusAdvice, "`status` with a `term`")

@@ -14,7 +14,7 @@ func TestANodeWhoseTermRisesWhileItIsAloneHasNoPreVote(t *testing.T) {
 	for name, c := range map[string]struct {
 		// rise is how much the term grows from one status to the next.
 		rise        uint64
-		wantOutcome string
+		wantOutcome string // wantOutcome is empty if the attempt is to continue.
 	}{
 		"the term stays": {rise: 0, wantOutcome: ""},
 		"the term rises": {rise: 1, wantOutcome: evidence.ScriptUnfit},
@@ -38,7 +38,7 @@ func TestANodeWhoseTermRisesWhileItIsAloneHasNoPreVote(t *testing.T) {
 func TestTheNeedForTermsWaitsForTheFirstStatus(t *testing.T) {
 	for name, c := range map[string]struct {
 		term        uint64
-		wantOutcome string
+		wantOutcome string // wantOutcome is empty if the attempt is to continue.
 	}{
 		"the late status has a term":  {term: 1, wantOutcome: ""},
 		"the late status has no term": {term: 0, wantOutcome: evidence.ScriptUnfit},
@@ -66,10 +66,10 @@ func TestANodeThatCannotBeAskedIsNeitherUpNorDown(t *testing.T) {
 		isUp, canAsk     bool
 		wantUp, wantDown bool
 	}{
-		"up and asked":       {isUp: true, canAsk: true, wantUp: true},
-		"down and asked":     {canAsk: true, wantDown: true},
-		"up and not asked":   {isUp: true},
-		"down and not asked": {},
+		"up and asked":       {isUp: true, canAsk: true, wantUp: true, wantDown: false},
+		"down and asked":     {isUp: false, canAsk: true, wantUp: false, wantDown: true},
+		"up and not asked":   {isUp: true, canAsk: false, wantUp: false, wantDown: false},
+		"down and not asked": {isUp: false, canAsk: false, wantUp: false, wantDown: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status := func(context.Context, string) histories.Status { return histories.Status{Up: c.isUp} }

@@ -8,7 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// Observation is what a script has found out about a part of its situation, at the time at which it has looked.
+// Observation is what a script has found out about a part of its situation, at the time at which it has looked. The
+// zero value says nothing: it is neither seen nor refuted, and [All] ignores it.
 type Observation struct {
 	sight sight
 	text  string // text is the evidence, or else says what is missing.

@@ -42,18 +42,25 @@ func (s *Members) Propose(p *Proposals, node string) {
 		p.remove(ctx, node)
 		return nil
 	})
-	s.core.Wait(proposalTime / 2) // Wait for the request to arrive.
+	// Give the request time to arrive, but return while it may still be open, so that the next move can overlap it.
+	s.core.Wait(proposalTime / 2)
 }
 
 // CompleteProposals connects all nodes, and lets the nemesis make the proposed removals, so that the members are known
 // again whether or not a proposal has taken effect. A script should defer it, because it must run even if the attempt
 // has missed its situation.
 func (s *Members) CompleteProposals(p *Proposals) {
-	// patience is how long each removal is requested, in elections.
-	const patience = 20
+	const (
+		// patience is how long each removal is requested, in elections. It must cover the election that may follow the
+		// reconnection, and the removals before this one.
+		patience = 20
+		// minVoters is how many voters a removal must leave. By default the nemesis keeps three, and would refuse to
+		// complete a proposal that leaves two.
+		minVoters = 2
+	)
 	s.core.evenIfMissed(func() {
 		removals := lists.Map(p.nodes, func(node string) *Fault {
-			return s.Request(RemoveRunning.With("voters", 2), node, patience)
+			return s.Request(RemoveRunning.With("voters", minVoters), node, patience)
 		})
 		s.links.Connect(s.core.cluster.Nodes...)
 		for _, removal := range removals {

@@ -34,7 +34,8 @@ type registerState struct {
 	isOffered bool     // isOffered is true if that key has got a write since the last [Registers.Change].
 }
 
-// singleUseRegisters is how many of the registers are changed only once.
+// singleUseRegisters is how many of the registers are changed only once. Each move that makes changes uses up at most
+// two, and each [Registers.OfferUpdates] at most one. When none is left, the attempt goes on without those changes.
 const singleUseRegisters = 10
 
 // change is an update with its key.
@@ -98,6 +99,14 @@ func (s *Registers) Change(leader string, count int) Writes {
 // It goes no faster than node stores the changes, so that a slow node needs no snapshot from the leader. It sends them
 // in steps of different sizes, as [Registers.stepSize] describes.
 func (s *Registers) ChangeUntil(leader, node string, count int, observe func() Observation) (o Observation) {
+	const (
+		// pollsPerDelay is how often observe is called within a link delay while answers are outstanding. With fewer
+		// polls, a state that lasts only until the next message could pass unseen.
+		pollsPerDelay = 4
+		// answerDelays is how long the node is observed after it has stored a step, in link delays. It is below one, so
+		// that the observation ends at about the time when the node's delayed answer reaches the leader.
+		answerDelays = 0.75
+	)
 	s.core.tell("%s gets changes", leader)
 	var sent Writes
 	for made := 0; made < count && s.core.isActive() && !o.IsSeen(); {
@@ -108,7 +117,7 @@ func (s *Registers) ChangeUntil(leader, node string, count int, observe func() O
 
 		// Wait for the answers and for the node, but keep observing meanwhile.
 		s.core.watchFor(s.core.requestTimeout(), func() bool {
-			hasEnded := s.core.await(s.core.linkDelay()/4, func() bool { return haveEnded(requests) })
+			hasEnded := s.core.await(s.core.linkDelay()/pollsPerDelay, func() bool { return haveEnded(requests) })
 			o = observe()
 			if o.IsSeen() {
 				return true
@@ -122,8 +131,8 @@ func (s *Registers) ChangeUntil(leader, node string, count int, observe func() O
 			break
 		}
 		if waitsForNode && !o.IsSeen() {
-			// The node's answer is still on its way, so look for a little less than one link delay.
-			o = s.core.AwaitSeen(s.core.Delays(0.75), observe)
+			// The node's answer is still on its way, so keep observing before the next step.
+			o = s.core.AwaitSeen(s.core.Delays(answerDelays), observe)
 		}
 	}
 	s.clients.keepLast(sent.keys())
@@ -145,7 +154,8 @@ func (s *Registers) stepSize(made int) int {
 }
 
 // lacksLastKey reports whether the files of a node are known to lack the last of the writes. There may be no write, for
-// example because the script has used up the keys that are tracked in the files. It then looks for the zero key.
+// example because the script has used up the keys that are tracked in the files. The result is then false, because
+// nothing is known about the zero key.
 func (s *Registers) lacksLastKey(node string, w Writes) bool {
 	var last follow.Key
 	if w.Count() > 0 {
@@ -217,7 +227,8 @@ const (
 	swapAt      = 2 // swapAt is the position of the swap that is to succeed.
 )
 
-// These are the positions of the only overwrite and the only delete among all changes of a move.
+// These are the positions of the only overwrite and the only delete among all changes of a move. They must not
+// fall on the position of a swap in its period, because [Registers.nthChange] gives the swaps precedence.
 const overwriteAt, deleteAt = 3, 7
 
 // nthChange returns change number n of a move, counting from 0, and updates the expected state of the registers. A
@@ -252,7 +263,8 @@ func (s *Registers) changeOnce(f string, value histories.Value) change {
 	return change{key: key, op: workloads.Op{F: f, Key: keyName(key), Value: value}}
 }
 
-// swapStep is the difference between two values of the swapped register. It keeps them apart from all other numbers.
+// swapStep is the difference between two successive values of the swapped register. It is large, so that they stand out
+// from the small numbers of the other registers, and an early swap writes the value halfway between two of them.
 const swapStep = 1000
 
 // earlySwap returns a swap that expects the value which only the following swap will write. A correct node therefore

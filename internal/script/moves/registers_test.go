@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/marks"
@@ -17,20 +18,31 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
+// These are the registers of changesWith. Each begins with its own number as the value.
+const (
+	swappedRegister     = 1
+	overwrittenRegister = 2
+	deletedRegister     = 3
+)
+
 // changesWith returns the state after [Registers.Prepare], and the changes of one move, of a system with some updates.
-// Key 1 gets the swaps, key 2 is overwritten, and key 3 is deleted. Each begins with its own number as the value.
 func changesWith(updates ...string) (state map[int64]int64, changes []change) {
+	const periods = 10 // These include the overwrite and the delete, and many pairs of swaps after them.
 	s := New(Cluster{Updates: updates})
-	s.Registers.lastNumber = 3
-	s.Registers.attempt = registerState{unchanged: []int64{2, 3}}
+	s.Registers.lastNumber = deletedRegister
+	s.Registers.attempt = registerState{unchanged: []int64{overwrittenRegister, deletedRegister}}
 	if slices.Contains(updates, register.CAS) {
-		s.Registers.attempt.swapped = 1
-		s.Registers.attempt.value = 1
+		s.Registers.attempt.swapped = swappedRegister
+		s.Registers.attempt.value = swappedRegister
 	}
-	for n := range 40 {
+	for n := range periods * swapPeriod {
 		changes = append(changes, s.Registers.nthChange(n))
 	}
-	return map[int64]int64{1: 1, 2: 2, 3: 3}, changes
+	state = make(map[int64]int64)
+	for _, key := range []int64{swappedRegister, overwrittenRegister, deletedRegister} {
+		state[key] = key
+	}
+	return state, changes
 }
 
 // applied returns a state after some changes.
@@ -44,7 +56,7 @@ func applied(before map[int64]int64, changes []change) map[int64]int64 {
 			state[c.key], _ = c.op.Value.Int()
 		case c.op.F == register.Delete:
 			delete(state, c.key)
-		case state[c.key] == pair[0]:
+		case c.op.F == register.CAS && state[c.key] == pair[0]:
 			state[c.key] = pair[1]
 		}
 	}
@@ -59,7 +71,7 @@ func TestChangesHaveEveryUpdateOfTheSystemAndNoOther(t *testing.T) {
 			if !slices.Equal(used, updates) {
 				t.Errorf("a system with %q gets %q, want all of its updates and no other", updates, used)
 			}
-			if applied(before, changes)[2] == before[2] {
+			if applied(before, changes)[overwrittenRegister] == before[overwrittenRegister] {
 				t.Errorf("with %q no register is overwritten, want one", updates)
 			}
 		})
@@ -75,7 +87,7 @@ func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
 		t.Run(update, func(t *testing.T) {
 			before, changes := changesWith(register.Write, update)
 			correct := applied(before, changes)
-			for index := range len(changes) - 2*repeated {
+			for index := 0; index+repeated <= len(changes); index++ {
 				end := index + repeated
 				restored := applied(applied(before, changes[:end]), changes[index:])
 				if differs := !maps.Equal(restored, correct); differs != wantDifference {
@@ -87,26 +99,26 @@ func TestEntriesThatAreAppliedTwiceLeaveAnotherState(t *testing.T) {
 	}
 }
 
-// answering is a client whose operations succeed at once.
-type answering struct{}
+// succeedingClient is a client whose operations succeed at once.
+type succeedingClient struct{}
 
-func (answering) Ready(context.Context, string) error { return nil }
-func (answering) Close() error                        { return nil }
+func (succeedingClient) Ready(context.Context, string) error { return nil }
+func (succeedingClient) Close() error                        { return nil }
 
-func (answering) Perform(_ context.Context, op workloads.Op) clientloop.Answer {
+func (succeedingClient) Perform(_ context.Context, op workloads.Op) clientloop.Answer {
 	return clientloop.Answer{Node: op.Node}
 }
 
 func TestChangesGoOnWhenTheKeysThatAreFollowedAreUsedUp(t *testing.T) {
 	withPlayer(t, Cluster{Marks: marks.In(register.Usual, systems.Queues{})}, func(s *Player) {
 		loop := &clientloop.Loop{
-			Clock: s.cluster.Clock, Open: func(string, bool) clientloop.Client { return answering{} },
+			Clock: s.cluster.Clock, Open: func(string, bool) clientloop.Client { return succeedingClient{} },
 			Record: func(e histories.Event) histories.Event { return e },
 		}
 		s.cluster.Callers = loop.NewCallers()
 		s.work = clock.NewGroup(s.ctx, s.cluster.Clock)
 		defer s.work.Stop()
-		const usedUp = 10_000 // No key after this many is tracked in the files.
+		const usedUp = int64(keyscan.LastKey - keyscan.FirstKey + 1) // No further key is tracked in the files.
 		const changes = 2
 		s.Clients.usedKeys = usedUp
 		s.Registers.ChangeUntil("n1", "n2", changes, func() Observation { return Observation{} })

@@ -25,7 +25,8 @@ const read, write = "read", "write"
 const (
 	// batchSize is how many requests a move sends together to a system that answers concurrent requests.
 	batchSize = 4
-	// openTime is the timeout of a request that is left open, in elections.
+	// openTime is the timeout of a request that is left open, in elections. It must outlast the moves that the script
+	// makes meanwhile, or the client would give up before the situation has occurred.
 	openTime = 10
 )
 
@@ -69,6 +70,7 @@ func cancelAll(requests []*request) {
 	}
 }
 
+// keyName returns the name of a key in the story and in the operations on registers.
 func keyName(key int64) string { return fmt.Sprint("k", key) }
 
 // describeKeys names a range of keys, which must not be empty, by its first and last key.
@@ -188,15 +190,18 @@ func (s *Clients) sendAll(f, node string, keys []int64) []*request {
 	return requests
 }
 
-// insist is [Clients.repeat] for a quorum that must serve. It continues for a while after the quorum should have
-// served, so that the checkers have the evidence if it does not. In that case it returns nil, and ends the script.
+// insist is [Clients.repeat] for a quorum that must serve, and returns the first request that succeeds. If none does,
+// it records the stall, ends the script, and returns nil.
 func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *request {
 	s.expectCandidate(nodes...)
 	if first := s.tryUnderDelays(f, nodes, nextKey); first != nil {
 		return first
 	}
 	began := s.core.now()
-	overtime := 3 * max(s.core.cluster.OpTimeout, s.core.cluster.Election)
+	// The requests go on for several timeouts after the quorum should have served. With fewer, the checkers might find
+	// no request that began and failed after that time, which is their evidence of the stall.
+	const overtimeInTimeouts = 3
+	overtime := overtimeInTimeouts * s.maxRepeatTimeout()
 	first := s.repeat(f, nodes, nextKey, s.core.cluster.Patience+overtime)
 	if first == nil && s.core.isActive() {
 		s.attempt.silence = s.core.now() - began
@@ -230,14 +235,16 @@ func (s *Clients) tryUnderDelays(f string, nodes []string, nextKey func() int64)
 func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit time.Duration) *request {
 	nodes = s.nodes.membersOf(nodes...)
 	began := s.core.now()
-	maxTimeout := max(s.core.cluster.OpTimeout, s.core.cluster.Election)
+	maxTimeout := s.maxRepeatTimeout()
 	var requests []*request
 	defer func() { cancelAll(requests) }()
 	lastAt := make(map[string]*request)
 	leader := ""
 	for waited := time.Duration(0); s.core.isActive() && waited <= limit; waited = s.core.now() - began {
-		// The timeouts and the pauses stay the same for two elections, and then grow with the time that has passed.
-		pace := max(s.core.cluster.Election, waited/2)
+		// The timeouts and the pauses stay the same for steadyElections, within which a quorum usually has a leader.
+		// They then grow with the time that has passed, so that a long stall does not flood the history with requests.
+		const steadyElections = 2
+		pace := max(s.core.cluster.Election, waited/steadyElections)
 		timeout := min(pace, maxTimeout)
 		formerLeader := leader
 		leader = s.nodes.leaderAmong(nodes)
@@ -255,6 +262,11 @@ func (s *Clients) repeat(f string, nodes []string, nextKey func() int64, limit t
 	return nil
 }
 
+// maxRepeatTimeout returns the longest timeout that [Clients.repeat] gives a request.
+func (s *Clients) maxRepeatTimeout() time.Duration {
+	return max(s.core.cluster.OpTimeout, s.core.cluster.Election)
+}
+
 // pollsPerPace is how often [Clients.repeat] looks for a leader and for due requests within an election. It looks less
 // often as it slows down.
 const pollsPerPace = 12
@@ -270,8 +282,10 @@ func (s *Clients) needsAnotherRequest(last *request, hasJustWon bool, timeout ti
 			// A client program that is still starting would only be slowed down by another one.
 			return false
 		}
-		// The last request may have been forwarded to a leader that is gone, so do not await its timeout.
-		isOverdue := s.core.now()-last.sentAt > timeout/3
+		// The last request may have been forwarded to a leader that is gone, so do not await its timeout. More requests
+		// per timeout would find a new leader sooner, but leave more operations without a result for the checkers.
+		const requestsPerTimeout = 3
+		isOverdue := s.core.now()-last.sentAt > timeout/requestsPerTimeout
 		return hasJustWon || isOverdue || !last.isOpen()
 	})
 }

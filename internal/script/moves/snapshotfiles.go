@@ -1,21 +1,19 @@
 package moves
 
 import (
-	"slices"
-
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
-// SnapshotFile is the stage that a snapshot has reached on the disk of a node. The format of the files is unknown, so a
-// snapshot is recognized as a new file that has keys which the node had stored before.
+// SnapshotFile is the state of the file of a snapshot, which passes through several stages on the disk of a node. The
+// format of the files is unknown, so a snapshot is recognized as a new file with keys that the node had stored before.
 type SnapshotFile int
 
 // A snapshot passes through these stages in this order.
 const (
-	noFile       SnapshotFile = iota
-	FileWritten               // FileWritten means that the file is not yet synced.
-	FileSynced                // FileSynced means that it is synced, but no other file has lost keys yet.
-	FileReplaces              // FileReplaces means that another file has lost keys, as a compacted log does.
+	noFile       SnapshotFile = iota // noFile means that no such file has appeared.
+	FileWritten                      // FileWritten means that the file is not yet synced.
+	FileSynced                       // FileSynced means that it is synced, but no other file has lost keys yet.
+	FileReplaces                     // FileReplaces means that another file has lost keys, as a compacted log does.
 )
 
 // fileTexts describes each stage, with a formatting verb for the node.
@@ -28,12 +26,12 @@ var fileTexts = map[SnapshotFile]string{
 // Stores returns a function that observes whether the latest snapshot that the node has stored since this call is at
 // the given stage. The node may have taken the snapshot itself or received it.
 func (s *Snapshots) Stores(node string, stage SnapshotFile) func() Observation {
-	return s.watchFiles(node, stage, false)
+	return s.watchFiles(node, stage, false /* onlyOwn */)
 }
 
 // StoresOwn is like [Snapshots.Stores], but only for a snapshot that the node has taken itself.
 func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observation {
-	return s.watchFiles(node, stage, true)
+	return s.watchFiles(node, stage, true /* onlyOwn */)
 }
 
 // watchFiles implements [Snapshots.Stores]. If onlyOwn is true, it ignores a snapshot that came from the leader.
@@ -52,7 +50,7 @@ func (s *Snapshots) watchFiles(node string, stage SnapshotFile, onlyOwn bool) fu
 		last := copies[len(copies)-1]
 		// A file that brings keys which the node did not have before must have come from the leader. The file
 		// before the last one counts too, in case the last one is only a copy of it.
-		isFromLeader := slices.ContainsFunc(copies[max(len(copies)-2, 0):], hasFreshKeys)
+		isFromLeader := hasFreshKeys(last) || len(copies) > 1 && hasFreshKeys(copies[len(copies)-2])
 		if onlyOwn && isFromLeader {
 			return Saw(false, fileTexts[stage], node)
 		}
@@ -71,6 +69,8 @@ func stageOf(c follow.Copy, changes []follow.Change) SnapshotFile {
 		case change.By < c.By:
 			// The change happened before the file appeared.
 		case change.Kind == follow.Gone && change.File != c.File && change.After >= c.After:
+			// The time of a change is known only as an interval. A loss whose interval begins before that of the file
+			// does not count, because it may have happened before the file appeared.
 			return FileReplaces
 		case change.Kind == follow.Synced && change.File == c.File:
 			stage = FileSynced
