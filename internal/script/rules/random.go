@@ -11,7 +11,8 @@ var Random = []Rule{
 }
 
 // Walk is a script that only the simulation of reference nodes can play. That simulation sees the logs and the members
-// of its nodes, so it can change them at random and still knows which quorums must serve.
+// of its nodes, so it can change them at random and still knows which quorums must serve. The simulation makes
+// those moves itself after the script, which therefore only checks where it runs.
 var Walk = Rule{
 	Name:      "random-walk",
 	Statement: "Any nodes that can elect a leader serve",
@@ -21,7 +22,7 @@ var Walk = Rule{
 }
 
 // A random script has randomRounds rounds, because starting a cluster costs more than a round. Each round has
-// randomTurns turns, each with another quorum.
+// randomTurns turns, each of which chooses its quorum anew.
 const randomRounds, randomTurns = 4, 8
 
 // randomRule returns a random script that may use the given kinds of crash.
@@ -44,11 +45,14 @@ func randomRule(name string, crashes ...moves.Kind) Rule {
 
 // randomTurn isolates one of the three nodes of the script, most often the leader, and returns the leader of the other
 // two. It may crash one of those two with a fault from crashes.
+//
+// The odds only have to make each combination of moves common. A saved test finds its bug again only if they and the
+// order of the draws stay the same.
 func randomTurn(s *moves.Player, leader string, crashes []moves.Kind) string {
 	oneIn := func(n int) bool { return s.Random.IntN(n) == 0 }
 	eitherOf := func(pair []string) string { return pair[s.Random.IntN(2)] }
 
-	// Isolate one node, and leave it a few writes that it cannot commit.
+	// Isolate one node, and offer it up to a few pairs of writes, which it cannot commit.
 	absent := leader
 	if oneIn(3) {
 		absent = eitherOf(s.Nodes.Others(leader))

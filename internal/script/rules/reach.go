@@ -12,7 +12,7 @@ import (
 
 // Reach says how far a script has come. A script makes several attempts to reach the situation of each of its rounds.
 type Reach struct {
-	// Story has the moves of the first attempt that has reached its end.
+	// Story has the moves of the first attempt that has reached its end, with a snapshot if the rule needs one.
 	Story []evidence.Move
 	// Why says why the situation did not occur. It is empty if the situation may have occurred.
 	Why string
@@ -33,10 +33,13 @@ type Reach struct {
 	Serial string
 }
 
+// whyRunEnded is the reason for a script or a round of which no attempt has ended.
+const whyRunEnded = "the run ended first"
+
 // ReachIn returns how far the rule's script has come in a run.
 func (r Rule) ReachIn(history []histories.Event) Reach {
 	attempts := evidence.Attempts(history)
-	reach := r.reachOf(attempts)
+	reach := r.firstReached(attempts)
 	for _, attempt := range attempts {
 		for _, move := range attempt.With(evidence.ScriptSerial) {
 			reach.Serial = move.Text
@@ -71,6 +74,7 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 
 // forbiddenIn returns the best evidence that a run has of behaviour that the rule forbids, or nil.
 func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event) *evidence.Move {
+	// The kinds of evidence are tried from the most certain to the least.
 	for _, key := range []string{evidence.ScriptViolated, evidence.ScriptForbidden} {
 		if move, found := evidence.FirstMove(attempts, key); found {
 			return &move
@@ -79,9 +83,9 @@ func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event
 	return r.unjudgedRivals(history)
 }
 
-// reachOf returns the story of the first attempt that has reached the situation, or else why none has.
-func (r Rule) reachOf(attempts []evidence.Attempt) Reach {
-	reach := Reach{Why: "the run ended first"}
+// firstReached returns the story of the first attempt that has reached the situation, or else why none has.
+func (r Rule) firstReached(attempts []evidence.Attempt) Reach {
+	reach := Reach{Why: whyRunEnded}
 	for _, attempt := range attempts {
 		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
 		switch {
@@ -121,7 +125,7 @@ func evidenceOf(attempts []evidence.Attempt) (found []string, missing string) {
 			unobserved = "the history has no observations of the situation"
 		}
 	}
-	return nil, cmp.Or(unobserved, "one of its situations did not occur: "+cmp.Or(missed, "the run ended first"))
+	return nil, cmp.Or(unobserved, "one of its situations did not occur: "+cmp.Or(missed, whyRunEnded))
 }
 
 // ReachAt returns how far the rule's script had come at the time of a failure. If Why is not empty, the situation of
@@ -134,12 +138,14 @@ func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapsh
 		checked := attempt.With(evidence.ScriptConfirmed, evidence.ScriptUnobserved)
 		contrary := attempt.With(evidence.ScriptRefuted, evidence.ScriptNoSnapshot)
 		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
+		// The first four cases rule the attempt out, so they must precede those that accept it as a possible cause.
 		switch {
 		case attempt.Began > at:
 			// The attempt began after the failure, so it cannot have caused it.
 		case len(contrary) > 0:
 			reach.Why = contrary[0].Text
 		case len(checked) == 0 || checked[0].At > at:
+			// The attempt had not come to its situation at the time of the failure.
 			reach.Why = cmp.Or(attempt.Why, reach.Why)
 		case lacksSnapshot && !mayHaveSnapshots:
 			reach.Why = "nothing shows a snapshot"

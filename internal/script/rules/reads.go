@@ -66,7 +66,8 @@ var reads = []Rule{
 }
 
 // staleAnswerWait is how long a script leaves a deposed leader isolated after a read, so that the leader has time to
-// give a stale answer before the cluster is healed. The unit is the time of an election.
+// give a stale answer before the cluster is healed. The unit is the time of an election. The value comes from
+// experience: a shorter wait can miss a slow answer, and a longer one slows down every attempt.
 const staleAnswerWait = 0.25
 
 // deposedLeaderRead tests that a deposed leader serves no read. A leader that checks its quorum steps down soon, so the
@@ -84,13 +85,23 @@ func deposedLeaderRead(s *moves.Player) {
 // pausedLeaderRead tests that late heartbeats confirm no read after a pause. When A resumes, it finds a read, and then
 // the answers that its followers gave while it still led.
 func pausedLeaderRead(s *moves.Player) {
+	// These times are in elections, and come from experience.
+	const (
+		// followersAnswerWait lets the followers answer A. If it is much longer, A steps down before it is paused.
+		followersAnswerWait = 0.15
+		// readsAnswerWait lets A answer the reads after it has resumed. If it is shorter, a stale answer may be missed.
+		readsAnswerWait = 0.5
+		// laterTermLimit bounds the wait for A to report a later term. If it is shorter, more attempts miss.
+		laterTermLimit = 1
+	)
+
 	a, b, c := beginWithThree(s)
 	firstTerm := s.Nodes.Term(a)
 
 	// Let the links to A collect answers of its followers, and pause A before it notices that it hears nothing.
 	s.Links.Deafen(a)
 	s.Clients.Ask(a)
-	s.Wait(0.15) // Wait for the followers to answer.
+	s.Wait(followersAnswerWait)
 	led := s.Nodes.StillLeads(a)
 	pause := s.Faults.Inject(moves.Pause, a)
 
@@ -104,12 +115,12 @@ func pausedLeaderRead(s *moves.Player) {
 	s.Faults.End(pause)
 	s.Clients.Ask(a)
 	s.Links.Connect(a, follower)
-	s.Wait(0.5) // Wait for A to answer the reads.
+	s.Wait(readsAnswerWait)
 
 	// A later term at A shows that the link has delivered its messages. If the nodes report no terms, there is nothing
 	// to wait for, and WithTerms marks the observation as hidden.
 	reportsNoTerm := firstTerm == 0
-	heard := s.Watch(1, func() bool { return s.Nodes.Term(a) > firstTerm || reportsNoTerm })
+	heard := s.Watch(laterTermLimit, func() bool { return s.Nodes.Term(a) > firstTerm || reportsNoTerm })
 	s.Confirm(s.Nodes.WithTerms(moves.Saw(heard, "the former leader left its term when a link returned")))
 }
 
@@ -130,6 +141,14 @@ func newLeaderRead(s *moves.Player) {
 // followerRead tests that a follower that lags serves no old value. B is asked before it hears of the commit. C is
 // asked before and after its timeout, and while it catches up.
 func followerRead(s *moves.Player) {
+	// These times are in elections. If they are shorter, the reads may not cover all three states of C.
+	const (
+		// timeoutWait lets C's election timeout pass, with a margin because that timeout is random.
+		timeoutWait = 1.5
+		// catchUpAndAnswerWait lets C catch up and answer the last read.
+		catchUpAndAnswerWait = 1
+	)
+
 	a, b, c := beginWithThree(s)
 	s.Links.Delay()
 	last := leaveBehind(s, a, c)
@@ -137,11 +156,11 @@ func followerRead(s *moves.Player) {
 	s.Clients.Ask(b)
 	s.Confirm(s.Logs.Lacks(last, c))
 	s.Clients.Ask(c)
-	s.Wait(1.5) // Wait for C's election timeout to pass.
+	s.Wait(timeoutWait)
 	s.Clients.Ask(c)
 	s.Links.Connect(a, b, c)
 	s.Clients.Ask(c)
-	s.Wait(1) // Wait for C to catch up and answer.
+	s.Wait(catchUpAndAnswerWait)
 }
 
 // restartedNodeRead tests that a node reads only after it has replayed its log. The commit index need not be durable,

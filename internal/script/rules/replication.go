@@ -74,11 +74,15 @@ func followerCatchesUp(s *moves.Player) {
 
 // restartWhileIdle lets C return after the last write, so that only its answer to a heartbeat can tell A that it lags.
 func restartWhileIdle(s *moves.Player) {
+	const missed = 2 * shortTail
+	// giveUpWait lets A give up sending the missed writes, in elections. If it is too short, a retry brings them to C.
+	const giveUpWait = 1
+
 	a, _, c := beginWithThree(s)
 	down := s.Faults.Inject(moves.Kill, c)
-	s.Clients.Write(a, 2*shortTail)
-	s.Wait(1) // Wait for A to give up sending them.
-	s.Confirm(missedWhileDown(c, 2*shortTail))
+	s.Clients.Write(a, missed)
+	s.Wait(giveUpWait)
+	s.Confirm(missedWhileDown(c, missed))
 	s.Faults.End(down)
 	s.Confirm(s.Snapshots.NeedIdleCatchUp(c))
 }
@@ -93,7 +97,7 @@ func wipeWhileIdle(s *moves.Player) {
 // logIsRepaired tests that a follower's conflicting entries are replaced. Two terms pass, so the leader's first append
 // to A follows an index at which A has an entry of another term.
 func logIsRepaired(s *moves.Player) {
-	a, b, c, diverged := diverge(s, longTail, 1, s.Links.Connect)
+	a, b, c, diverged := diverge(s, longTail, anyPartOfTail, s.Links.Connect)
 	s.Confirm(diverged)
 	s.Clients.Write(b, shortTail)
 	s.Leaders.Inspect(a, c)
@@ -102,21 +106,27 @@ func logIsRepaired(s *moves.Player) {
 // overwrittenRequest tests that an overwritten request is not acknowledged. Other entries are committed at the indexes
 // for which A's clients still wait.
 func overwrittenRequest(s *moves.Player) {
+	// replacementWait lets A's tail be replaced, and lets A answer the waiting clients, in elections. If it is too short,
+	// a wrong acknowledgement may come only after the reads that would reveal it.
+	const replacementWait = 1
+
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(b, c)
 	tail := s.Clients.Tail(a, shortTail)
-	diverged := moves.All(s.Logs.Has(a, tail, 1), s.Logs.Lacks(tail, b, c))
+	diverged := moves.All(s.Logs.Has(a, tail, anyPartOfTail), s.Logs.Lacks(tail, b, c))
+
+	// Commit more writes than the tail has, so that each of its indexes gets another entry.
 	s.Clients.Write(s.Leaders.Serve(b, c), 2*shortTail)
 	s.Confirm(diverged, s.Clients.ClientsWait(tail))
 	s.Heal()
-	s.Wait(1) // Wait for A's tail to be replaced, and for its answers to the waiting clients.
+	s.Wait(replacementWait)
 	s.Clients.Read(s.Leaders.Serve(a, b, c))
 }
 
 // lateAppend tests that a late append changes nothing. The link from A to C keeps appends of A's first term, and
 // delivers them when C has newer entries.
 func lateAppend(s *moves.Player) {
-	a, b, c, diverged := diverge(s, shortTail, 1, s.Links.Connect)
+	a, b, c, diverged := diverge(s, shortTail, anyPartOfTail, s.Links.Connect)
 	s.Confirm(diverged, unseenArrival("the late append"))
 
 	// Repair A's log while its link to C stays cut.
@@ -134,6 +144,10 @@ func lateAppend(s *moves.Player) {
 // delay for systems with a single connection: a heartbeat that is sent before the answer to an append lacks the entries
 // of that append.
 func overtakenAppend(s *moves.Player) {
+	// lateArrivalWait is how long packets are still lost after A is paused, in elections. The value comes from
+	// experience. It lets the appends that are on their way arrive before the lost ones are let through.
+	const lateArrivalWait = 0.1
+
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, c)
 	losing := s.Faults.Inject(moves.LosePackets, c)
@@ -146,7 +160,7 @@ func overtakenAppend(s *moves.Player) {
 	// Pause A, so that it cannot repair what the late appends do to C, and let them arrive.
 	s.Faults.Inject(moves.Pause, a)
 	s.Confirm(unseenArrival("an overtaken append"))
-	s.Wait(0.1)
+	s.Wait(lateArrivalWait)
 	s.Faults.End(losing)
 	s.Faults.AwaitHealed(losing)
 

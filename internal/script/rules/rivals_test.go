@@ -16,35 +16,57 @@ func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 		confirmed bool
 	}{
 		{
-			"a rule against a forgotten vote",
-			"vote-survives-power-loss", "n2", histories.Status{Term: 2, Role: "leader"}, false,
+			name:      "a rule against a forgotten vote",
+			rule:      "vote-survives-power-loss",
+			reporter:  "n2",
+			status:    histories.Status{Term: 2, Role: "leader"},
+			confirmed: false,
 		},
 		{
-			"a rule against two leaders",
-			"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader"}, false,
+			name:      "a rule against two leaders",
+			rule:      "one-vote-per-term",
+			reporter:  "n2",
+			status:    histories.Status{Term: 2, Role: "leader"},
+			confirmed: false,
 		},
 		{
-			"the same leader",
-			"one-vote-per-term", "n1", histories.Status{Term: 2, Role: "leader"}, true,
+			name:      "the same leader",
+			rule:      "one-vote-per-term",
+			reporter:  "n1",
+			status:    histories.Status{Term: 2, Role: "leader"},
+			confirmed: true,
 		},
 		{
-			"another term",
-			"one-vote-per-term", "n2", histories.Status{Term: 3, Role: "leader"}, true,
+			name:      "another term",
+			rule:      "one-vote-per-term",
+			reporter:  "n2",
+			status:    histories.Status{Term: 3, Role: "leader"},
+			confirmed: true,
 		},
 		{
-			"a follower",
-			"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "follower"}, true,
+			name:      "a follower",
+			rule:      "one-vote-per-term",
+			reporter:  "n2",
+			status:    histories.Status{Term: 2, Role: "follower"},
+			confirmed: true,
 		},
 		{
-			"the term of the last applied entry",
-			"one-vote-per-term", "n2", histories.Status{Term: 2, Role: "leader", AppliedTerm: true}, true,
+			name:      "the term of the last applied entry",
+			rule:      "one-vote-per-term",
+			reporter:  "n2",
+			status:    histories.Status{Term: 2, Role: "leader", AppliedTerm: true},
+			confirmed: true,
 		},
 		{
-			"a rule that is not about votes",
-			"lost-append", "n2", histories.Status{Term: 2, Role: "leader"}, true,
+			name:      "a rule that is not about votes",
+			rule:      "lost-append",
+			reporter:  "n2",
+			status:    histories.Status{Term: 2, Role: "leader"},
+			confirmed: true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			// Both statuses are loose, because those are the ones that no checker judges.
 			c.status.Loose = true
 			history := append(storyOf("0 confirmed reached"),
 				histories.Event{Node: "n1", Status: &histories.Status{Term: 2, Role: "leader", Loose: true}},
@@ -53,7 +75,7 @@ func TestTwoLeadersThatNoCheckerHasJudgedConfirmNoRuleOfVotes(t *testing.T) {
 			rule := ruleNamed(t, c.rule)
 			reach := rule.ReachIn(history)
 			if got := len(reach.Evidence) > 0; got != c.confirmed {
-				t.Errorf("with the status %+v the rule is confirmed: %t, want %t", c.status, got, c.confirmed)
+				t.Errorf("with the status %+v the evidence is %q, want some: %t", c.status, reach.Evidence, c.confirmed)
 			}
 			namesRivals := strings.Contains(reach.Why, "n1 and n2 both claimed to lead term 2")
 			wantRivals := !c.confirmed

@@ -23,8 +23,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Rule is a rule of Raft with its script. Saved runs have its name, so that must not change.
+// Rule is a rule of Raft with its script.
 type Rule struct {
+	// Name identifies the script. It must not change, because saved runs refer to it.
 	Name string
 	// Topic names the group of [All] to which the rule belongs. It is empty for all other scripts.
 	Topic string
@@ -32,7 +33,8 @@ type Rule struct {
 	Section string
 	// Statement says what the rule demands, as a sentence without its full stop.
 	Statement string
-	// Situation says in the same form what the script passes to [moves.Player.Confirm].
+	// Situation describes the state into which the script leads the cluster, also as a sentence without its full stop.
+	// The script observes that state with [moves.Player.Confirm].
 	Situation string
 	// Script plays one attempt of one round.
 	Script func(*moves.Player)
@@ -49,11 +51,12 @@ type Rule struct {
 	Reads bool
 	// Snapshots is true if the situation needs a node that has received a snapshot.
 	Snapshots bool
-	// Timed is true if a cut must come between two messages.
+	// Timed is true if a cut must come between two messages. A search then shortens the elections less.
 	Timed bool
 	// Early is true if the script waits only for events, so it needs no measured election.
 	Early bool
-	// Batches is true if the situation is likelier when a message has few entries.
+	// Batches is true if the situation is likelier when a message has few entries. A search then lowers the size
+	// of batches.
 	Batches bool
 
 	// Cell is the cell whose script this is, or nil for a rule of Raft.
@@ -79,7 +82,7 @@ var All = slices.Concat(
 	withTopic("transfers", transfers),
 )
 
-// withTopic returns copies of the rules that have the given topic.
+// withTopic returns copies of the rules, with Topic set to topic.
 func withTopic(topic string, rules []Rule) []Rule {
 	return lists.Map(rules, func(r Rule) Rule {
 		r.Topic = topic
@@ -119,8 +122,11 @@ func (r Rule) Describe(c *moves.Cluster) {
 	c.SingleTries = r.isTriedOnce
 }
 
+// defaultScriptSize is the size of the smallest cluster that serves without one of its nodes.
+const defaultScriptSize = 3
+
 // Size returns the number of nodes for which the script is written.
-func (r Rule) Size() int { return cmp.Or(r.Nodes, 3) }
+func (r Rule) Size() int { return cmp.Or(r.Nodes, defaultScriptSize) }
 
 // roundCount returns the number of rounds of the script.
 func (r Rule) roundCount() int { return max(r.Rounds, 1) }
@@ -168,6 +174,9 @@ const (
 	// backlog is more than a system with a low snapshot threshold keeps.
 	backlog = 160
 )
+
+// anyPartOfTail is the least number of stored writes for a script that needs a tail, but none of a certain length.
+const anyPartOfTail = 1
 
 // These are waits that many scripts share, as multiples of the time of an election.
 const (

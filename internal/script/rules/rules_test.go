@@ -18,8 +18,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// storyOf returns the history of a script. A word is the key of an event, and a number begins an attempt of that round.
-// Each event takes a second, and its text is its key.
+// storyOf returns a history that has the story of a script. A word is the key of an event, such as
+// [evidence.ScriptReached], and a number begins an attempt of that round. So "0 missed 0 reached" has two attempts of
+// the first round. The events are a second apart, beginning at zero, and the text of each is its word.
 func storyOf(story string) (history []histories.Event) {
 	for i, key := range strings.Fields(story) {
 		e := histories.Event{
@@ -147,7 +148,8 @@ func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
 	} {
 		t.Run(c.rule+": "+c.story, func(t *testing.T) {
 			rule := ruleNamed(t, c.rule)
-			if why := rule.ReachAt(storyOf(c.story), c.at, false).Why; (why == "") != c.blamed {
+			const mayHaveSnapshots = false
+			if why := rule.ReachAt(storyOf(c.story), c.at, mayHaveSnapshots).Why; (why == "") != c.blamed {
 				t.Errorf("at %s the objection is %q, want the rule blamed: %t", c.at, why, c.blamed)
 			}
 		})
@@ -171,13 +173,13 @@ func TestEveryRuleHasAMutant(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	var found []string
+	var withMutant []string
 	for _, mutant := range file.Mutants {
-		found = append(found, mutant.Rules...)
+		withMutant = append(withMutant, mutant.Rules...)
 	}
 	for _, r := range All {
-		if !slices.Contains(found, r.Name) {
-			t.Errorf("rule-mutants.yaml has no bug that %s finds", r.Name)
+		if !slices.Contains(withMutant, r.Name) {
+			t.Errorf("rule-mutants.yaml has no bug that %s finds, want at least one", r.Name)
 		}
 	}
 }

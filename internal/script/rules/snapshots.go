@@ -104,11 +104,12 @@ func snapshotIsComplete(s *moves.Player) {
 }
 
 // snapshotReplacesLog tests that a snapshot replaces a conflicting log. In the first round the snapshot covers
-// all of A's tail. In the later rounds A misses fewer writes, so its tail goes past the snapshot if the threshold is
-// low enough. The restart shows whether the conflicting entries are gone from the disk too.
+// all of A's tail. In the later rounds, which are alike, A misses only half as many writes as it was sent for its
+// tail, so the tail goes past the snapshot if the threshold is low enough. The restart shows whether the conflicting
+// entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Player) {
 	// leastTail is how much of its tail A must have stored, and missed is how many writes it misses.
-	leastTail, missed := 1, backlog
+	leastTail, missed := anyPartOfTail, backlog
 	if s.Round > 0 {
 		leastTail, missed = longTail, longTail
 	}
@@ -124,6 +125,10 @@ func snapshotReplacesLog(s *moves.Player) {
 // while, and then needs C for its quorum. It is repeated, because chance decides whether a connection breaks in the
 // middle of the snapshot.
 func snapshotIsSentAgain(s *moves.Player) {
+	// brokenTransferWait is how long A tries to send the snapshot over breaking connections, in elections. The value
+	// comes from experience. If it is shorter, a leader that backs off may not have begun a transfer.
+	const brokenTransferWait = 3
+
 	a, _, c := beginWithThree(s)
 	breaking := s.Faults.Inject(moves.BreakConnections, c)
 	down := s.Faults.Inject(moves.Kill, c)
@@ -132,7 +137,7 @@ func snapshotIsSentAgain(s *moves.Player) {
 
 	// Restart C, and let A try to send the snapshot over the breaking connections for a while.
 	restartAndAwait(s, down, c)
-	s.Wait(3)
+	s.Wait(brokenTransferWait)
 
 	// Repair the connections, and let A depend on C.
 	s.Faults.End(breaking)
@@ -147,7 +152,14 @@ func snapshotIsSentAgain(s *moves.Player) {
 // with replacing its snapshot for much of the time, and the broken connections let it begin a transfer again and again.
 // Only a snapshot has the answers to the reads of C.
 func snapshotUnderLoad(s *moves.Player) {
-	const maxReads, changesPerRead = 12, 8
+	// These values come from experience.
+	const (
+		// maxReads ends the load if C does not catch up under it. Fewer reads give fewer chances of a stale answer.
+		maxReads = 12
+		// changesPerRead keeps A taking snapshots. With fewer changes, a transfer meets a replacement less often.
+		changesPerRead = 8
+	)
+
 	a, _, c := beginWithThree(s)
 	breaking := s.Faults.Inject(moves.BreakConnections, c)
 	down := s.Faults.Inject(moves.Kill, c)
@@ -191,12 +203,15 @@ func snapshotIsDurable(s *moves.Player) {
 // its fsyncs begin to count, and each crash comes at a later one: usually those of the file, of its directory and of
 // the log. B leads afterwards, because A may have backed off for many seconds.
 func crashDuringSnapshot(s *moves.Player) {
+	// crashes allows one crash for each of the three fsyncs that are named above.
+	const crashes = 3
+
 	a, b, c := beginWithThree(s)
 	down := s.Faults.Inject(moves.Kill, c)
 	catchUp := s.Snapshots.BeginCatchUp(c, a, s.Clients.Write(a, backlog))
 
 	// Restart C without links, and cut its power at the first, second and third fsync after the links return.
-	for fsyncs := 1; fsyncs <= 3; fsyncs++ {
+	for fsyncs := 1; fsyncs <= crashes; fsyncs++ {
 		s.Links.ConnectAndReset(a, b)
 		s.Clients.Write(a, longTail)
 		restartAndAwait(s, down, c)
@@ -217,13 +232,17 @@ func crashDuringSnapshot(s *moves.Player) {
 // snapshotHasMembers tests that a snapshot brings the current members. C learns of two new voters only from a snapshot.
 // If it kept its members, B's vote would be a majority of three.
 func snapshotHasMembers(s *moves.Player) {
+	// demotionSpreadWait lets all nodes learn that only three of them vote, in elections. If it is too short, C still
+	// counts five voters when it goes down, and the members in the snapshot make no difference.
+	const demotionSpreadWait = 0.5
+
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
 
 	// Begin with three voters, and let all nodes learn of that.
 	s.Members.MakeLearners(d, e)
 	s.Clients.Write(a, 1)
-	s.Wait(0.5)
+	s.Wait(demotionSpreadWait)
 
 	// While C is down, give D and E their votes, and write so much that C needs a snapshot.
 	down := s.Faults.Inject(moves.Kill, c)

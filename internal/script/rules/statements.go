@@ -9,8 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// A script can meet any bug on its way, so a failure in its situation need not contradict the statement of its rule.
-
 // promisingElection names the rules that promise an election. Only a cluster without a leader violates them.
 var promisingElection = []string{"leader-is-replaced", "candidate-learns-term"}
 
@@ -36,10 +34,13 @@ func (r Rule) promisesProgress() bool {
 // isRuleOfRaft reports whether the rule is one of [All].
 func (r Rule) isRuleOfRaft() bool { return r.Topic != "" }
 
-// IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement.
+// IsViolatedBy reports whether a failure in the situation of the rule contradicts its statement. It need not, because a
+// script can meet any bug on its way.
 func (r Rule) IsViolatedBy(f Failure) bool {
 	isStall := slices.Contains(stallSymptoms, f.Symptom)
 	isUnconfirmedRead := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
+	// The order of the cases matters. Stalls and crashes are decided before the cases for reads, members and transfers,
+	// and those rules are decided before the mechanisms that apply to the remaining ones.
 	switch {
 	case !r.isRuleOfRaft():
 		// The statement of every other script is only that the cluster survives.
@@ -54,7 +55,9 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 		// A crash does not say which rule was broken. It only contradicts the promise that a node goes on or comes back.
 		return r.promisesProgress() || r.Topic == "persistence"
 	case r.Reads:
-		return isUnconfirmedRead || f.Mechanism == evidence.EarlyRead || isWrongRead(f.Symptom) && mayExplainRead(f.Mechanism)
+		isReadBug := isUnconfirmedRead || f.Mechanism == evidence.EarlyRead
+		mayBeReadBug := mayBeWrongRead(f.Symptom) && allowsReadBug(f.Mechanism)
+		return isReadBug || mayBeReadBug
 	case r.Topic == "membership" || r.Topic == "transfers":
 		// Even a stale read violates these rules, because a read must count the right members for its quorum, and a
 		// transfer must end the former leader's lease.
@@ -65,6 +68,7 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	case slices.Contains(lostState, f.Mechanism):
 		return r.Topic == "persistence" || r.Topic == "snapshots"
 	}
+	// The remaining rules keep the log safe, which a read without a confirmed leadership does not harm.
 	return !isUnconfirmedRead
 }
 
@@ -74,9 +78,9 @@ var lostState = []evidence.Mechanism{
 	evidence.Unsynced, evidence.UnsyncedSnapshot, evidence.LostAtRestart, evidence.ForgottenVote, evidence.ForgottenTerm,
 }
 
-// isWrongRead reports whether a kind of failure can be about the answer to a read, rather than about the log, the votes
-// or the files.
-func isWrongRead(symptom string) bool {
+// mayBeWrongRead reports whether a kind of failure can be about the answer to a read, rather than about the log, the
+// votes or the files.
+func mayBeWrongRead(symptom string) bool {
 	isOfSymptom := func(i invariants.Invariant) bool { return i.Kind() == symptom }
 	if slices.ContainsFunc(invariants.All(), isOfSymptom) {
 		return symptom == invariants.LinearizableReads.Kind()
@@ -90,5 +94,5 @@ var nonReadSymptoms = []string{
 	"diverged-state", "one-vote-a-term", "state-machine-safety", "state-machines", "fsyncs", "assertions",
 }
 
-// mayExplainRead reports whether a mechanism leaves it possible that a node has answered a read too early.
-func mayExplainRead(m evidence.Mechanism) bool { return m == "" || m == evidence.NotApplied }
+// allowsReadBug reports whether a mechanism leaves it possible that a node has answered a read too early.
+func allowsReadBug(m evidence.Mechanism) bool { return m == "" || m == evidence.NotApplied }

@@ -33,9 +33,10 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 		{"follower-read", "stale-read", "", true},
 		{"follower-read", "lost-write", evidence.Unsynced, false},
 		{"follower-read", "crash", "", false},
+		// Any failure violates a script that is no rule of Raft, such as a cell.
 		{Cells()[0].Name, "no-service", "", true},
 	} {
-		t.Run(c.rule+": "+c.symptom, func(t *testing.T) {
+		t.Run(c.rule+": "+c.symptom+": "+string(c.mechanism), func(t *testing.T) {
 			rule := ruleNamed(t, c.rule)
 			if got := rule.IsViolatedBy(Failure{Symptom: c.symptom, Mechanism: c.mechanism}); got != c.isViolated {
 				t.Errorf("with the mechanism %q, IsViolatedBy returned %t, want %t", c.mechanism, got, c.isViolated)
@@ -75,6 +76,7 @@ func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 			})
 			checker := Checker{&schedule.Script{Rule: c.rule}}
 			run := &checkers.Run{History: history}
+			// The doubts turn a finding that the setup may explain into an undecided one.
 			run.Doubts = checker.Doubts(run)
 			got := checkers.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
 			if got.Verdict != c.want {

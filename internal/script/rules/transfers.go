@@ -26,6 +26,10 @@ var transfers = []Rule{
 // transferLosesNothing tests that a transfer to a node that lags loses nothing. The transfer begins while C lacks
 // committed entries, and further writes arrive during it.
 func transferLosesNothing(s *moves.Player) {
+	// requestLife is how long the request for the transfer stays open, in elections. It is generous, because the request
+	// must not be given up while C catches up over slow links.
+	const requestLife = 10
+
 	s.Nodes.NeedRoles()
 	a, b, c := beginWithThree(s)
 	s.Links.Delay()
@@ -37,7 +41,7 @@ func transferLosesNothing(s *moves.Player) {
 	s.Confirm(s.Logs.Lacks(leaveBehind(s, a, c), c))
 
 	// Request the transfer, and send further writes both before and after C is connected again.
-	s.Leaders.Transfer(c, 10)
+	s.Leaders.Transfer(c, requestLife)
 	s.Clients.Offer(a)
 	s.Links.Connect(a, b, c)
 	s.Clients.Offer(a)
@@ -53,6 +57,15 @@ func transferLosesNothing(s *moves.Player) {
 // and this one can never complete. In the second round C has the whole log, so it is asked to campaign, but gets that
 // request only after further commits.
 func failedTransferEnds(s *moves.Player) {
+	// These times are in elections.
+	const (
+		// requestLife is how long the request for the transfer stays open. A leader should give up a transfer after
+		// about one election timeout.
+		requestLife = 1
+		// lateCampaignWait lets C act on the late request. If it is too short, the reads come before C's campaign.
+		lateCampaignWait = 0.5
+	)
+
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, b)
 	if s.Round == 0 {
@@ -60,8 +73,8 @@ func failedTransferEnds(s *moves.Player) {
 	}
 
 	// Request a transfer to the isolated C, and wait until the request has timed out.
-	accepted := s.Leaders.Transfer(c, 1)
-	s.Wait(1)
+	accepted := s.Leaders.Transfer(c, requestLife)
+	s.Wait(requestLife)
 	s.Confirm(accepted())
 
 	// The other two must accept writes again.
@@ -69,6 +82,6 @@ func failedTransferEnds(s *moves.Player) {
 
 	// Deliver what A has sent to C, and give C the time to act on it.
 	s.Links.Connect(a, b, c)
-	s.Wait(0.5)
+	s.Wait(lateCampaignWait)
 	s.Clients.Read(s.Leaders.Serve(a, b, c))
 }

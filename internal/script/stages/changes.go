@@ -54,7 +54,8 @@ func toAdd(sc *scene) *memberChange {
 	return c
 }
 
-// wayToJoin chooses whether a node joins as a learner or as a voter.
+// wayToJoin chooses whether a node joins as a learner or as a voter. Where learners are possible, two thirds of the
+// tests use one.
 func wayToJoin(sc *scene) moves.Kind {
 	if sc.May(moves.AddLearner) && !sc.oneIn(3) {
 		return moves.AddLearner
@@ -66,7 +67,7 @@ func wayToJoin(sc *scene) moves.Kind {
 func toPromote(sc *scene) *memberChange {
 	sc.Members.MakeLearners(sc.node)
 	// Some systems promote only a learner that has caught up.
-	sc.Logs.Has(sc.node, sc.Registers.Change(sc.leader, fewChanges), 1)
+	sc.Logs.Has(sc.node, sc.Registers.Change(sc.leader, fewChanges), anyOfTheWrites)
 	return &memberChange{member: sc.node, kind: moves.Learners}
 }
 
@@ -74,7 +75,7 @@ func toPromote(sc *scene) *memberChange {
 func toDemote(sc *scene) *memberChange { return &memberChange{member: sc.node, kind: moves.Demote} }
 
 // toRemove prepares the removal of the node. If the interruption strikes the leader, half of the tests remove the
-// leader instead.
+// leader instead. Where that is possible, two thirds of the tests leave the removed member running.
 func toRemove(sc *scene) *memberChange {
 	c := &memberChange{member: sc.node, kind: moves.Remove}
 	if sc.interruption.strikesLeader && sc.oneIn(2) {
@@ -92,7 +93,7 @@ func toRemove(sc *scene) *memberChange {
 func prepareChange(sc *scene, prepare func(*scene) *memberChange) {
 	sc.change = prepare(sc)
 	sc.mustServe = false
-	sc.Wait(0.15) // Wait for the followers to get the last writes.
+	sc.Wait(spreadPause) // Wait for the followers to get the last writes.
 }
 
 // requestChange requests the change of the scene, and repeats the request for the given number of elections. It does
@@ -102,14 +103,18 @@ func (sc *scene) requestChange(elections float64) {
 	sc.change.request = sc.Members.Request(sc.change.kind, sc.change.member, elections)
 }
 
-// requestChangeAfter is like [scene.requestChange], but calls a function just before the leader gets the request.
-func (sc *scene) requestChangeAfter(elections float64, before func()) {
-	sc.Members.Intercept(sc.leader, func() { sc.requestChange(elections) }, before)
+// requestChangeAfter is like [scene.requestChange], but the leader gets the request only after setUp has returned.
+func (sc *scene) requestChangeAfter(elections float64, setUp func()) {
+	sc.Members.Intercept(sc.leader, func() { sc.requestChange(elections) }, setUp)
 }
 
 // rejoin may add the node again without its data, if it was just removed, so that late messages meet a new member of
 // the same name.
 func (sc *scene) rejoin() {
+	// These limits are in elections, and come from experience. With a lower removalLimit fewer tests add the node again,
+	// and with a lower additionLimit more late messages arrive before it is a member.
+	const removalLimit, additionLimit = 1, 2
+
 	c := sc.change
 	removesNode := c != nil && c.isRemoval() && c.member == sc.node
 	if !removesNode || sc.isQuorumUnknown {
@@ -121,12 +126,12 @@ func (sc *scene) rejoin() {
 	}
 	// This reads sc.change at each call, so it applies first to the removal and then to the addition.
 	hasTakenEffect := func() bool { return sc.Faults.TookEffect(sc.change.request).IsSeen() }
-	if !sc.Watch(1, hasTakenEffect) {
+	if !sc.Watch(removalLimit, hasTakenEffect) {
 		return
 	}
 	sc.change = &memberChange{member: c.member, kind: wayToJoin(sc), priorRemoval: c.request}
 	sc.requestChange(lastingRequest)
-	sc.Watch(2, hasTakenEffect)
+	sc.Watch(additionLimit, hasTakenEffect)
 }
 
 // settle waits until the change has taken effect or was undone, and adds the member to the nonvoters if it has no vote
@@ -136,7 +141,7 @@ func (sc *scene) settle() {
 	c := sc.change
 	tookEffect := sc.Members.Settle(c.request)
 	if !tookEffect && mayHaveChanged(sc) {
-		sc.requestChange(lastingRequest)
+		sc.requestChange(lastingRequest) // This replaces c.request.
 		tookEffect = sc.Members.Settle(c.request)
 		sc.Expect(tookEffect, "the members may have changed after the change of %s was given up", c.member)
 	}
@@ -149,9 +154,12 @@ func (sc *scene) settle() {
 // former leader may forward the request late, and the nemesis does not undo a promotion. The script would then count on
 // wrong quorums, so the result is false only if a node still lists the earlier members.
 func mayHaveChanged(sc *scene) bool {
+	// lateChangeLimit is how long the members are watched, in elections. If it is too low, a late change goes unnoticed.
+	const lateChangeLimit = 1
+
 	sc.Leaders.TryServe(serveLimit, sc.Nodes.Others(sc.change.member)...)
 	latest := follow.Unknown
-	sc.Watch(1, func() bool {
+	sc.Watch(lateChangeLimit, func() bool {
 		if answer := sc.change.listsNewMembers(); answer != follow.Unknown {
 			latest = answer
 		}

@@ -2,6 +2,10 @@ package stages
 
 import "github.com/capsize-raft/capsize/internal/script/moves"
 
+// compactedRepeats is the number of repeats of the stage "compacted", in which chance decides at which entries the
+// nodes take their snapshots. The value comes from experience: fewer repeats miss more bugs, and more take longer.
+const compactedRepeats = 6
+
 // takeSnapshot is the procedure in which a node takes a snapshot of its own, and compacts its log.
 var takeSnapshot = procedure{
 	name:      "take-snapshot",
@@ -30,7 +34,7 @@ var takeSnapshot = procedure{
 			reach:    ownSnapshotAt(moves.FileReplaces),
 			faults:   []moves.Kind{moves.Delay},
 			likely:   []string{severalElections},
-			repeats:  6,
+			repeats:  compactedRepeats,
 			reachFor: map[string]func(*scene){severalElections: compactedBeforeElections},
 		},
 		{
@@ -62,7 +66,7 @@ func ownSnapshotAt(step moves.SnapshotFile) func(*scene) {
 			sc.slowDisk = sc.Disks.SlowDownSoon(taker)
 		}
 		leaveBareQuorum(sc)
-		sc.Wait(0.15) // Wait for the node to apply the earlier writes.
+		sc.Wait(spreadPause) // Wait for the node to apply the earlier writes.
 		reached := sc.Registers.ChangeUntil(sc.leader, taker, backlog, sc.Snapshots.StoresOwn(taker, step))
 		// Without this write the log of the node may be empty, which half of the tests are to cover.
 		if step == moves.FileReplaces && sc.oneIn(2) {
@@ -81,7 +85,7 @@ func compactedBeforeElections(sc *scene) {
 	sc.removeBystander()
 	sc.exposed = sc.struck()
 	sc.addHold(sc.Links.DelayLinks(sc.node, shortDelay))
-	sc.Wait(0.15) // Wait for the node to apply the earlier writes.
+	sc.Wait(spreadPause) // Wait for the node to apply the earlier writes.
 	sc.interrupt(staggerCompactions(sc))
 }
 
@@ -92,17 +96,26 @@ func compactedBeforeElections(sc *scene) {
 // It sends one or two writes at a time. The node learns of the commits of two quick writes at once, which shifts its
 // snapshots against the leader's.
 func staggerCompactions(sc *scene) moves.Observation {
+	const (
+		// maxSteps is enough for another snapshot with most settings, because each step makes at least one write.
+		maxSteps = someChanges
+		// maxQuietSteps gives up early on a node that compacts rarely, because each quiet step costs a compactionLimit.
+		maxQuietSteps = fewChanges
+		// compactionLimit is long enough for a heartbeat with the commit, and for the snapshot, in elections. If it is
+		// too low, the step counts as quiet although the node compacts its log.
+		compactionLimit = 0.45
+	)
+
 	compacts := func(node string) func() moves.Observation { return sc.Snapshots.StoresOwn(node, moves.FileReplaces) }
 	sc.Registers.Change(sc.leader, fewChanges)
-	sc.Wait(0.15) // Wait for the node to apply them.
+	sc.Wait(spreadPause) // Wait for the node to apply them.
 	// quiet counts the steps since the node last compacted its log.
-	for steps, quiet := 0, 0; steps < someChanges && quiet < fewChanges; steps++ {
+	for steps, quiet := 0, 0; steps < maxSteps && quiet < maxQuietSteps; steps++ {
 		nodeCompacts, leaderCompacts := compacts(sc.node), compacts(sc.leader)
 		for range pick(sc, 1, 2) {
 			sc.Clients.Write(sc.leader, 1)
 		}
-		// This is long enough for a heartbeat with the commit, and for the snapshot.
-		reached := sc.AwaitSeen(0.45, nodeCompacts)
+		reached := sc.AwaitSeen(compactionLimit, nodeCompacts)
 		if !reached.IsSeen() {
 			quiet++
 			continue
@@ -122,15 +135,20 @@ func staggerCompactions(sc *scene) moves.Observation {
 // ownSnapshotOvertaken stalls the node's own snapshot while the node falls behind and catches up again. Its disk is
 // slow afterwards, so that its next snapshot does not replace an outdated one at once.
 func ownSnapshotOvertaken(sc *scene) {
+	// overtakeLimit leaves the leader the time to reach the node, and as much again to send its snapshot, in elections.
+	const overtakeLimit = 2 * connectLimit
+	// These are numbers of slow fsyncs. They place the interruption in the first or the second fsync after the stall.
+	const inFirstSync, inSecondSync = 0.5, 1.3
+
 	stall, isWriting := stallOwnSnapshot(sc)
 	sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 	catchUp := sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
-	isOvertaken := sc.AwaitSeen(2*connectLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
+	isOvertaken := sc.AwaitSeen(overtakeLimit, func() moves.Observation { return sc.Snapshots.HasCaughtUp(catchUp) })
 	sc.updateLeader()
-	sc.Wait(0.1) // Wait for the node to complete the snapshot of the leader.
+	sc.Wait(requestPause) // Wait for the node to complete the snapshot of the leader.
 	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
 	sc.endAndAwait(stall)
-	sc.Disks.WaitForSyncs(pick(sc, 0.5, 0.5, 1.3))
+	sc.Disks.WaitForSyncs(pick(sc, inFirstSync, inFirstSync, inSecondSync))
 	sc.interrupt(isWriting, isOvertaken)
 }
 
@@ -138,7 +156,9 @@ func ownSnapshotOvertaken(sc *scene) {
 // the snapshot is written but not synced. The node gets several committed entries at once, so its first fsync is for
 // its log, and one of the next few is for its snapshot. Each try lets one more fsync pass before the stall.
 func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observation) {
+	// maxPassing bounds the tries. If it is too low, a snapshot that follows several fsyncs of the log never stalls.
 	const maxPassing = 3
+
 	for passing := 1; ; passing++ {
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
 		sc.Registers.Change(sc.leader, someChanges/2)
@@ -146,7 +166,7 @@ func stallOwnSnapshot(sc *scene) (stall *moves.Fault, isWriting moves.Observatio
 		stores := sc.Snapshots.StoresOwn(sc.node, moves.FileWritten)
 		sc.Links.Connect(sc.nodes...)
 		sc.AwaitSeen(connectLimit, stores)
-		sc.Wait(0.05) // Wait for an fsync that does not stall to end.
+		sc.Wait(oneStepPause) // Wait for an fsync that does not stall to end.
 		isWriting = stores()
 		sc.updateLeader()
 		if isWriting.IsSeen() || passing == maxPassing {

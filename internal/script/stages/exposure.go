@@ -11,8 +11,12 @@ import (
 // exposeInvolved ends a script by exposing the nodes that took part in the procedure. To expose a node means to let the
 // clients see its state, as [expose] describes.
 func (sc *scene) exposeInvolved() {
+	// slowCatchUpPause lets a node catch up while its disk is still slow, in elections. The value comes from experience.
+	// If it is too short, the disk is fast again before a snapshot of the leader meets the node.
+	const slowCatchUpPause = 0.5
+
 	if sc.slowDisk != nil {
-		sc.Wait(0.5) // Wait for the node to catch up.
+		sc.Wait(slowCatchUpPause)
 	}
 	sc.releaseAll()
 	sc.completeProposal()
@@ -37,6 +41,10 @@ func (sc *scene) exposeInvolved() {
 
 // awaitChangedMember waits until the member of a settled change is ready for the role that it now has.
 func (sc *scene) awaitChangedMember() {
+	// firstCommitLimit bounds the wait for a new voter to report a commit, in elections. It is low, because a system that
+	// reports no commit index always waits this long.
+	const firstCommitLimit = 0.5
+
 	member := sc.change.member
 	votes := !slices.Contains(sc.nonvoters, member)
 	wasAdded := sc.change.priorRemoval != nil
@@ -44,7 +52,7 @@ func (sc *scene) awaitChangedMember() {
 		// A new voter may need a cluster that serves in order to join.
 		sc.restoreMembers()
 		// NATS does not count the vote of a member that has no entry yet, because it may have lost its log.
-		sc.Watch(0.5, func() bool { return sc.Nodes.Status(member).Commit > 0 })
+		sc.Watch(firstCommitLimit, func() bool { return sc.Nodes.Status(member).Commit > 0 })
 	}
 	if sc.change.isRemoval() && votes {
 		// The nemesis may have undone the removal while the member was down.
@@ -81,7 +89,7 @@ func expose(sc *scene, node string) {
 		leader = sc.currentLeader(sc.voters()...)
 	}
 	if sc.restartsFirst {
-		sc.Wait(0.25) // Wait for the node to complete its snapshot.
+		sc.Wait(deliveryPause) // Wait for the node to complete its snapshot.
 		sc.restart(sc.Faults.Inject(moves.Kill, node), node)
 		leader = sc.currentLeader(sc.voters()...)
 	}
@@ -98,7 +106,8 @@ func expose(sc *scene, node string) {
 	if leader != node {
 		// Compare the members first, because the node may be unable to win if its own list is wrong.
 		compareMembers(sc, leader, node)
-		quorum = elect(sc, node, leader, quorum, new(moves.Fault))
+		noCrash := new(moves.Fault)
+		quorum = elect(sc, node, leader, quorum, noCrash)
 	}
 	inspect(sc, node, quorum)
 	readAtChangedMember(sc, node, quorum)
@@ -144,6 +153,10 @@ func (sc *scene) quorumOf(node string, others []string) []string {
 // electionTries is how often a script tries to elect a node. A late message can give its voter an equal log.
 const electionTries = 3
 
+// exposingElectionLimit bounds each try of [elect], in elections. It is twice the usual limit, because the node may
+// first have to restart, or to outlast campaigns of voters that cannot win.
+const exposingElectionLimit = 2 * serveLimit
+
 // elect makes node the leader, and returns the quorum that has elected it, with node first. The attempt ends if another
 // node wins each time. formerLeader and formerQuorum have committed the last write. crash is a fault that keeps node
 // down, which elect ends as soon as the links are in place. It is the zero fault if node is running.
@@ -159,7 +172,7 @@ func elect(sc *scene, node, formerLeader string, formerQuorum []string, crash *m
 		sc.Links.Split(links...)
 		sc.Faults.End(crash)
 		sc.Clients.Ask(node)
-		leader = sc.Leaders.TryServe(2*serveLimit, quorum...)
+		leader = sc.Leaders.TryServe(exposingElectionLimit, quorum...)
 		if leader == "" {
 			// That is no violation yet, because a quorum has to serve only if all of its nodes reach each other.
 			sc.Links.Connect(quorum...)
@@ -173,7 +186,8 @@ func elect(sc *scene, node, formerLeader string, formerQuorum []string, crash *m
 	return quorum
 }
 
-// inspect reads the keys and the members at the leader, which must be the first node of the quorum.
+// inspect reads the keys at the leader, and compares its members with those of the rest of the quorum. The leader must
+// be the first node of the quorum, as it is in the result of [elect].
 func inspect(sc *scene, leader string, quorum []string) {
 	sc.Clients.ReadThoroughly(leader)
 	compareMembers(sc, leader, quorum[1:]...)
