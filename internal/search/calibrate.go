@@ -69,22 +69,15 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	budgetTimer := time.AfterFunc(c.subject.Left(), c.ledger.stop)
 	defer budgetTimer.Stop()
 	c.subject.HasMachines.Store(calm.Facts.Program != nil && calm.Facts.Program.HasMachines)
-	plan := calm.Plan
-	// This size works, even if the run was too short for a verdict.
-	count(c.ledger.reach.sizes, plan.Nodes, true)
+	// The cluster has served at this size, so the size counts as decided even if the run was too short for a verdict.
+	count(c.ledger.reach.sizes, calm.Plan.Nodes, true)
 	measured := c.measurementsOf(calm)
 	if err := c.findPairs(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 	onServing(measured.Start)
 
-	// With a short timeout, the clients soon turn from a paused node to the others.
-	const latenciesPerTimeout, minTimeout = 5, 200 * time.Millisecond
-	plan.OpTimeout = min(max(latenciesPerTimeout*measured.LatencyP99, minTimeout), plan.OpTimeout)
-	if !c.subject.Set[plankey.Rate] {
-		plan.Rate = max(1, min(measured.Throughput/2, subject.ModestRate))
-	}
-	measured.Election, err = c.measureElection(ctx, plan, measured.Start)
+	measured.Election, err = c.measureElection(ctx, c.electionPlan(calm.Plan, measured), measured.Start)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -93,6 +86,20 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	}
 	c.apply(measured)
 	return nil
+}
+
+// electionPlan adapts the plan of the test without faults for the tests that measure an election.
+func (c *calibrator) electionPlan(plan harness.Plan, measured reports.Calibration) harness.Plan {
+	// With a longer timeout, the clients would wait for a paused node after the others have recovered. With a shorter
+	// one, they would give up on operations that are merely slow.
+	const latenciesPerTimeout, minTimeout = 5, 200 * time.Millisecond
+	plan.OpTimeout = min(max(latenciesPerTimeout*measured.LatencyP99, minTimeout), plan.OpTimeout)
+	if !c.subject.Set[plankey.Rate] {
+		// The clients use only a share of the throughput, so that a backlog is not mistaken for a slow election.
+		const throughputShare = 0.5
+		plan.Rate = max(1, min(throughputShare*measured.Throughput, subject.ModestRate))
+	}
+	return plan
 }
 
 // isUntestable reports whether the test without faults has no verdict for a reason that every other test would meet
@@ -147,11 +154,14 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 	}
 	plan := c.subject.CalibrationPlan()
 	plan.Workload = requests.Pairs
-	plan.TimeLimit /= 5
+	// This test measures nothing and delays all others, so it is shorter than the one that measures the throughput.
+	const timeLimitDivisor = 5
+	plan.TimeLimit /= timeLimitDivisor
 	t := trial.Test{
 		Plan: plan,
 		Role: trial.Calibration,
-		// The test has the same seed as the first one, so it is named after the number below the seeds of the rules.
+		// A test is normally named after its seed, but the first test has this seed too. The number just below the
+		// seeds of the rules tells the two apart.
 		Number: plan.Seed + subject.FirstRuleSeed - 1,
 		// A failover quickly reveals a system that answers before it commits. A search of rules leaves that to the rule
 		// which forbids it.
@@ -161,6 +171,7 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// The field Error has the text of these events, even of those that report a success.
 	for _, e := range pairs.Events(o.Run.History, pairs.NoneFound) {
 		c.ledger.warn(requests.Pairs, e.Error)
 		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{requests.Pairs})
@@ -196,13 +207,15 @@ func (c *calibrator) measureElection(
 		// Neither the statuses nor the logs name the leader.
 		targets = explore.NodeNames(plan.Nodes)
 	}
-	// The first pause is half as long again as a start, within bounds.
-	firstPause := min(max(minPause, 3*start/2), maxFirstPause).Round(time.Millisecond)
+	// An election can take longer than the one during the start, and a pause that is too short costs another test.
+	startWithMargin := start + start/2
+	firstPause := min(max(minPause, startWithMargin), maxFirstPause).Round(time.Millisecond)
 	var waited time.Duration
 	for pause := firstPause; pause <= maxPause; pause *= pauseGrowth {
 		var faults schedule.Schedule
 		plan.Seed++
 		faults, plan.TimeLimit = pausesInTurn(targets, pause)
+		// A further attempt must leave at least half of the remaining budget to the tests that look for bugs.
 		takesTooLong := c.subject.Timing.WallClock && plan.TimeLimit > c.subject.Left()/2
 		if pause > firstPause && takesTooLong {
 			c.ledger.note("no other node served within %s of a pause, and the budget was too short to wait longer", waited)
@@ -234,7 +247,8 @@ func pausesInTurn(targets []string, pause time.Duration) (faults schedule.Schedu
 }
 
 // slowElection says why a measured election is suspicious. It returns "" if it is not. The timeouts of a system are
-// known from its settings, or else from its start, which includes an election and is measured only in real time.
+// known from its settings, or else from its start, which includes an election and is measured only in real time. If
+// several settings are election timeouts, the last one counts, with the first of its values.
 func slowElection(measured reports.Calibration, settings []explore.Setting) string {
 	// An election is slow if it takes slowFactor times as long as usual, and at least minSlowElection.
 	const (
@@ -247,6 +261,7 @@ func slowElection(measured reports.Calibration, settings []explore.Setting) stri
 		// A value that is not a duration says nothing about the time of an election, so it is skipped.
 		timeout, err := time.ParseDuration(setting.Values[0])
 		if err == nil && timeout > 0 && strings.HasPrefix(setting.Name, "election-timeout") {
+			// Raft nodes commonly wait for a random time between the timeout and twice the timeout.
 			usual = 2 * timeout
 			source = "twice its " + setting.Name + " is"
 		}

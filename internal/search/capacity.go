@@ -20,8 +20,13 @@ const memoryPerTest = 1 << 30
 // checkMemoryLimit returns the value of --check-memory for a number of concurrent tests. It is at least the usual
 // limit, unless the container has little memory. In that case half of the free memory is left to the nodes.
 func checkMemoryLimit(usual harness.Bytes, tests int) harness.Bytes {
-	const minLimit = 256 << 20
-	limit := max(usual, harness.Bytes(tests)*memoryPerTest/2)
+	const (
+		// limitPerTest is the part of memoryPerTest that is granted to the checks. The rest is for the nodes.
+		limitPerTest = memoryPerTest / 2
+		// minLimit keeps a nearly full container from leaving the checks too little memory to reach a verdict.
+		minLimit = 256 << 20
+	)
+	limit := max(usual, harness.Bytes(tests)*limitPerTest)
 	if free := memory.InCgroup(); free > 0 {
 		limit = min(limit, harness.Bytes(max(minLimit, free/2)))
 	}
@@ -41,7 +46,9 @@ func concurrentTests(perProcessor int) int {
 // busyTime returns the time for which the processors of this process have worked so far. A pod has only a share of its
 // machine, so the work of other pods does not count there.
 func busyTime() (time.Duration, error) {
-	if runtime.GOMAXPROCS(0) >= runtime.NumCPU() {
+	// The Go runtime lowers GOMAXPROCS to the processor limit of a container.
+	hasWholeMachine := runtime.GOMAXPROCS(0) >= runtime.NumCPU()
+	if hasWholeMachine {
 		return machineBusy()
 	}
 	busy, err := cgroupBusy(os.DirFS("/sys/fs/cgroup"))

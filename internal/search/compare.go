@@ -34,7 +34,8 @@ type comparedTests struct {
 	failed map[string]*contrast.Tests
 }
 
-// failedLike returns the tests that have failed in the same way as f. The caller holds c.mu.
+// failedLike returns the tests that have failed in the same way as f, and creates the set if there is none yet. The
+// caller holds c.mu.
 //
 // Tests with several Raft groups are kept apart, because their timelines show no leaders.
 func (c *comparedTests) failedLike(f *reports.Failure) *contrast.Tests {
@@ -72,7 +73,7 @@ func (c *comparedTests) addPassed(run *reports.Run, seen observation, isSimilar 
 		return
 	}
 	if isSimilar {
-		if c.similar >= max(minSimilar, c.passed.Len()/similarPart) {
+		if c.similar >= max(minSimilar, c.passed.Len()/passedPerSimilar) {
 			return
 		}
 		c.similar++
@@ -125,10 +126,10 @@ func comparedFamily(o *trial.Outcome, isSimilar bool) string {
 }
 
 // The variants of a rare failure share its situation, but mostly pass. Too many of them would make that situation look
-// ordinary, so they are limited to one in similarPart of the passed tests. The first minSimilar are always added.
+// ordinary, so they are limited to one for each passedPerSimilar passed tests. The first minSimilar are always added.
 const (
-	similarPart = 4
-	minSimilar  = 3
+	passedPerSimilar = 4
+	minSimilar       = 3
 )
 
 // maxShrunkRuns bounds the runs of shrinking that are compared. They resemble each other, so more would outweigh the
@@ -195,8 +196,8 @@ func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
 }
 
 // comparisonLacks reports whether the comparison for f needs more tests that fail like it, and whether it needs more
-// tests that differ from it. The first failedBefore failures do not count, because they include the runs of shrinking,
-// which may all have one seed.
+// contrast, which means passed tests or failed tests of other families. The first failedBefore failures do not count,
+// because they include the runs of shrinking, which may all have one seed.
 func (s *shrinker) comparisonLacks(f *reports.Failure, failedBefore int) (lacksFailed, lacksContrast bool) {
 	wanted := s.subject.Timing.ComparedFailures
 	failed, families, passed := s.ledger.compared.counts(f)
@@ -213,7 +214,8 @@ const (
 	maxTestsPerFailure = 6
 )
 
-// wantedFamilies is the number of different scripts or drawn tests that a comparison wants to see fail.
+// wantedFamilies is the number of different scripts or drawn tests that a comparison wants to see fail. With
+// fewer, a move that they share by chance is more likely to be shown as the cause. More would cost further tests.
 const wantedFamilies = 4
 
 // A comparedKind says where a test for a comparison comes from.
@@ -270,6 +272,7 @@ func (s *shrinker) nextToCompare(
 			return neighbour, f, nil
 		}
 	case comparedVariant:
+		// The variant is made below, where it also replaces a missing neighbour.
 	}
 	return variants.Of(s.subject, failed, keepsSeed), f, nil
 }
@@ -305,6 +308,7 @@ func saveShared(dir harness.Directory, shared []evidence.SharedEvent) error {
 	if err := errors.Join(factsErr, judgementErr); err != nil {
 		return err
 	}
+	// Only the names of the members are needed, and not their messages.
 	members, _ := peerlog.Load(string(dir))
 	hidden := mask.Of(dir.Plan(), dir.System())
 	for i := range shared {

@@ -39,6 +39,7 @@ func (c *conclusion) conclude(interrupted bool) {
 	if result.Calibration != nil {
 		c.ledger.nameUndecidedValues()
 	}
+	// The verdict depends on the coverage and on all that the steps above have added to the tally.
 	c.ledger.tally.Conclude(result)
 	if len(result.Failures) == 0 && result.Calibration != nil {
 		result.Advice = c.advice()

@@ -11,10 +11,12 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// confirmations is how often a violation on an overloaded machine is repeated.
-const confirmations = 2
+// maxConfirmations bounds the attempts to repeat a violation that was seen on an overloaded machine. A single attempt
+// can meet another overload or miss the bug, but each one delays the result by a whole test.
+const maxConfirmations = 2
 
-// idleWatch is how long the load of the machine is measured before each repetition.
+// idleWatch is how long the load of the machine is measured before each repetition. A shorter watch would miss
+// more overloads, and a longer one would delay every repetition.
 const idleWatch = time.Second
 
 // confirm repeats each suspect while no other test runs. A suspect is a test whose violation the load of the machine
@@ -22,11 +24,11 @@ const idleWatch = time.Second
 // and so is the search unless a repetition has passed.
 func (r *runner) confirm(ctx context.Context) error {
 	for _, suspect := range r.ledger.suspects {
-		verdict, err := r.repeatAlone(ctx, suspect)
+		outcome, err := r.repeatAlone(ctx, suspect)
 		if err != nil {
 			return err
 		}
-		if verdict == tally.Violation {
+		if outcome == tally.Violation {
 			// The repetition has been recorded in place of the suspect.
 			discard(suspect.Run.Dir)
 			continue
@@ -38,7 +40,7 @@ func (r *runner) confirm(ctx context.Context) error {
 			Example: suspect.Title(),
 			Report:  suspect.Report(),
 		})
-		if verdict != tally.Passed {
+		if outcome != tally.Passed {
 			r.ledger.tally.Obstruct(harness.StatusUnknown,
 				"The system did not answer in time, but the machine was overloaded, which may be the cause")
 		}
@@ -50,7 +52,7 @@ func (r *runner) confirm(ctx context.Context) error {
 // Passed if some repetition was decided, and Undecided otherwise.
 func (r *runner) repeatAlone(ctx context.Context, suspect *trial.Outcome) (tally.Outcome, error) {
 	result := tally.Undecided
-	for range confirmations {
+	for range maxConfirmations {
 		if r.ledger.hasFoundEnough() {
 			break
 		}

@@ -61,13 +61,13 @@ func (f *frequency) addCause(cause []string, count, nodes int) {
 	// The test without faults shows how often each node logs the line anyway. The division rounds up.
 	perNode := (f.calm + subject.CalibrationNodes - 1) / subject.CalibrationNodes
 	atStart := min(perNode, maxStartLines) * max(nodes, subject.CalibrationNodes)
-	contains := func(all, some []string) bool { return len(schedule.Without(some, all)) == 0 }
-	hasSimplerCause := slices.ContainsFunc(f.causes, func(known []string) bool { return contains(cause, known) })
+	isSubset := func(part, whole []string) bool { return len(schedule.Without(part, whole)) == 0 }
+	hasSimplerCause := slices.ContainsFunc(f.causes, func(known []string) bool { return isSubset(known, cause) })
 	if count <= atStart || hasSimplerCause {
 		return
 	}
 	// The new cause replaces the known ones that contain it.
-	causes := lists.Filter(f.causes, func(known []string) bool { return !contains(known, cause) })
+	causes := lists.Filter(f.causes, func(known []string) bool { return !isSubset(cause, known) })
 	causes = append(causes, cause)
 	slices.SortStableFunc(causes, func(a, b []string) int { return len(a) - len(b) })
 	f.causes = causes[:min(len(causes), maxCauses)]
@@ -93,7 +93,8 @@ func (c *eventCounter) add(o *trial.Outcome, seen observation, at time.Duration)
 		},
 	}
 	if o.Decided() {
-		// A search does not need each of its steps to take effect.
+		// The verdict of the run itself can be unknown because a step had no effect. A search does not need each step to
+		// take effect, so it lists the test as valid.
 		t.Verdict = string(checkers.Valid)
 	}
 	if o.Began() {
@@ -198,7 +199,8 @@ func (c *eventCounter) events() []explore.Event {
 		count := f.weightedCount(trigger)
 		switch {
 		case trigger.State != "":
-			// The few changes of roles must not be lost among hundreds of templates.
+			// The few changes of roles must not be lost among hundreds of templates when a trigger is drawn from the
+			// list. Each is therefore listed once more for every templatesPerCopy templates.
 			const templatesPerCopy = 8
 			copies := 1 + c.Templates/templatesPerCopy
 			events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, copies)...)

@@ -24,8 +24,10 @@ import (
 // Set has the changed files of a program. A nil set stands for a program without source on this machine.
 type Set struct {
 	// root is the main checkout, to which the names of all files are relative.
-	root  string
+	root string
+	// start has the commit with which the main checkout is compared.
 	start workcopy.Start
+	// files has the changed files of all checkouts, beginning with those of the main one.
 	files []*file
 	// problems say why changes may be missing.
 	problems []string
@@ -35,9 +37,11 @@ type Set struct {
 	modules  map[string]bool
 }
 
-// Read compares the files of a program with a commit, or with the merge base if base is empty. The last file is in the
-// main checkout, to which base applies. Only a base that cannot be used is an error, because other problems must not
-// prevent a search. They become part of its result. Without sources and without a base, the set is nil.
+// Read compares the files of a program with the commit base, or with the merge base if base is empty. The order of
+// sources matters: the checkout that holds the last one is the main checkout, and base applies only there.
+//
+// Only a base that cannot be used is an error, because other problems must not prevent a search. They become part of
+// its result. Without sources and without a base, the set is nil.
 func Read(ctx context.Context, sources []statements.Source, base string) (*Set, error) {
 	if len(sources) == 0 {
 		if base != "" {
@@ -145,7 +149,7 @@ func (s *Set) addChangedFiles(ctx context.Context, checkout, commit string) erro
 }
 
 // fileAt returns a file as it was compiled, or else as it is now. It returns nil for a file that nobody expects to run,
-// such as a test or a file of another module.
+// such as a test or a file of another module. A deleted file has an empty text.
 func (s *Set) fileAt(path string) *file {
 	// Rel cannot fail, because both paths are absolute.
 	name, _ := filepath.Rel(s.root, path)

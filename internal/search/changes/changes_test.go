@@ -18,6 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+// original is the text of a.go before a script changes it. The tests refer to its lines by number: the constant is in
+// line 3, and the calls are in lines 6 to 8.
 const original = `package main
 
 const limit = 1
@@ -29,9 +31,9 @@ func main() {
 }
 `
 
-// setup makes a repository whose module is in the directory m, and whose branch "work" is checked out. Its argument is
-// the text of a.go. It also defines the commands that the scripts of the tests use.
-const setup = `
+// setupScript makes a repository whose module is in the directory m, and whose branch "work" is checked out. Its
+// argument is the text of a.go. It also defines the commands that the scripts of the tests use.
+const setupScript = `
 # commit commits everything.
 commit() {
 	git add -A
@@ -107,10 +109,12 @@ func isolateGit(t *testing.T) {
 	t.Setenv("CI_MERGE_REQUEST_DIFF_BASE_SHA", "")
 }
 
-// changesAfter runs a script in the module, and describes the changes of a program that has the module's top files.
+// changesAfter runs a script in the module, and reads the changes of a program that consists of the Go files directly
+// in m. It returns "error: " and the error if Read fails, or else the problems if there are any, or else the listed
+// places with their states.
 func changesAfter(t *testing.T, script, base string, marks []byte) string {
 	t.Helper()
-	shell := exec.Command("sh", "-ec", setup+script, "sh", original)
+	shell := exec.Command("sh", "-ec", setupScript+script, "sh", original)
 	shell.Dir = t.TempDir()
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("the script failed with %v: %s", err, out)
@@ -142,6 +146,7 @@ func changesAfter(t *testing.T, script, base string, marks []byte) string {
 func TestTheChangedLinesAreThoseOfTheBranchAndTheWorkingTree(t *testing.T) {
 	testenv.Slow(t)
 	isolateGit(t)
+	// Only the case "pull request" creates this branch. In the others, Read must find the base without it.
 	t.Setenv("GITHUB_BASE_REF", "target")
 	// This is the result if only the call of second, in line 7 of original, has changed.
 	const second = "m/a.go:7 never-ran"
@@ -193,7 +198,7 @@ func TestMarksClearALineButNotRemovedCode(t *testing.T) {
 	allSet := bytes.Repeat([]byte{1}, len(original))
 	got := changesAfter(t, "edit first; sed -i /third/d a.go", "", allSet)
 	if want := "m/a.go:8 removed"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("with all marks set, the changed lines are %q, want %q", got, want)
 	}
 }
 
@@ -215,6 +220,7 @@ func TestAMissingHistoryIsNamedAndOnlyAWrongBaseIsAnError(t *testing.T) {
 			if !strings.Contains(got, c.want) {
 				t.Errorf("after %q: got %q, want %q in it", c.script, got, c.want)
 			}
+			// Every base in the table is unusable, so exactly the cases that name one must fail.
 			if wantsError := c.base != ""; strings.HasPrefix(got, "error") != wantsError {
 				t.Errorf("after %q: got %q, want an error: %t", c.script, got, wantsError)
 			}
@@ -230,7 +236,7 @@ func FuzzNoLineOfAFileOutsideTheProgramHasRun(f *testing.F) {
 		var result reports.ChangedCode
 		changed.addTo(&result, bytes.Repeat([]byte{1}, len(text)))
 		if result.Ran > 0 {
-			t.Errorf("%d lines have run, want none", result.Ran)
+			t.Errorf("%d lines of a file that was not compiled have run, want none", result.Ran)
 		}
 	})
 }

@@ -10,11 +10,12 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Explain enters in each failure the changed lines that its evidence names. A nil set knows none.
+// Explain sets the field Changed of each failure to the changed lines that its evidence names. A nil set does nothing.
 func (s *Set) Explain(failures []reports.Failure) {
 	if s == nil || len(s.files) == 0 {
 		return
 	}
+	// The places are a hint beside the failure, which a longer list would bury.
 	const maxPlaces = 5
 	for i := range failures {
 		if f := &failures[i]; f.Run != nil {
@@ -24,19 +25,19 @@ func (s *Set) Explain(failures []reports.Failure) {
 	}
 }
 
-// namedBy describes the changed lines that are frames of a stack in the output of a node, or that have the text of one
-// of its lines.
+// namedBy describes the changed lines that the output of a node points to. The output points to a line if a stack
+// trace has a frame there, or if the output contains a string literal of the line.
 func (s *Set) namedBy(output []string) (places []string) {
 	for _, f := range s.files {
 		lines := codeLines(f.Text)
-		texts := strings.Split(f.Text, "\n")
+		sourceLines := strings.Split(f.Text, "\n")
 		for _, hunk := range f.hunks {
 			for _, line := range lines[hunk.From:hunk.To] {
 				place := fmt.Sprintf("%s:%d", f.name, line.number)
 				switch {
 				case slices.ContainsFunc(output, func(text string) bool { return f.isFrame(text, line.number) }):
 					places = append(places, place+" is in the stack")
-				case hasTextOf(texts[line.number-1], output):
+				case hasTextOf(sourceLines[line.number-1], output):
 					places = append(places, place+" has the text of a quoted log line")
 				}
 			}
@@ -45,20 +46,20 @@ func (s *Set) namedBy(output []string) (places []string) {
 	return places
 }
 
-// frame matches the place of a frame in a stack trace of Go.
-var frame = lazy.Compile(`^\s+(\S+\.go):(\d+)`)
+// stackFrame matches the place of a frame in a stack trace of Go, and captures its path and its line number.
+var stackFrame = lazy.Compile(`^\s+(\S+\.go):(\d+)`)
 
 // isFrame reports whether a line of output is a frame at a line of the file.
 func (f *file) isFrame(output string, number int) bool {
-	match := frame.FindStringSubmatch(output)
+	match := stackFrame.FindStringSubmatch(output)
 	return match != nil && match[2] == strconv.Itoa(number) && strings.HasSuffix("/"+match[1], "/"+f.name)
 }
 
 var (
-	// literal matches a string in double quotes, and captures its text.
-	literal = lazy.Compile(`"((?:[^"\\]|\\.)*)"`)
-	// variable matches the parts of a format that look different in the output.
-	variable = lazy.Compile(`%[^a-zA-Z]*[a-zA-Z]|\\.`)
+	// stringLiteral matches a string in double quotes, and captures its text.
+	stringLiteral = lazy.Compile(`"((?:[^"\\]|\\.)*)"`)
+	// verbOrEscape matches the parts of a format string that look different in the output.
+	verbOrEscape = lazy.Compile(`%[^a-zA-Z]*[a-zA-Z]|\\.`)
 )
 
 // minLiteral is the length from which a text is unlikely to occur in a line of a log by chance.
@@ -66,8 +67,8 @@ const minLiteral = 12
 
 // hasTextOf reports whether a line of code has a string whose constant parts are all in one line of some output.
 func hasTextOf(code string, output []string) bool {
-	for _, match := range literal.FindAllStringSubmatch(code, -1) {
-		parts := variable.Split(match[1], -1)
+	for _, match := range stringLiteral.FindAllStringSubmatch(code, -1) {
+		parts := verbOrEscape.Split(match[1], -1)
 		hasAllParts := func(line string) bool {
 			return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) })
 		}

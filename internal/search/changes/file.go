@@ -18,7 +18,9 @@ import (
 // file is a changed Go file.
 type file struct {
 	statements.Source
-	name       string
+	// name is the path relative to the main checkout, with slashes.
+	name string
+	// isCompiled is true if the file is part of the program. Otherwise Source has only a text, and there are no marks.
 	isCompiled bool
 	// hunks has the changes. Their positions are indexes into the result of [codeLines].
 	hunks []workcopy.Hunk
@@ -74,14 +76,16 @@ func (m *measuredFile) isInHead(at token.Pos) bool {
 	return at <= m.syntax.Name.End()
 }
 
+// ranCompletely is the state of a line of which all has run. Such lines are counted and not listed.
+const ranCompletely reports.LineState = ""
+
 // addLines adds consecutive lines, and joins the neighbours that have the same state.
 func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
-	var previous reports.LineState
+	previous := ranCompletely
 	for _, line := range lines {
 		state := m.stateOf(line)
 		switch state {
-		case "":
-			// All of the line has run.
+		case ranCompletely:
 			result.Ran++
 		case previous:
 			last := &result.Places[len(result.Places)-1]
@@ -94,7 +98,8 @@ func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
 	}
 }
 
-// stateOf says in which way a line has not run completely. It returns "" if all of the line has run.
+// stateOf says in which way a line has not run completely. If several ways apply, it returns the first of the cases
+// below. If none does, it returns ranCompletely.
 func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	var spans []statements.Span
 	for _, at := range line.positions {
@@ -113,6 +118,7 @@ func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	case !slices.ContainsFunc(spans, hasBegun):
 		return reports.LineNeverRan
 	case spans[0].IsUncertain:
+		// Only the beginning of the line counts, so "case a, b:" has run once its branch has.
 		return reports.LineUncertain
 	case !lists.All(spans, wasTrue):
 		return reports.LineNeverTrue
@@ -121,7 +127,7 @@ func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	case !lists.All(spans, hasBegun):
 		return reports.LineRanInPart
 	}
-	return ""
+	return ranCompletely
 }
 
 // whyUnmarked returns the reason why a line of the file has no marks.
@@ -146,6 +152,8 @@ func (m *measuredFile) losesStatements(hunk workcopy.Hunk) bool {
 }
 
 // continuedLine matches a line of [codeLines] that only closes brackets, or whose statement goes on in the next line.
+// A statement goes on after a comma, an opening parenthesis, a dot or one of the common binary operators, but not after
+// ++ or --. In such a line, a space follows every token.
 var continuedLine = lazy.Compile(`^[\s)}\]]*$|( [,(.*/<>]|[^+]\+|[^-]-|&&|\|\||=) $`)
 
 // countStatements estimates the number of statements in some lines of [codeLines], by counting those that end one.

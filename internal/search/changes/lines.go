@@ -12,6 +12,7 @@ import (
 // codeLine is a line of a Go file that has more than comments and spaces. Its positions are valid for the first file of
 // a [token.FileSet].
 type codeLine struct {
+	// number is the number of the line in the file, from 1.
 	number int
 	// text has the tokens in a fixed format, so that comments, alignment and line ends make no difference.
 	text string

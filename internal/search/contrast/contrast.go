@@ -22,30 +22,42 @@ type Event struct {
 	Line string
 }
 
-// These thresholds decide whether an event is shown.
+// These thresholds decide whether an event separates the failed tests from the passed ones. Their exact values are a
+// matter of judgement: looser ones show more coincidences, and stricter ones leave more failures unexplained.
 const (
 	// A comparison needs at least minFailed failed tests and minPassed passed ones.
 	minFailed, minPassed = 4, 8
+	// maxPValue is the highest probability that the counts are so uneven by accident.
+	maxPValue = 0.01
+
 	// minFailedShare is the share of the failed tests that must have the event. It is below 1, because a poll or a log
 	// can miss an event.
 	minFailedShare = 0.8
-	// minWeightedShare is the same bound for [Tests.weightedShare].
+	// minWeightedShare is the same bound for [Tests.weightedShare]. It is lower, because a miss in a small family
+	// weighs more there.
 	minWeightedShare = 0.7
 	// maxPassedShare is the share of the passed tests that may have the event too.
 	maxPassedShare = 0.6
-	// maxPValue is the highest probability that the counts are so uneven by accident.
-	maxPValue = 0.01
-	// maxExcess is how far an event's share of the passed tests may exceed the share of the best event.
-	maxExcess = 0.3
-	// maxShown is the number of events that are shown.
-	maxShown = 3
-	// An event that not nearly all failed tests have must be in minPartialShare of them, and minRatio times as frequent
-	// in them as in the passed ones.
-	minPartialShare, minRatio = 0.5, 5
-	// Two events count as one if they are within maxDistance in the failed run, and if minOverlap of the tests with
-	// either have both.
+
+	// An event that misses the three bounds above still separates partly if minPartialShare of the failed tests have it,
+	// and if that share is minPartialRatio times its share of the passed ones.
+	minPartialShare, minPartialRatio = 0.5, 5
+)
+
+// Two events count as one if they are within maxDistance in the failed run, and if minOverlap of the tests with either
+// have both. Looser bounds would hide one cause behind another, and stricter ones would let the lines of one procedure
+// take all places.
+const (
 	maxDistance = 250 * time.Millisecond
 	minOverlap  = 0.8
+)
+
+// These bounds keep weak events from distracting the reader from the best one.
+const (
+	// maxShown is the largest number of events that are shown.
+	maxShown = 3
+	// maxExcess is how far an event's share of the passed tests may exceed the share of the best event.
+	maxExcess = 0.3
 )
 
 // Shared returns the events of a failed test that best separate the failed tests from the passed ones, with the best
@@ -84,7 +96,7 @@ func chooseShown(ranked []evidence.SharedEvent) []evidence.SharedEvent {
 		return e.Passed.Fraction() <= ranked[0].Passed.Fraction()+maxExcess
 	})
 	// Log lines could take all places, although an event of the timeline is easier to understand. In that case the best
-	// event of the timeline gets the last place.
+	// event of the timeline gets the last place. [merge] leaves the kind empty for a mere log line.
 	isOfTimeline := func(e evidence.SharedEvent) bool { return e.Kind != "" }
 	if first := slices.IndexFunc(shown, isOfTimeline); first >= maxShown {
 		shown[maxShown-1] = shown[first]
@@ -114,8 +126,8 @@ type candidate struct {
 	failed, passed evidence.Share
 	// weighted is the share of the failed tests with the event, if each family weighs the square root of its size.
 	weighted float64
-	// ofFamilies is that share if all families weigh the same.
-	ofFamilies float64
+	// familyAverage is that share if all families weigh the same.
+	familyAverage float64
 	// isOnAffected is true if the counts include only the events of one node in each test.
 	isOnAffected bool
 }
@@ -125,15 +137,16 @@ type candidate struct {
 // the node with the same name stands in for it.
 func candidatesOf(e Event, affected string, failed, passed *Tests) []candidate {
 	equally := func(float64) float64 { return 1 }
+	// The arguments of count are the node whose events count in the failed tests, and that in the passed ones.
 	count := func(inFailed, inPassed string) candidate {
 		f := feature{e.Kind, inFailed}
 		return candidate{
-			Event:        e,
-			failed:       failed.share(f),
-			passed:       passed.share(feature{e.Kind, inPassed}),
-			weighted:     failed.weightedShare(f, math.Sqrt),
-			ofFamilies:   failed.weightedShare(f, equally),
-			isOnAffected: inFailed == affectedNode,
+			Event:         e,
+			failed:        failed.share(f),
+			passed:        passed.share(feature{e.Kind, inPassed}),
+			weighted:      failed.weightedShare(f, math.Sqrt),
+			familyAverage: failed.weightedShare(f, equally),
+			isOnAffected:  inFailed == affectedNode,
 		}
 	}
 	candidates := []candidate{count(anyNode, anyNode)}
@@ -152,9 +165,9 @@ func (c candidate) separates() bool {
 // separatesPartly reports whether an event is rare, and most of the failed tests have it, but not nearly all. A system
 // can reach a situation unobserved, as a leader does that hands over without being asked.
 func (c candidate) separatesPartly() bool {
-	share := min(c.failed.Fraction(), c.ofFamilies)
-	isRareInPassed := share >= minRatio*c.passed.Fraction()
-	return !c.separates() && share >= minPartialShare && isRareInPassed && c.pValue() <= maxPValue
+	share := min(c.failed.Fraction(), c.familyAverage)
+	isFarRarerInPassed := share >= minPartialRatio*c.passed.Fraction()
+	return !c.separates() && share >= minPartialShare && isFarRarerInPassed && c.pValue() <= maxPValue
 }
 
 // score returns the Ochiai coefficient. Both sets of tests weigh the same in it, however many a search has of each.

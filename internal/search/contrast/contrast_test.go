@@ -13,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
-// tests returns count tests. For each kind of event, with says how many of the first ones have it.
-func tests(count int, with map[string]int) *Tests {
+// testsWith returns a set of count tests. The first with[kind] of them have an event of that kind, on n1.
+func testsWith(count int, with map[string]int) *Tests {
 	t := new(Tests)
 	for i := range count {
 		kinds := lists.Filter(slices.Collect(maps.Keys(with)), func(kind string) bool { return i < with[kind] })
@@ -23,11 +23,13 @@ func tests(count int, with map[string]int) *Tests {
 	return t
 }
 
-func event(kind, node string, second time.Duration) Event {
-	return Event{Event: timeline.Event{Kind: kind, Node: node, At: second * time.Second}}
+// event returns an event of the timeline that has happened on a node in the given second.
+func event(kind, node string, second int) Event {
+	return Event{Event: timeline.Event{Kind: kind, Node: node, At: time.Duration(second) * time.Second}}
 }
 
-func line(text, node string, second time.Duration) Event {
+// line returns a log line that is its own template.
+func line(text, node string, second int) Event {
 	e := event(text, node, second)
 	e.Line = text
 	return e
@@ -51,8 +53,8 @@ func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
 		"chance explains the counts":     {failed: share(4, 4), passed: share(4, 10)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failed := tests(c.failed.Of, map[string]int{"x": c.failed.With})
-			passed := tests(c.passed.Of, map[string]int{"x": c.passed.With})
+			failed := testsWith(c.failed.Of, map[string]int{"x": c.failed.With})
+			passed := testsWith(c.passed.Of, map[string]int{"x": c.passed.With})
 			if got := Shared(Test{Events: []Event{event("x", "n1", 1)}}, failed, passed); (len(got) > 0) != c.isShown {
 				t.Errorf("the shared events are %v, want the event shown: %t", got, c.isShown)
 			}
@@ -61,17 +63,19 @@ func TestAnEventIsShownOnlyIfEnoughTestsSeparateByIt(t *testing.T) {
 }
 
 func TestTheLinesOfOneEventAreShownWithItAndOnTheNodeThatWentWrong(t *testing.T) {
+	// The transfer on the affected node n2 must be preferred to the later one on n3. Two lines are logged at the same time
+	// and in nearly the same tests, so they merge with it. The line "compacted" comes later, and stays separate.
 	events := []Event{
 		event("a transfer began", "n2", 1), line("transferring", "n1", 1), line("timeout now", "n2", 1),
 		event("a transfer began", "n3", 5), line("compacted", "n3", 7),
 	}
-	failed := tests(42, map[string]int{"a transfer began": 42, "transferring": 42, "timeout now": 40, "compacted": 42})
-	passed := tests(106, map[string]int{"a transfer began": 6, "transferring": 6, "timeout now": 5, "compacted": 30})
+	failed := testsWith(42, map[string]int{"a transfer began": 42, "transferring": 42, "timeout now": 40, "compacted": 42})
+	passed := testsWith(106, map[string]int{"a transfer began": 6, "transferring": 6, "timeout now": 5, "compacted": 30})
 	got := Shared(Test{Events: events, Affected: "n2"}, failed, passed)
 	want := `[a transfer began: 42 of 42 failed tests, 6 of 106 others ` +
 		`a line like "compacted": 42 of 42 failed tests, 30 of 106 others]`
 	if fmt.Sprint(got) != want {
-		t.Fatalf("got %v, want %s", got, want)
+		t.Fatalf("the shared events are %v, want %s", got, want)
 	}
 	if first := got[0]; first.Node != "n2" || first.Line != "transferring" || first.LoggedBy != "n1" {
 		t.Errorf("the first event is %#v, want it on n2, with the line transferring of n1", first)
@@ -80,8 +84,8 @@ func TestTheLinesOfOneEventAreShownWithItAndOnTheNodeThatWentWrong(t *testing.T)
 
 func TestAtMostThreeEventsAreShownAndOneIsOfTheTimeline(t *testing.T) {
 	events := []Event{line("a", "n1", 1), line("b", "n1", 2), line("c", "n1", 3), line("d", "n1", 4), event("e", "n1", 5)}
-	failed := tests(20, map[string]int{"a": 20, "b": 20, "c": 20, "d": 20, "e": 20})
-	passed := tests(100, map[string]int{"a": 2, "b": 1, "c": 3, "d": 4, "e": 20})
+	failed := testsWith(20, map[string]int{"a": 20, "b": 20, "c": 20, "d": 20, "e": 20})
+	passed := testsWith(100, map[string]int{"a": 2, "b": 1, "c": 3, "d": 4, "e": 20})
 	shared := Shared(Test{Events: events}, failed, passed)
 	got := lists.Join(shared, "", func(e evidence.SharedEvent) string { return e.Kind + e.Line })
 	// The lines b and a are the rarest in the passed tests, and the event e takes the place of the line c.
@@ -96,6 +100,7 @@ func TestACommonEventIsShownOnlyIfItIsAlwaysOnTheAffectedNode(t *testing.T) {
 		false: "[]",
 	} {
 		t.Run(fmt.Sprintf("isAlways=%v", isAlways), func(t *testing.T) {
+			// The restart moves from node to node. The last test, which is the one to explain, has it on n3.
 			var failed, passed Tests
 			var last Test
 			for i := range 30 {
@@ -116,6 +121,8 @@ func TestACommonEventIsShownOnlyIfItIsAlwaysOnTheAffectedNode(t *testing.T) {
 }
 
 func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T) {
+	// Three more variants leave the weighted share at 25/28. Three families of their own lower it to 5/8, which is below
+	// minWeightedShare, because the 25 variants weigh only 5.
 	for name, c := range map[string]struct {
 		// families has the family of each further failed test, which lacks the event.
 		families []string
@@ -126,13 +133,13 @@ func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T
 	} {
 		t.Run(name, func(t *testing.T) {
 			// These tests all belong to the family "".
-			failed := tests(25, map[string]int{"pause": 25})
+			failed := testsWith(25, map[string]int{"pause": 25})
 			for _, family := range c.families {
 				failed.Add(Test{Family: family})
 			}
-			got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, tests(50, nil))
+			got := Shared(Test{Events: []Event{event("pause", "n1", 1)}}, failed, testsWith(50, nil))
 			if (len(got) > 0) != c.isShown {
-				t.Errorf("got %v, want the event shown: %t", got, c.isShown)
+				t.Errorf("the shared events are %v, want the event shown: %t", got, c.isShown)
 			}
 		})
 	}
@@ -140,11 +147,12 @@ func TestIndependentFailuresContradictWhatOnlyTheVariantsOfOneShare(t *testing.T
 
 func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) {
 	type result struct {
-		shown      int
+		shown int
+		// isDecisive is true if one event stands out enough to be named in the title of the failure.
 		isDecisive bool
 	}
 	test := Test{Events: []Event{event("a", "n1", 1), event("b", "n1", 2)}}
-	failed := tests(20, map[string]int{"a": 20, "b": 20})
+	failed := testsWith(20, map[string]int{"a": 20, "b": 20})
 	for name, c := range map[string]struct {
 		// passedWithA and passedWithB say how many of the 100 passed tests have each event.
 		passedWithA, passedWithB int
@@ -156,10 +164,10 @@ func TestASecondEventIsLeftOutIfFarWorseAndPreventsATitleIfAsGood(t *testing.T) 
 		"as good and frequent": {passedWithA: 35, passedWithB: 40, want: result{shown: 2, isDecisive: false}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			shared := Shared(test, failed, tests(100, map[string]int{"a": c.passedWithA, "b": c.passedWithB}))
+			shared := Shared(test, failed, testsWith(100, map[string]int{"a": c.passedWithA, "b": c.passedWithB}))
 			_, isDecisive := evidence.DecisiveEvent(shared)
 			if got := (result{len(shared), isDecisive}); got != c.want {
-				t.Errorf("got %+v, want %+v", got, c.want)
+				t.Errorf("the shared events %v give %+v, want %+v", shared, got, c.want)
 			}
 		})
 	}

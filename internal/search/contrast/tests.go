@@ -29,7 +29,7 @@ type Tests struct {
 	families map[string]*big.Int
 }
 
-// feature is a kind of event on a node.
+// feature is a kind of event on a node. The node is a name, anyNode or affectedNode.
 type feature struct{ kind, node string }
 
 // anyNode and affectedNode replace the name in a feature that is not about one particular node.
