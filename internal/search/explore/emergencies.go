@@ -17,21 +17,29 @@ const (
 
 // addEmergency gives some tests a restore or a rebuild, and every test if the user has named one. The step comes early,
 // because its bugs appear under the faults that follow. The nemesis postpones other faults while it runs, so the test
-// gets more time.
+// gets more time unless its time limit is fixed. It replaces f.dice.
 func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 	f.dice = newDice(seed, emergencyStream)
 	templates := lists.Filter(f.emergencies, func(c template) bool { return c.Least <= t.Nodes })
 	isNamed := len(f.named) > 0 && !slices.Contains(f.named, schedule.AllGroups)
 	if len(templates) == 0 || f.corrupts {
+		// No emergency is possible, or the test must have no other faults than corruptions.
 		return
 	}
 	if !isNamed && !f.chance(emergencyOdds) {
 		return
 	}
+	// An earlier step would find few writes to lose, and a later one would leave less time for the faults after it.
+	earliest, latest := f.timeLimit/8, f.timeLimit/3
+	// The step itself is short, because most of the time passes while the cluster comes back.
+	minDuration, maxDuration := f.election/16, f.election
+	// The restart follows soon, because further writes may replace what the emergency has written.
+	minRestartGap, maxRestartGap := f.election/4, 2*f.election
+
 	c := pick(f.dice, templates)
 	step := c.step()
-	step.At = f.duration(f.timeLimit/8, f.timeLimit/3)
-	step.Duration = min(f.duration(f.election/16, f.election), f.timeLimit-step.At)
+	step.At = f.duration(earliest, latest)
+	step.Duration = min(f.duration(minDuration, maxDuration), f.timeLimit-step.At)
 	step.Entry = f.entry
 	if fixed.TimeLimit == 0 {
 		elections := emergencyElections
@@ -41,7 +49,7 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 		t.extend(time.Duration(elections) * f.election)
 	}
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
-	f.addRestart(t, step.At+step.Duration+f.duration(f.election/4, 2*f.election))
+	f.addRestart(t, step.At+step.Duration+f.duration(minRestartGap, maxRestartGap))
 	t.normalizeSchedule()
 }
 
@@ -56,7 +64,9 @@ func (f *faults) addRestart(t *Test, at time.Duration) {
 	}
 	step := f.templates[i].step()
 	step.At = at
-	step.Duration = min(f.duration(time.Millisecond, f.election), f.timeLimit-at)
+	// No node runs during the step, so a longer downtime would only cost time.
+	maxDowntime := f.election
+	step.Duration = min(f.duration(time.Millisecond, maxDowntime), f.timeLimit-at)
 	step.Entry = f.entry
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }

@@ -13,13 +13,13 @@ type Event struct {
 	schedule.Trigger
 	// Count says how often the event was seen. Rare events are preferred, because they mark code that seldom runs.
 	Count int
-	// Causes has lists with the faults and the [System.LowSettings] of tests in which the event was seen. A step waits
-	// for the event only in a test that has everything in one of these lists. If Causes is nil, any test can have the
-	// event.
+	// Causes has the circumstances in which the event was seen. Each is a list of faults and [System.LowSettings], such
+	// as {"kill", "snapshot=1"}. A step waits for the event only if its test has everything in one of the lists. If
+	// Causes is nil, any test can have the event.
 	Causes [][]string
 }
 
-// LowSettings returns the given settings that make snapshots frequent. Each has the form NAME=VALUE.
+// LowSettings returns those of the given settings that make snapshots frequent. Each has the form NAME=VALUE.
 func (s *System) LowSettings(settings []string) []string {
 	return lists.Filter(settings, func(entry string) bool {
 		return slices.ContainsFunc(s.Settings, func(own Setting) bool { return own.Low != "" && entry == own.lowEntry() })
@@ -46,8 +46,9 @@ func (f *faults) eventsUnder(steps []schedule.Step) []Event {
 	})
 }
 
-// event draws one of the events, and returns its trigger. To prefer rare events, it accepts a candidate with a
-// probability that falls with the square of the number of binary digits in its count.
+// event draws one of the events, which must not be empty, and returns its trigger. To prefer rare events, it accepts a
+// candidate whose count has d binary digits with a probability of rarestEventCases/(d+1)², and otherwise draws again.
+// That probability falls slowly, so an event that was seen thousands of times is still drawn now and then.
 func (f *faults) event(events []Event) *schedule.Trigger {
 	for {
 		event := pick(f.dice, events)

@@ -7,7 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-func TestAStepWaitsOnlyForALineThatItsTestCanCause(t *testing.T) {
+func TestAStepWaitsOnlyForAnEventThatItsTestCanCause(t *testing.T) {
 	system := described
 	system.Settings = []Setting{{Name: "snapshot", Values: []string{"1", "100"}, Low: "1"}}
 	system.Events = []Event{
@@ -39,12 +39,19 @@ func TestAStepWaitsOnlyForALineThatItsTestCanCause(t *testing.T) {
 }
 
 func TestASearchPrefersTheFaultsThatItHasHadLeast(t *testing.T) {
+	const (
+		// These say how often the search has had a fault. All faults but the pause have the usual count.
+		rareCount, usualCount, frequentCount = 0, 100, 1000
+		// minDifference is the number of further tests with a pause that counts as a preference rather than as chance.
+		minDifference = 10
+	)
 	testsWithPause := func(pauses int) (tests int) {
 		system := described
+		// This allows rounds, which prefer neglected faults as the lanes do.
 		system.AwaitsRecovery = true
 		system.Covered = make(map[string]int)
 		for _, name := range schedule.FaultNames() {
-			system.Covered[name] = 100
+			system.Covered[name] = usualCount
 		}
 		system.Covered["pause"] = pauses
 		for _, test := range drawn(system, Test{}) {
@@ -54,10 +61,10 @@ func TestASearchPrefersTheFaultsThatItHasHadLeast(t *testing.T) {
 		}
 		return tests
 	}
-	ifRare := testsWithPause(0)
-	ifFrequent := testsWithPause(1000)
-	if ifRare < ifFrequent+10 {
-		t.Errorf("%d of 200 tests have a pause if it was rare, want at least 10 more than the %d if it was frequent",
-			ifRare, ifFrequent)
+	ifRare := testsWithPause(rareCount)
+	ifFrequent := testsWithPause(frequentCount)
+	if ifRare < ifFrequent+minDifference {
+		t.Errorf("%d tests have a pause if it was rare, want at least %d more than the %d if it was frequent",
+			ifRare, minDifference, ifFrequent)
 	}
 }

@@ -106,8 +106,10 @@ type Setting struct {
 }
 
 // ByTime repeats the faster values of a setting, so that the tests with each listed value take about the same time.
-// Otherwise a few slow tests would take most of it.
+// Otherwise a few slow tests would take most of it. A setting without Pace is returned as it is, and any other loses
+// its Low.
 func (s Setting) ByTime() Setting {
+	// maxCopies keeps one very fast value from getting nearly all tests.
 	const maxCopies = 20
 	if s.Pace == nil {
 		return s
@@ -115,7 +117,9 @@ func (s Setting) ByTime() Setting {
 	repeated := Setting{Name: s.Name}
 	slowest := slices.Max(s.Pace)
 	for i, pace := range s.Pace {
-		for range int(min(slowest/pace+0.5, maxCopies)) {
+		// Adding a half rounds to the nearest number.
+		copies := int(min(slowest/pace+0.5, maxCopies))
+		for range copies {
 			repeated.Values = append(repeated.Values, s.Values[i])
 			repeated.Pace = append(repeated.Pace, pace)
 		}
@@ -127,12 +131,14 @@ func (s Setting) ByTime() Setting {
 type Test struct {
 	Nodes int
 	// Groups is the number of Raft groups, or 0 for the default of the system.
-	Groups   int
+	Groups int
+	// Workload is the name of a workload, such as "register".
 	Workload string
 	Clients  int
 	// Rate is the number of operations per second.
-	Rate            float64
-	Keys            int
+	Rate float64
+	Keys int
+	// KeyDistribution says how the clients choose their keys. The values that are drawn are "uniform" and "zipfian".
 	KeyDistribution string
 	// ValueSize is the size of the largest values in bytes.
 	ValueSize int64
@@ -141,9 +147,12 @@ type Test struct {
 	// ExtraClients is true if a register workload has clients that go on while the others wait.
 	ExtraClients bool
 	// Idle is the longest time for which all clients pause.
-	Idle      time.Duration
+	Idle time.Duration
+	// LinkDelay is the delay of the links without faults, or 0 for none.
 	LinkDelay time.Duration
+	// OpTimeout is how long a client waits for the result of an operation.
 	OpTimeout time.Duration
+	// TimeLimit is how long the clients run, apart from Overtime.
 	TimeLimit time.Duration
 	// Overtime is how long the last fault may continue after TimeLimit, while no write succeeds.
 	Overtime time.Duration
@@ -162,42 +171,49 @@ const (
 	// maxBytesPerSecond limits the writes of large values, so that a test does not fill the disk.
 	maxBytesPerSecond = 4 << 20
 	// These replace the fields of a [System] that are zero.
-	defaultMaxNodes      = 7
-	defaultThroughput    = 200
-	defaultMinOperations = 300
+	defaultMaxNodes        = 7
+	defaultThroughput      = 200
+	defaultMinOperations   = 300
+	defaultLengthElections = 20
+	// linkDelaysPerElection is the least number of link delays that fit into an election time. With longer delays, the
+	// system might not keep a leader.
+	linkDelaysPerElection = 25
 	// maxKeys is the most keys that are drawn for the clients of an ordinary test.
 	maxKeys = 32
 	// clientsPerKey gives a test with many clients more keys, because many clients on one key are slow to check.
 	clientsPerKey = 8
 )
 
-// Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
-// Values are drawn for them too, so that they do not change the rest of the test.
+// Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings, Schedule,
+// Deletes, ExtraClients and ProbeFaults, which the caller should leave zero. Values are drawn for fixed fields too, so
+// that fixing one does not in itself shift the later draws.
 func Draw(seed uint64, system System, fixed Test) Test {
 	if len(system.Sizes) == 0 || fixed.Nodes != 0 {
-		return draw(seed, system, fixed)
+		return drawIgnoringSizes(seed, system, fixed)
 	}
 	// Each size gets two seeds in a row, because only one of the two has rounds.
 	fixed.Nodes = inTurn(seed/2, system.Sizes)
-	if t := draw(seed, system, fixed); len(t.Schedule.Steps) > 0 {
+	if t := drawIgnoringSizes(seed, system, fixed); len(t.Schedule.Steps) > 0 {
 		return t
 	}
 	// The faults need more nodes than that size has.
 	fixed.Nodes = slices.Max(system.Sizes)
-	return draw(seed, system, fixed)
+	return drawIgnoringSizes(seed, system, fixed)
 }
 
-// draw is like [Draw], but ignores System.Sizes.
-func draw(seed uint64, system System, fixed Test) Test {
+// drawIgnoringSizes is like [Draw], but ignores System.Sizes. The order of its draws from each stream must not change,
+// because a seed would then get another test.
+func drawIgnoringSizes(seed uint64, system System, fixed Test) Test {
 	d := mainDice(seed)
 	t := fixed
 	var election time.Duration
+	// The settings must be the first draw, because ElectionOf repeats it.
 	t.Settings, election = d.settings(&system)
-	length := cmp.Or(system.Length, 20*election)
+	length := cmp.Or(system.Length, defaultLengthElections*election)
+	// The time limit differs from that length by up to a half.
 	t.TimeLimit = cmp.Or(t.TimeLimit, d.duration(length/2, 3*length/2))
 	t.Workload = cmp.Or(t.Workload, inTurn(seed, system.Workloads), "register")
-	// A delay must stay far below an election, or the system could not keep a leader.
-	longestDelay := min(system.MaxLinkDelay, election/25)
+	longestDelay := min(system.MaxLinkDelay, election/linkDelaysPerElection)
 	if d.chance(linkDelayOdds) && longestDelay >= time.Millisecond {
 		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, longestDelay))
 	}
@@ -219,6 +235,8 @@ func draw(seed uint64, system System, fixed Test) Test {
 	}
 	f.drawSchedule(&t, fixed, seed)
 	if !hasSeveralGroups {
+		// The order matters: a test with an emergency gets no change of its three nodes, and a join can follow such a
+		// change.
 		f.addEmergency(&t, fixed, seed)
 		f.changeOneOfThree(&t, fixed, seed)
 		f.addJoins(&t, seed)
@@ -267,6 +285,7 @@ func (s *System) ElectionOf(seed uint64) time.Duration {
 
 // settings returns a value for each setting of a system, and the time of an election with them.
 func (d dice) settings(system *System) (settings []string, election time.Duration) {
+	// Other times are fractions of an election in whole milliseconds, so below minElection they would hardly differ.
 	const minElection = 20 * time.Millisecond
 	election = cmp.Or(system.Election, time.Second)
 	for _, setting := range system.Settings {
@@ -279,7 +298,8 @@ func (d dice) settings(system *System) (settings []string, election time.Duratio
 	return settings, max(election, minElection)
 }
 
-// drawLanes gives a test the faults of [faults.phases]. Some tests also have waiting clients or a lasting fault.
+// drawLanes gives a test the faults of [faults.phases]. Some tests also have waiting clients or a lasting fault. It
+// replaces f.dice.
 func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, defaultMaxNodes))
 	// With fewer clients than nodes, the leader might have none.
@@ -313,6 +333,17 @@ func (f *faults) drawProbeFaults(seed uint64) []string {
 
 // drawClients draws the number of clients, their keys and values, and their pace.
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {
+	const (
+		// A pause lasts from one to maxIdleElections election times. Longer ones would leave a test few operations.
+		maxIdleElections = 8
+		// The timeout is at least minTimeoutLatencies times as long as an operation takes without faults, and at least
+		// half an election time. With a shorter one, many operations would have an unknown outcome.
+		minTimeoutLatencies = 10
+		// Unless operations are that slow, the timeout is at most maxTimeoutElections election times. It never exceeds
+		// maxTimeout, because a client that waits sends nothing else.
+		maxTimeoutElections = 4
+		maxTimeout          = time.Minute
+	)
 	t.Clients = cmp.Or(t.Clients, pick(d, clientChoices))
 	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/clientsPerKey), maxKeys)))
 	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
@@ -320,11 +351,12 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, valueHalvings)))
 	}
 	if d.chance(idleClientsOdds) {
-		t.Idle = cmp.Or(t.Idle, d.duration(election, 8*election))
+		t.Idle = cmp.Or(t.Idle, d.duration(election, maxIdleElections*election))
 	}
-	// A client waits for at least half an election, and for ten times as long as an operation takes without faults.
-	minTimeout := max(election/2, 10*(system.Latency+2*t.LinkDelay))
-	t.OpTimeout = cmp.Or(t.OpTimeout, min(d.duration(minTimeout, max(minTimeout, 4*election)), time.Minute))
+	latency := system.Latency + 2*t.LinkDelay
+	minTimeout := max(election/2, minTimeoutLatencies*latency)
+	timeout := d.duration(minTimeout, max(minTimeout, maxTimeoutElections*election))
+	t.OpTimeout = cmp.Or(t.OpTimeout, min(timeout, maxTimeout))
 	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, rateHalvings)))
 }
 

@@ -12,7 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// described is a system with several workloads, a setting and some events, on which every fault works.
+// described is a system with several workloads, a setting and some events, on which every fault works. It has the
+// default election time of one second.
 var described = System{
 	Workloads:    []string{"register", "set", "bank"},
 	MaxValueSize: 4 << 20,
@@ -23,7 +24,7 @@ var described = System{
 	},
 }
 
-// drawn returns the tests of 200 seeds.
+// drawn returns the tests of the seeds 1 to 200.
 func drawn(system System, fixed Test) (tests []Test) {
 	for seed := range uint64(200) {
 		tests = append(tests, Draw(seed+1, system, fixed))
@@ -55,27 +56,43 @@ func TestDrawnTestsAreValidAndHaveOnlyFaultsThatACorrectSystemSurvives(t *testin
 }
 
 func TestDrawnTestsDiffer(t *testing.T) {
+	// seen has the features of the tests in the form NAME=VALUE.
 	seen := make(map[string]bool)
+	record := func(name string, value any) { seen[fmt.Sprintf("%s=%v", name, value)] = true }
 	for _, test := range drawn(described, Test{}) {
-		for _, feature := range []string{
-			fmt.Sprint(test.Nodes, " nodes"), test.Workload, test.KeyDistribution, test.Settings[0],
-			fmt.Sprint("megabytes ", test.ValueSize > 1<<20), fmt.Sprint("idle ", test.Idle > 0),
-			fmt.Sprint("delay ", test.LinkDelay > 0),
-		} {
-			seen[feature] = true
-		}
+		record("nodes", test.Nodes)
+		record("workload", test.Workload)
+		record("distribution", test.KeyDistribution)
+		record("valuesAbove1MiB", test.ValueSize > 1<<20)
+		record("idle", test.Idle > 0)
+		record("linkDelay", test.LinkDelay > 0)
+		seen[test.Settings[0]] = true
 		for _, step := range test.Schedule.Steps {
-			seen[step.Fault] = true
-			seen[step.Entry] = true
-			seen["short"] = seen["short"] || step.Duration < 10*time.Millisecond
-			seen["long"] = seen["long"] || step.Duration > 8*time.Second
+			record("fault", step.Fault)
+			record("entry", step.Entry)
+			record("stepBelow10ms", step.Duration < 10*time.Millisecond)
+			record("stepAbove8s", step.Duration > 8*time.Second)
 		}
 	}
-	for _, want := range append(schedule.ScenarioNames(), "1 nodes", "2 nodes", "7 nodes", "set", "bank", "zipfian",
-		"uniform", "snapshot=1", "snapshot=100", "megabytes true", "megabytes false", "idle true", "idle false",
-		"delay true", "delay false", "clock", "power-failure", "demote", "short", "long") {
-		if !seen[want] {
-			t.Errorf("no test has %s, want at least one", want)
+	want := []string{
+		"nodes=1", "nodes=2", "nodes=7",
+		"workload=set", "workload=bank",
+		"distribution=uniform", "distribution=zipfian",
+		"valuesAbove1MiB=true", "valuesAbove1MiB=false",
+		"idle=true", "idle=false",
+		"linkDelay=true", "linkDelay=false",
+		"snapshot=1", "snapshot=100",
+		"fault=clock", "fault=power-failure", "fault=demote",
+		"stepBelow10ms=true", "stepAbove8s=true",
+	}
+	for _, feature := range want {
+		if !seen[feature] {
+			t.Errorf("no test has %s, want at least one", feature)
+		}
+	}
+	for _, scenario := range schedule.ScenarioNames() {
+		if !seen["entry="+scenario] {
+			t.Errorf("no test has the scenario %s, want at least one", scenario)
 		}
 	}
 }
@@ -165,8 +182,8 @@ func TestNoStepNeedsWhatTheSystemLacks(t *testing.T) {
 
 func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 	system := described
-	seen := make(map[string]int)
 	system.Checksums = true
+	seen := make(map[string]int)
 	for _, test := range drawn(system, Test{}) {
 		checkValid(t, test, test.TimeLimit)
 		corrupts := func(s schedule.Step) bool { return s.Fault == "file" || s.Params["kind"] == "garble" }
@@ -185,8 +202,8 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 	}
 }
 
-// checkLastingFault returns the fault of a test that outlasts its time limit, if it has one. It checks that exactly
-// such a test has an overtime above serveWithin, and that the fault leaves a quorum.
+// checkLastingFault checks that a fault outlasts the time limit of a test if and only if the overtime is above
+// serveWithin, and that this fault leaves a quorum. It returns the fault, and whether the test has one.
 func checkLastingFault(t *testing.T, test Test, serveWithin time.Duration) (fault schedule.Planned, has bool) {
 	t.Helper()
 	seed := test.Schedule.Seed
@@ -199,7 +216,7 @@ func checkLastingFault(t *testing.T, test Test, serveWithin time.Duration) (faul
 		return fault, false
 	}
 	nodes := NodeNames(test.Nodes)
-	// Plan counts the steps from 1.
+	// Plan counts the steps from 1. Any node will do as the leader.
 	fault, err := test.Schedule.Plan(i+1, schedule.View{Nodes: nodes, Leader: "n2"})
 	if err != nil {
 		t.Fatalf("seed %d: %v", seed, err)
@@ -237,7 +254,9 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 func TestInSomeTestsClientsWaitThroughSeveralElections(t *testing.T) {
 	// Waiting clients have a timeout of at least six election times, and the others one of at most four.
 	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool { return test.OpTimeout >= 6*time.Second })
-	if len(waiting) < 10 || len(waiting) > 40 {
-		t.Errorf("the clients wait in %d of 200 tests, want 10 to 40", len(waiting))
+	// The clients wait in waitingCases of endingCases, which is about 25 of the 200 tests. The bounds allow for chance.
+	const minWaiting, maxWaiting = 10, 40
+	if len(waiting) < minWaiting || len(waiting) > maxWaiting {
+		t.Errorf("the clients wait in %d tests, want %d to %d", len(waiting), minWaiting, maxWaiting)
 	}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// A long test is divided into at most maxPhases phases with different faults. Each lasts at least phaseElections
-	// election times.
+	// A long test is divided into at most maxPhases phases with different faults. It has one phase for every
+	// phaseElections election times, and at least one. Shorter phases would repeat their faults less often.
 	phaseElections = 16
 	maxPhases      = 16
 	// maxTimedLanes bounds the lanes of a phase whose steps begin at fixed times. Lanes with higher numbers wait for
@@ -21,13 +21,19 @@ const (
 	// These bound the steps of one lane in a phase, because further steps would only wait for their turn.
 	maxTimedSteps     = 100
 	maxTriggeredSteps = 24
+	// fewestNodesToChangeMembers is the size of the smallest cluster that can still lose a node after a removal or a
+	// demotion.
+	fewestNodesToChangeMembers = fewestNodesWithMinority + 1
 )
 
 // faults draws the schedule of a test: lanes of independent steps, of which some begin or end at events, and scenarios.
 type faults struct {
+	// dice is at first the main stream. A method that adds an optional part of the test replaces it with the stream of
+	// that part, and does not restore it. So everything that draws from the main stream must come first.
 	dice
-	system    *System
-	election  time.Duration
+	system   *System
+	election time.Duration
+	// timeLimit is the time limit of the test before [Test.extend] has made it longer.
 	timeLimit time.Duration
 	// named has the groups, faults and scenarios that the user has named.
 	named []string
@@ -112,18 +118,19 @@ func (f *faults) chooseNodes(least, most int) int {
 	isScenario := func(name string) bool { return slices.Contains(schedule.ScenarioNames(), name) }
 	if slices.ContainsFunc(f.named, isScenario) {
 		// A smaller cluster gets no scenario.
-		least = max(least, 3)
+		least = max(least, fewestNodesWithMinority)
 	}
 	nodes := pick(f.dice, nodeChoices)
-	staysSmall := nodes < 3 && nodes >= least && f.mayChooseFaults()
+	staysSmall := nodes < fewestNodesWithMinority && nodes >= least && f.mayChooseFaults()
 	if staysSmall {
 		// Few faults are possible in such a cluster, so almost any choice would enlarge it.
 		most = min(most, nodes)
 	}
 	needed := f.chooseFaults(most)
 	if nodes < needed {
-		// The cluster gets up to two nodes more than its faults need.
-		nodes = needed + f.IntN(3)
+		// Some spare nodes keep these faults from always meeting the same size. More would make the test slower.
+		const maxSpareNodes = 2
+		nodes = needed + f.IntN(maxSpareNodes+1)
 	}
 	return min(max(nodes, least), most)
 }
@@ -139,10 +146,11 @@ func (f *faults) pickNodes(sizes []int) int {
 func (f *faults) phases(seed uint64, nodes []string) schedule.Schedule {
 	f.nodes = nodes
 	s := schedule.Schedule{Seed: seed}
-	// The clients begin without faults for one or two election times, but for at most a tenth of the test. Up to
-	// another tenth at the end has no faults either.
-	begin := f.duration(min(f.timeLimit/20, f.election), min(f.timeLimit/10, 2*f.election))
-	end := f.timeLimit - f.duration(time.Millisecond, f.timeLimit/10)
+	// The phases leave out up to maxCalm at each end of the test. Longer calm times would leave less for the faults.
+	maxCalm := f.timeLimit / 10
+	// The first faults wait for one or two election times if maxCalm allows it, so that there are writes to lose.
+	begin := f.duration(min(maxCalm/2, f.election), min(maxCalm, 2*f.election))
+	end := f.timeLimit - f.duration(time.Millisecond, maxCalm)
 	count := min(max(1, f.timeLimit/(phaseElections*f.election)), maxPhases)
 	length := ((end - begin) / count).Truncate(time.Millisecond)
 	for phase := range count {
@@ -160,8 +168,10 @@ func (f *faults) phases(seed uint64, nodes []string) schedule.Schedule {
 // phase returns the steps of the present phase: its scenarios, then its timed lanes, and then the lanes that wait for
 // events. isLast is true for the last phase of the test.
 func (f *faults) phase(isLast bool) []schedule.Step {
-	// Each group gets a timed lane if possible, so that the faults of the groups overlap.
-	lanes := laneCounts{timed: min(max(len(f.groups), 1+f.IntN(2)), maxTimedLanes)}
+	// Each group gets a timed lane if possible, so that the faults of the groups overlap. A single group gets one
+	// or two, so that its own faults sometimes overlap too.
+	minTimed := 1 + f.IntN(2)
+	lanes := laneCounts{timed: min(max(len(f.groups), minTimed), maxTimedLanes)}
 	lanes.triggered = f.IntN(triggeredLanesBound)
 	steps, lanes := f.phaseScenarios(isLast, lanes)
 	if f.corrupts {
@@ -227,9 +237,9 @@ func (f *faults) lanesBesideScenario() laneCounts {
 	return laneCounts{timed: timed, triggered: triggered}
 }
 
-// groupsFor returns the templates that need no more than most nodes, arranged by their groups and faults.
-func (f *faults) groupsFor(most int) (groups []group) {
-	for _, c := range lists.Filter(f.templates, func(c template) bool { return c.Least <= most }) {
+// groupsFor returns the templates that need no more than maxNodes nodes, arranged by their groups and faults.
+func (f *faults) groupsFor(maxNodes int) (groups []group) {
+	for _, c := range lists.Filter(f.templates, func(c template) bool { return c.Least <= maxNodes }) {
 		i := slices.IndexFunc(groups, func(g group) bool { return g.about().GroupName() == c.about.GroupName() })
 		if i < 0 {
 			groups = append(groups, group{{c}})
@@ -247,9 +257,9 @@ func (f *faults) groupsFor(most int) (groups []group) {
 }
 
 // chooseFaults sets f.groups to the faults of a phase: some of the groups, and some faults of each. It considers only
-// faults that are possible with most nodes, and returns how many nodes the chosen ones need.
-func (f *faults) chooseFaults(most int) (least int) {
-	groups := f.groupsFor(most)
+// faults that are possible with maxNodes nodes, and returns how many nodes the chosen ones need.
+func (f *faults) chooseFaults(maxNodes int) (needed int) {
+	groups := f.groupsFor(maxNodes)
 	f.groups = nil
 	for len(f.groups) == 0 && len(groups) > 0 {
 		// The draw is repeated until it has chosen a group.
@@ -259,9 +269,11 @@ func (f *faults) chooseFaults(most int) (least int) {
 		f.groups = slices.Insert(f.groups, 0, group{f.neglected(slices.Concat(groups...))})
 	}
 	for _, templates := range slices.Concat(f.groups...) {
-		least = max(least, slices.MinFunc(templates, func(a, b template) int { return a.Least - b.Least }).Least)
+		// A fault is possible as soon as one of its templates is.
+		smallest := slices.MinFunc(templates, func(a, b template) int { return a.Least - b.Least })
+		needed = max(needed, smallest.Least)
 	}
-	return least
+	return needed
 }
 
 // someGroups draws some of the groups in a random order, and some faults of each. It may return none.
@@ -298,7 +310,7 @@ func (f *faults) neglected(g group) []template {
 
 // scenario returns the steps of a scenario. It returns none unless the system can take all of them.
 func (f *faults) scenario(name string) []schedule.Step {
-	if len(f.nodes) < 3 {
+	if len(f.nodes) < fewestNodesWithMinority {
 		return nil
 	}
 	seed := f.Uint64()
@@ -313,15 +325,17 @@ func (f *faults) scenario(name string) []schedule.Step {
 	return s.Steps
 }
 
-// scenarioInterval draws the interval of a scenario. It is always longer than an election.
+// scenarioInterval draws the interval of a scenario. It is longer than an election, so that the cluster can react to
+// one step before the next. With a much longer one, fewer scenarios would fit into a phase.
 func (f *faults) scenarioInterval() time.Duration { return f.duration(3*f.election/2, 3*f.election) }
 
 // canRunScenario reports whether the system can take all steps of a scenario.
 func (f *faults) canRunScenario(scenario string, steps []schedule.Step) bool {
+	// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes. So a
+	// small cluster changes its members only in a scenario that the user has named.
+	mayChangeMembers := len(f.nodes) >= fewestNodesToChangeMembers || slices.Contains(f.named, scenario)
 	return !slices.ContainsFunc(steps, func(step schedule.Step) bool {
 		c := templateOf(step)
-		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
-		mayLeaveTwoVoters := c.about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, scenario)
-		return mayLeaveTwoVoters || !f.works(c)
+		return (c.about.ChangesMembers() && !mayChangeMembers) || !f.works(c)
 	})
 }

@@ -37,12 +37,13 @@ func (t *Test) drawGroups(d dice, system *System) Groups {
 	if changesOneGroup {
 		needsChanges = AsksForNodes
 	}
+	// Both values are drawn even if t.Groups is fixed, because skipping them would change the later draws from d.
 	count := min(pick(d, raftGroupChoices), system.MaxGroups)
 	wantsGroups := d.chance(severalGroupsOdds) || slices.ContainsFunc(t.Nemesis, asksForGroups)
-	if wantsGroups && count > 1 {
+	if t.Groups == 0 && wantsGroups && count > 1 {
 		g := system.Groups(count, t.Workload)
 		preventsNamedFault := g.FixedMembers && slices.ContainsFunc(t.Nemesis, needsChanges)
-		if t.Groups == 0 && !g.Refused && !preventsNamedFault {
+		if !g.Refused && !preventsNamedFault {
 			t.Groups = count
 		}
 	}
@@ -98,21 +99,27 @@ func asksForMembers(entry string) bool {
 // aimAtGroups lets half of the lanes aim at a random Raft group instead of the main one, which may be idle. Some steps
 // against the leader then aim at the node that leads the most groups.
 func aimAtGroups(d dice, steps []schedule.Step, groups Groups) {
-	// lanes has the group of each lane. The steps of scenarios all have lane 0, so they aim at the same group.
-	lanes := make(map[int]string)
+	// mainGroup is the value of Step.Group that stands for the main group.
+	const mainGroup = ""
+	// scenarioLane is the lane of all steps of scenarios, which therefore aim at the same group.
+	const scenarioLane = 0
+	groupOfLane := make(map[int]string)
 	for i := range steps {
 		step := &steps[i]
-		if _, drawn := lanes[step.Lane]; !drawn {
-			lanes[step.Lane] = pick(d, []string{"", pick(d, groups.Names)})
+		if _, drawn := groupOfLane[step.Lane]; !drawn {
+			randomGroup := pick(d, groups.Names)
+			groupOfLane[step.Lane] = pick(d, []string{mainGroup, randomGroup})
 		}
-		step.Group = lanes[step.Lane]
+		step.Group = groupOfLane[step.Lane]
 		if asksForGroups(step.Fault) {
+			// Such a step changes the replicas of its group. So the group must have keys, and the step keeps its target,
+			// because the busiest node need not belong to the group.
 			if slices.Contains(groups.Keyless, step.Group) {
-				step.Group = ""
+				step.Group = mainGroup
 			}
 			continue
 		}
-		if step.Lane != 0 && step.Target == schedule.Leader && d.chance(atBusiestOdds) {
+		if step.Lane != scenarioLane && step.Target == schedule.Leader && d.chance(atBusiestOdds) {
 			step.Target = schedule.Busiest
 		}
 	}

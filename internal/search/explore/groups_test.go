@@ -9,7 +9,7 @@ import (
 )
 
 // withGroups returns a system that can have up to 8 Raft groups. With several groups it refuses the workload lock, and
-// cannot change its members.
+// cannot change its members. The groups are named like nodes, because any distinct names will do.
 func withGroups() System {
 	return System{
 		Workloads: []string{"register", "lock"},
@@ -45,8 +45,8 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 			continue
 		}
 		checkValid(t, test, test.TimeLimit)
-		if test.Groups > 8 || test.Workload == "lock" || test.Schedule.Needs(schedule.Removal) {
-			t.Errorf("seed %d: got %+v, want at most 8 groups, no locks and no removal", seed, test)
+		if test.Groups > system.MaxGroups || test.Workload == "lock" || test.Schedule.Needs(schedule.Removal) {
+			t.Errorf("seed %d: got %+v, want at most %d groups, no locks and no removal", seed, test, system.MaxGroups)
 		}
 		for _, step := range test.Schedule.Steps {
 			if step.Group != "" {
@@ -57,33 +57,56 @@ func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
 			}
 		}
 	}
-	if len(counts) < 5 {
-		t.Errorf("the numbers of groups are %v, want at least 5 different ones", counts)
+	// The default and the values of raftGroupChoices up to MaxGroups make six numbers, of which one may be missed.
+	const minCounts = 5
+	if len(counts) < minCounts {
+		t.Errorf("the numbers of groups are %v, want at least %d different ones", counts, minCounts)
 	}
 	if aimed == 0 || busiest == 0 {
 		t.Errorf("%d steps name a group, and %d the busiest node, want some of each", aimed, busiest)
 	}
 }
 
-func TestOnlyGroupsWithKeysMoveAndOnlyIfTheSystemCan(t *testing.T) {
-	system := System{MaxGroups: 8, Groups: func(count int, _ string) Groups {
-		return Groups{Names: NodeNames(count), Keyless: []string{"n1"}, FixedMembers: count > 1}
-	}}
-	unable := system
-	unable.Works = func(fault schedule.Fault, _ schedule.Params) bool { return !fault.About().ChangesGroup() }
-	for seed := range uint64(40) {
-		test := Draw(seed, system, Test{Nemesis: []string{"move-group"}})
+// movedGroupSeeds is the number of tests that each check of the fault move-group draws.
+const movedGroupSeeds uint64 = 40
+
+// withKeylessGroup returns a system whose groups are named like nodes, and whose group n1 has no keys. With several
+// groups, it can change only the members of a single one.
+func withKeylessGroup() System {
+	return System{
+		MaxGroups: 8,
+		Groups: func(count int, _ string) Groups {
+			return Groups{Names: NodeNames(count), Keyless: []string{"n1"}, FixedMembers: count > 1}
+		},
+	}
+}
+
+func TestOnlyGroupsWithKeysMove(t *testing.T) {
+	isMisaimed := func(step schedule.Step) bool { return step.Group == "n1" || step.Target == schedule.Busiest }
+	for seed := range movedGroupSeeds {
+		test := Draw(seed, withKeylessGroup(), Test{Nemesis: []string{"move-group"}})
 		if test.Groups < 2 || !test.Schedule.Uses("move-group") {
 			t.Errorf("seed %d: got %+v, want several groups and a move", seed, test)
 		}
-		isMisaimed := func(step schedule.Step) bool { return step.Group == "n1" || step.Target == schedule.Busiest }
 		if steps := test.Schedule.Steps; slices.ContainsFunc(steps, isMisaimed) {
 			t.Errorf("seed %d: the steps are %+v, want none at the keyless group n1 or the busiest node", seed, steps)
 		}
-		if Draw(seed, unable, Test{Groups: 4}).Schedule.Needs(schedule.Membership) {
+	}
+}
+
+func TestFixedMembersStayIfTheSystemCannotMoveAGroup(t *testing.T) {
+	system := withKeylessGroup()
+	system.Works = func(fault schedule.Fault, _ schedule.Params) bool { return !fault.About().ChangesGroup() }
+	for seed := range movedGroupSeeds {
+		if Draw(seed, system, Test{Groups: 4}).Schedule.Needs(schedule.Membership) {
 			t.Errorf("seed %d changes the members, want no change of fixed members", seed)
 		}
-		if Draw(seed, system, Test{Groups: 1}).Schedule.Needs(schedule.GroupMembers) {
+	}
+}
+
+func TestTheOnlyGroupOfATestDoesNotMove(t *testing.T) {
+	for seed := range movedGroupSeeds {
+		if Draw(seed, withKeylessGroup(), Test{Groups: 1}).Schedule.Needs(schedule.GroupMembers) {
 			t.Errorf("seed %d moves a group, want no move if there is only one", seed)
 		}
 	}

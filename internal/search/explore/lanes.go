@@ -8,14 +8,22 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// A lane repeats up to maxFaultsOfLane faults, each in up to maxVariantsOfFault variants.
+// A lane repeats up to maxFaultsOfLane faults, each in up to maxVariantsOfFault variants. With more, each
+// variant would get fewer attempts.
 const (
 	maxFaultsOfLane    = 3
 	maxVariantsOfFault = 2
 )
 
-// maxUnusualElections is the longest duration or gap of a step in a lane, in election times.
-const maxUnusualElections = 16
+// These are in election times.
+const (
+	// maxUnusualElections bounds a duration or a gap that ignores the pace of its lane. A longer one would leave the
+	// lane no time for further steps.
+	maxUnusualElections = 16
+	// minElectionsAwaitingLeader is the least duration of a step that ends at the next election. With less, the step
+	// would more often be over before that election.
+	minElectionsAwaitingLeader = 3
+)
 
 // lane returns steps that follow one another during the present phase. They repeat a few templates at a pace of their
 // own, since a bug that needs a fault at the right moment needs many attempts. If number is above maxTimedLanes, each
@@ -38,7 +46,10 @@ func (f *faults) lane(number int, main group, events []Event) (steps []schedule.
 	usualDuration := f.duration(f.election/4, 4*f.election)
 	usualGap := f.duration(f.election/16, 2*f.election)
 
-	// The first step begins within the first quarter of the phase.
+	// A longer delay would let the cluster finish what the event has begun.
+	maxDelayAfterEvent := f.election / 2
+
+	// The first step begins within the first quarter of the phase, so that a lane with long gaps has steps too.
 	at := f.phaseStart + f.duration(time.Millisecond, min(usualGap, (f.phaseEnd-f.phaseStart)/4))
 	for at < f.phaseEnd && len(steps) < maxSteps {
 		c := pick(f.dice, templates)
@@ -48,7 +59,7 @@ func (f *faults) lane(number int, main group, events []Event) (steps []schedule.
 		step.When = when
 		step.Until = until
 		if isTriggered && f.chance(delayAfterEventOdds) {
-			step.Delay = f.duration(time.Millisecond, f.election/2)
+			step.Delay = f.duration(time.Millisecond, maxDelayAfterEvent)
 		}
 		step.Entry = f.entry
 		step.Lane = number
@@ -83,15 +94,15 @@ func (f *faults) durationNear(usual time.Duration) time.Duration {
 	return f.duration(usual/2, 2*usual)
 }
 
-// durationOf returns the duration of a template's step, given the usual one.
+// durationOf returns the duration of a template's step, given the usual one. Some steps that interrupt a process last
+// at most an election time instead, so that the node is back before it is missed.
 func (f *faults) durationOf(c template, usual time.Duration) time.Duration {
 	interruptsProcess := c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers()
 	switch {
 	case interruptsProcess && f.chance(quickRestartOdds):
 		return f.duration(time.Millisecond, f.election)
 	case c.about.EndsAtElection:
-		// The step must last long enough for the election at which it ends.
-		return max(usual, 3*f.election)
+		return max(usual, minElectionsAwaitingLeader*f.election)
 	}
 	return usual
 }

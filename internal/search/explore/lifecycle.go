@@ -15,12 +15,16 @@ import (
 // lifecycleKind is a kind of test for a promise of [System].Survives. It has no other faults, because a restart or an
 // election would repair a node that has not joined.
 type lifecycleKind struct {
+	// promise is an entry of System.Survives.
 	promise string
 	// fault is the fault that the test needs besides kills and partitions.
 	fault string
+	// steps draws the steps of the test, of which there is at least one.
 	steps func(lifecycle) []schedule.Step
 }
 
+// lifecycleKinds has the kinds in the order of their turns. Each promise has one kind before any has a second, so that
+// a short search tests all promises. Another order would give a turn another test.
 var lifecycleKinds = []lifecycleKind{
 	{traits.EarlyPartition, "partition", lifecycle.earlyPartition},
 	{traits.EmptyNode, "amnesia", lifecycle.emptyNode},
@@ -32,9 +36,23 @@ var lifecycleKinds = []lifecycleKind{
 	{traits.EarlyCrash, "kill", lifecycle.earlyKill},
 }
 
-// A node gives up waiting for its peers after a time that has nothing to do with its elections. So every second test of
-// a kind has a fault of at least fixedWait, and the others draw its length up to maxDrawnWait.
-const fixedWait, maxDrawnWait = 15 * time.Second, 40 * time.Second
+// These decide how long a node stays cut off or absent. The time after which a node gives up waiting for its peers has
+// nothing to do with its elections, so the main bounds are in seconds. Shorter waits would miss a node that gives up
+// late, and longer ones make the tests slower.
+const (
+	// Even repetitions wait for fixedWait, or for minFixedWaitElections election times if that is longer.
+	fixedWait             = 15 * time.Second
+	minFixedWaitElections = 4
+	// Odd repetitions draw a wait from one election time to maxDrawnWait.
+	maxDrawnWait = 40 * time.Second
+)
+
+// After the last step, the clients run for lifecycleTailElections election times, and for at least minLifecycleTail.
+// With less, the test might end before the node has rejoined and served them.
+const (
+	lifecycleTailElections = 3
+	minLifecycleTail       = time.Second
+)
 
 // A lifecycle draws the steps of one test for a promise.
 type lifecycle struct {
@@ -61,8 +79,8 @@ func (s *System) promisedKinds() []lifecycleKind {
 // LifecycleKinds returns the number of turns after which [System.DrawLifecycle] has drawn each kind of test.
 func (s *System) LifecycleKinds() int { return len(s.promisedKinds()) }
 
-// DrawLifecycle returns the faults of a test for the promises of Survives, and the time for its clients. There must be
-// such a kind of test, and at least three nodes.
+// DrawLifecycle returns the faults of a test for the promises of Survives, and the time for its clients. turn counts
+// the earlier tests of this sort. [System.LifecycleKinds] must be positive, and there must be at least three nodes.
 func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Schedule, timeLimit time.Duration) {
 	kinds := s.promisedKinds()
 	l := lifecycle{
@@ -72,7 +90,7 @@ func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Sc
 		election:   s.ElectionOf(seed).Round(time.Millisecond),
 	}
 	l.node = l.nodes[l.repetition%nodes]
-	l.wait = max(fixedWait, 4*l.election)
+	l.wait = max(fixedWait, minFixedWaitElections*l.election)
 	if l.repetition%2 == 1 {
 		l.wait = l.duration(l.election, maxDrawnWait)
 	}
@@ -84,10 +102,10 @@ func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Sc
 			timeLimit = max(timeLimit, step.At+step.Duration)
 		}
 	}
-	return faults, timeLimit + max(3*l.election, time.Second)
+	return faults, timeLimit + max(lifecycleTailElections*l.election, minLifecycleTail)
 }
 
-// duringStart returns a schedule whose only step happens during the first start of the cluster.
+// duringStart lets a step happen during the first start of the cluster, and returns it as the only step of a test.
 func duringStart(step schedule.Step) []schedule.Step {
 	step.DuringStart = true
 	return []schedule.Step{step}
@@ -104,7 +122,8 @@ func (l lifecycle) isolation(at time.Duration) schedule.Step {
 	}
 }
 
-// earlyPartition leaves every node alone in the first test, and later one node, which may have met the others.
+// earlyPartition cuts all links between the nodes in the first repetition. The later ones isolate one node, sometimes
+// only around the time of the first election, when it may have met the others.
 func (l lifecycle) earlyPartition() []schedule.Step {
 	step := l.isolation(0)
 	if l.repetition == 0 {
@@ -132,7 +151,8 @@ func (l lifecycle) lateNodes() []schedule.Step {
 
 // crashAtFirstWrites goes through the writes and fsyncs with which a node creates its files.
 func (l lifecycle) crashAtFirstWrites() []schedule.Step {
-	// points is the number of writes or fsyncs at which the crash is tried.
+	// points is the number of writes or fsyncs at which the crash is tried. With more, a search would need more turns
+	// to try them all.
 	const points = 8
 	// Even repetitions crash at a write and odd ones at an fsync, so the sequence is the first write, the first fsync,
 	// the second write, and so on.
@@ -150,7 +170,8 @@ func (l lifecycle) earlyKill() []schedule.Step {
 	return duringStart(schedule.Step{At: at, Duration: l.downtime(), Fault: "kill", Target: l.node})
 }
 
-// downtime draws how long a killed node stays down.
+// downtime draws how long a killed node stays down. The range lets it return before or after the others have
+// elected a leader.
 func (l lifecycle) downtime() time.Duration { return l.duration(l.election/8, 2*l.election) }
 
 // startWithoutNames lets the names of the peers fail to resolve during the first start.
@@ -161,6 +182,7 @@ func (l lifecycle) startWithoutNames() []schedule.Step {
 
 // restartWithoutNames restarts a node while it cannot resolve the names of its peers.
 func (l lifecycle) restartWithoutNames() []schedule.Step {
+	// Both faults begin together, and the names stay unresolved for l.wait after the restart.
 	return []schedule.Step{
 		{At: l.election, Duration: l.election + l.wait, Fault: faultspec.DNS, Target: l.node},
 		{At: l.election, Duration: l.election, Fault: "kill", Target: l.node},
@@ -179,6 +201,7 @@ func (l lifecycle) emptyNode() []schedule.Step {
 
 // isolatedEmptyNode lets a node lose its data while it cannot reach the others.
 func (l lifecycle) isolatedEmptyNode() []schedule.Step {
+	// The isolation begins one election time before the loss, and both steps end together.
 	isolation := l.isolation(l.election)
 	isolation.Duration += l.election
 	return []schedule.Step{isolation, {At: 2 * l.election, Duration: l.wait, Fault: "amnesia", Target: l.node}}

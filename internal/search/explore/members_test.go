@@ -14,6 +14,7 @@ func leavesTwoVoters(step schedule.Step) bool {
 	return step.Params["voters"] == "2" && step.Entry == schedule.AllGroups
 }
 
+// isJoin reports whether a step is one of those that [faults.addJoins] adds.
 func isJoin(step schedule.Step) bool { return step.Fault == "add" || step.Fault == "promote" }
 
 func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
@@ -21,6 +22,7 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 	system.AwaitsRecovery = true
 	seen := make(map[string]int)
 	for _, test := range drawn(system, Test{Nodes: 3}) {
+		// A join continues the change and overlaps it on purpose, so it does not count as another fault.
 		steps := slices.DeleteFunc(slices.Clone(test.Schedule.Steps), isJoin)
 		i := slices.IndexFunc(steps, leavesTwoVoters)
 		if i < 0 {
@@ -34,15 +36,17 @@ func TestTestsOfThreeNodesChangeTheirMembersWithoutAnotherFault(t *testing.T) {
 			t.Errorf("seed %d: step %d overlaps another one, want it to run alone", test.Schedule.Seed, i+1)
 		}
 	}
-	if seen["remove"] < 10 || seen["remove-running"] == 0 || seen["demote"] == 0 {
-		t.Errorf("200 tests have the changes %v, want at least 10 of remove, and some of remove-running and demote", seen)
+	// The plain removal must be common. For the other changes, one test is enough.
+	const minRemovals = 10
+	if seen["remove"] < minRemovals || seen["remove-running"] == 0 || seen["demote"] == 0 {
+		t.Errorf("the changes are %v, want at least %d of remove, and some of remove-running and demote", seen, minRemovals)
 	}
 }
 
 func TestTestsOfThreeNodesKeepTheirMembersIfTheNemesisCannotWait(t *testing.T) {
 	for _, test := range drawn(described, Test{Nodes: 3}) {
 		if slices.ContainsFunc(test.Schedule.Steps, leavesTwoVoters) {
-			t.Fatalf("seed %d changes the members, although its nemesis cannot wait", test.Schedule.Seed)
+			t.Fatalf("seed %d changes the members, want no change if the nemesis cannot wait", test.Schedule.Seed)
 		}
 	}
 }
@@ -69,6 +73,7 @@ func checkJoins(t *testing.T, test Test) {
 func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 	for _, hasLearners := range []bool{true, false} {
 		t.Run(fmt.Sprintf("hasLearners=%v", hasLearners), func(t *testing.T) {
+			// The nemesis of this system waits for its steps, which joins need.
 			system := withAbsences()
 			system.Works = func(f schedule.Fault, p schedule.Params) bool {
 				name := f.About().Name
@@ -76,6 +81,7 @@ func TestRemovedNodesAreAddedAndLearnersArePromoted(t *testing.T) {
 				if needsLearners && !hasLearners {
 					return false
 				}
+				// A demotion can be followed by a promotion too, but checkJoins expects one only during an addition.
 				return name != "demote"
 			}
 			seen := make(map[string]bool)
@@ -99,7 +105,7 @@ func TestNoNodeIsAddedIfTheUserHasNamedOnlyRemovals(t *testing.T) {
 	system.AwaitsRecovery = true
 	for _, test := range drawn(system, Test{Nemesis: []string{"remove"}}) {
 		if test.Schedule.Uses("add") {
-			t.Fatalf("seed %d adds a node, although only removals were asked for", test.Schedule.Seed)
+			t.Fatalf("seed %d adds a node, want only the named removals", test.Schedule.Seed)
 		}
 	}
 }
