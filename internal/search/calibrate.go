@@ -70,7 +70,7 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	defer budgetTimer.Stop()
 	c.subject.HasMachines.Store(calm.Facts.Program != nil && calm.Facts.Program.HasMachines)
 	// The cluster has served at this size, so the size counts as decided even if the run was too short for a verdict.
-	count(c.ledger.reach.sizes, calm.Plan.Nodes, true)
+	countAttempt(c.ledger.reach.sizes, calm.Plan.Nodes, true)
 	measured := c.measurementsOf(calm)
 	if err := c.findPairs(ctx); err != nil || ctx.Err() != nil {
 		return err

@@ -56,7 +56,7 @@ func (r *runner) repeatAlone(ctx context.Context, suspect *trial.Outcome) (tally
 		if r.ledger.hasFoundEnough() {
 			break
 		}
-		overloaded := r.stalls.Watch()
+		overloaded := r.lateness.Watch()
 		if !wait.Sleep(ctx, idleWatch) {
 			break
 		}

@@ -17,13 +17,13 @@ import (
 // A driver starts the tests of the sources in the turns that [driver.phases] gives them.
 //
 // Its methods take two contexts. budget ends when the time of the search is over, after which no test begins. ctx
-// outlasts it, and bounds the few tests that must finish even then. See [runner.test].
+// outlasts it, and bounds the few tests that must finish even then. See [runner.runAndRecord].
 type driver struct {
 	subject *subject.Subject
 	ledger  *ledger
 	testers *testers
-	// runTest runs a test of a source, and passes its outcome to the source and the ledger. It is [runner.test], except
-	// in unit tests, which have no cluster.
+	// runTest runs a test of a source, and passes its outcome to the source and the ledger. It is
+	// [runner.runAndRecord], except in unit tests, which have no cluster.
 	runTest func(ctx, budget context.Context, source sources.Source, t trial.Test) error
 
 	// These sources are also used before or after the phases.

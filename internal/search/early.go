@@ -36,7 +36,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	onServing := func(startTime time.Duration) {
 		hasServed = true
 		if s.followsLoad {
-			s.runner.testers.load = newLoad(busyTime, s.runner.stalls.Total, memory.Available, startTime)
+			s.runner.testers.load = newLoad(busyTime, s.runner.lateness.Total, memory.Available, startTime)
 		}
 		starting.Go(startEarlyRules)
 	}
@@ -88,7 +88,7 @@ func (s *search) testRuleEarly(ctx context.Context, name string, calibrated <-ch
 		return nil
 	}
 	// ctx already ends with the budget, so it serves as both contexts.
-	return s.runner.test(ctx, ctx, ruleSource, *t)
+	return s.runner.runAndRecord(ctx, ctx, ruleSource, *t)
 }
 
 // standsWithAnyLimits reports whether a test has passed, or has found a violation that does not depend on time.

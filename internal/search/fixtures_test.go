@@ -15,6 +15,6 @@ func calibrated(t *testing.T, plan harness.Plan) *search {
 	s.ledger.stop = func() {}
 	s.ledger.result.Calibration = s.subject.Calibration
 	// The calibration has shown that its own size works.
-	count(s.ledger.reach.sizes, subject.CalibrationNodes, true)
+	countAttempt(s.ledger.reach.sizes, subject.CalibrationNodes, true)
 	return s
 }

@@ -54,7 +54,7 @@ type ledger struct {
 	timedCheckers map[string]bool
 	// comparisons has an element for each known finding that has excused a test of a working copy. Only the findings
 	// that are shipped with Capsize are included.
-	comparisons []*comparison
+	comparisons []*entryComparison
 	// testingTime adds up the time from the first operation to the last final read of each test.
 	testingTime time.Duration
 	// overhead adds up the time for starting, stopping and judging the tests.

@@ -28,15 +28,18 @@ import (
 const (
 	// releaseTimeout limits the tests for one failure. The build of the release does not count.
 	releaseTimeout = 3 * time.Minute
-	// Any edit gives a seed another history, so one test that passes says little. Variants follow it for a short time.
+	// maxReleaseVariants and releaseVariantTime bound the variants that look for a failure in the release. They are
+	// needed because any edit gives a seed another history, so that one test that passes says little. Lower bounds
+	// leave more answers undecided, and higher ones delay the report of the failure.
 	maxReleaseVariants = 20
 	releaseVariantTime = 10 * time.Second
-	// In virtual time, the variants go on for longer while only the working copy fails them.
-	suspiciousVariantTime = 30 * time.Second
-	// minSharedVariants is the number of variants that the release must fail before a failure counts as its open bug.
+	// virtualSuspiciousLimit is how long variants may run in virtual time while the failure looks new.
+	virtualSuspiciousLimit = 30 * time.Second
+	// minSharedVariants is the number of variants that the release must fail before a failure counts as its open bug,
+	// if the release does not fail the test itself. With fewer, a new bug would more often be excused by chance.
 	minSharedVariants = 3
 	// maxOpenBugRatio is how many times as many variants as the release the working copy may fail, if the failure is to
-	// count as an open bug.
+	// count as an open bug. It leaves room for chance, but a higher ratio could hide a new bug of the same kind.
 	maxOpenBugRatio = 2
 )
 
@@ -60,6 +63,7 @@ func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string
 	defer rundir.LinkLatest(test.Plan.Runs, string(run))
 	s := newSearch(Options{Plan: test.Plan, Out: out})
 	s.subject.Described.WorkingCopy = facts.WorkingCopy
+	// No verdict depends on the answer, so real processes get no extra time for a failure that looks new.
 	answer, err := s.release.findOrigin(ctx, failed, releaseVariantTime)
 	switch {
 	case ctx.Err() != nil:
@@ -77,7 +81,7 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil || len(o.UnrecognizedEntries()) == 0 {
 		return
 	}
-	// The verdict depends on the answer, so even real processes get the time for some variants.
+	// The verdict depends on the answer, so real processes may use all of the time for a failure that looks new.
 	answer, err := r.findOrigin(ctx, o, releaseTimeout)
 	if err == nil && answer.isViolation() {
 		o.Origin = answer.String()
@@ -160,9 +164,10 @@ func (o *origin) needsVariant(elapsed, suspiciousLimit time.Duration) bool {
 }
 
 // findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs; see
-// [origin.needsVariant] for how long. suspiciousLimit applies only to real processes.
+// [origin.needsVariant] for how long. While the failure looks new, they may run until realSuspiciousLimit with real
+// processes, and until virtualSuspiciousLimit in virtual time.
 func (r *releaseComparison) findOrigin(
-	ctx context.Context, failed *trial.Outcome, suspiciousLimit time.Duration,
+	ctx context.Context, failed *trial.Outcome, realSuspiciousLimit time.Duration,
 ) (o origin, err error) {
 	o.release, err = r.buildRelease(ctx)
 	if err != nil {
@@ -170,8 +175,9 @@ func (r *releaseComparison) findOrigin(
 	}
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	if !r.subject.Timing.WallClock {
-		suspiciousLimit = suspiciousVariantTime
+	suspiciousLimit := virtualSuspiciousLimit
+	if r.subject.Timing.WallClock {
+		suspiciousLimit = realSuspiciousLimit
 	}
 	began := time.Now()
 	o.Repeated = 1
@@ -195,7 +201,7 @@ func (r *releaseComparison) findOrigin(
 func (r *releaseComparison) variantOf(t trial.Test) trial.Test {
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
-	return variants.Of(r.subject, t, false)
+	return variants.Of(r.subject, t, false /* keepsSeed */)
 }
 
 // addVariant runs a variant with the release and with the working copy, and counts which of them fail like failed.
@@ -218,9 +224,10 @@ func (o *origin) addVariant(ctx context.Context, variant trial.Test, failed *tri
 	return nil
 }
 
-// runOnRelease runs a test with the release, and reports whether it fails like the working copy. If an unrecognized
-// entry excuses the test, it runs again without those entries, which shows what their bugs do. A failure of that second
-// run counts too, and is noted in o.excused and o.openBug. The outcome is always that of the first run.
+// runOnRelease runs t with the release, and reports whether it fails in the same way as failed, the outcome of the
+// working copy. If an unrecognized entry excuses t, it runs again without the unrecognized entries, which shows what
+// their bugs do. A failure of that second run counts too, and is noted in o.excused and o.openBug. The outcome that is
+// returned is always that of the first run.
 func (o *origin) runOnRelease(
 	ctx context.Context, t trial.Test, failed *trial.Outcome,
 ) (first *trial.Outcome, failsAlike bool, err error) {

@@ -21,36 +21,85 @@ func TestAFailureIsNewOrAnOpenBugOnlyIfTheReleaseShowsIt(t *testing.T) {
 		results := []checkers.Result{{Checker: "linearizable", Verdict: verdict}}
 		return &trial.Outcome{Judgement: &harness.Judgement{Results: results, Known: met}, Run: new(reports.Run)}
 	}
-	passed, excused := judged(checkers.Valid), judged(checkers.Valid, known.Count{Count: 1})
+	passed := judged(checkers.Valid)
+	metKnownFinding := judged(checkers.Valid, known.Count{Count: 1})
 	variants := func(all, inCopy, inRelease int) baseline.Evidence {
 		return baseline.Evidence{Repeated: 1, Variants: all, InCopy: inCopy, InRelease: inRelease}
 	}
 	shared := baseline.Evidence{Repeated: 1, Shared: 1}
-	for _, c := range []struct {
-		origin
-		want                   string
-		isViolation, isOpenBug bool
+	for name, c := range map[string]struct {
+		origin                     origin
+		wantText                   string
+		wantViolation, wantOpenBug bool
 	}{
-		{origin{Evidence: shared}, "fails the same test in the same way, so this bug is not new", true, false},
-		{origin{Evidence: shared, excused: 1}, "whose hook is lost", false, true},
-		{origin{Evidence: variants(7, 7, 0), same: passed}, "so this bug is new", true, false},
-		{origin{Evidence: variants(7, 7, 0), same: excused}, "so this bug is new", true, false},
-		{origin{Evidence: variants(20, 2, 1), same: passed}, "probably not new", true, false},
-		{origin{Evidence: variants(9, 4, 3), same: passed, excused: 3}, "is not new: it is", false, true},
-		{origin{Evidence: variants(20, 9, 3), same: passed, excused: 3}, "undecided", false, false},
-		{origin{Evidence: variants(20, 1, 1), same: passed, excused: 1}, "undecided", false, false},
-		{origin{Evidence: variants(20, 1, 0), same: excused}, "too few failures, so it is undecided", false, false},
-		{origin{Evidence: variants(0, 0, 0), same: judged(checkers.Unknown)}, "no time for variants", false, false},
-		{origin{Evidence: variants(20, 0, 0), same: judged(checkers.Invalid)}, "in another way", false, false},
+		"the release fails the same test": {
+			origin:        origin{Evidence: shared},
+			wantText:      "fails the same test in the same way, so this bug is not new",
+			wantViolation: true,
+		},
+		"an entry excuses the release in the same test": {
+			origin:      origin{Evidence: shared, excused: 1},
+			wantText:    "whose hook is lost",
+			wantOpenBug: true,
+		},
+		"only the working copy fails variants": {
+			origin:        origin{Evidence: variants(7, 7, 0), same: passed},
+			wantText:      "so this bug is new",
+			wantViolation: true,
+		},
+		"only the working copy fails variants, after a known finding": {
+			origin:        origin{Evidence: variants(7, 7, 0), same: metKnownFinding},
+			wantText:      "so this bug is new",
+			wantViolation: true,
+		},
+		"the release fails a variant without an excuse": {
+			origin:        origin{Evidence: variants(20, 2, 1), same: passed},
+			wantText:      "probably not new",
+			wantViolation: true,
+		},
+		"the release is excused about as often as the working copy fails": {
+			origin:      origin{Evidence: variants(9, 4, 3), same: passed, excused: 3},
+			wantText:    "is not new: it is",
+			wantOpenBug: true,
+		},
+		"the working copy fails more often than maxOpenBugRatio allows": {
+			origin:   origin{Evidence: variants(20, 9, 3), same: passed, excused: 3},
+			wantText: "undecided",
+		},
+		"the release is excused in fewer than minSharedVariants": {
+			origin:   origin{Evidence: variants(20, 1, 1), same: passed, excused: 1},
+			wantText: "undecided",
+		},
+		"the working copy fails a single variant": {
+			origin:   origin{Evidence: variants(20, 1, 0), same: metKnownFinding},
+			wantText: "too few failures, so it is undecided",
+		},
+		"no variant has run": {
+			origin:   origin{Evidence: variants(0, 0, 0), same: judged(checkers.Unknown)},
+			wantText: "no time for variants",
+		},
+		"the release has another violation": {
+			origin:   origin{Evidence: variants(20, 0, 0), same: judged(checkers.Invalid)},
+			wantText: "in another way",
+		},
 	} {
-		got := c.String()
-		if !strings.Contains(got, c.want) || c.origin.isViolation() != c.isViolation || c.origin.isOpenBug() != c.isOpenBug {
-			t.Errorf("%q, want %q, as a violation: %t, as an open bug: %t", got, c.want, c.isViolation, c.isOpenBug)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := c.origin.String(); !strings.Contains(got, c.wantText) {
+				t.Errorf("the text is %q, want %q in it", got, c.wantText)
+			}
+			if got := c.origin.isViolation(); got != c.wantViolation {
+				t.Errorf("isViolation() = %t, want %t", got, c.wantViolation)
+			}
+			if got := c.origin.isOpenBug(); got != c.wantOpenBug {
+				t.Errorf("isOpenBug() = %t, want %t", got, c.wantOpenBug)
+			}
+		})
 	}
 }
 
 func TestOnlyAnEntryWhoseHookIsLostIsUnrecognized(t *testing.T) {
+	// The build has lost the hook "misplaced", and the run has lost "panicked". The hook "placed" works, and an outage
+	// has none. The other lost check belongs to no entry.
 	entries := known.List{{Cause: "misplaced"}, {Cause: "panicked"}, {Cause: "placed"}, {Kind: known.Outage}}
 	counts := lists.Map(entries, func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	panicked := histories.Event{Process: histories.Observer, F: known.LossEvent, Key: "panicked"}
@@ -59,7 +108,7 @@ func TestOnlyAnEntryWhoseHookIsLostIsUnrecognized(t *testing.T) {
 		Facts:     harness.Facts{Program: &rundir.Program{LostChecks: []string{"misplaced", "membership (I15)"}}},
 		Run:       &reports.Run{History: []histories.Event{panicked}},
 	}
-	if got := o.UnrecognizedEntries(); !slices.Equal(got, entries[:2]) {
-		t.Errorf("%v", got)
+	if got, want := o.UnrecognizedEntries(), entries[:2]; !slices.Equal(got, want) {
+		t.Errorf("the unrecognized entries are %v, want %v", got, want)
 	}
 }

@@ -15,8 +15,11 @@ import (
 // When the output is a log, the interval between two lines of progress grows, so that they do not push the result off
 // the screen. The lines never stop, because some CI systems end a job that is silent for ten minutes.
 const (
-	minLogInterval    = 10 * time.Second
-	maxLogInterval    = 9 * time.Minute
+	// minLogInterval is the time before the first line.
+	minLogInterval = 10 * time.Second
+	// maxLogInterval must stay below those ten minutes.
+	maxLogInterval = 9 * time.Minute
+	// logIntervalGrowth is the factor from one interval to the next.
 	logIntervalGrowth = 3
 )
 

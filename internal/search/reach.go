@@ -17,8 +17,10 @@ import (
 // This file keeps a search from hiding a bug by avoiding it. The cluster sizes and the settings that a system promises
 // must work. Any other value that does not work is left out of later tests, and the verdict names it.
 
-// reach says with which values the system has worked.
+// reach says with which values the system has worked. While tests run, the lock of the ledger guards it, so the callers
+// of the methods in this file must hold that lock.
 type reach struct {
+	// sizes has numbers of nodes as its keys.
 	sizes map[int]*attempts
 	// settings has keys of the form NAME=VALUE.
 	settings map[string]*attempts
@@ -40,8 +42,8 @@ func newReach() reach {
 	}
 }
 
-// count adds a test to the attempts with a value.
-func count[K comparable](all map[K]*attempts, value K, decided bool) {
+// countAttempt adds a test to the attempts with a value.
+func countAttempt[K comparable](all map[K]*attempts, value K, decided bool) {
 	if all[value] == nil {
 		all[value] = new(attempts)
 	}
@@ -56,9 +58,9 @@ func (r *reach) add(o *trial.Outcome) {
 	if o.Role == trial.StartTest {
 		return
 	}
-	count(r.sizes, o.Plan.Nodes, o.Decided())
+	countAttempt(r.sizes, o.Plan.Nodes, o.Decided())
 	for _, setting := range o.Plan.Settings {
-		count(r.settings, setting, o.Decided())
+		countAttempt(r.settings, setting, o.Decided())
 	}
 	if o.Decided() {
 		r.valueSize = max(r.valueSize, o.Plan.ValueSize)
@@ -104,6 +106,7 @@ func (l *ledger) narrowCluster(o *trial.Outcome) bool {
 		l.subject.System.MaxGroups = min(l.subject.System.MaxGroups, plan.Groups-1)
 		l.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))
 	case o.Culprit != trial.SizeCulprit:
+		// The cases below rely on this one, because they blame the size.
 		return false
 	case mayAvoidSize && plan.Nodes < subject.CalibrationNodes:
 		// The size is below that of the calibration, so it is taken as too small.
@@ -132,20 +135,25 @@ func (l *ledger) sizesAbove(nodes int) []int {
 	return lists.Filter(slices.Collect(maps.Keys(l.reach.sizes)), func(size int) bool { return size > nodes })
 }
 
+// valueSizeDivisor is the factor by which the limit of values falls after an undecided test. With a lower one, more
+// tests are lost before a size works. With a higher one, more sizes that would work are left out.
+const valueSizeDivisor = 4
+
 // narrowValueSize lowers the size of values for later tests, after an undecided test that had larger ones than any
-// decided test. The new limit is a quarter of size, or the largest size that has worked if that is more. It reports
-// whether size was to blame.
+// decided test. The limit is not lowered below the largest size that has worked. It reports whether size was to blame.
 func (l *ledger) narrowValueSize(size harness.Bytes) bool {
 	if size <= l.reach.valueSize || l.subject.Set[plankey.ValueSize] {
 		return false
 	}
-	l.subject.System.MaxValueSize = min(l.subject.System.MaxValueSize, int64(max(size/4, l.reach.valueSize)))
+	limit := max(size/valueSizeDivisor, l.reach.valueSize)
+	l.subject.System.MaxValueSize = min(l.subject.System.MaxValueSize, int64(limit))
 	l.tally.LeaveOut(fmt.Sprintf("values above %s, after a test with %s was not decided",
 		harness.Bytes(l.subject.System.MaxValueSize), size))
 	return true
 }
 
 // maxUndecided is the number of tests with a promised value after which the search is unknown if none was decided.
+// It is more than one, because a single test can be undecided for reasons that have nothing to do with the value.
 const maxUndecided = 3
 
 // nameUndecidedValues adds the sizes and settings to the tally with which tests ran, but none was decided. If the
@@ -176,7 +184,8 @@ func (l *ledger) nameUndecidedValues() {
 	}
 }
 
-// leaveOutPreload names an amount that the system has not taken, and reports whether later tests get a lower one.
+// leaveOutPreload names a preload that the system has not accepted as left out, unless the user has asked for it. It
+// reports whether it has done so. It lowers no limit, because package drawn chooses the amounts of later tests.
 func (l *ledger) leaveOutPreload(amount harness.Bytes) bool {
 	if l.subject.Set[plankey.Preload] {
 		return false

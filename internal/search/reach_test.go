@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// unstarted returns a test whose cluster did not start.
+// unstarted returns a test whose cluster did not start because of its number of nodes.
 func unstarted(t *testing.T, nodes int) *trial.Outcome {
 	t.Helper()
 	o := subjecttest.Ran(t, "")
@@ -22,7 +22,8 @@ func unstarted(t *testing.T, nodes int) *trial.Outcome {
 	return o
 }
 
-// concluded records the tests among a majority of valid ones, and returns the status and the headline of the search.
+// concluded records the tests, and returns the status and the headline of the search. It adds a majority of valid
+// tests, so that the search is not unknown merely because most of its tests are undecided.
 func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status, string) {
 	t.Helper()
 	s.ledger.record(subjecttest.Ran(t, ""))
@@ -76,6 +77,7 @@ func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := calibrated(t, harness.DefaultPlan())
+			// It is already known for all values whether they start, so findCulprit needs no cluster.
 			s.ledger.reach.starts = map[startValues]bool{withGroups: false, large: false, usual: false}
 			for _, values := range c.starts {
 				s.ledger.reach.starts[values] = true
@@ -147,17 +149,18 @@ func TestAFailedStartTestIsAFailure(t *testing.T) {
 }
 
 func TestValuesAreMadeSmallerOnlyIfTheHarnessWorked(t *testing.T) {
+	const size = 1 << 20
 	for _, problems := range [][]rundir.Problem{nil, {{Kind: rundir.HarnessFailed}}} {
 		t.Run(fmt.Sprintf("problems=%d", len(problems)), func(t *testing.T) {
 			s := calibrated(t, harness.DefaultPlan())
-			s.subject.System.MaxValueSize = 1 << 20
+			s.subject.System.MaxValueSize = size
 			o := subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
-			o.Plan.ValueSize = 1 << 20
+			o.Plan.ValueSize = size
 			o.Judgement.Failures = problems
 			_, headline := concluded(t, s, o)
 			want := problems == nil
-			if got := s.subject.System.MaxValueSize; (got < 1<<20) != want {
-				t.Errorf("values have up to %d bytes, want less than 1 MiB: %t", got, want)
+			if got := s.subject.System.MaxValueSize; (got < size) != want {
+				t.Errorf("values have up to %d bytes, want less than %d: %t", got, size, want)
 			}
 			if strings.Contains(headline, "values above") != want {
 				t.Errorf("the headline is %q, want it to name the large values: %t", headline, want)

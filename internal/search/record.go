@@ -17,7 +17,7 @@ import (
 )
 
 // record adds a test to the result, and removes its directory unless it is the first of its kind. A test that was
-// interrupted before it had any result is not counted.
+// interrupted before it had any result is not counted. The caller must not hold the lock.
 func (l *ledger) record(o *trial.Outcome) {
 	violation := o.CountedViolation()
 	// In real time, the interruption itself can break a connection, so a loss is certain only in virtual time.
@@ -35,8 +35,9 @@ func (l *ledger) record(o *trial.Outcome) {
 	}
 	seen := observe(o, l.lowSettingsOf(o))
 	l.addToComparison(o, seen, nil)
-	// The files are handled without the lock, because no other test can begin or end while it is held.
 	isKept, hasReports := l.addToResult(o, seen, test)
+	// The files are removed or written without the lock, because holding it would keep other tests from beginning and
+	// ending.
 	if !isKept {
 		discard(o.Run.Dir)
 		return
@@ -49,7 +50,8 @@ func (l *ledger) record(o *trial.Outcome) {
 	}
 }
 
-// addToResult counts a test. It reports whether its run is kept, and whether that already has its reports.
+// addToResult counts a test. It reports whether its run is kept, and whether that already has its reports. It takes
+// the lock, which the methods of the ledger that it calls rely on.
 func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test) (isKept, hasReports bool) {
 	violation := o.CountedViolation()
 	lost := o.LostChecks()
@@ -78,6 +80,7 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 	var keepsRun bool
 	switch {
 	case o.IsSuspect(violation):
+		// This case precedes the next one, because such a violation is a failure only once it has been confirmed.
 		keepsRun = l.addSuspect(o)
 	case violation != nil:
 		keepsRun = l.addFailure(o, violation)
@@ -90,7 +93,8 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 	if !keepsRun && !showsKnown && !showsWarning {
 		return false, false
 	}
-	// [ledger.addFailure] writes the reports of a new failure itself, and makes its run the last one.
+	// If this run is already the last one that was kept, its reports have been written. That is so for a new failure,
+	// for which [ledger.addFailure] calls [ledger.keep].
 	hasReports = l.lastRun == o.Run.Dir
 	l.lastRun = o.Run.Dir
 	return true, hasReports
@@ -124,7 +128,7 @@ func (l *ledger) measure(o *trial.Outcome, seen observation) {
 	l.overhead += max(0, o.Took-seen.length)
 }
 
-// keep writes the reports of a run that a person may want to read.
+// keep writes the reports of a run that a person may want to read, and makes it the last run that was kept.
 func (l *ledger) keep(o *trial.Outcome) {
 	l.lastRun = o.Run.Dir
 	l.noteUnwritten(o.Redraw())
@@ -146,9 +150,10 @@ func discard(dir string) {
 
 const (
 	// maxCollectedFailures is the number of different failures at which a search stops although it collects them. A
-	// search of rules may have one more for each rule.
+	// search of rules may have one more for each rule, so that the failures of some rules do not keep others from
+	// running.
 	maxCollectedFailures = 20
-	// maxKeptUndecided bounds the undecided tests whose runs are kept.
+	// maxKeptUndecided bounds the undecided tests whose runs are kept, and with that the space that they take.
 	maxKeptUndecided = 20
 )
 
@@ -186,15 +191,15 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 		return false
 	}
 	l.keep(o)
-	describe(added, o)
+	describeFailure(added, o)
 	l.scriptFailures = append(l.scriptFailures, inspectFailure(o, *added))
-	// Other workers can stop now.
+	// The receiver of the progress learns of the failure now, so that it can stop other searches.
 	l.reportProgress()
 	if l.subject.OnlyRules == nil {
-		// Only the end of a checklist shows which failure to read first.
+		// A search of rules announces no failures, because only its whole checklist shows which to read first.
 		l.say("found after %s: %s", reports.Duration(added.After), added.Title)
 		if l.collects {
-			// The page of the search may be hours away.
+			// The search may go on for hours before it writes its own report.
 			l.say("its report is %s", added.Report)
 		}
 	}
@@ -204,8 +209,8 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 	return true
 }
 
-// describe fills in a failure from the run that shows it.
-func describe(f *reports.Failure, o *trial.Outcome) {
+// describeFailure fills in a failure from the run that shows it.
+func describeFailure(f *reports.Failure, o *trial.Outcome) {
 	f.Title = o.Title()
 	f.Headline = reports.Lines(o.Judgement.Headline)
 	f.Run = o.Run

@@ -42,6 +42,7 @@ func TestASearchKeepsAndNamesTheFirstRunOfEachKindOfWarning(t *testing.T) {
 
 func TestUndecidedTestsWithAKnownFindingDoNotHideOneWithout(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
+	// The same checker leaves three tests undecided. The first two have met a known finding, and the last one has not.
 	for _, findings := range []int{1, 1, 0} {
 		o := subjecttest.Ran(t, "")
 		o.Judgement.Results = append(o.Judgement.Results, checkers.Result{Checker: "sessions", Verdict: checkers.Unknown})

@@ -32,7 +32,8 @@ type releaseComparison struct {
 	ledger  *ledger
 	runner  *runner
 	// out receives the progress of the build. It may be nil.
-	out      io.Writer
+	out io.Writer
+	// parallel is the number of tests that may run at the same time.
 	parallel int
 
 	// building guards release, which is empty until it has been built.
@@ -41,16 +42,18 @@ type releaseComparison struct {
 }
 
 const (
-	// All comparisons together may take the time of the search divided by comparisonShare.
+	// comparisonShare divides the time of the search to give the time for all comparisons together. Most findings are
+	// not new, so comparing them should add little to a search.
 	comparisonShare = 10
-	// A comparison that is likely to show a new bug may take as long as the search, and at least minSuspiciousTime.
+	// minSuspiciousTime is the least time that a comparison gets while it is likely to show a new bug. Such a
+	// comparison may take as long as the search, but a short search would leave too few variants for a decision.
 	minSuspiciousTime = time.Minute
-	// maxExcusedTests bounds the tests that are remembered for one entry.
+	// maxExcusedTests bounds the tests that are remembered for one entry, which may excuse most tests of a long search.
 	maxExcusedTests = 50
 )
 
-// A comparison collects the evidence on whether the findings of one shipped entry are new.
-type comparison struct {
+// An entryComparison collects the evidence on whether the findings of one shipped entry are new.
+type entryComparison struct {
 	baseline.Evidence
 	entry known.Entry
 	// listed has all known entries of the first excused test.
@@ -72,11 +75,11 @@ func (l *ledger) rememberExcused(o *trial.Outcome) {
 		if !shipped.Has(count.Entry) {
 			continue
 		}
-		at := slices.IndexFunc(l.comparisons, func(c *comparison) bool { return c.entry == count.Entry })
+		at := slices.IndexFunc(l.comparisons, func(c *entryComparison) bool { return c.entry == count.Entry })
 		if at < 0 {
 			at = len(l.comparisons)
 			listed := lists.Map(o.Judgement.Known, func(c known.Count) known.Entry { return c.Entry })
-			l.comparisons = append(l.comparisons, &comparison{entry: count.Entry, listed: listed})
+			l.comparisons = append(l.comparisons, &entryComparison{entry: count.Entry, listed: listed})
 		}
 		if c := l.comparisons[at]; len(c.untried) < maxExcusedTests {
 			c.untried = append(c.untried, o.Test)
@@ -96,7 +99,7 @@ func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 		return nil
 	}
 	// The entries that have excused the most tests come first, because the time may not suffice for all.
-	slices.SortStableFunc(r.ledger.comparisons, func(a, b *comparison) int {
+	slices.SortStableFunc(r.ledger.comparisons, func(a, b *entryComparison) int {
 		return cmp.Compare(len(b.untried), len(a.untried))
 	})
 	began := time.Now()
@@ -123,7 +126,7 @@ func (r *releaseComparison) mayContinue(ctx context.Context) bool {
 
 // compareInTurns lets the comparisons take one step each, again and again, until none of them needs another.
 func (r *releaseComparison) compareInTurns(ctx context.Context, release string, began time.Time) error {
-	needsMore := func(c *comparison) bool { return c.needsMore(time.Since(began), r.ledger.result.Spent) }
+	needsMore := func(c *entryComparison) bool { return c.needsMore(time.Since(began), r.ledger.result.Spent) }
 	for slices.ContainsFunc(r.ledger.comparisons, needsMore) {
 		for _, c := range r.ledger.comparisons {
 			if !r.mayContinue(ctx) {
@@ -142,7 +145,7 @@ func (r *releaseComparison) compareInTurns(ctx context.Context, release string, 
 
 // needsMore reports whether a comparison should take another step. elapsed is the time that all comparisons have taken
 // so far, and searched is the time that the search took. The first step is taken however late it is.
-func (c *comparison) needsMore(elapsed, searched time.Duration) bool {
+func (c *entryComparison) needsMore(elapsed, searched time.Duration) bool {
 	limit := searched / comparisonShare
 	if c.IsSuspicious() {
 		limit = max(searched, minSuspiciousTime)
@@ -187,7 +190,7 @@ func (r *releaseComparison) buildRelease(ctx context.Context) (release string, e
 
 // compareOnce takes one step of a comparison. It repeats the next excused test with the release, if one is left. If
 // the release fails it too, the step ends there. Otherwise a variant runs with both programs.
-func (r *releaseComparison) compareOnce(ctx context.Context, c *comparison, release string) error {
+func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison, release string) error {
 	if len(c.untried) > 0 {
 		next := c.untried[0]
 		c.untried = c.untried[1:]
@@ -206,7 +209,8 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *comparison, rele
 		}
 		c.passedByRelease = append(c.passedByRelease, next)
 	}
-	// The tests that the release has passed are varied in turn.
+	// The tests that the release has passed are varied in turn. There is at least one: either it was just added, or
+	// none was left to repeat, in which case [entryComparison.needsMore] allows a step only if there is one.
 	variant := r.variantOf(c.passedByRelease[c.Variants%len(c.passedByRelease)])
 	failed, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
 	if err != nil {
@@ -231,7 +235,8 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *comparison, rele
 	return r.showNewFinding(ctx, c)
 }
 
-// failsWith runs a test with some versions, and reports for each whether it has met an entry or a violation.
+// failsWith runs a test with each of the versions of the system. It reports, in the same order, whether the run has met
+// the entry or a violation. A violation of the working copy is recorded as a failure of the search.
 func (r *releaseComparison) failsWith(
 	ctx context.Context, t trial.Test, entry known.Entry, versions ...string,
 ) ([]bool, error) {
@@ -240,9 +245,9 @@ func (r *releaseComparison) failsWith(
 	group.SetLimit(r.parallel)
 	for i, version := range versions {
 		group.Go(func() error {
-			t := t
-			t.Plan.SystemVersion = version
-			o, err := r.runner.run(ctx, t)
+			withVersion := t
+			withVersion.Plan.SystemVersion = version
+			o, err := r.runner.run(ctx, withVersion)
 			if err != nil {
 				return err
 			}
@@ -251,7 +256,8 @@ func (r *releaseComparison) failsWith(
 			return nil
 		})
 	}
-	return failed, group.Wait()
+	err := group.Wait()
+	return failed, err
 }
 
 // recordIfViolated records a test of the working copy with a violation, and discards any other. It reports
@@ -269,7 +275,7 @@ func (r *releaseComparison) recordIfViolated(o *trial.Outcome) bool {
 // failed with the working copy, without the entry that has excused them, until one ends with a violation. If another
 // shipped entry excuses such a test instead, that is taken as a consequence of the same bug, so the following tests run
 // without that entry too.
-func (r *releaseComparison) showNewFinding(ctx context.Context, c *comparison) error {
+func (r *releaseComparison) showNewFinding(ctx context.Context, c *entryComparison) error {
 	listed := lists.Filter(c.listed, func(e known.Entry) bool { return e != c.entry })
 	for _, t := range slices.Concat(c.passedByRelease, c.failedVariants, c.untried) {
 		t.Plan.Known = lists.Map(listed, known.Entry.JSON)

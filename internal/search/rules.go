@@ -40,7 +40,8 @@ func CheckRuleNames(names []string) error {
 	return err
 }
 
-// runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil.
+// runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil, because nil
+// stands for a search with drawn tests.
 func runRules(ctx context.Context, o Options, selected []rules.Rule) (*reports.Exploration, error) {
 	// The keys that the scripts choose themselves no longer count as fixed by the user.
 	set := o.userSet()
@@ -90,20 +91,27 @@ func (c *conclusion) concludeRules() {
 		applies := func(rule rules.Rule) bool { return c.subject.WhyUntestable(rule) == "" }
 		result.RulesLeftOut = len(lists.Filter(rules.All, applies))
 	}
+	if c.subject.OnlyRules != nil && !countRules(result.Rules).IsEnough() && len(result.Failures) == 0 {
+		c.ledger.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
+	}
+}
+
+// countRules counts the results of the rules that decide whether enough of a checklist has held.
+func countRules(lines reports.Checklist) checklist.Count {
 	var counted checklist.Count
-	for _, line := range result.Rules {
+	for _, line := range lines {
 		switch {
 		case isOnlySetAside(line):
-			// A correct system must be able to pass, even if something is set aside in every script.
+			// A correct system must be able to pass, even if something is set aside in every script. This case comes
+			// first, because such a line may name a lack too.
 			counted.Add(checklist.Line{Result: checklist.Held})
-		case line.Lack == "":
+		case line.Lack != "":
 			// A rule for which the system or its cluster lacks something does not count at all.
+		default:
 			counted.Add(checklist.Line{Result: checklist.Result(line.Result)})
 		}
 	}
-	if c.subject.OnlyRules != nil && !counted.IsEnough() && len(result.Failures) == 0 {
-		c.ledger.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
-	}
+	return counted
 }
 
 // isOnlySetAside reports whether a rule would have held if its valid run had not set something aside. A rule about
@@ -147,6 +155,7 @@ func (s *search) estimateRules() {
 	// The load of the machine and the cost of a start show in the tests of the calibration.
 	perRound := s.ledger.MeanOverhead() + ruleElections*s.subject.System.Election
 	if !s.subject.Timing.WallClock {
+		// Virtual election times say nothing about real time, so the mean time of the tests so far is used.
 		perRound = time.Since(s.subject.Started) / time.Duration(max(1, s.ledger.tally.Tests()))
 	}
 	estimate := max(time.Second, time.Duration(rounds)*perRound/time.Duration(s.options.Parallel))

@@ -23,7 +23,7 @@ func TestRulesAreSelectedByNameOrTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(selected) != 3 {
-		t.Errorf("%d rules are selected, want 3", len(selected))
+		t.Errorf("%d rules are selected, want 3: late-vote and the two of the topic", len(selected))
 	}
 }
 
@@ -79,6 +79,7 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 func TestAnEarlyScriptRunsAgainIfItsLimitsMayExplainItsResult(t *testing.T) {
 	for _, c := range []struct {
 		result checkers.Result
+		// stands is true if the script need not run again.
 		stands bool
 	}{
 		{checkers.Result{Verdict: checkers.Valid}, true},
@@ -95,6 +96,8 @@ func TestAnEarlyScriptRunsAgainIfItsLimitsMayExplainItsResult(t *testing.T) {
 }
 
 func TestFewReachedRulesAreUnknown(t *testing.T) {
+	// Three rules must hold for each one that was not reached. Of the three other lines, only the first counts as not
+	// reached, because the second does not apply, and the system lacks something for the third.
 	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
 		t.Run(fmt.Sprintf("held=%v", held), func(t *testing.T) {
 			s := calibrated(t, harness.DefaultPlan())

@@ -21,9 +21,8 @@ type runner struct {
 	subject *subject.Subject
 	ledger  *ledger
 	testers *testers
-	// stalls measures how late the timers of this process are, which shows an overloaded machine. It has nothing to do
-	// with a test that has stalled.
-	stalls *clock.StallMeter
+	// lateness measures how late the timers of this process are, which shows an overloaded machine.
+	lateness *clock.StallMeter
 	// by and counts select the violations that count. See [Options].
 	by     []string
 	counts func(dir string) bool
@@ -40,9 +39,10 @@ type runner struct {
 	indexWarning sync.Once
 }
 
-// test runs and records the test of a source, which ends early with the budget. The start test after a failed start
-// ends only with ctx, because without it a bug would pass as an undecided test.
-func (r *runner) test(ctx, budget context.Context, source sources.Source, t trial.Test) error {
+// runAndRecord runs the test of a source, and passes its outcome to the source and the ledger. The test ends early with
+// the budget, unless it is marked to outlast it. The start test after a failed start ends only with ctx, because
+// without it a bug would pass as an undecided test.
+func (r *runner) runAndRecord(ctx, budget context.Context, source sources.Source, t trial.Test) error {
 	testCtx := budget
 	if t.OutlastsBudget {
 		testCtx = ctx
@@ -65,33 +65,35 @@ func (r *runner) test(ctx, budget context.Context, source sources.Source, t tria
 	return nil
 }
 
-// run runs a test, and decides whether its violation counts.
+// run runs a test once, and decides whether its violation counts. The caller records or discards the outcome.
 func (r *runner) run(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
-	o, err := r.execute(ctx, t)
+	o, err := r.runUnsettled(ctx, t)
 	if err == nil && r.settleOpenBug != nil {
 		r.settleOpenBug(o)
 	}
 	return o, err
 }
 
-// execute runs a test. A violation counts even if its verdict could not be saved, which a note of [ledger.keep] then
-// says.
-func (r *runner) execute(ctx context.Context, t trial.Test) (o *trial.Outcome, err error) {
-	// The name has at most 80 characters of the search's name. It differs for each test, so that a report does not take
-	// other tests for earlier runs of the same one.
-	t.Plan.Name = fmt.Sprintf("%.80s-%d", r.subject.Plan.Name, cmp.Or(t.Number, t.Plan.Seed))
+// runUnsettled is like [runner.run], but does not settle whether a violation is an open bug of the release.
+func (r *runner) runUnsettled(ctx context.Context, t trial.Test) (o *trial.Outcome, err error) {
+	// The name differs for each test, so that a report does not take other tests for earlier runs of the same one. The
+	// name of the search is cut to leave room for the number, because the whole becomes the name of a directory.
+	const maxSearchName = 80
+	t.Plan.Name = fmt.Sprintf("%.*s-%d", maxSearchName, r.subject.Plan.Name, cmp.Or(t.Number, t.Plan.Seed))
 	t.Plan.IgnoreIndexes = t.Plan.IgnoreIndexes || r.ignoresIndexes.Load()
 	o = &trial.Outcome{Test: t, By: r.by}
 	began := time.Now()
-	overloaded := r.stalls.Watch()
+	overloaded := r.lateness.Watch()
 	ctx, stopWatching := r.watchStall(ctx)
 	defer stopWatching()
 	result, err := t.Options().Run(ctx, t.Plan)
+	// A violation counts in spite of an error, such as a verdict that could not be saved.
 	isInvalid := result.Judgement != nil && result.Judgement.Status == harness.StatusInvalid
 	if err != nil && !isInvalid {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.Plan.Seed, err)
 	}
 	if result.HasNewLimits {
+		// The run has gone without something that the search takes for available, so it is not the test that was drawn.
 		discard(result.Report.Dir)
 		return nil, errOutdated
 	}

@@ -100,7 +100,8 @@ type search struct {
 	options Options
 	// followsLoad lets more than [Options].Parallel tests run while the machine has room.
 	followsLoad bool
-	changed     *changes.Set
+	// changed has the changed lines of the program. See [ReadChanges].
+	changed *changes.Set
 
 	subject *subject.Subject
 	ledger  *ledger
@@ -131,7 +132,7 @@ var errOutdated = errors.New("the nodes do not start with everything for which t
 
 // runOnce runs a search from its beginning to its saved result.
 func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
-	s, err := open(ctx, o)
+	s, err := openSearch(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -139,12 +140,12 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	const gcPercent = 400
 	before := debug.SetGCPercent(gcPercent)
 	defer debug.SetGCPercent(before)
-	stopMeasuring := s.runner.stalls.Start()
+	stopMeasuring := s.runner.lateness.Start()
 	defer stopMeasuring()
 	stopProgress := s.ledger.showProgress()
 	// An open bug is settled with ctx, which outlasts the budget, because the verdict depends on the answer.
 	s.runner.settleOpenBug = func(o *trial.Outcome) { s.release.settleOpenBug(ctx, o) }
-	err = s.search(ctx)
+	err = s.runTests(ctx)
 	stopProgress()
 	s.ledger.result.Spent = time.Since(s.subject.Started)
 	if errors.Is(err, errOutdated) {
@@ -161,13 +162,16 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	return s.finish(ctx, err)
 }
 
-// search calibrates, and runs tests until the budget is used up.
-func (s *search) search(ctx context.Context) error {
+// runTests calibrates, and runs tests until the budget is used up.
+func (s *search) runTests(ctx context.Context) error {
 	concurrent := reports.Plural(s.options.Parallel, "test") + " at a time"
 	if s.followsLoad {
 		concurrent += ", and more while the machine has room"
 	}
-	s.ledger.say("exploring %s for %s, seed %d, %s", s.subject.Described.Name, s.limit(), s.subject.Plan.Seed, concurrent)
+	s.ledger.say("exploring %s for %s, seed %d, %s",
+		s.subject.Described.Name, s.describeLimit(), s.subject.Plan.Seed, concurrent)
+	// The three contexts are nested. ctx ends when the caller interrupts the search. searching also ends when the search
+	// stops itself, after a failure or an error. budget also ends when the time is over.
 	searching, stop := context.WithCancel(ctx)
 	defer stop()
 	s.ledger.stop = stop
@@ -236,10 +240,12 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	return &s.ledger.result, s.ledger.tally.Absorb(&s.ledger.result, c.save())
 }
 
-// judgedPerProcessor is the number of tests per processor for which the checkers' memory limit must suffice.
+// judgedPerProcessor is the number of tests per processor for which the checkers' memory limit must suffice, if
+// the number of tests follows the load. The limit is set before that number is known, so this is an estimate. A lower
+// one leaves each check less memory when many tests are judged at once.
 const judgedPerProcessor = 4
 
-// newSearch returns a search whose options have their defaults.
+// newSearch returns a search for the plan of the options. It chooses a seed if the plan has none, and builds nothing.
 func newSearch(o Options) *search {
 	set := o.userSet()
 	if o.Plan.SystemReadyLimit() > 0 {
@@ -260,37 +266,37 @@ func newSearch(o Options) *search {
 }
 
 // newSearchOf connects the steps for a subject, which replaces the plan and the limits of the options.
-func newSearchOf(o Options, of *subject.Subject) *search {
-	s := &search{options: o, subject: of, ledger: newLedger(of, o)}
+func newSearchOf(o Options, subj *subject.Subject) *search {
+	s := &search{options: o, subject: subj, ledger: newLedger(subj, o)}
 	s.options.Parallel, s.followsLoad = s.concurrency()
-	judged := s.options.Parallel
+	judgedAtOnce := s.options.Parallel
 	if s.followsLoad {
-		judged = concurrentTests(judgedPerProcessor)
+		judgedAtOnce = concurrentTests(judgedPerProcessor)
 	}
-	if !of.Set[plankey.CheckMemory] {
+	if !subj.Set[plankey.CheckMemory] {
 		// The limit applies to the whole process, so it must suffice for all concurrent tests.
-		of.Plan.CheckMemory = checkMemoryLimit(of.Plan.CheckMemory, judged)
+		subj.Plan.CheckMemory = checkMemoryLimit(subj.Plan.CheckMemory, judgedAtOnce)
 	}
 	s.runner = &runner{
-		subject: of,
-		ledger:  s.ledger,
-		testers: newTesters(s.options.Parallel),
-		by:      o.By,
-		counts:  o.Counts,
-		stalls:  &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
+		subject:  subj,
+		ledger:   s.ledger,
+		testers:  newTesters(s.options.Parallel),
+		by:       o.By,
+		counts:   o.Counts,
+		lateness: &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
 	}
 	s.release = &releaseComparison{
-		subject: of, ledger: s.ledger, runner: s.runner, out: o.Out, parallel: s.options.Parallel,
+		subject: subj, ledger: s.ledger, runner: s.runner, out: o.Out, parallel: s.options.Parallel,
 	}
-	repeated := repetitions.New(of)
+	repeated := repetitions.New(subj)
 	s.driver = &driver{
-		subject:     of,
+		subject:     subj,
 		ledger:      s.ledger,
 		testers:     s.runner.testers,
-		runTest:     s.runner.test,
-		rules:       rulelist.New(of, s.ledger.note, repeated.AddIfHeld),
+		runTest:     s.runner.runAndRecord,
+		rules:       rulelist.New(subj, s.ledger.note, repeated.AddIfHeld),
 		repetitions: repeated,
-		drawn:       drawn.New(of, s.ledger),
+		drawn:       drawn.New(subj, s.ledger),
 	}
 	return s
 }
@@ -309,8 +315,8 @@ func (s *search) concurrency() (least int, followsLoad bool) {
 	return concurrentTests(1), followsLoad
 }
 
-// open builds the system and creates the directory of the search.
-func open(ctx context.Context, o Options) (s *search, err error) {
+// openSearch builds the system and creates the directory of the search.
+func openSearch(ctx context.Context, o Options) (s *search, err error) {
 	s = newSearch(o)
 	s.subject.Described, err = harness.RunOptions{Out: o.Out}.Describe(ctx, s.subject.Plan)
 	if err != nil {
@@ -379,8 +385,8 @@ func (o *Options) userSet() plankey.Set {
 	return plankey.SetOf(o.IsSet)
 }
 
-// limit describes when the search ends at the latest.
-func (s *search) limit() string {
+// describeLimit describes when the search ends at the latest.
+func (s *search) describeLimit() string {
 	if s.subject.OnlyRules != nil {
 		return reports.Plural(len(s.subject.OnlyRules), "rule")
 	}

@@ -43,24 +43,29 @@ func TestTheVerdictOfASearch(t *testing.T) {
 	undecided := func() *trial.Outcome {
 		return subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
 	}
-	missed := func(faults checkers.FaultsEvidence) *trial.Outcome {
+	withMissedFaults := func(faults checkers.FaultsEvidence) *trial.Outcome {
 		return subjecttest.Ran(t, "", checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: &faults})
 	}
+	bypassedPartition := withMissedFaults(checkers.FaultsEvidence{Bypassed: 1})
+	escapedKill := withMissedFaults(checkers.FaultsEvidence{Escaped: 1})
 	failed := func(kind rundir.ProblemKind) *trial.Outcome {
 		o := subjecttest.Ran(t, "")
 		o.Judgement.Failures = []rundir.Problem{{Kind: kind}}
 		return o
 	}
+	// stored returns a passed test that has recorded where one node keeps its state.
 	stored := func(storage histories.Storage) *trial.Outcome {
 		o := subjecttest.Ran(t, "")
 		o.Run.History = []histories.Event{{Fault: &histories.Fault{Storage: []histories.Storage{storage}}}}
 		return o
 	}
+	// The state is in the data directory, nowhere at all, or partly in a file outside of that directory.
 	inData := histories.Storage{Node: "n1", Used: true}
 	nowhere := histories.Storage{Node: "n2"}
 	outside := histories.Storage{Node: "n1", Used: true, ReadBack: []string{"/wal"}}
-	weakened := subjecttest.Ran(t, "", checkers.Result{Checker: "system-file", Verdict: checkers.Unknown})
-	weakened.Judgement.Mistake = "a template fails"
+	mistaken := subjecttest.Ran(t, "", checkers.Result{Checker: "system-file", Verdict: checkers.Unknown})
+	mistaken.Judgement.Mistake = "a template fails"
+	// The violation follows a fault that is beyond what the system has to survive.
 	excused := invalid("linearizability")
 	excused.Beyond = "amnesia"
 	crash := subjecttest.Ran(t, "crash", invalid("exits"))
@@ -82,12 +87,12 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"a violation and a lost host":  {tests{failed(rundir.HostLost), crash}, harness.StatusInvalid},
 		"an excused violation":         {tests{passed(), passed(), subjecttest.Ran(t, "stale-read", excused)}, unknown},
 		"no recovery under overload":   {tests{overloaded("no-recovery", invalid("liveness"))}, unknown},
-		"a partition of unused links":  {tests{passed(), passed(), missed(checkers.FaultsEvidence{Bypassed: 1})}, unknown},
+		"a partition of unused links":  {tests{passed(), passed(), bypassedPartition}, unknown},
 		"state outside of the data":    {tests{stored(outside), stored(inData), passed()}, unknown},
 		"no node with data":            {tests{passed(), passed(), stored(nowhere)}, unknown},
 		"a proxy without data":         {tests{passed(), stored(inData), stored(nowhere)}, valid},
-		"a mistake in the system file": {tests{passed(), passed(), weakened}, unknown},
-		"a killed node that answers":   {tests{passed(), passed(), missed(checkers.FaultsEvidence{Escaped: 1})}, unknown},
+		"a mistake in the system file": {tests{passed(), passed(), mistaken}, unknown},
+		"a killed node that answers":   {tests{passed(), passed(), escapedKill}, unknown},
 		"no recovery": {
 			tests{subjecttest.Ran(t, "no-recovery", invalid("liveness"))}, harness.StatusInvalid,
 		},
@@ -275,10 +280,11 @@ func TestOnlyTheNamedCheckersCount(t *testing.T) {
 
 func TestAnIgnoredViolationIsUndecidedAndNarrowsNothing(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
-	s.subject.System.MaxValueSize = 1 << 20
+	const size = 1 << 20
+	s.subject.System.MaxValueSize = size
 	other := subjecttest.Ran(t, "crash", invalid("exits"))
 	other.Ignored = true
-	other.Plan.ValueSize = 1 << 20
+	other.Plan.ValueSize = size
 	s.ledger.record(other)
 	if got := s.ledger.result.Failures; len(got) != 0 {
 		t.Errorf("the failures are %+v, want none", got)
@@ -286,8 +292,8 @@ func TestAnIgnoredViolationIsUndecidedAndNarrowsNothing(t *testing.T) {
 	if got := s.ledger.result.Undecided; len(got) != 1 {
 		t.Errorf("the undecided tests are %+v, want one", got)
 	}
-	if got := s.subject.System.MaxValueSize; got != 1<<20 {
-		t.Errorf("values have up to %d bytes, want %d as before", got, 1<<20)
+	if got := s.subject.System.MaxValueSize; got != size {
+		t.Errorf("values have up to %d bytes, want %d as before", got, size)
 	}
 }
 
@@ -361,7 +367,7 @@ func FuzzATemplateMatchesItsLine(f *testing.F) {
 	f.Fuzz(func(t *testing.T, line string) {
 		line = strings.ReplaceAll(line, "\n", " ")
 		if template := templateOf(line); !regexp.MustCompile(template).MatchString(line) {
-			t.Errorf("%q does not match %q", template, line)
+			t.Errorf("%q does not match %q, want a match", template, line)
 		}
 	})
 }
@@ -406,7 +412,8 @@ func TestAnEventCountsAsMoreFrequentAfterAStepHasWaitedForItInVain(t *testing.T)
 func TestALineHasTheFewestCausesThatWereSeenAndAStartIsNone(t *testing.T) {
 	// Each node logs the line once when it starts.
 	f := frequency{calm: subject.CalibrationNodes}
-	// The start of five nodes explains five lines.
+	// The numbers are those of the lines and of the nodes in a test. The start of five nodes explains five lines, so the
+	// pause is no cause. All later tests have more lines than nodes.
 	f.addCause([]string{"pause"}, 5, 5)
 	// A kill alone replaces the first of these causes, and makes the third redundant.
 	f.addCause([]string{"clock", "kill"}, 6, 5)
@@ -420,9 +427,13 @@ func TestALineHasTheFewestCausesThatWereSeenAndAStartIsNone(t *testing.T) {
 
 func TestTheFirstAccidentOfEachKindIsNotedWithItsCause(t *testing.T) {
 	s := newSearch(Options{Plan: harness.DefaultPlan()})
-	for _, accident := range [][2]string{{"Lost", "n1 is silent"}, {"Lost", "n2 is silent"}, {"Failed", "no space"}} {
-		o := subjecttest.Ran(t, accident[0])
-		o.Judgement.Failures = []rundir.Problem{{Text: accident[1]}}
+	for _, accident := range []struct{ kind, cause string }{
+		{"Lost", "n1 is silent"},
+		{"Lost", "n2 is silent"},
+		{"Failed", "no space"},
+	} {
+		o := subjecttest.Ran(t, accident.kind)
+		o.Judgement.Failures = []rundir.Problem{{Text: accident.cause}}
 		s.ledger.noteAccident(o)
 	}
 	want := []string{"a test ran again after: Lost (n1 is silent)", "a test ran again after: Failed (no space)"}

@@ -151,6 +151,6 @@ func redescribe(f *reports.Failure, dir harness.Directory) error {
 	if err != nil {
 		return err
 	}
-	describe(f, &trial.Outcome{Judgement: judgement, Run: run, Facts: facts})
+	describeFailure(f, &trial.Outcome{Judgement: judgement, Run: run, Facts: facts})
 	return nil
 }

@@ -34,7 +34,8 @@ type Comparison struct {
 	Text string
 }
 
-// Compare compares a failed run with its repetition in a new process.
+// Compare compares first, the record of a failed run, with again, that of its repetition in a new process. failedAgain
+// says whether the repetition has failed too.
 func Compare(first, again Record, failedAgain bool) Comparison {
 	at := firstDifference(first, again)
 	switch {
@@ -74,7 +75,7 @@ func (r Record) line(i int) string {
 	return r[i]
 }
 
-// maxShown is the number of characters that are shown of an event.
+// maxShown is the number of characters that are shown of an event, so that a large value does not fill the screen.
 const maxShown = 300
 
 // excerptsAtDifference shortens two lines to about maxShown characters each, in a way that keeps their first
@@ -85,7 +86,7 @@ func excerptsAtDifference(a, b string) (string, string) {
 	for common < min(len(x), len(y)) && x[common] == y[common] {
 		common++
 	}
-	// Two thirds of the shown characters precede the difference.
+	// Up to two thirds of the shown characters precede the difference, so that the reader sees to what it belongs.
 	if from := common - maxShown*2/3; from > 0 {
 		a = "…" + string(x[from:])
 		b = "…" + string(y[from:])

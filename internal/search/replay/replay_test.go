@@ -20,25 +20,65 @@ func recordOn(nodes ...string) Record {
 func TestOnlyTheSameHistoryWithTheSameFailureIsExact(t *testing.T) {
 	long := strings.Repeat("ü", 2*maxShown)
 	for name, c := range map[string]struct {
-		first, again  Record
-		failed, exact bool
-		says          []string
+		first, again Record
+		failedAgain  bool
+		wantExact    bool
+		wantInText   []string
 	}{
-		"the same":        {recordOn("n1", "n2"), recordOn("n1", "n2"), true, true, []string{"the same history"}},
-		"another verdict": {recordOn("n1"), recordOn("n1"), false, false, []string{"not the same verdict"}},
-		"another event":   {recordOn("n1", "n2"), recordOn("n1", "n3"), true, false, []string{"event 1 ", `"n2"`, `"n3"`}},
-		"shorter":         {recordOn("n1", "n2"), recordOn("n1"), false, false, []string{"did not fail", "has ended"}},
-		"longer":          {recordOn("n1"), recordOn("n1", "n2"), true, false, []string{"failed too", "has ended"}},
-		"a long event":    {recordOn(long + "a"), recordOn(long + "b"), true, false, []string{`üa"`, `üb"`, "…ü"}},
-		"two crashes":     {nil, nil, true, true, []string{"crashed too"}},
-		"one crash":       {nil, recordOn("n1"), false, false, []string{"did not crash"}},
+		"the same": {
+			first:       recordOn("n1", "n2"),
+			again:       recordOn("n1", "n2"),
+			failedAgain: true,
+			wantExact:   true,
+			wantInText:  []string{"the same history"},
+		},
+		"another verdict": {
+			first:      recordOn("n1"),
+			again:      recordOn("n1"),
+			wantInText: []string{"not the same verdict"},
+		},
+		"another event": {
+			first:       recordOn("n1", "n2"),
+			again:       recordOn("n1", "n3"),
+			failedAgain: true,
+			wantInText:  []string{"event 1 ", `"n2"`, `"n3"`},
+		},
+		"shorter": {
+			first:      recordOn("n1", "n2"),
+			again:      recordOn("n1"),
+			wantInText: []string{"did not fail", "has ended"},
+		},
+		"longer": {
+			first:       recordOn("n1"),
+			again:       recordOn("n1", "n2"),
+			failedAgain: true,
+			wantInText:  []string{"failed too", "has ended"},
+		},
+		"a long event": {
+			first:       recordOn(long + "a"),
+			again:       recordOn(long + "b"),
+			failedAgain: true,
+			wantInText:  []string{`üa"`, `üb"`, "…ü"},
+		},
+		"two crashes": {
+			first:       nil,
+			again:       nil,
+			failedAgain: true,
+			wantExact:   true,
+			wantInText:  []string{"crashed too"},
+		},
+		"one crash": {
+			first:      nil,
+			again:      recordOn("n1"),
+			wantInText: []string{"did not crash"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := Compare(c.first, c.again, c.failed)
-			if got.Exact != c.exact {
-				t.Errorf("exact is %t, want %t", got.Exact, c.exact)
+			got := Compare(c.first, c.again, c.failedAgain)
+			if got.Exact != c.wantExact {
+				t.Errorf("exact is %t, want %t", got.Exact, c.wantExact)
 			}
-			for _, part := range c.says {
+			for _, part := range c.wantInText {
 				if !strings.Contains(got.Text, part) {
 					t.Errorf("the text is %q, want %q in it", got.Text, part)
 				}
