@@ -248,11 +248,11 @@ func (s *shrinker) usefulKinds(lacksFailed, lacksContrast bool) []comparedKind {
 }
 
 // keepsOriginalSeed reports whether test number n of a comparison, from 0, keeps the seed of the failed test if it is a
-// variant. One in [variants.SimilarShare] rounds does, beginning with the second: the tests 3 to 5, 12 to 14, and so
+// variant. One in [variants.SimilarOneIn] rounds does, beginning with the second: the tests 3 to 5, 12 to 14, and so
 // on. A round has as many tests as there are kinds, so that the choice of the seed is independent of that of the kind.
 func keepsOriginalSeed(n int) bool {
 	round := n / numComparedKinds
-	return round%variants.SimilarShare == 1
+	return round%variants.SimilarOneIn == 1
 }
 
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The

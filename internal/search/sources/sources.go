@@ -49,25 +49,28 @@ func CountIfTested(o *trial.Outcome) Use {
 	return Discard
 }
 
-// InterruptionOf returns what the test of a script adds to its line in the table of stages. A test that the search has
-// ended early counts only if it has failed in its stage or was decided, because the table must show what is still
-// untested.
+// InterruptionOf returns what the test of a script adds to its line in a table such as [reports.Stages]. A test that
+// the search has ended early adds nothing unless it has a result about its stage, because the table must show what is
+// still untested.
 func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
 	failed := o.HasFailed()
 	reach := script.ReachIn(o.Run.History)
 	if failed {
-		// Only what happened before the violation can have caused it.
+		// Only what happened before the violation can have caused it. A script that needs a snapshot runs with settings
+		// that make snapshots frequent, so the failure counts even if the run has not shown one yet.
 		const mayHaveSnapshots = true
 		reach = script.ReachAt(o.Run.History, trial.ViolationTime(o), mayHaveSnapshots)
 	}
+	hasFailedInStage := failed && reach.Why == ""
 	switch {
-	case failed && reach.Why == "":
+	case hasFailedInStage:
 		return reports.Interruption{Tests: 1, Failed: 1}
 	case o.Decided() && len(reach.Evidence) > 0:
 		return reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])}
 	case o.Decided() && reach.Unobserved != "":
 		return reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)}
 	case !o.Interrupted:
+		// The test has run to its end, but none of the results above applies.
 		return reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.Title()))}
 	}
 	return reports.Interruption{}

@@ -9,14 +9,15 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// seedOffset keeps the seeds of these tests apart from the seeds of the scripts, because a run is named after its seed.
+// seedOffset keeps the seeds of these tests apart from those of the scripts, because a run is named after its seed. The
+// seeds of the scripts count up from [subject.FirstScriptSeed], and the offset is far more than a search uses of them.
 const seedOffset = 1 << 24
 
-// Source lets the kinds of promised faults take turns.
+// Source proposes a test for each kind of promised fault in turn, and then begins another pass through the kinds.
 type Source struct {
 	subject *subject.Subject
-	// turns counts the turns of this shard, including those whose test did not fit.
-	turns int
+	// shardTurns counts the turns of this shard, including those whose test the plan or the budget did not allow.
+	shardTurns int
 }
 
 // New returns the source of a calibrated search.
@@ -29,7 +30,7 @@ func (s *Source) NextPass() int {
 	if kinds == 0 || s.subject.Tests > 0 || s.subject.Set.HasAny(plankey.ChoosesFaults) {
 		return 0
 	}
-	return 1 + s.turns/kinds
+	return 1 + s.shardTurns/kinds
 }
 
 // Next returns the test of the next kind, unless the plan or the rest of the budget does not allow it.
@@ -37,9 +38,9 @@ func (s *Source) Next() (*trial.Test, error) {
 	if s.NextPass() == 0 {
 		return nil, nil
 	}
-	// The shards take the turns in rotation.
-	turn := s.turns*s.subject.Shards + s.subject.Shard - 1
-	s.turns++
+	// The turns are numbered across all shards, from 0, so that no two shards run the same test.
+	turn := s.shardTurns*s.subject.Shards + s.subject.Shard - 1
+	s.shardTurns++
 	t, fits := s.lifecycleTest(turn)
 	if !fits {
 		return nil, nil
@@ -58,18 +59,23 @@ func (s *Source) lifecycleTest(turn int) (t trial.Test, fits bool) {
 		return t, false
 	}
 	seed := s.subject.Plan.Seed + seedOffset + uint64(turn)
-	faults, length := s.subject.System.DrawLifecycle(seed, turn, nodes)
+	faults, clientTime := s.subject.System.DrawLifecycle(seed, turn, nodes)
+	// A low rate leaves processor time to the concurrent tests.
+	rate := min(s.subject.System.Throughput, subject.MinQuietRate)
 	// The faults of the basic test are dropped, because this test must have no others than its own.
-	plan, _ := s.subject.Basic(seed, min(s.subject.System.Throughput, subject.MinQuietRate), length)
+	plan, _ := s.subject.Basic(seed, rate, clientTime)
+	timeNeeded := clientTime
+	// Every kind has at least one step, and a step during the start is the only one of its schedule.
 	first := faults.Steps[0]
 	if first.DuringStart {
-		// The fault delays the start, so the test takes that much longer.
-		length += first.At + first.Duration
+		// The fault delays the start, so the test takes that much longer than its clients run.
+		timeNeeded += first.At + first.Duration
 	} else if !s.subject.Set[plankey.RecoveryLimit] {
 		// A node that doubles the pauses between its retries may stay silent for as long again as the fault has lasted.
 		plan.RecoveryLimit += first.Duration
 	}
 	t = trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
-	hasTime := !s.subject.Timing.WallClock || s.subject.Left() > length
+	// The budget is in real time, so it cannot be compared with the length of a test in virtual time.
+	hasTime := !s.subject.Timing.WallClock || s.subject.Left() > timeNeeded
 	return t, hasTime && t.Options().Validate(plan) == nil
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// randomStream is the second half of the seeds of this source. Its value is arbitrary, but changing it gives every seed
-// another test.
+// randomStream selects the stream of random numbers from which this source draws for a seed. Its value is arbitrary,
+// but changing it gives every seed another test.
 const randomStream = 100
 
-// Source repeats the rules that have held, in turn. Any other rule has shown its finding already, or was not reached
-// and probably does not suit the system.
+// Source repeats the rules that have held, in turn. It skips the others, because a rule that has failed has shown its
+// finding already, and one that was not reached probably does not suit the system.
 type Source struct {
 	subject *subject.Subject
 	// held has the rules in the order in which they are to be repeated.
@@ -35,7 +35,8 @@ func (s *Source) AddIfHeld(rule rules.Rule, result reports.RuleResult) {
 	}
 }
 
-// Next draws the settings and the habits for a test of the next rule.
+// Next draws the settings and the habits for a test of the next rule. It returns nil if no rule has held yet, or if
+// the system does not support the drawn test, in which case the rule waits for its next turn.
 func (s *Source) Next() (*trial.Test, error) {
 	if len(s.held) == 0 {
 		return nil, nil

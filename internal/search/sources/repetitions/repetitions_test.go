@@ -12,20 +12,22 @@ import (
 )
 
 func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
-	of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-	of.System.Habits = []explore.Setting{{Name: "reads", Values: []string{"log", "barrier"}}}
-	s := New(of)
+	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	// The first value of a habit is its default, which the settings of a test omit.
+	subj.System.Habits = []explore.Setting{{Name: "reads", Values: []string{"log", "barrier"}}}
+	s := New(subj)
 	held := rules.All[:2]
 	for _, rule := range held {
 		s.AddIfHeld(rule, reports.RuleHeld)
 	}
+	// Each test draws one of the two values of the habit, so this many are practically certain to draw both.
 	const tests = 40
 	seeds := make(map[uint64]bool)
 	withHabit := 0
 	for i := range tests {
 		next, err := s.Next()
-		if next == nil {
-			t.Fatalf("test %d is missing, and the error is %v", i, err)
+		if next == nil || err != nil {
+			t.Fatalf("call %d of Next returned %+v and the error %v, want a test and no error", i, next, err)
 		}
 		if want := held[i%len(held)].Name; next.Rule() != want {
 			t.Fatalf("test %d has the rule %q, want %q", i, next.Rule(), want)
@@ -44,7 +46,7 @@ func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
 }
 
 func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
 	s.AddIfHeld(rules.All[0], reports.RuleNotApplicable)
 	s.AddIfHeld(rules.All[1], reports.RuleNotReached)
 	if next, err := s.Next(); next != nil || err != nil {

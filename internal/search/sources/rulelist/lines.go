@@ -15,9 +15,9 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// withUnjudgedPairs returns the line of a rule, or a line that says "not applicable" if the rule has held only because
-// its run has set an observation aside instead of judging it.
-func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
+// notApplicableIfSetAside returns line unchanged, unless the rule has held only because its run has set an observation
+// aside instead of judging it. In that case it returns a line that says "not applicable" and names the observation.
+func notApplicableIfSetAside(line checklist.Line, o *trial.Outcome) checklist.Line {
 	if line.Result != checklist.Held {
 		return line
 	}
@@ -25,6 +25,7 @@ func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
 	rule, _ := rules.Named(o.Rule())
 	for _, seen := range pairs.SetAsideIn(o.Run.History, o.Facts.Controls) {
 		isStaleRead := seen.Excuse == pairs.StaleRead.Name()
+		// The first two cases are exceptions to the last one, so they must come before it.
 		switch {
 		case seen.Question == aside.SameRun:
 			// No rule depends on a field of the state machines that no read shows.
@@ -37,12 +38,10 @@ func withUnjudgedPairs(line checklist.Line, o *trial.Outcome) checklist.Line {
 	return line
 }
 
-// learnFrom adds to the result what a script has found out about the system. Only scripts write keys that can be found
-// in the files, so the first one that finds them completes the calibration.
-func (s *Source) learnFrom(o *trial.Outcome, reach rules.Reach) {
-	if reach.Serial != "" {
-		s.note("%s", reach.Serial)
-	}
+// measureKeysLag records in the calibration whether the first acknowledged operation of a script has left its key in
+// the files of a majority, and how late. Only scripts write keys that can be found in the files, so the calibration
+// cannot measure this itself. Once a key has been found, later scripts change nothing.
+func (s *Source) measureKeysLag(o *trial.Outcome) {
 	measured := s.subject.Calibration
 	if measured == nil || measured.KeysVisible {
 		return
@@ -65,7 +64,7 @@ func ObserveSituation(line *reports.Rule, reach rules.Reach) {
 	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
 	switch {
 	case reach.Forbidden:
-		// Why describes the forbidden behaviour here, so it does not mean that the situation was absent.
+		// This case comes first, because reach.Why then describes the forbidden behaviour, not an absent situation.
 		line.Observed = reports.SituationUnobserved
 	case reach.Why != "":
 		line.Observed = reports.SituationAbsent
@@ -79,11 +78,14 @@ func ObserveSituation(line *reports.Rule, reach rules.Reach) {
 // resultOf returns what the run of a script says about its rule.
 func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.RuleResult, why string) {
 	violation := o.CountedViolation()
+	// A run that has gone wrong says nothing about its rule. Several cases may apply, and the first one gives the
+	// reason, so a suspect violation comes before any other, and a node that did not start before any other failure.
 	switch {
 	case o.IsSuspect(violation):
 		return reports.RuleNotReached, "the machine was overloaded: " + o.Title()
 	case violation != nil:
-		// The search corrects this at its end if the test is the first with its bug.
+		// Only the end of the search shows whether this test is the first with its bug. If it is, the search replaces
+		// this result and its reason.
 		return reports.RuleNotReached, "its run failed like an earlier test: " + o.Title()
 	case o.HasKnown():
 		return reports.RuleNotReached, "a known finding occurred"
@@ -101,7 +103,8 @@ func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.R
 	if !o.Decided() {
 		undecided = cmp.Or(o.Judgement.Headline, "its run is undecided")
 	}
-	line := withUnjudgedPairs(checklist.LineOf(reach, undecided, o.LowersSnapshots()), o)
+	line := notApplicableIfSetAside(checklist.LineOf(reach, undecided, o.LowersSnapshots()), o)
+	// A missing snapshot needs advice, which depends on whether the test had a setting that makes snapshots frequent.
 	switch {
 	case reach.NoSnapshot && o.LowersSnapshots():
 		thresholds := lists.Filter(o.Plan.Settings, trial.SnapshotSetting.MatchString)

@@ -9,10 +9,14 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// ownRules returns the rules that this search, or this shard of it, tests if the system replaces its leader.
+// ownRules returns the rules that this search, or this shard of it, is to test. The calibration may still show that
+// none of them can run, because the system does not replace its leader.
 func (s *Source) ownRules() (own []rules.Rule) {
-	if s.subject.OnlyRules != nil || !s.subject.AllowsScripts() {
+	if s.subject.OnlyRules != nil {
 		return s.subject.OnlyRules
+	}
+	if !s.subject.AllowsScripts() {
+		return nil
 	}
 	for i := s.subject.Shard - 1; i < len(rules.All); i += s.subject.Shards {
 		own = append(own, rules.All[i])
@@ -23,20 +27,24 @@ func (s *Source) ownRules() (own []rules.Rule) {
 // orderlyStopRule is the only rule whose script stops a node in an orderly way.
 const orderlyStopRule = "open-request-not-denied"
 
-// item is a rule with its line of the checklist.
-type item struct {
+// listedRule is a rule with its line of the checklist.
+type listedRule struct {
 	rules.Rule
 	line *reports.Rule
 }
 
-// isUrgent reports whether a rule must begin right after the calibration at the latest. Besides firstRules, these are
-// the rules with further rounds, which take long and which no drawn test reaches, and orderlyStopRule.
-func (it item) isUrgent() bool {
-	return slices.Contains(firstRules, it.Name) || len(it.Sequels) > 0 || it.Name == orderlyStopRule
+// isUrgent reports whether a rule moves to the front of those that still wait when the calibration ends. This holds
+// for firstRules, for orderlyStopRule, and for the rules with sequels, which take long and which no drawn test reaches.
+func (r listedRule) isUrgent() bool {
+	return slices.Contains(firstRules, r.Name) || len(r.Sequels) > 0 || r.Name == orderlyStopRule
 }
 
-// newChecklist returns the lines of rules that have not run, and their items in the order in which they are to run.
-func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
+// playedRounds returns how many rounds the script of a rule plays, including their repeats. A count of 0 means one.
+func playedRounds(rule rules.Rule) int { return max(rule.Rounds, 1) * max(rule.Repeats, 1) }
+
+// newChecklist returns a checklist in which no rule has run yet, and its rules in the order in which they are to run.
+// Each of those points to its line in the checklist. See runningOrder for runsAll.
+func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []listedRule) {
 	lines := lists.Map(own, func(rule rules.Rule) reports.Rule {
 		return reports.Rule{
 			Name:      rule.Name,
@@ -49,23 +57,27 @@ func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []item) {
 			NotTried:  true,
 		}
 	})
-	return lines, lists.Map(runningOrder(own, runsAll), func(i int) item { return item{own[i], &lines[i]} })
+	ordered := lists.Map(runningOrder(own, runsAll), func(i int) listedRule {
+		return listedRule{Rule: own[i], line: &lines[i]}
+	})
+	return lines, ordered
 }
 
 // firstRules begin a search, because a slow system has time for only a few, and those must include crashes.
 var firstRules = []string{"log-survives-power-loss", "leader-is-replaced", "log-survives-restart"}
 
-// firstLateRules do not wait for their turns. They are long, public reports have bugs in their situations, and no drawn
-// test is likely to reach those.
-var firstLateRules = []string{
+// promotedRules do not wait for their topics, but get the first turn among the rules that need the calibration. They
+// take long, public reports have bugs in their situations, and no drawn test is likely to reach those.
+var promotedRules = []string{
 	"crash-in-term-write", "vote-survives-timeout", "snapshot-under-load", "one-change-at-a-time",
 	"replaced-write-not-denied",
 }
 
-// runningOrder returns the positions of rules in the order in which they run. The topics take turns, so that a short
-// search has some of each. If all rules run in any case, the longest of the scripts that need the calibration come
-// first, so that no processor is idle while the last ones end.
-func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
+// runningOrder returns the indexes of own in the order in which the rules run: firstRules, then the rules that need no
+// calibration, then the rest. Within the last two groups the topics take turns, so that a short search has some of
+// each. runsAll says that the search is meant to run all its rules, because it tests nothing else. The last group then
+// begins with its longest scripts, so that no processor is idle while the last ones end.
+func runningOrder(own []rules.Rule, runsAll bool) (order []int) {
 	// The rules are sorted by group, then by their rounds with the longest first, and then by the turn of their topic.
 	type priority struct{ group, rounds, turn int }
 	const (
@@ -75,14 +87,15 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 	)
 	var priorities []priority
 	turnsOfTopic := make(map[string]int)
-	// A rule in firstLateRules runs before its turn, so the other rules of its topic wait one turn longer.
-	for _, name := range firstLateRules {
-		// firstLateRules has only names of built-in rules, so the lookup cannot fail.
+	// A rule in promotedRules runs before its turn, so the other rules of its topic wait one turn longer.
+	for _, name := range promotedRules {
+		// promotedRules has only names of built-in rules, so the lookup cannot fail.
 		rule, _ := rules.Named(name)
 		turnsOfTopic[rule.Topic]++
 	}
-	for i, rule := range all {
+	for i, rule := range own {
 		p := priority{group: firstGroup, turn: turnsOfTopic[rule.Topic]}
+		// The first case that applies decides, so a rule is promoted only if it is not early and runsAll is false.
 		switch {
 		case slices.Contains(firstRules, rule.Name):
 			p.turn = slices.Index(firstRules, rule.Name)
@@ -90,8 +103,8 @@ func runningOrder(all []rules.Rule, runsAll bool) (order []int) {
 			p.group = earlyGroup
 		case runsAll:
 			p.group = lateGroup
-			p.rounds = max(rule.Rounds, 1) * max(rule.Repeats, 1)
-		case slices.Contains(firstLateRules, rule.Name):
+			p.rounds = playedRounds(rule)
+		case slices.Contains(promotedRules, rule.Name):
 			p.group = lateGroup
 			p.turn = 0
 		default:

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -22,21 +23,23 @@ type Source struct {
 	// onResult gets the result of each rule whose script has run.
 	onResult func(rules.Rule, reports.RuleResult)
 
-	lines  reports.Checklist
-	byName map[string]item
+	// lines is the checklist, with one line for each rule of this source.
+	lines reports.Checklist
+	// byName has all rules of this source, including those that have begun. They point into lines.
+	byName map[string]listedRule
 	// waiting has the rules that have not begun, in the order in which they are to run.
-	waiting []item
+	waiting []listedRule
 	// isListed is true once the calibration has shown that the result has a checklist.
 	isListed bool
 }
 
 // New returns the source of a search that is not calibrated yet. It passes remarks about the system to note, and the
 // result of each rule to onResult.
-func New(of *subject.Subject, note func(string, ...any), onResult func(rules.Rule, reports.RuleResult)) *Source {
-	s := &Source{subject: of, note: note, onResult: onResult, byName: make(map[string]item)}
-	s.lines, s.waiting = newChecklist(s.ownRules(), of.OnlyRules != nil)
-	for _, it := range s.waiting {
-		s.byName[it.Name] = it
+func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.Rule, reports.RuleResult)) *Source {
+	s := &Source{subject: subj, note: note, onResult: onResult, byName: make(map[string]listedRule)}
+	s.lines, s.waiting = newChecklist(s.ownRules(), subj.OnlyRules != nil)
+	for _, rule := range s.waiting {
+		s.byName[rule.Name] = rule
 	}
 	return s
 }
@@ -51,8 +54,9 @@ func (s *Source) Take() string {
 	return name
 }
 
-// EndCalibration lets the other rules begin. isListed is false if the search turns out to have no checklist, and
-// hasServed is false if it has ended with its first test.
+// EndCalibration lets the rules that need the calibration begin, and moves the urgent ones to the front. isListed says
+// whether the search turns out to have a checklist. hasServed says whether the system has served requests during the
+// calibration; if it has not, the search ends with its first test. No further rule runs unless both are true.
 func (s *Source) EndCalibration(isListed, hasServed bool) {
 	s.isListed = isListed
 	if !isListed || !hasServed {
@@ -63,7 +67,7 @@ func (s *Source) EndCalibration(isListed, hasServed bool) {
 			s.lines[i].Why = "it was not run, because the search ended with its first test"
 		}
 	}
-	slices.SortStableFunc(s.waiting, func(a, b item) int { return lists.TrueFirst(a.isUrgent(), b.isUrgent()) })
+	slices.SortStableFunc(s.waiting, func(a, b listedRule) int { return lists.TrueFirst(a.isUrgent(), b.isUrgent()) })
 }
 
 // IsListed reports whether the result of a calibrated search has a checklist.
@@ -72,9 +76,9 @@ func (s *Source) IsListed() bool { return s.isListed }
 // WaitingRounds returns the number of rounds in the scripts that apply to the system and have not begun. Like
 // [Source.TestOf], it marks the lines of the waiting rules that do not apply.
 func (s *Source) WaitingRounds() (rounds int) {
-	for _, it := range s.waiting {
-		if t := s.TestOf(it.Name); t != nil {
-			rounds += max(it.With(t.Faults.Script.May).Rounds, 1) * max(it.Repeats, 1)
+	for _, rule := range s.waiting {
+		if t := s.TestOf(rule.Name); t != nil {
+			rounds += playedRounds(rule.With(t.Faults.Script.May))
 		}
 	}
 	return rounds
@@ -92,39 +96,55 @@ func (s *Source) Next() (*trial.Test, error) {
 
 // TestOf returns the test of a rule. If the rule does not apply, it says why in its line, and returns nil.
 func (s *Source) TestOf(name string) *trial.Test {
-	it := s.byName[name]
-	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == name })
-	t, support := s.subject.ScriptTest(it.Rule, s.subject.Plan.Seed+subject.FirstRuleSeed+uint64(position))
-	if support.Works {
-		return &t
+	rule := s.byName[name]
+	t, support := s.scriptTest(rule.Rule)
+	if !support.Works {
+		rule.markNotApplicable(support)
+		return nil
 	}
-	it.line.Result = reports.RuleNotApplicable
-	it.line.NotTried = false
-	it.line.Why = support.Why
-	it.line.Lack = support.Lack
-	return nil
+	return &t
+}
+
+// scriptTest returns the test of a rule, which is usable only if the system supports it. Its seed depends on the
+// position of the rule among all rules, so it is the same in whichever shard or order the rule runs.
+func (s *Source) scriptTest(rule rules.Rule) (trial.Test, schedule.Support) {
+	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == rule.Name })
+	return s.subject.ScriptTest(rule, s.subject.Plan.Seed+subject.FirstRuleSeed+uint64(position))
+}
+
+// markNotApplicable records in the line of the rule that its script cannot run, and what is missing.
+func (r listedRule) markNotApplicable(support schedule.Support) {
+	r.line.Result = reports.RuleNotApplicable
+	r.line.NotTried = false
+	r.line.Why = support.Why
+	r.line.Lack = support.Lack
 }
 
 // Observe fills in the line of a rule. A test that has missed its situation counts only if it affects the result of the
-// search. In a search of rules its run is kept, so that the user can see why the rule was not reached.
+// search. If the search tests only rules, the run is kept, so that the user can see why the rule was not reached.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
-	it := s.byName[o.Rule()]
-	line := it.line
-	reach := it.With(o.Faults.Script.May).ReachIn(o.Run.History)
+	rule := s.byName[o.Rule()]
+	line := rule.line
+	reach := rule.With(o.Faults.Script.May).ReachIn(o.Run.History)
 	line.Took = o.Took
 	line.Result, line.Why = s.resultOf(o, reach)
 	line.NotTried = o.Interrupted && line.Result == reports.RuleNotReached && !o.AffectsResult()
 	if line.Result != reports.RuleNotApplicable {
 		ObserveSituation(line, reach)
 	}
+	// The script could run, so whatever is missing is the system's. That includes a node that never leads, if the
+	// script has to elect it.
 	if line.Result == reports.RuleNotApplicable || reach.Witness {
 		line.Lack = faultspec.SystemLacks
 	}
 	if line.Result == reports.RuleHeld {
 		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
 	}
-	s.learnFrom(o, reach)
-	s.onResult(it.Rule, line.Result)
+	if reach.Serial != "" {
+		s.note("%s", reach.Serial)
+	}
+	s.measureKeysLag(o)
+	s.onResult(rule.Rule, line.Result)
 	switch {
 	case reach.Why == "" || o.AffectsResult():
 		return sources.Count
@@ -142,9 +162,10 @@ func (s *Source) Report(result *reports.Exploration) {
 	if !s.isListed {
 		return
 	}
-	for _, it := range s.waiting {
-		// The test is not needed. TestOf marks the line of a rule that does not apply.
-		s.TestOf(it.Name)
+	for _, rule := range s.waiting {
+		if _, support := s.scriptTest(rule.Rule); !support.Works {
+			rule.markNotApplicable(support)
+		}
 	}
 	result.Rules = s.lines
 }

@@ -15,16 +15,17 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-func newSource(of *subject.Subject) *Source {
-	return New(of, func(string, ...any) {}, func(rules.Rule, reports.RuleResult) {})
+func newSource(subj *subject.Subject) *Source {
+	return New(subj, func(string, ...any) {}, func(rules.Rule, reports.RuleResult) {})
 }
 
 func TestTheShardsDivideTheRules(t *testing.T) {
-	of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-	of.Shards = 3
+	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj.Shards = 3
 	total := 0
-	for of.Shard = 1; of.Shard <= of.Shards; of.Shard++ {
-		total += len(newSource(of).waiting)
+	for shard := 1; shard <= subj.Shards; shard++ {
+		subj.Shard = shard
+		total += len(newSource(subj).waiting)
 	}
 	if total != len(rules.All) {
 		t.Errorf("the shards have %d rules, want %d", total, len(rules.All))
@@ -34,9 +35,9 @@ func TestTheShardsDivideTheRules(t *testing.T) {
 func TestASearchHasNoRulesIfTheUserHasChosenItsTests(t *testing.T) {
 	for _, set := range []string{"workload", "nemesis", "schedule"} {
 		t.Run(set, func(t *testing.T) {
-			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-			of.Set = plankey.SetOf(func(key string) bool { return key == set })
-			if got := len(newSource(of).waiting); got > 0 {
+			subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+			subj.Set = plankey.SetOf(func(key string) bool { return key == set })
+			if got := len(newSource(subj).waiting); got > 0 {
 				t.Errorf("a search with --%s has %d rules, want none", set, got)
 			}
 		})
@@ -44,33 +45,53 @@ func TestASearchHasNoRulesIfTheUserHasChosenItsTests(t *testing.T) {
 }
 
 func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
-	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), false))
-	s.EndCalibration(true, true)
+	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */))
+	s.EndCalibration(true /* isListed */, true /* hasServed */)
 	var result reports.Exploration
 	s.Report(&result)
-	for name, want := range map[string]bool{"log-is-repaired": true, "log-survives-restart": false} {
-		t.Run(name, func(t *testing.T) {
-			line := result.Rules[slices.IndexFunc(result.Rules, func(line reports.Rule) bool { return line.Name == name })]
-			if line.NotTried != want {
-				t.Errorf("without data, %s is untried: %t, want %t", name, line.NotTried, want)
+	for _, c := range []struct {
+		rule         string
+		wantNotTried bool
+	}{
+		// This rule needs only partitions, so it applies to a system that loses its data in a restart.
+		{rule: "log-is-repaired", wantNotTried: true},
+		// This rule restarts the nodes, so it does not apply.
+		{rule: "log-survives-restart", wantNotTried: false},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			i := slices.IndexFunc(result.Rules, func(line reports.Rule) bool { return line.Name == c.rule })
+			if i < 0 {
+				t.Fatal("the checklist has no line for the rule, want one")
+			}
+			if got := result.Rules[i].NotTried; got != c.wantNotTried {
+				t.Errorf("NotTried = %t, want %t", got, c.wantNotTried)
 			}
 		})
 	}
 }
 
-func TestASearchBeginsWithAPowerFailureAndRunsEachRuleOnce(t *testing.T) {
-	order := runningOrder(rules.All, true)
+func TestASearchBeginsWithAPowerFailure(t *testing.T) {
+	order := runningOrder(rules.All, true /* runsAll */)
 	if first := rules.All[order[0]].Name; first != "log-survives-power-loss" {
 		t.Errorf("the first rule is %s, want log-survives-power-loss", first)
 	}
-	if distinct := slices.Compact(slices.Sorted(slices.Values(order))); len(distinct) != len(rules.All) {
-		t.Errorf("%d rules run, want %d", len(distinct), len(rules.All))
+}
+
+func TestASearchRunsEachRuleOnce(t *testing.T) {
+	runs := make([]int, len(rules.All))
+	for _, i := range runningOrder(rules.All, true /* runsAll */) {
+		runs[i]++
+	}
+	for i, rule := range rules.All {
+		if runs[i] != 1 {
+			t.Errorf("the rule %s runs %d times, want once", rule.Name, runs[i])
+		}
 	}
 }
 
-func TestASearchThatHasTimeForHalfOfTheRulesHasSeveralOfEachTopic(t *testing.T) {
+func TestASearchThatHasTimeForHalfOfTheRulesHasAtLeastTwoOfEachTopic(t *testing.T) {
 	begun := make(map[string]int)
-	for _, i := range runningOrder(rules.All, false)[:len(rules.All)/2] {
+	for _, i := range runningOrder(rules.All, false /* runsAll */)[:len(rules.All)/2] {
 		begun[rules.All[i].Topic]++
 	}
 	for _, rule := range rules.All {
@@ -81,7 +102,7 @@ func TestASearchThatHasTimeForHalfOfTheRulesHasSeveralOfEachTopic(t *testing.T) 
 }
 
 func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) {
-	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), true))
+	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
 	for _, c := range []struct {
 		name    string
 		verdict checkers.Verdict
@@ -96,7 +117,8 @@ func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) 
 		{"failed elsewhere", checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got, _ := s.resultOf(subjecttest.Ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
+			o := subjecttest.Ran(t, "" /* kind */, checkers.Result{Verdict: c.verdict})
+			if got, _ := s.resultOf(o, c.reach); got != c.want {
 				t.Errorf("the result is %s, want %s", got, c.want)
 			}
 		})
@@ -104,7 +126,9 @@ func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) 
 }
 
 func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
+	// Only a user with a system file gets advice about it.
 	s := newSource(&subject.Subject{Plan: harness.Plan{SystemFile: "mine.yaml"}, Shard: 1, Shards: 1})
+	// The name compact-after matches trial.SnapshotSetting, so it counts as a threshold for snapshots. tick does not.
 	for setting, want := range map[string]string{
 		"compact-after=8": "although the test had compact-after=8; log a line",
 		"tick=1ms":        "`vary` has no threshold",

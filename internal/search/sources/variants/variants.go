@@ -10,8 +10,10 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// SimilarShare says that one in this many variants keeps the seed of the plan.
-const SimilarShare = 3
+// SimilarOneIn says that one in this many variants keeps the seed of the plan, and changes the times only slightly.
+// Such a variant suits a rare bug that needs the choices of that seed. A smaller value leaves fewer tests for other
+// seeds, and a larger one makes such a bug slower to find again.
+const SimilarOneIn = 3
 
 // Source varies the plan of a search.
 type Source struct {
@@ -37,13 +39,14 @@ func New(s *subject.Subject) (*Source, error) {
 // Next returns the next variant.
 func (s *Source) Next() (*trial.Test, error) {
 	s.begun++
-	next := Of(s.subject, s.original, s.begun%SimilarShare == 0)
+	keepsSeed := s.begun%SimilarOneIn == 0
+	next := Of(s.subject, s.original, keepsSeed)
 	// The first simulation may finish after the budget, because an interrupted one has no result and a search needs one.
 	next.OutlastsBudget = s.begun == 1 && !s.subject.Timing.WallClock
 	return &next, nil
 }
 
-// Observe counts every test, because each variant is made from the original.
+// Observe counts every test, and learns nothing from it, because each variant is made from the original.
 func (s *Source) Observe(*trial.Outcome) sources.Use { return sources.Count }
 
 // Of returns the next variant of a test. With keepsSeed, the variant has the seed of the original, and only slightly
@@ -51,22 +54,25 @@ func (s *Source) Observe(*trial.Outcome) sources.Use { return sources.Count }
 // original with new seeds.
 func Of(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Test {
 	seed := s.NextSeed()
-	reseeded := trial.Test{Plan: original.Plan, Faults: original.Faults, Role: trial.Drawn}
-	reseeded.Plan.Seed = seed
-	reseeded.Faults.Seed = seed
-	base := nearby.Test{Faults: original.Faults, TimeLimit: original.Plan.TimeLimit}
-	variant := base.Variant(seed)
-	next := reseeded
+	fallback := trial.Test{Plan: original.Plan, Faults: original.Faults, Role: trial.Drawn}
+	fallback.Plan.Seed = seed
+	fallback.Faults.Seed = seed
+
+	variant := fallback
+	originalTimes := nearby.Test{Faults: original.Faults, TimeLimit: original.Plan.TimeLimit}
+	var newTimes nearby.Test
 	if keepsSeed && original.Faults.HasFaults() {
-		variant = base.Similar(seed)
+		newTimes = originalTimes.Similar(seed)
 		// The seed of the plan no longer tells the variants apart, so the new seed becomes the number of the test.
-		next.Number = seed
-		next.Plan.Seed = original.Plan.Seed
+		variant.Number = seed
+		variant.Plan.Seed = original.Plan.Seed
+	} else {
+		newTimes = originalTimes.Variant(seed)
 	}
-	next.Faults = variant.Faults
-	next.Plan.TimeLimit = variant.TimeLimit
-	if next.Options().Validate(next.Plan) != nil {
-		return reseeded
+	variant.Faults = newTimes.Faults
+	variant.Plan.TimeLimit = newTimes.TimeLimit
+	if variant.Options().Validate(variant.Plan) != nil {
+		return fallback
 	}
-	return next
+	return variant
 }

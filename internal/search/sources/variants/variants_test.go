@@ -15,14 +15,16 @@ import (
 // firstVariants returns the original test and the first variants of a search on the given kind of cluster.
 func firstVariants(t *testing.T, cluster string) (original trial.Test, variants []*trial.Test) {
 	t.Helper()
-	of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-	of.Timing = subject.TimingOf(cluster)
-	s, err := New(of)
+	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj.Timing = subject.TimingOf(cluster)
+	s, err := New(subj)
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Only the variants of a test with faults can keep its seed. Any fault would do.
 	s.original.Faults.Steps = []schedule.Step{{At: time.Second, Duration: time.Second, Fault: "pause", Target: "n1"}}
-	for range 2 * SimilarShare {
+	// Two periods show that the pattern repeats.
+	for range 2 * SimilarOneIn {
 		next, err := s.Next()
 		if err != nil {
 			t.Fatal(err)
@@ -32,13 +34,13 @@ func firstVariants(t *testing.T, cluster string) (original trial.Test, variants 
 	return s.original, variants
 }
 
-func TestEveryThirdVariantKeepsTheSeed(t *testing.T) {
+func TestVariantsKeepTheSeedAtRegularIntervals(t *testing.T) {
 	for _, cluster := range []string{"local", "virtual"} {
 		t.Run(cluster, func(t *testing.T) {
 			original, variants := firstVariants(t, cluster)
 			for i, variant := range variants {
 				keepsSeed := variant.Plan.Seed == original.Plan.Seed
-				if want := (i+1)%SimilarShare == 0; keepsSeed != want {
+				if want := (i+1)%SimilarOneIn == 0; keepsSeed != want {
 					t.Errorf("variant %d keeps the seed: %t, want %t", i+1, keepsSeed, want)
 				}
 			}
@@ -62,7 +64,7 @@ func TestOnlyTheFirstSimulationOutlastsTheBudget(t *testing.T) {
 func TestAMissingScheduleIsAnError(t *testing.T) {
 	plan := harness.DefaultPlan()
 	plan.Schedule = filepath.Join(t.TempDir(), "missing.yaml")
-	if _, err := New(subjecttest.Calibrated(plan, true)); err == nil {
+	if _, err := New(subjecttest.Calibrated(plan, true /* isDurable */)); err == nil {
 		t.Error("got no error, want one for the missing file")
 	}
 }
