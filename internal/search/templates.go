@@ -12,11 +12,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
-// maxLogBytes is how much of the log of one node is read in one test.
+// maxLogBytes is how much of the log of one node is read in one test. It bounds the time that a verbose
+// system costs the search. A lower value would miss more of the lines that come late in a test.
 const maxLogBytes = 4 << 20
 
 // templateOf returns a regular expression for the log lines that have the same words as line. It returns "" if line has
-// fewer than two words.
+// fewer than two words, because such a pattern would match too many unrelated lines.
 func templateOf(line string) string {
 	if words := loglines.Words(line); len(words) > 1 {
 		return lists.Join(words, ".+", regexp.QuoteMeta)
@@ -25,7 +26,7 @@ func templateOf(line string) string {
 }
 
 // countTemplates counts the lines of a log by their templates. It omits lines with obvious secrets, since templates are
-// saved in schedules. A log that cannot be read has none.
+// saved in schedules. It counts only the first maxTemplates templates, and none if the log cannot be read.
 func countTemplates(path string) map[string]int {
 	counts := make(map[string]int)
 	eachLine(path, func(line string, _ int64) {
@@ -34,8 +35,12 @@ func countTemplates(path string) map[string]int {
 			counts[template]++
 			return
 		}
+		if template == "" || len(counts) >= maxTemplates {
+			return
+		}
 		// Masking is slow, so it is done only for a new template.
-		if template != "" && len(counts) < maxTemplates && templateOf(mask.Text(line)) == template {
+		hasSecret := templateOf(mask.Text(line)) != template
+		if !hasSecret {
 			counts[template] = 1
 		}
 	})

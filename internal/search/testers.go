@@ -11,22 +11,25 @@ import (
 )
 
 // testers runs tests side by side: a fixed number in any case, and more while the machine has processor time and memory
-// left. With election timeouts of a second a test uses a small part of a processor, and the number of tests decides how
-// soon a bug is found. Only one goroutine at a time may admit tests.
+// left. A test mostly waits for timeouts, so many fit on one processor, and each further one finds a bug sooner.
+//
+// Only one goroutine at a time may call [testers.await] or [testers.awaitRoom].
 type testers struct {
 	// least is the number of tests that may run at a time whatever the load is.
 	least int
 	// load admits further tests. If it is nil, no more than least run at a time.
 	load *load
 
+	// group has the goroutines of the tests, and running counts those that have not ended.
 	group   errgroup.Group
 	running atomic.Int64
 	// stalled counts the running tests that have stalled.
 	stalled atomic.Int64
-	// ended receives a token when a test ends.
+	// ended receives a token when a test ends. One buffered token is enough, because await then reads running again.
 	ended chan struct{}
 }
 
+// newTesters returns testers that run least tests at a time, until their load is set.
 func newTesters(least int) *testers {
 	return &testers{least: least, ended: make(chan struct{}, 1)}
 }
@@ -54,7 +57,7 @@ func (t *testers) await(ctx context.Context) bool {
 }
 
 // replacements returns how many further tests may run in place of the stalled ones. It returns 0 if the number of tests
-// is fixed, or if memory is short.
+// is fixed, or if memory is short. A stalled test keeps its memory, so at most t.least of them are replaced.
 func (t *testers) replacements() int64 {
 	stalled := t.stalled.Load()
 	if stalled == 0 || t.load == nil || t.load.available() < memoryPerTest {
@@ -63,13 +66,13 @@ func (t *testers) replacements() int64 {
 	return min(stalled, int64(t.least))
 }
 
-// noteStall updates the number of stalled tests. before and now say whether a test was stalled at its previous call,
-// and whether it is at this one. It is safe for concurrent use.
-func (t *testers) noteStall(before, now bool) {
+// noteStall updates the number of stalled tests. wasStalled is what the caller has last reported for a test, and
+// isStalled is its present state. It is safe for concurrent use.
+func (t *testers) noteStall(wasStalled, isStalled bool) {
 	switch {
-	case now && !before:
+	case isStalled && !wasStalled:
 		t.stalled.Add(1)
-	case before && !now:
+	case wasStalled && !isStalled:
 		t.stalled.Add(-1)
 	}
 }
@@ -89,6 +92,7 @@ func (t *testers) awaitRoom(ctx context.Context) bool {
 func (t *testers) start(test func() error) {
 	t.running.Add(1)
 	t.group.Go(func() error {
+		// The count must fall before the token is sent, or await could wake up, see no free place, and sleep again.
 		defer wait.Notify(t.ended)
 		defer t.running.Add(-1)
 		return test()

@@ -28,16 +28,19 @@ type turn struct {
 	// isDue is asked at most once in each round, with the number of tests that this turn has started so far.
 	isDue func(round, begun int) bool
 	// elections is the duration of a test in election times. In real time a test does not begin if the budget would end
-	// first.
+	// first. If it is 0, a test may begin however little of the budget is left.
 	elections int
 
 	// begun counts the tests that this turn has started.
 	begun int
 }
 
-// The scripts of rules and of cells last about this many election times.
+// These estimate the duration of a test in election times. Higher values would leave the end of the budget unused, and
+// lower ones would begin tests that the budget interrupts.
 const (
+	// ruleElections is for the script of a rule. Repetitions and the drawn tests between the rules use it too.
 	ruleElections = 6
+	// cellElections is for the script of a cell. The tests of disk errors use it too.
 	cellElections = 12
 )
 
@@ -96,6 +99,7 @@ func oneIn(n int) func(round, begun int) bool {
 // afterRounds makes a turn due when a number of rounds has passed since it last was, also across phases. While the
 // distance is 0, the turn is not due.
 func afterRounds(distance func() int) func(round, begun int) bool {
+	// Counting the calls counts the rounds, because a turn is asked at most once in each.
 	elapsed := 0
 	return func(int, int) bool {
 		elapsed++
@@ -110,7 +114,8 @@ func afterRounds(distance func() int) func(round, begun int) bool {
 // isWanted reports whether the number of tests that the user has asked for allows a further round.
 func (d *driver) isWanted(round int) bool { return d.subject.Tests == 0 || round < d.subject.Tests }
 
-// isDrawnTestDue lets a drawn test follow the first rule, and then lets the distance between them grow.
+// isDrawnTestDue reports whether a drawn test follows the rule of a round, after begun earlier ones. The first one
+// follows the first rule. The distance between drawn tests then grows until it reaches [driver.rulesPerDrawnTest].
 func (d *driver) isDrawnTestDue(round, begun int) bool {
 	dueIn := 0
 	for i := 1; i <= begun; i++ {
@@ -119,22 +124,27 @@ func (d *driver) isDrawnTestDue(round, begun int) bool {
 	return round >= dueIn
 }
 
-// testsPerLifecycle is the most rounds between two tests of the promises under the key "survives" of a system file.
-const testsPerLifecycle = 24
+// maxLifecycleDistance is the most rounds between two tests of the promises under the key "survives" of a system file.
+// A lower value would take time from the other sources, and a higher one would find a broken promise later.
+const maxLifecycleDistance = 24
 
-// lifecycleDistance returns the number of rounds between two tests of promises. A pass is one test of each kind. The
-// author of a system file has asked for these tests, so there the distance begins at one round, and grows with each
-// pass.
+// lifecycleDistance returns the number of rounds between two tests of promises in a pass, which has one test of each
+// kind. The passes count from 1, and for pass 0 no test is due.
 func (d *driver) lifecycleDistance(pass int) int {
-	if pass > 0 && d.subject.Plan.SystemFile == "" {
-		return testsPerLifecycle
+	switch {
+	case pass == 0:
+		return 0
+	case d.subject.Plan.SystemFile == "":
+		return maxLifecycleDistance
+	default:
+		// The author of a system file has asked for these tests, so they begin in every round, and then become rarer.
+		return min(pass, maxLifecycleDistance)
 	}
-	return min(pass, testsPerLifecycle)
 }
 
-// testsPerRepeatedDiskError is the number of rounds between two tests of disk errors after their first pass. These
+// repeatedDiskErrorDistance is the number of rounds between two tests of disk errors after their first pass. These
 // tests only vary earlier ones, so they can be rare.
-const testsPerRepeatedDiskError = 10
+const repeatedDiskErrorDistance = 10
 
 // diskErrorDistance returns the rounds between the tests of disk errors in a pass. The passes count from 1, and
 // for pass 0 no test is due.
@@ -145,11 +155,12 @@ func (d *driver) diskErrorDistance(pass int) int {
 	case 1:
 		return d.subject.Timing.TestsPerDiskError
 	default:
-		return testsPerRepeatedDiskError
+		return repeatedDiskErrorDistance
 	}
 }
 
-// The rules could take all of a short budget, so their share grows with it.
+// These constants limit the share of the rules, which could otherwise take all of a short budget. Longer budgets allow
+// them a larger share.
 const (
 	// The number of rules between two drawn tests begins at firstRulesPerDrawnTest, and grows by as much each time. It
 	// begins low because drawn tests have what no script has, such as watches and a large state.
@@ -162,7 +173,7 @@ const (
 	budgetPerEarlyRule = 5 * time.Second
 )
 
-// rulesPerDrawnTest returns how many scripts of rules begin for each drawn test.
+// rulesPerDrawnTest returns the most scripts of rules that begin between two drawn tests.
 func (d *driver) rulesPerDrawnTest() int {
 	return min(max(int(d.subject.Budget/budgetPerRule), 1), maxRulesPerDrawnTest)
 }

@@ -23,6 +23,7 @@ type fakeSource struct {
 	left  int
 	order *[]string
 
+	// observed and reported count the calls of Observe and Report.
 	observed, reported int
 }
 
@@ -42,7 +43,8 @@ func (f *fakeSource) Observe(*trial.Outcome) sources.Use {
 
 func (f *fakeSource) Report(*reports.Exploration) { f.reported++ }
 
-// withoutCluster returns the driver of a search whose tests end at once, and tell their sources so.
+// withoutCluster changes the driver of s so that it needs no cluster, and returns it. Each test ends at once, and its
+// source observes the outcome.
 func withoutCluster(t *testing.T, s *search) *driver {
 	s.driver.cells = cells.New(s.subject)
 	s.driver.runTest = func(_, _ context.Context, source sources.Source, test trial.Test) error {
@@ -92,6 +94,7 @@ func TestEachSourceStartsATestWhenItsTurnIsDueAndItHasOne(t *testing.T) {
 }
 
 func TestNoScriptBeginsThatTheBudgetWouldEnd(t *testing.T) {
+	// One election takes the whole budget. That matters only in real time, because simulated time costs no budget.
 	for cluster, wantsTests := range map[string]bool{"local": false, "virtual": true} {
 		t.Run(cluster, func(t *testing.T) {
 			plan := harness.DefaultPlan()
@@ -122,7 +125,8 @@ func TestTheDrawnTestsBetweenTheRulesBecomeRarer(t *testing.T) {
 			rounds = append(rounds, round)
 		}
 	}
-	// The distance grows by firstRulesPerDrawnTest until it reaches maxRulesPerDrawnTest.
+	// The distance grows by firstRulesPerDrawnTest until it reaches maxRulesPerDrawnTest, which the budget of an hour
+	// allows.
 	if want := []int{0, 3, 9, 18, 30, 42}; !slices.Equal(rounds, want) {
 		t.Errorf("drawn tests follow the rules %v, want %v", rounds, want)
 	}
@@ -137,17 +141,19 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 		{isOver: false, wantNote: ""},
 	} {
 		t.Run(fmt.Sprintf("isOver=%v", c.isOver), func(t *testing.T) {
-			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
-			of.OnlyRules = rules.All[:2]
+			const isDurable = true
+			tested := subjecttest.Calibrated(harness.DefaultPlan(), isDurable)
+			tested.OnlyRules = rules.All[:2]
 			var out strings.Builder
-			s := newSearchOf(Options{Parallel: 1, Out: &out}, of)
+			s := newSearchOf(Options{Parallel: 1, Out: &out}, tested)
 			budget, expire := context.WithCancel(t.Context())
 			defer expire()
 			if c.isOver {
-				of.Budget = 0
+				tested.Budget = 0
 				expire()
 			}
-			s.driver.rules.EndCalibration(true, true)
+			const isListed, hasServed = true, true
+			s.driver.rules.EndCalibration(isListed, hasServed)
 			s.estimateRules()
 			d := withoutCluster(t, s)
 			if err := d.run(t.Context(), budget, d.phases()...); err != nil {

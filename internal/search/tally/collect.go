@@ -14,7 +14,7 @@ import (
 // that the same tests give the same groups.
 
 // ViolationOf returns a violation that one of the named checkers has found, or nil. If names is empty, all checkers
-// count. It prefers a violation that does not depend on time.
+// count. It prefers a violation that does not depend on time, because an overloaded machine cannot explain that one.
 func ViolationOf(j *rundir.Judgement, names []string) (found *checkers.Result) {
 	for i, result := range j.Results {
 		isNamed := len(names) == 0 || slices.Contains(names, result.Checker)
@@ -50,7 +50,7 @@ func UndecidedOf(j *rundir.Judgement, waived ...string) reports.Undecided {
 }
 
 // groupByReason returns the group of one undecided test, which is named after its first failure, or else after its
-// first undecided checker, or else after its verdict.
+// first undecided checker, or else after its verdict. waived is as for [Classify].
 func groupByReason(j *rundir.Judgement, waived []string) reports.Undecided {
 	if len(j.Failures) > 0 {
 		first := j.Failures[0]

@@ -27,6 +27,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	t.writeRemarks(e)
 
 	verdict := t.decide()
+	// The exploration knows more than the tally: the distinct failures, the faults, and the rules that were tested.
 	switch verdict.Status {
 	case rundir.StatusInvalid:
 		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
@@ -68,11 +69,13 @@ func (t *Tally) Absorb(e *reports.Exploration, err error) error {
 }
 
 // Of returns the tally with which an exploration was concluded, except that it has only the first warning of each kind.
+// It counts the violations from e.Failures, so every test with a violation must be in one of them.
 func Of(e *reports.Exploration) Tally {
 	var t Tally
 	for _, failure := range e.Failures {
 		t.Add(Violation, failure.Tests)
 	}
+	// An exploration does not store the passed and the undecided tests, so they are what remains of its totals.
 	t.Add(Passed, e.Decided-e.Calm-t.counts[Violation])
 	t.Add(Calm, e.Calm)
 	t.Add(Undecided, e.Tests-e.Decided-e.Failed)

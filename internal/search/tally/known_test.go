@@ -3,7 +3,6 @@ package tally
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -12,15 +11,20 @@ import (
 )
 
 func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
-	counts := func(crashes int) []known.Count {
-		return []known.Count{{Entry: known.Entry{Kind: "crash"}, Count: crashes}, {Entry: known.Entry{Kind: "stale-read"}}}
+	// withCrashes returns the counts for two known findings, of which the stale read never occurs.
+	withCrashes := func(crashes int) []known.Count {
+		return []known.Count{
+			{Entry: known.Entry{Kind: "crash"}, Count: crashes},
+			{Entry: known.Entry{Kind: "stale-read"}, Count: 0},
+		}
 	}
 	var sum Tally
+	// Each of three workers runs one test.
 	for _, crashes := range []int{3, 0, 1} {
 		var worker Tally
 		var part reports.Exploration
 		worker.Add(Passed, 1)
-		worker.AddKnown(counts(crashes), "")
+		worker.AddKnown(withCrashes(crashes), "")
 		worker.Conclude(&part)
 		sum.Merge(Of(&part))
 	}
@@ -34,8 +38,8 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 		t.Errorf("the headline is %q, want %q", all.Headline, want)
 	}
 	// The sum counts the two tests with crashes, and not their four crashes.
-	if !slices.Equal(all.Known, counts(2)) {
-		t.Errorf("the known findings are %v, want %v", all.Known, counts(2))
+	if !slices.Equal(all.Known, withCrashes(2)) {
+		t.Errorf("the known findings are %v, want %v", all.Known, withCrashes(2))
 	}
 }
 
@@ -46,16 +50,18 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 		tests int
 		want  rundir.Status
 	}{
+		// Exactly half of the tests may be cut off.
 		{kind: known.Outage, tests: 5, want: rundir.StatusValid},
 		{kind: known.Outage, tests: 6, want: rundir.StatusUnknown},
 		{kind: known.Any, tests: 6, want: rundir.StatusUnknown},
+		// A known stale read cuts off no test.
 		{kind: "stale-read", tests: 10, want: rundir.StatusValid},
 	} {
 		t.Run(fmt.Sprintf("kind=%v,tests=%v", c.kind, c.tests), func(t *testing.T) {
 			var worker, sum Tally
 			worker.Add(Passed, 10)
-			for i := range c.tests {
-				worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, strconv.Itoa(i))
+			for range c.tests {
+				worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, "")
 			}
 			var part reports.Exploration
 			worker.Conclude(&part)
@@ -79,6 +85,9 @@ func TestOnlyTheFirstTestWithAKnownFindingIsKept(t *testing.T) {
 	}
 	var part reports.Exploration
 	worker.Conclude(&part)
+	if len(part.Known) != 1 {
+		t.Fatalf("the known findings are %v, want only the outage", part.Known)
+	}
 	if got, want := part.Known[0].Report, "first"; got != want {
 		t.Errorf("the finding has the report %q, want %q", got, want)
 	}

@@ -61,17 +61,21 @@ type Verdict struct {
 
 // Tally is what the verdict of a search depends on. The zero value has no tests. It is not safe for concurrent use.
 type Tally struct {
+	// counts has the number of tests with each outcome.
 	counts [outcomeCount]int
 	// obstacle is the first reason with the worst status that was passed to Obstruct.
 	// Its status is valid if there is none.
 	obstacle Verdict
-	// leftOut, caveats and setAside are sorted, and have no duplicates.
+	// leftOut has what was passed to LeaveOut, and caveats and setAside collect the fields of [Test] with those names.
+	// All three are sorted, and have no duplicates.
 	leftOut  []string
 	caveats  []string
 	setAside []string
+	// warnings has the first few warnings of each kind. See [Tally.Warn].
 	warnings []rundir.Warning
 	// named says for each fault or group that the user has named whether it has taken effect.
-	named    map[string]bool
+	named map[string]bool
+	// features says which parts of the system file have worked, and which are in doubt.
 	features rundir.Features
 
 	// known counts the tests for each known finding.
@@ -98,7 +102,7 @@ func (t *Tally) Heed(test Test) {
 // Obstruct records why the search cannot be valid, however many tests pass. It replaces an earlier reason only if
 // status is worse, so a valid status has no effect.
 func (t *Tally) Obstruct(status rundir.Status, reason string) {
-	if t.obstacle.Status.Worse(status) != t.obstacle.Status {
+	if worst := t.obstacle.Status.Worse(status); worst != t.obstacle.Status {
 		t.obstacle = Verdict{status, reason}
 	}
 }
@@ -160,6 +164,7 @@ func (t *Tally) decided() int { return t.counts[Passed] + t.counts[Calm] + t.cou
 func (t *Tally) Verdict() Verdict { return t.qualified(t.decide()) }
 
 // decide returns the verdict without its qualifications. The cases are ordered from the worst status to the best.
+// Among the cases with the same status, the order only decides which reason the user sees.
 func (t *Tally) decide() Verdict {
 	tests := reports.Plural(t.Tests(), "test")
 	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })

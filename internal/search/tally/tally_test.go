@@ -15,8 +15,10 @@ func TestTheVerdictOfATally(t *testing.T) {
 	const valid, invalid = rundir.StatusValid, rundir.StatusInvalid
 	const unknown, failed = rundir.StatusUnknown, rundir.StatusFailed
 	for name, c := range map[string]struct {
-		counts         counts
-		obstacle, want rundir.Status
+		counts counts
+		// obstacle is passed to Obstruct. Its zero value is valid, which has no effect.
+		obstacle rundir.Status
+		want     rundir.Status
 	}{
 		"no test":                           {want: unknown},
 		"one test":                          {counts: counts{Passed: 1}, want: valid},
@@ -51,8 +53,8 @@ func TestTheVerdictOfATally(t *testing.T) {
 func TestTheVerdictNamesWhatWasLeftOutOnce(t *testing.T) {
 	var tally Tally
 	tally.Add(Passed, 3)
-	if got := tally.Verdict().Reason; got != "No violation in 3 tests" {
-		t.Errorf("the reason is %q, want only that there is no violation in 3 tests", got)
+	if got, want := tally.Verdict().Reason, "No violation in 3 tests"; got != want {
+		t.Errorf("the reason is %q, want %q", got, want)
 	}
 	tally.LeaveOut("large values", "1 node")
 	tally.LeaveOut("1 node")
@@ -80,6 +82,7 @@ func TestANamedFaultMustTakeEffectInSomeTest(t *testing.T) {
 func throughJSON(t *testing.T, part Tally) Tally {
 	t.Helper()
 	var sent, received reports.Exploration
+	// Of counts the violations from the failures, which Conclude does not write.
 	if part.Count(Violation) > 0 {
 		sent.Failures = []reports.Failure{{Tests: part.Count(Violation)}}
 	}
@@ -95,6 +98,12 @@ func throughJSON(t *testing.T, part Tally) Tally {
 }
 
 func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
+	const (
+		seeds      = 500
+		maxWorkers = 4
+		// With many more events nearly every search would have a violation, which hides the other statuses.
+		maxEvents = 7
+	)
 	events := []func(*Tally){
 		func(tally *Tally) { tally.Add(Passed, 1) },
 		func(tally *Tally) { tally.Add(Calm, 1) },
@@ -108,11 +117,11 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		func(tally *Tally) { tally.AddNamed("kill", false) },
 	}
 	seen := make(map[rundir.Status]bool)
-	for seed := range uint64(500) {
+	for seed := range uint64(seeds) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var whole, merged Tally
-		parts := make([]Tally, 1+random.IntN(4))
-		for range random.IntN(8) {
+		parts := make([]Tally, 1+random.IntN(maxWorkers))
+		for range random.IntN(maxEvents + 1) {
 			apply := events[random.IntN(len(events))]
 			apply(&whole)
 			apply(&parts[random.IntN(len(parts))])
@@ -125,7 +134,11 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		}
 		seen[whole.Verdict().Status] = true
 	}
-	if len(seen) != 4 {
-		t.Errorf("the seeds have given the statuses %v, want all four", seen)
+	for _, status := range []rundir.Status{
+		rundir.StatusValid, rundir.StatusInvalid, rundir.StatusUnknown, rundir.StatusFailed,
+	} {
+		if !seen[status] {
+			t.Errorf("no seed has given the status %s, want at least one", status)
+		}
 	}
 }

@@ -36,9 +36,10 @@ type Outcome struct {
 	// By names the checkers whose violations count in the search. If it is empty, all do.
 	By []string
 	// Ignored is true if the violation of the test does not count, because the caller of the search has rejected it, or
-	// because it may be an open bug whose hook is lost.
+	// because it may be a known finding that the test could not recognize. See [Outcome.UnrecognizedEntries].
 	Ignored bool
-	// Origin says whether the violation is new, if the search has already compared it with the release.
+	// Origin is a sentence for the user that says whether the release has the violation too. It is empty if the search
+	// has not compared them yet, and becomes the field Release of [reports.Failure].
 	Origin string
 	// Culprit is the value that explains why the cluster did not start, if one was found.
 	Culprit Culprit
@@ -76,6 +77,7 @@ func (o *Outcome) Redraw() error {
 
 // Operations counts the operations of all clients.
 func (o *Outcome) Operations() checkers.Counts {
+	// The counts are kept by the kind of operation, and the key "" has their sum.
 	return checkers.MeasurementsOf(o.Judgement.Results...).Operations[""]
 }
 
@@ -87,7 +89,8 @@ func (o *Outcome) EffectiveFaults() map[string]int {
 // HadEffectOf reports whether a fault took effect that belongs to an entry of --nemesis, which names a fault, a group
 // or a scenario.
 func (o *Outcome) HadEffectOf(entry string) bool {
-	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return o.EffectiveFaults()[fault] > 0 })
+	effective := o.EffectiveFaults()
+	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return effective[fault] > 0 })
 }
 
 // MissesData reports whether the disk faults of a test did not reach the state of the nodes.
@@ -97,6 +100,7 @@ func (o *Outcome) MissesData() bool {
 
 // LacksPreload reports whether the nodes have started, but have not accepted the whole preload.
 func (o *Outcome) LacksPreload() bool {
+	// Unlike hasFailure this reads the facts, because the judgement of an invalid run turns this problem into a note.
 	return slices.ContainsFunc(o.Facts.Failures, func(p rundir.Problem) bool { return p.Kind == rundir.PreloadFailed })
 }
 

@@ -47,6 +47,7 @@ func (o *Outcome) AccuseOfNoStart() {
 		Checker: StartChecker,
 		Verdict: checkers.Invalid,
 		Summary: j.Headline,
-		Timed:   true,
+		// An overloaded machine can also keep a node from serving in time.
+		Timed: true,
 	})
 }

@@ -17,10 +17,12 @@ type Test struct {
 	Plan   harness.Plan
 	Faults schedule.Schedule
 	Role   Role
-	// Number replaces the seed in the name of the test, if other tests have the same seed.
+	// Number replaces the seed in the name of the test, if other tests have the same seed. If it is 0, the seed
+	// is used.
 	Number uint64
 
-	// HasFailovers is true if a test of the calibration may disturb an application after it has measured it.
+	// HasFailovers keeps the failovers that a test with the role [Calibration] would otherwise omit. Tests with other
+	// roles ignore it. See the field OmitFailovers of [harness.RunOptions].
 	HasFailovers bool
 	// HasDrawnValues is true if the size, the settings or the groups were drawn, and so may explain a failed start.
 	HasDrawnValues bool
@@ -31,6 +33,7 @@ type Test struct {
 // A Role says why a test runs.
 type Role int
 
+// These are the roles of a test.
 const (
 	// Drawn is the role of every test that looks for a bug, whether its faults are drawn or come from a script.
 	Drawn Role = iota

@@ -28,7 +28,8 @@ func (o *Outcome) Waived() []string {
 	return []string{rundir.NeedFaults}
 }
 
-// Decided reports whether the test has shown the absence of a violation.
+// Decided reports whether the test has shown the absence of a violation. Unlike the count of decided tests in
+// package tally, it excludes a test with a violation.
 func (o *Outcome) Decided() bool {
 	outcome := o.Classify().Outcome
 	return outcome == tally.Passed || outcome == tally.Calm
@@ -98,7 +99,8 @@ func (o *Outcome) HasMet(entry known.Entry) bool {
 	return slices.ContainsFunc(o.Judgement.Known, func(c known.Count) bool { return c.Entry == entry && c.Count > 0 })
 }
 
-// LostChecks returns the checks whose library hooks the test has lacked.
+// LostChecks returns the checks that could not run because their hooks in the Raft library were missing or have failed.
+// The build reports some of them, and the nodes report the others in the history.
 func (o *Outcome) LostChecks() (checks []string) {
 	if o.Facts.Program != nil {
 		checks = slices.Clone(o.Facts.Program.LostChecks)
@@ -111,7 +113,8 @@ func (o *Outcome) LostChecks() (checks []string) {
 	return checks
 }
 
-// UnrecognizedEntries returns the known findings of the test whose causes it could not recognize.
+// UnrecognizedEntries returns the entries of the known findings that the test could not have recognized, because the
+// check for their cause is among [Outcome.LostChecks].
 func (o *Outcome) UnrecognizedEntries() (entries known.List) {
 	lost := o.LostChecks()
 	for _, c := range o.Judgement.Known {

@@ -1,0 +1,34 @@
+package tally
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestEachCaveatAndKindOfWarningOfAWorkerReachesTheSummaryOnce(t *testing.T) {
+	firstSlow := rundir.Warning{Kind: "slow", Text: "n1 was slow"}
+	secondSlow := rundir.Warning{Kind: "slow", Text: "n2 was slow"}
+	states := rundir.Warning{Kind: "states", Text: "the states differ"}
+	var worker Tally
+	worker.Heed(Test{Caveats: []string{"not compared"}, Warnings: []rundir.Warning{firstSlow, secondSlow, states}})
+	var part reports.Exploration
+	worker.Conclude(&part)
+	// The summary already has the caveat among the notes of the worker, and must not add it again.
+	all := reports.Exploration{Notes: part.Notes}
+	sum := Of(&part)
+	sum.Conclude(&all)
+	wantWarnings := []rundir.Warning{firstSlow, states}
+	if !slices.Equal(all.FirstWarnings, wantWarnings) {
+		t.Errorf("the first warnings are %v, want %v", all.FirstWarnings, wantWarnings)
+	}
+	wantCaveats := []string{"not compared"}
+	if !slices.Equal(all.Caveats, wantCaveats) {
+		t.Errorf("the caveats are %q, want %q", all.Caveats, wantCaveats)
+	}
+	if !slices.Equal(all.Notes, wantCaveats) {
+		t.Errorf("the notes are %q, want %q", all.Notes, wantCaveats)
+	}
+}
