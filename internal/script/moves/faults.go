@@ -2,7 +2,6 @@ package moves
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -150,10 +149,7 @@ func (s *Faults) TookEffect(f *Fault) Observation {
 func (s *Faults) DelayGoroutines(elections float64) {
 	const maxDelay = time.Minute // The fault accepts no longer delay.
 
-	// Kind.With would keep the delay that the kind already has, so replace it in a copy of the parameters.
-	kind := DelayGoroutines
-	kind.params = maps.Clone(kind.params)
-	kind.params["delay"] = min(s.core.timeOf(elections), maxDelay).String()
+	kind := DelayGoroutines.With("delay", min(s.core.timeOf(elections), maxDelay))
 	s.attempt.delays = s.Inject(kind, s.core.cluster.Nodes...)
 }
 

@@ -67,8 +67,8 @@ func TestAScriptThatChangesTheMembersSetsTheExtraNodesAside(t *testing.T) {
 		// The script is written for five of the seven nodes, so n6 and n7 are the extra ones.
 		{kind: Kill, want: ""}, // A kill changes no members, so n6 and n7 join groups.
 		{kind: Remove, want: "remove n6; remove n7"},
-		{kind: Learners, want: "demote n6; demote n7"},
-		{kind: Learners, noDemotion: true, want: "remove n6; remove n7"},
+		{kind: Promote, want: "demote n6; demote n7"},
+		{kind: Promote, noDemotion: true, want: "remove n6; remove n7"},
 	} {
 		t.Run(fmt.Sprint(c.kind.fault, " noDemotion=", c.noDemotion), func(t *testing.T) {
 			cluster := Cluster{ScriptNodes: 5, ScriptFaults: []schedule.Step{c.kind.Step()}, NoDemotion: c.noDemotion}

@@ -20,7 +20,8 @@ type Kind struct {
 	requested    string // requested is the sentence for [Members.Request].
 }
 
-// These are the faults that scripts inject.
+// These are the faults that a script can list among its needs. It runs only on systems that have all of them. The script
+// injects most of them itself, and the comments of the others name the move that depends on them.
 var (
 	Partition = Kind{fault: "partition", params: schedule.Params{"kind": "links"}}
 	// Reset is what [Links.ConnectAndReset] needs.
@@ -120,9 +121,9 @@ var (
 		ends:      "%s is promoted",
 		requested: "the demotion of %s is requested",
 	}
-	// Learners is what a script lists in order to use [Members.MakeLearners]. As a fault it promotes a learner, which a
-	// system can do if it has any way to make one.
-	Learners = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
+	// Promote makes a learner a voter. A system has this fault if it has any way to make a learner, so a script also
+	// lists it in order to use [Members.MakeLearners].
+	Promote = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
 	// Transfer is never injected. A script lists it in order to use [Leaders.Transfer], which sends its own request,
 	// because a transfer is allowed to fail.
 	Transfer    = Kind{fault: "transfer"}
@@ -179,11 +180,11 @@ func (k Kind) Is(other Kind) bool {
 	return k.fault == other.fault && maps.Equal(k.params, other.params)
 }
 
-// With returns a copy of the kind with a further parameter. It only adds: if the kind already has that parameter, the
-// given value is ignored.
+// With returns a copy of the kind in which a parameter has the given value.
 func (k Kind) With(name string, value any) Kind {
-	params := schedule.Params{name: fmt.Sprint(value)}
+	params := make(schedule.Params)
 	maps.Copy(params, k.params)
+	params[name] = fmt.Sprint(value)
 	k.params = params
 	return k
 }

@@ -265,11 +265,11 @@ func (s *Player) faultForExtraNodes() (kind Kind, changesMembers bool) {
 			return slices.ContainsFunc(kinds, func(kind Kind) bool { return kind.fault == step.Fault })
 		})
 	}
-	makesLearnersByRemoval := uses(Learners) && s.cluster.NoDemotion
+	makesLearnersByRemoval := uses(Promote) && s.cluster.NoDemotion
 	if uses(Remove, RemoveRunning) || makesLearnersByRemoval {
 		return Remove, true
 	}
-	return Demote, uses(Learners, Demote)
+	return Demote, uses(Promote, Demote)
 }
 
 // Heal ends all faults, and waits until they are healed.

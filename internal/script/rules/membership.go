@@ -38,7 +38,7 @@ var membership = []Rule{
 		Nodes:     5,
 		Statement: "A learner counts for no majority",
 		Situation: "A and a learner have a tail that the other voters lack",
-		faults:    []moves.Kind{moves.Learners},
+		faults:    []moves.Kind{moves.Promote},
 	},
 	{
 		Name:      "one-change-at-a-time",

@@ -72,7 +72,7 @@ var snapshots = []Rule{
 		Nodes:     5,
 		Statement: "A snapshot brings the current members",
 		Situation: "C misses two new voters, and catches up by a snapshot",
-		faults:    []moves.Kind{moves.Kill, moves.Learners},
+		faults:    []moves.Kind{moves.Kill, moves.Promote},
 	},
 }
 

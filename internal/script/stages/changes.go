@@ -68,7 +68,7 @@ func toPromote(sc *scene) *memberChange {
 	sc.Members.MakeLearners(sc.node)
 	// Some systems promote only a learner that has caught up.
 	sc.Logs.Has(sc.node, sc.Registers.Change(sc.leader, fewChanges), anyOfTheWrites)
-	return &memberChange{member: sc.node, kind: moves.Learners}
+	return &memberChange{member: sc.node, kind: moves.Promote}
 }
 
 // toDemote returns the demotion of the node, which needs no preparation.
@@ -174,7 +174,7 @@ func (sc *scene) restoreMembers() {
 	if removal := sc.change.priorRemoval; removal != nil {
 		sc.endAndAwait(removal)
 	}
-	if sc.change.kind.Is(moves.Learners) {
+	if sc.change.kind.Is(moves.Promote) {
 		sc.Members.MakeVoters(sc.change.member)
 	}
 	sc.Heal()

@@ -44,7 +44,7 @@ var addMember = procedure{
 var promoteMember = procedure{
 	name:     "promote-member",
 	minNodes: 4,
-	faults:   []moves.Kind{moves.Learners},
+	faults:   []moves.Kind{moves.Promote},
 	overlaps: overlapsOfChange,
 	stages: []stage{
 		{
@@ -302,7 +302,7 @@ func committed(prepare func(*scene) *memberChange) func(*scene) {
 		known := sc.AwaitSeen(listLimit, listed)
 		if sc.change.member != sc.leader {
 			hasWritten := sc.Registers.Change(sc.leader, sc.missedChanges(fewChanges, someChanges)).Count() > 0
-			isDeposedInPromotion := sc.change.kind.Is(moves.Learners) && sc.interruption.kind == deposes
+			isDeposedInPromotion := sc.change.kind.Is(moves.Promote) && sc.interruption.kind == deposes
 			sc.mustServe = known.IsSeen() && hasWritten && isDeposedInPromotion
 		}
 		sc.interrupt(known)

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -258,5 +259,17 @@ func TestInSomeTestsClientsWaitThroughSeveralElections(t *testing.T) {
 	const minWaiting, maxWaiting = 10, 40
 	if len(waiting) < minWaiting || len(waiting) > maxWaiting {
 		t.Errorf("the clients wait in %d tests, want %d to %d", len(waiting), minWaiting, maxWaiting)
+	}
+}
+
+func TestEachValueOfASettingGetsTheSameTime(t *testing.T) {
+	got := Setting{Values: []string{"1s", "250ms", "2s"}, Pace: []float64{1, 0.25, 2}}.ByTime()
+	times := make(map[string]float64)
+	for i, value := range got.Values {
+		times[value] += got.Pace[i]
+	}
+	// Each value is repeated until it takes as long as the slowest one.
+	if want := map[string]float64{"1s": 2, "250ms": 2, "2s": 2}; !maps.Equal(times, want) {
+		t.Errorf("the values get the times %v, want %v", times, want)
 	}
 }

@@ -54,10 +54,15 @@ func TestProbesDoNotChangeTheRestOfATest(t *testing.T) {
 }
 
 func TestProbesUseOnlyTheFaultsThatTheUserHasNamed(t *testing.T) {
+	probes := 0
 	for seed := range probedSeeds {
 		faults := Draw(seed, probedWithoutKills(), Test{Nemesis: []string{"pause"}}).ProbeFaults
+		probes += len(faults)
 		if slices.ContainsFunc(faults, func(fault string) bool { return fault != "pause" }) {
 			t.Errorf("seed %d probes with %v, want only the named pause", seed, faults)
 		}
+	}
+	if probes == 0 {
+		t.Error("no test has a probe, want some with the named pause")
 	}
 }

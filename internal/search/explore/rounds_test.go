@@ -1,12 +1,11 @@
 package explore
 
 import (
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -70,24 +69,42 @@ func TestARoundBeginsAfterTheEndOfTheStepBeforeIt(t *testing.T) {
 	}
 }
 
-func TestRoundsHaveSeveralSizesScenariosAndTwoFaultsOnOneNode(t *testing.T) {
-	seen := make(map[string]bool)
+func TestRoundsAreDrawnForEachUsualSize(t *testing.T) {
+	sizes := lists.Map(drawnWithRounds(described), func(test Test) int { return test.Nodes })
+	for _, want := range []int{1, 3, 5} {
+		if !slices.Contains(sizes, want) {
+			t.Errorf("no test with rounds has %d nodes, want at least one", want)
+		}
+	}
+}
+
+func TestARoundCanBeAScenario(t *testing.T) {
+	const scenario = "stale-leader"
+	hasScenario := func(test Test) bool {
+		return slices.ContainsFunc(stepsOfRounds(test), func(s schedule.Step) bool { return s.Entry == scenario })
+	}
+	if !slices.ContainsFunc(drawnWithRounds(described), hasScenario) {
+		t.Errorf("no round is the scenario %s, want at least one", scenario)
+	}
+}
+
+func TestARoundCanHaveTwoFaultsOnOneNode(t *testing.T) {
+	isSecondFault := make(map[string]bool)
 	for _, test := range drawnWithRounds(described) {
-		seen[fmt.Sprint(test.Nodes, " nodes")] = true
 		steps := stepsOfRounds(test)
 		for i := 1; i < len(steps); i++ {
 			before, step := steps[i-1], steps[i]
-			seen[step.Entry] = true
-			if !step.AfterRecovery && step.Target == before.Target && step.Target != schedule.All {
-				seen[step.Fault+" of a node with a fault"] = true
+			// Only the first step of a round waits for a recovery.
+			isSameRound := !step.AfterRecovery
+			isSameNode := step.Target == before.Target && step.Target != schedule.All
+			if isSameRound && isSameNode {
+				isSecondFault[step.Fault] = true
 			}
 		}
 	}
-	for _, want := range []string{
-		"1 nodes", "3 nodes", "5 nodes", "stale-leader", "transfer of a node with a fault", "kill of a node with a fault",
-	} {
-		if !seen[want] {
-			t.Errorf("no test has %s, want at least one", want)
+	for _, want := range []string{"transfer", "kill"} {
+		if !isSecondFault[want] {
+			t.Errorf("no round has a %s of a node that already has a fault, want at least one", want)
 		}
 	}
 }
@@ -106,10 +123,22 @@ func TestNoTestHasRoundsIfTheUserHasNamedTheFaults(t *testing.T) {
 	}
 }
 
-// featuresOfRounds returns a sorted list of the accompanying steps and the triggers in the rounds of a system.
-func featuresOfRounds(t *testing.T, system System) string {
+// accompaniments are the kinds of steps that accompany the main faults of some rounds.
+type accompaniments struct {
+	// RaceTargets are the targets whose goroutines are delayed.
+	RaceTargets map[string]bool
+	// Triggers has the state for which each fault waits, if it waits for one.
+	Triggers map[string]string
+	// HasCrash is true if a node crashes during its work.
+	HasCrash bool
+	// HasAbsentMinority is true if a minority stays away until the other nodes have acknowledged a write.
+	HasAbsentMinority bool
+}
+
+// accompanimentsOf returns the accompaniments in the rounds of a system, and checks that their tests are valid.
+func accompanimentsOf(t *testing.T, system System) accompaniments {
 	t.Helper()
-	seen := make(map[string]bool)
+	found := accompaniments{RaceTargets: make(map[string]bool), Triggers: make(map[string]string)}
 	for _, test := range drawnWithRounds(system) {
 		checkValid(t, test, test.TimeLimit+test.Overtime)
 		for _, step := range test.Schedule.Steps {
@@ -117,33 +146,50 @@ func featuresOfRounds(t *testing.T, system System) string {
 				// A scenario has its own name as the entry, and brings its own lanes and triggers.
 				continue
 			}
+			// The absence of a minority proves an outage only if it may outlast the time in which a quorum must serve.
+			outlastsOutage := step.Duration > system.ServeWithin
 			switch {
 			case step.Lane == racesLane:
-				seen["races on "+step.Target] = true
+				found.RaceTargets[step.Target] = true
 			case step.Lane == crashLane:
-				seen["crash in work"] = true
-			case step.Lane == minorityLane && step.Until.State == schedule.Acknowledged && step.Duration > system.ServeWithin:
-				seen["minority"] = true
+				found.HasCrash = true
+			case step.Lane == minorityLane && step.Until.State == schedule.Acknowledged && outlastsOutage:
+				found.HasAbsentMinority = true
 			case step.When != nil:
-				seen[step.Fault+" when "+step.When.State] = true
+				found.Triggers[step.Fault] = step.When.State
 			}
 		}
 	}
-	return strings.Join(slices.Sorted(maps.Keys(seen)), ", ")
+	return found
 }
 
-func TestTheRoundsOfAPlainSystemAreAccompaniedOnlyByCrashes(t *testing.T) {
-	const want = "crash in work, kill when acknowledged, power-failure when acknowledged"
-	if got := featuresOfRounds(t, System{}); got != want {
-		t.Errorf("the rounds of a plain system have %q, want %q", got, want)
-	}
-}
-
-func TestRoundsHaveRacesAndAnAbsentMinorityIfTheSystemAllowsIt(t *testing.T) {
-	const want = "crash in work, kill when acknowledged, minority, power-failure when acknowledged, " +
-		"races on all, races on leader"
-	if got := featuresOfRounds(t, System{HidesRaces: true, ServeWithin: 15 * time.Second}); got != want {
-		t.Errorf("the rounds have %q, want %q", got, want)
+func TestWhatAccompaniesTheRounds(t *testing.T) {
+	crashTriggers := map[string]string{"kill": schedule.Acknowledged, "power-failure": schedule.Acknowledged}
+	for _, test := range []struct {
+		name   string
+		system System
+		want   accompaniments
+	}{
+		{
+			name: "a plain system has only crashes",
+			want: accompaniments{RaceTargets: map[string]bool{}, Triggers: crashTriggers, HasCrash: true},
+		},
+		{
+			name:   "a system that hides races and promises service has all",
+			system: System{HidesRaces: true, ServeWithin: 15 * time.Second},
+			want: accompaniments{
+				RaceTargets:       map[string]bool{"all": true, "leader": true},
+				Triggers:          crashTriggers,
+				HasCrash:          true,
+				HasAbsentMinority: true,
+			},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if diff := cmp.Diff(test.want, accompanimentsOf(t, test.system)); diff != "" {
+				t.Errorf("the rounds have other accompaniments (-want +got):\n%s", diff)
+			}
+		})
 	}
 }
 
@@ -155,17 +201,5 @@ func TestRoundsKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
 		if test.Nodes != 2 || test.Rate != 7 || test.Schedule.NeedingLeader() > 0 || test.Schedule.Uses("kill") {
 			t.Fatalf("got %+v, want 2 nodes, the rate 7, no kill and no step that needs a leader", test)
 		}
-	}
-}
-
-func TestEachValueOfASettingGetsTheSameTime(t *testing.T) {
-	got := Setting{Values: []string{"1s", "250ms", "2s"}, Pace: []float64{1, 0.25, 2}}.ByTime()
-	times := make(map[string]float64)
-	for i, value := range got.Values {
-		times[value] += got.Pace[i]
-	}
-	// Each value is repeated until it takes as long as the slowest one.
-	if want := map[string]float64{"1s": 2, "250ms": 2, "2s": 2}; !maps.Equal(times, want) {
-		t.Errorf("the values get the times %v, want %v", times, want)
 	}
 }

@@ -122,6 +122,8 @@ func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
 		return t, false
 	}
 	seed := s.subject.NextScriptSeed()
+	// The stream differs from [randomStream], so that the choice is independent of the draws of the test.
+	const neighbourStream = 0
 	random := rand.New(rand.NewPCG(seed, neighbourStream))
 	return s.cellTest(neighbours[random.IntN(len(neighbours))].Rule, seed, false), true
 }

@@ -35,10 +35,9 @@ const (
 )
 
 const (
-	// The streams are the second halves of the seeds of the random generators. neighbourStream chooses a neighbour, and
-	// randomStream decides everything else. Their values are arbitrary, but a change gives a seed another test.
-	randomStream    = 1000
-	neighbourStream = 0
+	// randomStream is the second half of the seed of the generator that draws a test. Its value is arbitrary, but a
+	// change gives a seed another test.
+	randomStream = 1000
 	// largeValueSize is the size of a large value in bytes.
 	largeValueSize = 1 << 10
 	// nodesForRemoval is the smallest cluster that can still lose a node after a member has left.
@@ -48,6 +47,9 @@ const (
 // cellTest draws the test of a cell that the search is able to play. A varied test may also have a second procedure
 // that overlaps the first, and some of [stages.Hardships]. All steps draw from one generator, so a change of their
 // order, or of the conditions under which they draw, gives a seed another test.
+//
+// One test of a search gets large entries, so the result also depends on the earlier calls; see
+// [Source.claimLargeEntries].
 func (s *Source) cellTest(original rules.Rule, seed uint64, isVaried bool) trial.Test {
 	random := rand.New(rand.NewPCG(seed, randomStream))
 	var drawnOptions []stages.Option
@@ -57,7 +59,8 @@ func (s *Source) cellTest(original rules.Rule, seed uint64, isVaried bool) trial
 	hasLargeEntries := s.claimLargeEntries(original)
 	rule := s.drawDemands(withOptions(original, drawnOptions), hasLargeEntries, random)
 
-	// New has checked that the cell is supported, and the plan is validated below.
+	// The support can be ignored. New has checked that of the original rule, and the validation below catches what the
+	// drawn demands add to it.
 	t, _ := s.subject.ScriptTest(rule, seed)
 	s.varyThresholds(&t.Plan, rule, random)
 	t.Plan.Settings = append(t.Plan.Settings, s.habitsOf(rule.Cell, seed, isVaried)...)
@@ -66,6 +69,7 @@ func (s *Source) cellTest(original rules.Rule, seed uint64, isVaried bool) trial
 
 	if t.Options().Validate(t.Plan) != nil {
 		// The system or the user rules out one of these choices, so fall back to the test that New has checked.
+		// Large entries are not claimed again. If they were the obstacle, every later test would fall back too.
 		t, _ = s.subject.ScriptTest(original, seed)
 	}
 	return t
