@@ -54,18 +54,20 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 // blameRules keeps one failure for each bug, in the order in which a person should read them, and enters them in the
 // checklist.
 func (c *conclusion) blameRules() {
-	// A bug names its failures by their indexes, which are the same in found and in c.ledger.scriptFailures.
-	found := c.ledger.result.Failures
+	// A bug names its failures by their indexes, which are the same in found and in circumstances. Both lists of the
+	// ledger are rebuilt, so that their indexes still agree afterwards.
+	found, circumstances := c.ledger.result.Failures, c.ledger.scriptFailures
 	bugs := c.groupFailures()
-	c.ledger.result.Failures = nil
+	c.ledger.result.Failures, c.ledger.scriptFailures = nil, nil
 	for _, bug := range bugs {
 		shown := found[bug.Shown]
-		c.blame(shown, c.ledger.scriptFailures[bug.Shown])
+		c.blame(shown, circumstances[bug.Shown])
 		for _, i := range bug.Repeats {
 			shown.Tests += found[i].Tests
-			c.markRuleBlocked(found[i], c.ledger.scriptFailures[i], shown)
+			c.markRuleBlocked(found[i], circumstances[i], shown)
 		}
 		c.ledger.result.Failures = append(c.ledger.result.Failures, shown)
+		c.ledger.scriptFailures = append(c.ledger.scriptFailures, circumstances[bug.Shown])
 	}
 }
 
@@ -93,12 +95,12 @@ func (c *conclusion) checklistLine(rule string) *reports.Rule {
 
 // blame enters a failure in the line of its rule, if it has one. The rule counts as violated only if its script had
 // reached the situation that it tests, and the failure contradicts it. Otherwise it counts as not reached.
-func (c *conclusion) blame(f reports.Failure, script scriptFailure) {
+func (c *conclusion) blame(f reports.Failure, circumstances scriptFailure) {
 	line := c.checklistLine(f.Rule)
 	if line == nil {
 		return
 	}
-	reach := script.reach
+	reach := circumstances.reach
 	rulelist.ObserveSituation(line, reach)
 	// The rule may have held before a repetition failed.
 	line.Story = nil
@@ -107,7 +109,7 @@ func (c *conclusion) blame(f reports.Failure, script scriptFailure) {
 	case reach.Why != "":
 		line.Result = reports.RuleNotReached
 		line.Why = reports.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
-	case script.isUnrelated:
+	case circumstances.isUnrelated:
 		line.Result = reports.RuleNotReached
 		line.Why = reports.Lines("its script was running, but the failure need not contradict the rule: " + f.Title)
 	default:
@@ -118,13 +120,13 @@ func (c *conclusion) blame(f reports.Failure, script scriptFailure) {
 
 // markRuleBlocked notes in the line of the rule of f that its run has failed because of a known bug. shown is the
 // failure that reports this bug.
-func (c *conclusion) markRuleBlocked(f reports.Failure, script scriptFailure, shown reports.Failure) {
+func (c *conclusion) markRuleBlocked(f reports.Failure, circumstances scriptFailure, shown reports.Failure) {
 	line := c.checklistLine(f.Rule)
 	if line == nil || f.Rule == shown.Rule {
 		return
 	}
 	// The line gets the situation and the report of its own run, but the result and its reason are replaced.
-	c.blame(f, script)
+	c.blame(f, circumstances)
 	line.Result = reports.RuleNotReached
 	// A failure without a rule comes from the calibration.
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")

@@ -20,8 +20,8 @@ type Kind struct {
 	requested    string // requested is the sentence for [Members.Request].
 }
 
-// These are the faults that a script can list among its needs. It runs only on systems that have all of them. The script
-// injects most of them itself, and the comments of the others name the move that depends on them.
+// These are the faults that a script can list among its needs. It runs only on systems that have all that it lists. A
+// script injects most of them itself, and the comments of the others name the move that depends on them.
 var (
 	Partition = Kind{fault: "partition", params: schedule.Params{"kind": "links"}}
 	// Reset is what [Links.ConnectAndReset] needs.

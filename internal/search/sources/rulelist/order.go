@@ -24,7 +24,8 @@ func (s *Source) ownRules() (own []rules.Rule) {
 	return own
 }
 
-// orderlyStopRule is the only rule whose script stops a node in an orderly way.
+// orderlyStopRule is the only rule whose script stops a node in an orderly way. Without it, a short search would
+// have no script that runs the code with which a node shuts down.
 const orderlyStopRule = "open-request-not-denied"
 
 // listedRule is a rule with its line of the checklist.
@@ -76,7 +77,8 @@ var promotedRules = []string{
 // runningOrder returns the indexes of own in the order in which the rules run: firstRules, then the rules that need no
 // calibration, then the rest. Within the last two groups the topics take turns, so that a short search has some of
 // each. runsAll says that the search is meant to run all its rules, because it tests nothing else. The last group then
-// begins with its longest scripts, so that no processor is idle while the last ones end.
+// begins with its longest scripts, so that no processor is idle while the last ones end. Otherwise it begins with
+// promotedRules.
 func runningOrder(own []rules.Rule, runsAll bool) (order []int) {
 	// The rules are sorted by group, then by their rounds with the longest first, and then by the turn of their topic.
 	type priority struct{ group, rounds, turn int }
@@ -87,9 +89,10 @@ func runningOrder(own []rules.Rule, runsAll bool) (order []int) {
 	)
 	var priorities []priority
 	turnsOfTopic := make(map[string]int)
-	// A rule in promotedRules runs before its turn, so the other rules of its topic wait one turn longer.
+	// A topic begins one turn later for each of its rules in promotedRules, because those take long. This applies to
+	// every search, also to one that does not have or promote them, so that the order of the topics is always the same.
 	for _, name := range promotedRules {
-		// promotedRules has only names of built-in rules, so the lookup cannot fail.
+		// TestTheRulesWithASpecialPlaceExist ensures that the lookup succeeds.
 		rule, _ := rules.Named(name)
 		turnsOfTopic[rule.Topic]++
 	}

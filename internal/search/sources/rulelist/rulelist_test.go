@@ -70,6 +70,14 @@ func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
 	}
 }
 
+func TestTheRulesWithASpecialPlaceExist(t *testing.T) {
+	for _, name := range slices.Concat(firstRules, promotedRules, []string{orderlyStopRule}) {
+		if _, exists := rules.Named(name); !exists {
+			t.Errorf("no rule is named %q, want only the names of built-in rules", name)
+		}
+	}
+}
+
 func TestASearchBeginsWithAPowerFailure(t *testing.T) {
 	order := runningOrder(rules.All, true /* runsAll */)
 	if first := rules.All[order[0]].Name; first != "log-survives-power-loss" {
