@@ -68,7 +68,8 @@ func TestTheStateMachinesOnHashicorpRaftAreCompared(t *testing.T) {
 		}
 	}
 	for bug, want := range map[string]string{
-		"none":    `\A.*\ncompared: .*\z`,
+		// The requests of this file take no lock, so that table stays empty.
+		"none":    `\A.*\ntables-empty: .* in locks, .*\ncompared: .*\z`,
 		"clock":   `diverged: tracker.Apply, .*Opened is 17672256`, // the first seconds of 2026
 		"restore": `diverged: tracker.Restore, `,
 		"lock":    `blocked: the lock in tracker.Snapshot \(tracker.go`,
