@@ -3,13 +3,13 @@ package reports
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // ComparisonRow is a row of the table that every format of a [Comparison] shows.
@@ -147,7 +147,7 @@ func (c Compared) workloadCell(workload string) ComparisonCell {
 	return cell
 }
 
-func (r ComparedRun) report() string { return filepath.Join(r.Dir, "report.html") }
+func (r ComparedRun) report() string { return rundir.Directory(r.Dir).Report() }
 
 func verdictCell(verdict, headline, report string) ComparisonCell {
 	cell := ComparisonCell{Text: sign(verdict) + " " + verdict, Verdict: tone(verdict), Report: report}
