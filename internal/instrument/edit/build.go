@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Build places the hooks of some libraries, and calls compile with the resulting patch. If that fails, it leaves out
@@ -43,7 +44,7 @@ type plan struct {
 }
 
 func (p *plan) remaining() []*placedHook {
-	return slices.DeleteFunc(slices.Clone(p.hooks), func(h *placedHook) bool { return h.cause != nil })
+	return lists.Filter(p.hooks, func(h *placedHook) bool { return h.cause == nil })
 }
 
 func (p *plan) loseDependents() {
