@@ -20,6 +20,9 @@ type Scenario struct {
 	Round func(Round) (steps []Step, length time.Duration)
 	// Last: the scenario has a single round, which ends with the clients.
 	Last bool
+	// OnlyByName is true if a search uses the scenario only when the user names it, because the random steps of its
+	// faults already reach the same states.
+	OnlyByName bool
 }
 
 // Round is the input of [Scenario].Round.

@@ -91,9 +91,9 @@ func TestDrawnTestsDiffer(t *testing.T) {
 			t.Errorf("no test has %s, want at least one", feature)
 		}
 	}
-	for _, scenario := range schedule.ScenarioNames() {
-		if !seen["entry="+scenario] {
-			t.Errorf("no test has the scenario %s, want at least one", scenario)
+	for _, scenario := range schedule.Scenarios() {
+		if got, want := seen["entry="+scenario.Name], !scenario.OnlyByName; got != want {
+			t.Errorf("some test has the scenario %s: %t, want %t", scenario.Name, got, want)
 		}
 	}
 }

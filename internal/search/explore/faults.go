@@ -95,7 +95,7 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 	}
 	f.allowed = names
 	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
-		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
+		return slices.Contains(f.named, s.Name) || !s.OnlyByName && len(schedule.Without(s.Faults, names)) == 0
 	})
 	f.templates = f.templatesOf(names, func(about *schedule.About) []schedule.StepTemplate { return about.Cards })
 	isEmergency := func(c template) bool { return c.about.IsEmergency() }

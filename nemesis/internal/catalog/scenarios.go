@@ -55,6 +55,23 @@ var scenarios = []schedule.Scenario{
 		Meaning: "cuts all links between nodes until the clients end. The final reads meet a new leader without any write",
 		Finds:   "a leader that commits nothing in its own term",
 	},
+	{
+		Name: "clock-pause", Faults: []string{"clock"}, Round: clockPause, OnlyByName: true,
+		Meaning: "stops both clocks of the leader, and later those of any node, while the process goes on running",
+		Finds:   "leases and timeouts that trust the clock of their own node",
+	},
+}
+
+// clockPause stops both clocks, because leases use the one or the other.
+func clockPause(r schedule.Round) (steps []schedule.Step, length time.Duration) {
+	for _, target := range []string{Leader, One} {
+		stopped := r.Intervals(0.5, 1)
+		steps = append(steps, schedule.Step{
+			At: length, Duration: stopped, Fault: "clock", Target: target, Params: KindAnd(freezeClock, "clock", bothClocks),
+		})
+		length += stopped + r.Intervals(0.5, 1)
+	}
+	return steps, length
 }
 
 // divergentLogs names its targets: behind the cut the checker cannot ask who leads.
