@@ -2,20 +2,53 @@ package reports
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // figures returns the summary of a result for a terminal, and a table that belongs below it. Only the coverage of the
 // faults has a table, because its summary would fill several lines.
 func (r *Run) figures(result checkers.Result) (summary, table string) {
-	e, isCoverage := result.Evidence.(*checkers.CoverageEvidence)
-	if !isCoverage || len(e.Faults) == 0 || result.Verdict != checkers.Valid {
+	if result.Verdict != checkers.Valid {
 		return r.summaryOf(result), ""
 	}
+	switch e := result.Evidence.(type) {
+	case *checkers.CoverageEvidence:
+		if len(e.Faults) > 0 {
+			return coverageFigures(e)
+		}
+	case *checkers.LeadersEvidence:
+		if len(e.Terms) > 0 && !hasGroups(e) {
+			return leadersOfTerms(e), ""
+		}
+	}
+	return r.summaryOf(result), ""
+}
+
+// hasGroups reports whether the leaders are those of several Raft groups, which are too many to list.
+func hasGroups(e *checkers.LeadersEvidence) bool {
+	return slices.ContainsFunc(e.Terms, func(l checkers.Leadership) bool { return l.Group != "" })
+}
+
+// leadersOfTerms names the leaders of the first terms.
+func leadersOfTerms(e *checkers.LeadersEvidence) string {
+	const maxShown = 8
+	shown := e.Terms[:min(len(e.Terms), maxShown)]
+	text := lists.Join(shown, ", ", func(l checkers.Leadership) string {
+		return fmt.Sprintf("%s in term %d", l.Node, l.Term)
+	})
+	if more := len(e.Terms) - len(shown); more > 0 {
+		text += fmt.Sprintf(", and %d more", more)
+	}
+	return text
+}
+
+func coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
 	const indent = "             " // of the names of the checkers
 	var text strings.Builder
 	rows := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)

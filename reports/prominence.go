@@ -32,7 +32,7 @@ func (r *Run) prominenceOf(result checkers.Result) prominence {
 		return asUndecided
 	}
 	switch result.Evidence.(type) {
-	case *checkers.Statistics, *checkers.CoverageEvidence, *checkers.AvailabilityEvidence:
+	case *checkers.Statistics, *checkers.CoverageEvidence, *checkers.AvailabilityEvidence, *checkers.LeadersEvidence:
 		return asFigures
 	}
 	return asPassed

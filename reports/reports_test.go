@@ -207,7 +207,9 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 	text := complete.String()
 	wants(t, text, "active faults: pause n3 (from 12.1 s on)\n", "leaders: n3 in term 2; n4 in term 3 from 13.0 s\n")
 	order := []int{
-		strings.Index(text, "✓ valid    one-leader-a-term, exits, liveness, faults\n"), strings.Index(text, "✓ valid    statistics"),
+		strings.Index(text, "✓ valid    exits, liveness, faults\n"),
+		strings.Index(text, "✓ valid    one-leader-a-term  n1 in term 1, n2 in term 2\n"),
+		strings.Index(text, "✓ valid    statistics"),
 		strings.Index(text, "✗ invalid  linearizability"), strings.Index(text, "\nINVALID  Non-linearizable read on n1"),
 		strings.Index(text, "these operations are not"), strings.Index(text, "key k17: read at 13.320 s"), strings.Index(text, "report   "),
 	}

@@ -37,6 +37,9 @@ func TestOneRunOnEachKindOfCluster(t *testing.T) {
 			if status := c.run(t); status != 0 || !strings.Contains(c.out.String(), cluster+" cluster") {
 				t.Fatalf("exit status %d\n%s", status, c.out.String())
 			}
+			if got, want := strings.Contains(c.out.String(), "-n3, SSH to root@"), cluster == "docker"; got != want {
+				t.Errorf("the output names the container of n3 and its connection: %t, want %t\n%s", got, want, c.out.String())
+			}
 			if landed := strings.Count(history(c.Dir), `"landed"`); landed != 3 {
 				t.Errorf("%d of 3 faults took effect\n%s", landed, c.out.String())
 			}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -94,6 +95,15 @@ type Cluster struct {
 func (c *Cluster) Machines() ([]hosts.Machine, ssh.Signer) {
 	machines := lists.Map(c.nodes, c.machine)
 	return machines, c.key
+}
+
+// Describe names the container of a node, and says how the checker reaches it.
+func (c *Cluster) Describe(name string) string {
+	n := c.nodes[slices.Index(c.Nodes(), name)]
+	if c.image != nil {
+		return "container " + n.container + ", docker exec"
+	}
+	return "container " + n.container + ", " + c.Cluster.Describe(name)
 }
 
 func (c *Cluster) machine(n *node) hosts.Machine {

@@ -161,6 +161,12 @@ func (c *Cluster) everyHost(do func(*host) error) error {
 // Kind returns "ssh", or the kind from the options.
 func (c *Cluster) Kind() string { return c.options.Kind }
 
+// Describe says how the checker reaches the host of a node, as in "SSH to root@192.0.2.1:22".
+func (c *Cluster) Describe(node string) string {
+	m := c.host(node).machine
+	return "SSH to " + m.User + "@" + m.route()
+}
+
 // Nodes returns n1 to nN.
 func (c *Cluster) Nodes() []string { return c.nodes }
 
