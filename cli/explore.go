@@ -72,6 +72,7 @@ wrong usage.`,
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
+	hideSearchedDefaults(cmd)
 	addWorkerFlags(cmd, workers)
 	cmd.MarkFlagsMutuallyExclusive("variants", "workers")
 	return cmd

@@ -69,6 +69,19 @@ func hideFlags(cmd *cobra.Command, keys ...*plankey.Key) {
 	}
 }
 
+// hideSearchedDefaults removes the defaults that a search does not use from the help of a command.
+func hideSearchedDefaults(cmd *cobra.Command) {
+	// The help omits a default that is the zero value of its type.
+	zeroValues := map[string]string{"duration": "0", "int": "0", "float64": "0", "string": "", "stringSlice": "[]"}
+	for _, key := range plankey.All {
+		if key.Is(plankey.Searched) {
+			flag := cmd.Flags().Lookup(key.Name)
+			flag.DefValue = zeroValues[flag.Value.Type()]
+			flag.Usage += " (default: the search chooses)"
+		}
+	}
+}
+
 // addQuietFlag shows --quiet in the help of a command that prints its progress through [progressTo].
 func addQuietFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolP("quiet", "q", false, "print only the result, where its details are, and how to repeat it")

@@ -68,6 +68,19 @@ func TestTheHelpShowsFewFlagsAndHelpAllEveryOne(t *testing.T) {
 	}
 }
 
+func TestTheHelpOfASearchShowsOnlyTheDefaultsThatItUses(t *testing.T) {
+	const nodesOfARun = "number of hosts (default 5)"
+	if help := printed(t, "run --help"); !strings.Contains(help, nodesOfARun) {
+		t.Errorf("the help of run lacks %q:\n%s", nodesOfARun, help)
+	}
+	for _, command := range []string{"explore", "simulate"} {
+		help := strings.Join(strings.Fields(printed(t, command+" --help")), " ")
+		if strings.Contains(help, nodesOfARun) || !strings.Contains(help, "hosts (default: the search chooses) ") {
+			t.Errorf("the help of %s shows the defaults of a run:\n%s", command, help)
+		}
+	}
+}
+
 func TestACommandAcceptsFlagsOfARunThatItDoesNotShow(t *testing.T) {
 	for line, shown := range map[string]bool{"run": true, "conform": false, "doctor": false, "clean": false} {
 		if help := printed(t, line+" --rate 5 --help"); strings.Contains(help, "--rate float") != shown {

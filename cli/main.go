@@ -125,7 +125,6 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		newFaults(),
 		newConfig(),
 		newSchema(),
-		newManual(),
 		newWorker(status),
 		newClean(),
 		newVersion(),
@@ -133,6 +132,7 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 	group(developGroup,
 		newMutants(status),
 		newPower(status),
+		newManual(),
 	)
 	root.SetCompletionCommandGroupID(setUp)
 	root.SetHelpCommandGroupID(setUp)

@@ -15,10 +15,9 @@ import (
 
 func newManual() *cobra.Command {
 	return &cobra.Command{
-		Use:    "manual DIR",
-		Short:  "Write a man page for each command, such as those of the packages",
-		Hidden: true,
-		Args:   cobra.ExactArgs(1),
+		Use:   "manual DIR",
+		Short: "Write a man page for each command",
+		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return harness.InvalidValue("DIR", args[0], "a directory: "+err.Error())

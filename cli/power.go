@@ -32,10 +32,13 @@ func newPower(status *harness.Status) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "power [NAME …]",
 		Short: "Measure which deliberate bugs the checkers detect, and how fast",
-		Long: `Test the reference node with one deliberate bug after the other in virtual time,
-and with --real in real runs too. Print which checker detects each bug, after
-how many seeds, and the time. Test the correct variants of the node with the
-same checkers: each must be valid for all seeds.
+		Long: `Measure whether the checkers detect deliberate bugs. A mutant is the reference
+node with one such bug. The command tests each mutant in virtual time, and with
+--real also with real processes. It prints which checker has detected the bug,
+and how many seeds and how much time that took.
+
+The command also tests correct variants of the node, to detect false alarms.
+They must be valid for all seeds.
 
 The table, its history and the programs are in <runs>/power.
 

@@ -28,23 +28,26 @@ func newRegress(status *harness.Status) *cobra.Command {
 	var flags regressFlags
 	cmd := &cobra.Command{
 		Use:   "regress [NAME …]",
-		Short: "Save a failure as a regression test, or run all such tests",
-		Long: `With --save, turn a failed run into the small directory ` + savedTests + `/NAME in
-the root of your repository. It has relative paths and no secrets, so commit it.
-Without --save, run these tests on the checkout that they are in. Each must be
-valid. A test can pass by luck after any edit of your program, so it is then
-repeated with other seeds and times. All tests together get about 15 minutes at
-most, unless --explore sets the time for each test.
+		Short: "Run your regression tests, or save a failure as one",
+		Long: `Run the regression tests of your repository, to show that its mended bugs have
+not returned. A test can pass by luck after any edit of your program, so Capsize
+also repeats it with other seeds and times. All tests together get about 15
+minutes at most, unless --explore sets the time for each test.
 
-If there is no such directory, test Capsize itself: run released systems with
-known bugs until a checker detects each bug, and then a control without the bug,
-which must be valid. With --explore, search for each bug without its workload,
-faults and schedule: in virtual time if possible, or else with real processes.
+To add a test, pass the directory of a failed run to --save. The test is the
+directory ` + savedTests + `/NAME in the root of your repository. It is small
+and has no secrets, so commit it.
 
-Exit status of saved tests: 0 valid, 1 invalid, 2 unknown, 3 the harness failed.
-For known bugs it is 0 if all were detected and all controls are valid, or 1.`,
-		Example: `  checker regress --save runs/latest lost-write
-  checker regress`,
+Exit status: 0 valid, 1 invalid, 2 unknown, 3 the harness failed.
+
+In a repository without saved tests, the command reproduces the known bugs of
+released systems instead, which docs/real-bugs.md describes. Its exit status is
+then 0 if it finds each bug, and none in the release that has mended it.`,
+		Example: `  # Run all saved tests
+  checker regress
+
+  # Save the latest run as the test lost-write
+  checker regress --save runs/latest lost-write`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			own := filepath.Join(repositoryRoot(), savedTests)

@@ -100,15 +100,16 @@ func newCheck(status *harness.Status) *cobra.Command {
 	var options harness.FileOptions
 	var orders, memory string
 	cmd := newDirCommand(status, "check [DIR|FILE]", "Check a recorded run, or a history in a file",
-		`Check a recorded run again, without a cluster, and write verdict and reports.
+		`Check a recorded run again without a cluster, and write its verdict and reports.
 The default is the latest run.
 
-Or check a history in a file, compressed or not: a history.jsonl, Jepsen's
-history.edn, history.txt or log, its operations as JSON, the directory of a
-Jepsen test, or the operations of a test with Porcupine in JSON. Nothing is
-written then. The output says how the file was read. If the meaning of a name in
-the file is unclear, it prints a mapping. Complete that, and pass it with
---mapping.`,
+With a FILE, check the history in that file, and write nothing. The file may be
+compressed, and may come from Capsize, from Jepsen or from a test with
+Porcupine. docs/histories.md lists the formats.
+
+The output says how the file was read. If Capsize does not know what an
+operation or a field means, it prints the draft of a mapping. Complete that
+draft, and pass it with --mapping.`,
 		func(cmd *cobra.Command, path string) (*harness.Judgement, *reports.Run, error) {
 			err := options.CheckMemory.UnmarshalText([]byte(memory))
 			if err != nil && memory != "" {

@@ -40,20 +40,17 @@ func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "simulate",
 		Short: "Test a Go program or the reference node in virtual time",
-		Long: `With --system, search a Go program for bugs in virtual time, as checker explore
-does in real time; without it, simulate seeds of Capsize's own reference node.
+		Long: `Search a Go program for bugs in virtual time, which is much faster than real
+time and lets a seed repeat a failure exactly.
 
-With --system FILE, build the Go package that the file names, and run it
-unchanged as the nodes. The search ends after --budget or --seeds tests, and
-repeats and shrinks a failure. Below the verdict it lists the changed lines that
-never ran. See docs/virtual-time.md.
+--system names your system file or a built-in system. Capsize builds that
+program, and runs it unchanged as the nodes of many different tests. The search
+ends at its first failure or after --budget, and writes its page to
+<runs>/explore/<time>/index.html. Options that you set stay fixed, and each test
+chooses the others. See docs/virtual-time.md.
 
-Without --system, simulate --seeds seeds on all processors, and stop at the
-first that is invalid. The same seed gives the same history on every machine.
-Options that you set stay fixed, and each seed chooses the others. See
-docs/simulate.md.
-
-A search writes its page to <runs>/explore/<time>/index.html.
+Without --system, the command simulates Capsize's own reference node, once for
+each of --seeds seeds. See docs/simulate.md.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are decided like any search, which docs/explore.md describes.`,
@@ -84,7 +81,8 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 			return flags.simulateReference(cmd, status)
 		},
 	}
-	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
+	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1,
+		"number of tests, from --seed on; with --system, only --budget limits them unless you set this flag")
 	cmd.Flags().StringVar(&flags.rule, "rule", "", "reference node: run only the script of this rule with each seed")
 	cmd.Flags().BoolVar(&flags.collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	addJSONFlag(cmd, "print the findings as JSON")
@@ -96,10 +94,9 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 	flags.addForProgram(cmd)
 	addWorkerFlags(cmd, &flags.workers)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
-		flag := cmd.Flags().Lookup(key)
-		flag.DefValue = value
-		_ = flag.Value.Set(value) // it is valid
+		_ = cmd.Flags().Lookup(key).Value.Set(value) // it is valid
 	}
+	hideSearchedDefaults(cmd)
 	return cmd
 }
 

@@ -53,6 +53,8 @@ const (
 	// AlwaysSaved marks a key that a search chooses at random, and that every release has saved in the plan of a run. A
 	// plan that sets all of these keys is taken for a saved run, which a simulation repeats without new choices.
 	AlwaysSaved
+	// Searched marks a key whose default a search replaces by a value that it draws or derives from its measurements.
+	Searched
 
 	onlyReal   Trait = 0
 	everywhere       = InProgram | InReference

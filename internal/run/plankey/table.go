@@ -2,7 +2,7 @@ package plankey
 
 // This table defines the keys in the order in which the help shows them. Each key has a field in harness.Plan.
 var (
-	TimeLimit = add("time-limit", RunGroup, everywhere|ExcludesScripts|AlwaysSaved,
+	TimeLimit = add("time-limit", RunGroup, everywhere|ExcludesScripts|AlwaysSaved|Searched,
 		"how long the clients run")
 	Overtime = add("overtime", RunGroup, everywhere,
 		"how long the clients continue after the time limit while no write succeeds")
@@ -31,7 +31,7 @@ var (
 
 	Cluster = add("cluster", ClusterGroup, onlyReal,
 		"where the nodes run: local (processes), netns (network namespaces), docker, ssh or kubernetes")
-	Nodes = add("nodes", ClusterGroup, everywhere|AlwaysSaved,
+	Nodes = add("nodes", ClusterGroup, everywhere|AlwaysSaved|Searched,
 		"number of nodes; with ssh the number of hosts")
 	BasePort = add("base-port", ClusterGroup, onlyReal,
 		"local: first port of the nodes; 0 chooses free ports")
@@ -58,30 +58,30 @@ var (
 		"kubernetes: storage class of the nodes' volumes (default: an emptyDir)")
 	AgentBinary = add("agent-binary", ClusterGroup, onlyReal,
 		"program of the agents (default: the checker itself)")
-	ReadyLimit = add("ready-limit", ClusterGroup, InProgram,
+	ReadyLimit = add("ready-limit", ClusterGroup, InProgram|Searched,
 		"maximum time until a started node serves requests")
 	LinkDelay = add("link-delay", ClusterGroup, InProgram,
 		"delay of every packet between nodes, up to 25ms, from the first operation to the last final read")
 
-	Workload = add("workload", ClientGroup, everywhere|ExcludesScripts|AlwaysSaved,
+	Workload = add("workload", ClientGroup, everywhere|ExcludesScripts|AlwaysSaved|Searched,
 		"operations of the clients: a name that checker workloads lists")
-	Concurrency = add("concurrency", ClientGroup, everywhere|AlwaysSaved, "number of clients")
-	Rate        = add("rate", ClientGroup, everywhere|AlwaysSaved,
+	Concurrency = add("concurrency", ClientGroup, everywhere|AlwaysSaved|Searched, "number of clients")
+	Rate        = add("rate", ClientGroup, everywhere|AlwaysSaved|Searched,
 		"operations per second of all clients; 0 for no limit")
 	Load = add("load", ClientGroup, everywhere,
 		"load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)")
-	Keys      = add("keys", ClientGroup, everywhere|AlwaysSaved, "number of keys in use at the same time")
+	Keys      = add("keys", ClientGroup, everywhere|AlwaysSaved|Searched, "number of keys in use at the same time")
 	OpsPerKey = add("ops-per-key", ClientGroup, everywhere,
 		"operations on a key before a new key replaces it")
-	OpTimeout = add("op-timeout", ClientGroup, everywhere|AlwaysSaved,
+	OpTimeout = add("op-timeout", ClientGroup, everywhere|AlwaysSaved|Searched,
 		"timeout of an operation; its result is then indeterminate. A final read has at least 1s")
 	Consistency = add("consistency", ClientGroup, everywhere,
 		"consistency model that the system promises, such as read-committed (default: the strictest of the workload)")
 	KeyDistribution = add("key-distribution", ClientGroup, everywhere,
 		"how operations are spread over the keys: uniform (the default) or zipfian")
-	ValueSize = add("value-size", ClientGroup, everywhere,
+	ValueSize = add("value-size", ClientGroup, everywhere|Searched,
 		"register workloads: size of the largest values, such as 64KiB; 0B for small integers")
-	Preload = add("preload", ClientGroup, onlyReal|ExcludesScripts,
+	Preload = add("preload", ClientGroup, onlyReal|ExcludesScripts|Searched,
 		"amount of data to write before the test, such as 200MiB; a sample of it is read at the end")
 	Deletes = add("deletes", ClientGroup, everywhere, "register workloads: delete keys too")
 	Idle    = add("idle", ClientGroup, everywhere,
@@ -89,11 +89,11 @@ var (
 	ExtraClients = add("extra-clients", ClientGroup, everywhere,
 		"register workloads: add clients that go on while others wait (default without --concurrency)")
 
-	Nemesis = add("nemesis", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+	Nemesis = add("nemesis", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
 		"fault groups, faults or scenarios to inject, separated by commas (see checker faults), or none")
-	NemesisInterval = add("nemesis-interval", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+	NemesisInterval = add("nemesis-interval", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
 		"average time between the starts of two faults")
-	NemesisOverlap = add("nemesis-overlap", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+	NemesisOverlap = add("nemesis-overlap", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
 		"maximum number of active faults")
 	Swarm = add("swarm", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|AlwaysSaved,
 		"use only a random subset of the faults, parameters and targets, at a random interval")
@@ -114,12 +114,12 @@ var (
 		"stop the run at the first violation that is detected while it runs")
 	Hold = add("hold", CheckGroup, onlyReal,
 		"keep the cluster and its faults for this long after a violation; Ctrl-C continues")
-	RecoveryLimit = add("recovery-limit", CheckGroup, everywhere,
+	RecoveryLimit = add("recovery-limit", CheckGroup, everywhere|Searched,
 		"maximum time until every node serves requests after all faults are healed")
 	ServeWithin = add("serve-within", CheckGroup, everywhere,
 		"maximum time until an operation succeeds while faults leave a connected quorum; none turns the check off "+
 			"(default: the system's)")
-	MinOK = add("min-ok", CheckGroup, everywhere,
+	MinOK = add("min-ok", CheckGroup, everywhere|Searched,
 		"minimum number of successful operations; with fewer the verdict is unknown")
 	LogPattern = add("log-pattern", CheckGroup, InProgram,
 		"regular expression of log lines that make a run invalid, in addition to panics")
@@ -128,8 +128,8 @@ var (
 		"after healing, demand a write while each node in turn leads or is stopped")
 	ProbeFaults = add("probe-faults", CheckGroup, everywhere,
 		"after healing, look for latent damage with these faults: pause, kill, partition, transfer, demote and limits")
-	CheckTimeout = add("check-timeout", CheckGroup, everywhere, "time limit of the checkers")
-	CheckMemory  = add("check-memory", CheckGroup, everywhere, "memory limit of the checkers")
+	CheckTimeout = add("check-timeout", CheckGroup, everywhere|Searched, "time limit of the checkers")
+	CheckMemory  = add("check-memory", CheckGroup, everywhere|Searched, "memory limit of the checkers")
 	Known        = add("known", CheckGroup, InProgram,
 		"known bugs to accept, separated by commas: shipped (the open bugs of a built-in system or library), or "+
 			"a YAML file with a list of entries")
