@@ -109,6 +109,7 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		newNightly(pod, status),
 		newCompare(status),
 		newShrink(status),
+		newBisect(status),
 		newRegress(status),
 	)
 	group("Inspect",

@@ -35,9 +35,10 @@ var mayImport = map[string][]string{
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 	"internal/scheduler":       {"nemesis/schedule", "histories"},
 	"simulation/faults":        {"internal/scheduler", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
-	"cli":                      {"harness", "internal/draft", "internal/deploy", "internal/virtual", "internal/search", "internal/publish", "internal/run", "internal/script", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"harness":                  {"internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "internal/script", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"cli":                      {"harness", "internal/bisect", "internal/draft", "internal/deploy", "internal/virtual", "internal/search", "internal/publish", "internal/run", "internal/script", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"harness":                  {"internal/bisect", "internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "internal/script", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy":          {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"internal/bisect":          {"harness", "internal/search", "internal/deploy", "internal/run", "systems/command", "clusters/scratch"},
 	"internal/draft":           {"systems/command"},
 	"internal/deploy/build":    {"systems", "clusters"},
 	"internal/virtual":         {"internal/deploy/build", "internal/adapters", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
@@ -135,7 +136,7 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 
 // folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
 func folderOf(dir string) string {
-	aboveHarness := []string{"internal/search/.", "internal/search/trial", "internal/search/subject", "internal/search/sources"}
+	aboveHarness := []string{"internal/bisect", "internal/search/.", "internal/search/trial", "internal/search/subject", "internal/search/sources"}
 	if slices.Contains(aboveHarness, dir) { // These lie between harness.Run and the public names in harness/hunt.
 		return "harness"
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
@@ -60,8 +61,9 @@ type Input struct {
 // InputOfFile returns the input of a system file. The simulation gets the build tags of the real program.
 func InputOfFile(spec *command.Spec) Input {
 	source := systems.Source{Dir: spec.Directory, Package: spec.Package, Tags: buildTags(spec.Install)}
+	version := workcopy.BuildKey(spec.Directory)
 	return Input{
-		Name:    fmt.Sprintf("%q %q %q %t", source, spec.Packages, spec.BuildFlags, spec.UsesGRPC()),
+		Name:    fmt.Sprintf("%q %q %q %q %t", version, source, spec.Packages, spec.BuildFlags, spec.UsesGRPC()),
 		Helpers: spec.Packages, Flags: spec.BuildFlags, CallsGRPC: spec.UsesGRPC(),
 		Source: func(context.Context) (systems.Source, error) { return source, nil },
 	}

@@ -141,7 +141,7 @@ func replacedOutside(ctx context.Context, root string) map[string]string {
 }
 
 // BuildKey returns a key under which this process may keep what it has built from a version. That of a working copy
-// changes when [Read] finds a change.
+// changes when [Read] finds a change, and with [NoteChange].
 func BuildKey(version string) string {
 	if !Is(version) {
 		return version
@@ -149,6 +149,13 @@ func BuildKey(version string) string {
 	known.Lock()
 	defer known.Unlock()
 	return fmt.Sprint(version, " ", known.changes)
+}
+
+// NoteChange says that this process has replaced the source in a directory, so that no earlier build is reused.
+func NoteChange() {
+	known.Lock()
+	defer known.Unlock()
+	known.changes++
 }
 
 // sourceExtensions are those of the files from which Go builds. Other untracked files, such as the results of earlier

@@ -1,0 +1,128 @@
+package bisect
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// A failure is the run whose bug is looked for.
+type failure struct {
+	*trial.Outcome
+	// file is the run's copy of its system file. It is nil for a working copy of a built-in system.
+	file *systemFile
+	// checkout is the root of the Git working tree that the run has tested, which may have been on another machine.
+	// repository is the root of the corresponding one here.
+	checkout, repository string
+	// commit is what the run has tested, if it has recorded that. isModified is true if there were further changes.
+	commit     string
+	isModified bool
+}
+
+// loadFailure reads a run, and finds the repository of its system.
+func loadFailure(run harness.Directory) (f *failure, err error) {
+	f = new(failure)
+	f.Outcome, err = trial.LoadOutcome(run)
+	if err != nil {
+		return nil, refuse("%s is no complete run: %v", run, err)
+	}
+	if f.Judgement.Status != harness.StatusInvalid {
+		return nil, refuse("the verdict of %s is %s, but only an invalid run can be bisected", run, f.Judgement.Verdict)
+	}
+	if f.Facts.Command != "" {
+		return nil, refuse("the checker cannot repeat %s: use git bisect with its command, %s", run, f.Facts.Command)
+	}
+	f.Test, err = trial.LoadTest(run)
+	if err != nil {
+		return nil, fmt.Errorf("read the test of the run: %w", err)
+	}
+	if err := f.findSource(run); err != nil {
+		return nil, err
+	}
+	// A run from a CI job belongs to the checkout in which the user works, or into which it was unpacked.
+	for _, near := range []string{f.checkout, ".", string(run)} {
+		root, found := files.Checkout(workcopy.Locate("", near))
+		if found && files.Exists(near) {
+			f.repository = root
+			return f, nil
+		}
+	}
+	return nil, refuse("the run has tested %s, which is not on this machine: run the command in a checkout of that "+
+		"repository", f.checkout)
+}
+
+// findSource sets the fields that say what the run has tested.
+func (f *failure) findSource(run harness.Directory) (err error) {
+	var directory string
+	switch source := f.Facts.WorkingCopy; {
+	case source != nil:
+		directory = source.Directory
+		f.checkout = source.Checkout
+		f.commit = source.Commit
+		f.isModified = source.Modified
+	case f.Plan.SystemFile != "":
+		f.file, err = readSystemFile(run.System())
+		if err != nil {
+			return err
+		}
+		directory = f.file.Directory
+		f.checkout = f.file.CopyOf.Checkout
+		// The key directory may lead to another repository than that of the file.
+		if root, found := files.Checkout(directory); found && files.Exists(directory) {
+			f.checkout = root
+		}
+		f.commit, f.isModified = strings.CutSuffix(f.Facts.Job.Commit, " with changes")
+	default:
+		return refuse("the run has tested %s, and no source of yours: bisect a run of a system file, or of a working "+
+			"copy (--system-version DIR)", cmp.Or(f.Facts.Release, f.Plan.System))
+	}
+	if f.checkout == "" || !isBelow(directory, f.checkout) {
+		return refuse("the run has tested %s, which is in no Git repository", directory)
+	}
+	return nil
+}
+
+// An answer is what one test says about the bug.
+type answer int
+
+const (
+	inconclusive answer = iota
+	passes
+	fails
+)
+
+// answerOf says whether a test has failed in the same way, has passed, or cannot tell.
+//
+// An edit can lose a hook, so that a check does not run. If that check recognizes a known bug, the bug looks like a
+// violation. If it is any other check, the failure may go unnoticed. Neither must look like the effect of a commit.
+func (f *failure) answerOf(o *trial.Outcome) answer {
+	lostBefore := f.LostChecks()
+	lost := lists.Filter(o.LostChecks(), func(check string) bool { return !slices.Contains(lostBefore, check) })
+	isOfKnownBug := func(check string) bool { return slices.Contains(openbugs.Causes(), check) }
+	if o.FailsLike(f.Judgement) && o.HasFailed() && !slices.ContainsFunc(lost, isOfKnownBug) {
+		return fails
+	}
+	if o.Decided() && lists.All(lost, isOfKnownBug) && !f.mayBeExcusedIn(o) {
+		return passes
+	}
+	return inconclusive
+}
+
+// mayBeExcusedIn reports whether a known finding has ended a test, or has excused something that would have been a
+// violation in the failed run.
+func (f *failure) mayBeExcusedIn(o *trial.Outcome) bool {
+	isNew := func(met known.Count) bool {
+		wasListed := slices.ContainsFunc(f.Judgement.Known, func(c known.Count) bool { return c.Entry == met.Entry })
+		return !wasListed || slices.Contains(f.UnrecognizedEntries(), met.Entry)
+	}
+	return known.IsCutOff(o.Judgement.Known) || slices.ContainsFunc(known.Occurred(o.Judgement.Known), isNew)
+}
