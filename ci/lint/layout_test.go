@@ -86,7 +86,7 @@ var mayImport = map[string][]string{
 	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "reports"},
-	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "reports"},
+	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "internal/bisect", "reports"},
 	"ci/bench/simulate":        {"harness", "internal/virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "ci/browser", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},

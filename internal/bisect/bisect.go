@@ -124,13 +124,14 @@ var errBudget = errors.New("the budget has ended")
 // bisectWith searches with the system file of the run. If the good commit fails with that file but has another one, a
 // change of the file may be the cause, so a second search gives each commit its own.
 func bisectWith(ctx context.Context, t *tester, commits *history, o Options) *Result {
-	result := newSearch(commits, t.test, t.limits(o.Budget), o.Out).run(ctx)
+	bounds := limitsOf(o.Budget, t.subject.Timing.WallClock)
+	result := newSearch(commits, t.test, bounds, o.Out).run(ctx)
 	if result.Outcome != Older || !t.hasUnusedFile() {
 		return result
 	}
 	fmt.Fprintln(o.Out, "the good commit has another system file, so each commit is now tested with its own")
 	t.preferOwnFiles()
-	second := newSearch(commits, t.test, t.limits(o.Budget), o.Out).run(ctx)
+	second := newSearch(commits, t.test, bounds, o.Out).run(ctx)
 	if second.Outcome == Older {
 		return second
 	}

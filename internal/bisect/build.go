@@ -104,5 +104,7 @@ func (b *builder) writeSystemFile(choice fileChoice) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, name)
-	return path, b.toTree.write(path, text)
+	// A copy whose original is missing would be taken for that of another machine, and would test the user's checkout.
+	// So the new file becomes its own original.
+	return path, writeMoved(path, text, move{file.CopyOf.File, path}, b.toTree)
 }

@@ -36,6 +36,17 @@ type limits struct {
 	inconclusive int
 }
 
+// limitsOf returns the limits of a search with a budget. A real test takes about a hundred times as long as a
+// simulation, so it gets lower counts.
+func limitsOf(budget time.Duration, isReal bool) limits {
+	l := limits{measure: budget / 4, screen: budget / 12, unfailed: 1000, inconclusive: 40}
+	if isReal {
+		l.unfailed = 50
+		l.inconclusive = 10
+	}
+	return l
+}
+
 // A testFunc adds tests of a commit to its tally, until isDone returns true or ctx ends. Its error says why the commit
 // cannot be tested, in words that follow the name of the commit.
 type testFunc func(ctx context.Context, commit string, t *tally, isDone func() bool) error

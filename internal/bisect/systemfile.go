@@ -44,7 +44,7 @@ type move struct{ from, to string }
 // apply replaces the paths in a text, which may be a command line. It leaves a text with a secret as it is, because no
 // commit has the file of a secret.
 func (m move) apply(text string) string {
-	if strings.Contains(text, "secret(") {
+	if m.from == "" || strings.Contains(text, "secret(") {
 		return text
 	}
 	inCheckout := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(m.from) + `($|[^\w.-])`)
@@ -59,13 +59,15 @@ func (m move) applyToYAML(node *yaml.Node) {
 	}
 }
 
-// write writes the text of a system file to path, with its absolute paths moved.
-func (m move) write(path string, text []byte) error {
+// writeMoved writes the text of a system file to path, with its absolute paths moved.
+func writeMoved(path string, text []byte, moves ...move) error {
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
 		return err
 	}
-	m.applyToYAML(&document)
+	for _, m := range moves {
+		m.applyToYAML(&document)
+	}
 	moved, err := yaml.Marshal(&document)
 	if err != nil {
 		return err

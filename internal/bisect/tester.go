@@ -58,16 +58,6 @@ func newTester(f *failure, tree *workTree) *tester {
 	}
 }
 
-// limits returns the limits of a search with a budget. A real test takes about a hundred times as long as a simulation.
-func (t *tester) limits(budget time.Duration) limits {
-	l := limits{measure: budget / 4, screen: budget / 12, unfailed: 1000, inconclusive: 40}
-	if t.subject.Timing.WallClock {
-		l.unfailed = 50
-		l.inconclusive = 10
-	}
-	return l
-}
-
 // parallel returns the number of concurrent tests.
 func (t *tester) parallel() int {
 	switch {

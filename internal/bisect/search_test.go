@@ -1,0 +1,200 @@
+package bisect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A behaviour is how the variants of a commit end.
+type behaviour struct {
+	// fails and other are the probabilities of the same failure, and of an inconclusive end.
+	fails, other float64
+	// repeats is true if the repeated test fails.
+	repeats bool
+	broken  bool
+}
+
+// linear returns a history of the commits 1 to 16, after the good commit 0.
+func linear() *history {
+	h := &history{good: "0", bad: "16", parents: make(map[string][]string), commits: make(map[string]Commit)}
+	for n := 16; n > 0; n-- {
+		h.add(fmt.Sprintf(">\x00%d\x00%d\x00\n", n, n-1))
+	}
+	return h
+}
+
+// play bisects commits with numbers as their names. Each test takes 100 ms of the default budget.
+func play(h *history, seed uint64, of func(n int) behaviour) *Result {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+	random := rand.New(rand.NewPCG(seed, 0))
+	var spent time.Duration
+	runner := func(ctx context.Context, commit string, t *tally, isDone func() bool) error {
+		n, _ := strconv.Atoi(commit)
+		b := of(n)
+		if b.broken {
+			return errors.New("does not build")
+		}
+		t.hasFailedRepetition = b.repeats
+		for !isDone() && ctx.Err() == nil {
+			switch drawn := random.Float64(); {
+			case drawn < b.other:
+				t.inconclusive++
+			case drawn < b.other+b.fails:
+				t.failed++
+			default:
+				t.passed++
+			}
+			t.spent += 100 * time.Millisecond
+			spent += 100 * time.Millisecond
+			if spent >= DefaultBudget {
+				cancel(errBudget)
+			}
+		}
+		return nil
+	}
+	return newSearch(h, runner, limitsOf(DefaultBudget, false), io.Discard).run(ctx)
+}
+
+// since returns commits that fail at a rate from the guilty one on.
+func since(guilty int, rate float64) func(int) behaviour {
+	return func(n int) behaviour {
+		if n < guilty {
+			return behaviour{}
+		}
+		return behaviour{fails: rate, repeats: n == 16}
+	}
+}
+
+func hashes(result *Result) (all []string) {
+	for _, commit := range result.Commits {
+		all = append(all, commit.Hash)
+	}
+	return all
+}
+
+func TestNoInnocentCommitIsNamedAtAnyRate(t *testing.T) {
+	const bisections = 96
+	for rate, minFound := range map[float64]int{1: 96, 0.5: 96, 0.1: 96, 1.0 / 80: 90, 0.002: 0, 0: 0} {
+		found := 0
+		for seed := range bisections {
+			guilty := 1 + seed%16
+			result := play(linear(), uint64(seed), since(guilty, rate))
+			if !slices.Contains(hashes(result), strconv.Itoa(guilty)) {
+				t.Fatalf("rate %v, seed %d: commit %d is guilty, but %s", rate, seed, guilty, result.Evidence)
+			}
+			if result.Outcome == Found {
+				found++
+			}
+		}
+		t.Logf("rate %v: %d of %d are found", rate, found, bisections)
+		if found < minFound {
+			t.Errorf("rate %v: want at least %d", rate, minFound)
+		}
+	}
+}
+
+func TestCommitsThatCouldMisleadABisection(t *testing.T) {
+	for name, c := range map[string]struct {
+		of      func(n int) behaviour
+		outcome Outcome
+		commits []string // nil: any
+		says    string
+	}{
+		"the good commit fails too": {since(0, 0.1), Older, nil, "the bug is older, because the good commit 0 fails"},
+		"the bad commit passes":     {since(17, 1), NotReproduced, nil, "fails 0 of 1000 variants"},
+		"the bad commit does not build": {
+			func(int) behaviour { return behaviour{broken: true} }, NotReproduced, nil, "16 does not build",
+		},
+		"other commits do not build": {
+			func(n int) behaviour {
+				b := since(5, 0.5)(n)
+				b.broken = n == 0 || n >= 7 && n <= 10
+				return b
+			},
+			Found, []string{"5"}, "0 was skipped, because it does not build",
+		},
+		"the parent does not build": {
+			func(n int) behaviour {
+				b := since(5, 0.5)(n)
+				b.broken = n == 3 || n == 4
+				return b
+			},
+			Range, []string{"5", "4", "3"}, "the range 2..5 (3 commits), and",
+		},
+		"a later commit makes the bug frequent": {
+			func(n int) behaviour {
+				if n >= 11 {
+					return behaviour{fails: 0.7}
+				}
+				return since(4, 0.03)(n)
+			},
+			Found, []string{"4"}, "",
+		},
+		"a later commit gives the failed seed its history": {
+			func(n int) behaviour { return behaviour{repeats: n >= 11} }, Range, nil, "0..11 (11 commits) or older",
+		},
+		"another bug ends some tests of all commits": {
+			func(n int) behaviour {
+				b := since(9, 0.3)(n)
+				b.other = 0.3
+				return b
+			},
+			Found, []string{"9"}, "",
+		},
+		"another bug ends all tests of the parent": {
+			func(n int) behaviour {
+				if n == 8 {
+					return behaviour{other: 1}
+				}
+				return since(9, 0.3)(n)
+			},
+			Range, []string{"9", "8"}, "ends its tests in another way",
+		},
+		"another bug hides the failure until it is mended": {
+			func(n int) behaviour {
+				if n >= 6 && n < 9 {
+					return behaviour{other: 0.5}
+				}
+				return since(6, 0.5)(n)
+			},
+			Range, []string{"9", "8", "7", "6"}, "may hide the failure",
+		},
+	} {
+		for seed := range uint64(5) {
+			result := play(linear(), seed, c.of)
+			text := strings.Join(append(result.Notes, result.Evidence), "\n")
+			hasCommits := c.commits == nil || slices.Equal(hashes(result), c.commits)
+			if result.Outcome != c.outcome || !hasCommits || !strings.Contains(text, c.says) {
+				t.Errorf("%s, seed %d: %s %v: %s", name, seed, result.Outcome, hashes(result), text)
+			}
+		}
+	}
+}
+
+func TestABugIsFoundOnEitherSideOfAMergeAndInTheMerge(t *testing.T) {
+	h := &history{good: "0", bad: "6", parents: make(map[string][]string), commits: make(map[string]Commit)}
+	h.add(strings.ReplaceAll(">|6|5|\n>|5|2 4|\n>|4|3|\n>|3|0|\n>|2|1|\n>|1|0|\n", "|", "\x00"))
+	for _, failing := range [][]int{{1, 2, 5, 6}, {2, 5, 6}, {3, 4, 5, 6}, {4, 5, 6}, {5, 6}, {6}} {
+		result := play(h, 1, func(n int) behaviour {
+			if slices.Contains(failing, n) {
+				return behaviour{fails: 0.4}
+			}
+			return behaviour{}
+		})
+		if result.Outcome != Found || result.Commits[0].Hash != strconv.Itoa(failing[0]) {
+			t.Errorf("%v fail, but %s", failing, result.Evidence)
+		}
+		if isMerge := failing[0] == 5; isMerge != strings.HasSuffix(result.Evidence, "parents 0 of 300 and 0 of 300") {
+			t.Errorf("%v fail, and the evidence is: %s", failing, result.Evidence)
+		}
+	}
+}
