@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -20,7 +21,12 @@ var releases = map[string]struct{ module, version string }{
 type bug struct {
 	libraryedit.Edit `yaml:",inline"`
 	System           string
+	// Patch is the path of a mutant of the reference node, which replaces the edit.
+	Patch string
 }
+
+// isReal reports whether the bug is tested with real processes.
+func (b bug) isReal() bool { return b.Patch != "" }
 
 func readBugs(path string) (map[string]bug, error) {
 	text, err := os.ReadFile(path)
@@ -36,28 +42,50 @@ func readBugs(path string) (map[string]bug, error) {
 
 // plant creates a Git repository in dir. Its branch main has the tagged release, and the current branch adds the bug.
 func (b bug) plant(ctx context.Context, dir string) error {
-	release, ok := releases[b.System]
-	if !ok {
-		return fmt.Errorf("unknown system %q", b.System)
+	if err := b.createRepository(ctx, dir); err != nil {
+		return err
 	}
+	return b.commit(ctx, dir, "Change "+b.File)
+}
+
+// createRepository creates the repository of [bug.plant] without the commit of the bug.
+func (b bug) createRepository(ctx context.Context, dir string) error {
 	if _, err := os.Stat(dir); err == nil {
 		return fmt.Errorf("%s belongs to an earlier measurement, so choose another directory with -out", dir)
 	}
-	if err := libraryedit.CopyRelease(ctx, dir, release.module, release.version); err != nil {
+	version, err := b.copySource(ctx, dir)
+	if err != nil {
 		return err
 	}
 	for _, args := range [][]string{
 		{"init", "--initial-branch", "main"},
 		{"add", "--force", "."},
-		{"commit", "--message", "Release " + release.version},
-		{"tag", release.version},
+		{"commit", "--message", "Release " + version},
+		{"tag", version},
 		{"switch", "--create", "change"},
 	} {
-		if err := git(ctx, dir, args...); err != nil {
+		if _, err := git(ctx, dir, args...); err != nil {
 			return err
 		}
 	}
-	if err := b.Apply(dir); err != nil {
+	return nil
+}
+
+// copySource writes the correct source of the system to dir, and returns its version.
+func (b bug) copySource(ctx context.Context, dir string) (version string, err error) {
+	if b.isReal() {
+		return "v1.0.0", copyReferenceNode(ctx, dir)
+	}
+	release, ok := releases[b.System]
+	if !ok {
+		return "", fmt.Errorf("unknown system %q", b.System)
+	}
+	return release.version, libraryedit.CopyRelease(ctx, dir, release.module, release.version)
+}
+
+// commit commits the bug to the repository in dir.
+func (b bug) commit(ctx context.Context, dir, subject string) error {
+	if err := b.edit(ctx, dir); err != nil {
 		return err
 	}
 	if *renames {
@@ -65,17 +93,27 @@ func (b bug) plant(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	return git(ctx, dir, "commit", "--all", "--message", "Change "+b.File)
+	_, err := git(ctx, dir, "commit", "--all", "--message", subject)
+	return err
+}
+
+func (b bug) edit(ctx context.Context, dir string) error {
+	if !b.isReal() {
+		return b.Apply(dir)
+	}
+	// The repository has a copy of Capsize, and thus of the patch.
+	_, err := git(ctx, dir, "apply", b.Patch)
+	return err
 }
 
 // git runs Git without the user's configuration, which might ask for signatures or run hooks.
-func git(ctx context.Context, dir string, args ...string) error {
+func git(ctx context.Context, dir string, args ...string) (string, error) {
 	options := []string{"-C", dir, "-c", "user.name=Capsize", "-c", "user.email=capsize@example.org"}
 	command := exec.CommandContext(ctx, "git", append(options, args...)...)
 	command.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
 	output, err := command.CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("%s: %w: %s", command, err, output)
+		return "", fmt.Errorf("%s: %w: %s", command, err, output)
 	}
-	return nil
+	return strings.TrimSpace(string(output)), nil
 }

@@ -9,6 +9,14 @@
 // A file of bugs maps each name to a system and an edit, which replaces the first occurrence of a text. The ten bugs of
 // each library were split between development.yaml and set-aside.yaml by a seeded shuffle. rare.yaml has further bugs,
 // which are harder to find.
+//
+// With -bisect it instead hides each bug among 15 harmless commits, searches the last commit with one seed after the
+// other until it finds the bug, and lets checker bisect find the commit:
+//
+//	go run ./ci/bench/planted -bisect [-bugs FILE,...] [-run REGEXP] [-seeds 3] [-out DIR] CHECKER
+//
+// The seconds are then those of checker bisect. It fails if an answer is wrong. This mode also takes real.yaml, whose
+// bugs are mutants of the reference node, which a system file builds and runs as real processes.
 package main
 
 import (
@@ -21,6 +29,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
@@ -28,10 +37,11 @@ import (
 const rowFormat = "%-36s %4v  %-9s %7s %6v  %s\n"
 
 var (
-	bugFile = flag.String("bugs", "ci/bench/planted/development.yaml", "`file` with the bugs")
+	bugFile = flag.String("bugs", "ci/bench/planted/development.yaml", "`files` with the bugs, separated by commas")
 	pattern = flag.String("run", "", "search only the bugs whose name or system matches this `regexp`")
 	seeds   = flag.Int("seeds", 3, "`number` of searches for each bug and checker")
 	renames = flag.Bool("rename", false, "also rename all local variables and unexported functions of the library")
+	bisects = flag.Bool("bisect", false, "hide each bug among harmless commits, and measure checker bisect")
 	outDir  = flag.String("out", "runs/planted", "`directory` that keeps the working copies, the output and the runs")
 )
 
@@ -51,15 +61,22 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	bugs, err := readBugs(*bugFile)
-	if err != nil {
-		return err
+	bugs := make(map[string]bug)
+	for path := range strings.SplitSeq(*bugFile, ",") {
+		more, err := readBugs(path)
+		if err != nil {
+			return err
+		}
+		maps.Copy(bugs, more)
 	}
 	maps.DeleteFunc(bugs, func(name string, b bug) bool {
 		return !selected.MatchString(name) && !selected.MatchString(b.System)
 	})
 	if len(checkers) == 0 || len(bugs) == 0 || *seeds < 1 {
 		return errors.New("want at least one checker, one bug that matches -run, and one seed")
+	}
+	if *bisects {
+		return bisectAll(ctx, bugs, checkers)
 	}
 	fmt.Printf(rowFormat, "bug", "seed", "result", "seconds", "tests", "checker")
 	var failures []error
@@ -102,9 +119,9 @@ func compare(ctx context.Context, name string, b bug, checkers []string) error {
 	var failures []error
 	for seed := 1; seed <= *seeds; seed++ {
 		for i, checker := range checkers {
-			s := search{checker: checker, system: b.System, seed: seed, workingCopy: workingCopy}
+			s := search{checker: checker, system: b.System, seed: seed, workingCopy: workingCopy, isReal: b.isReal()}
 			s.dir = filepath.Join(dir, fmt.Sprintf("checker%d-seed%d", i+1, seed))
-			m, err := s.measure(ctx)
+			m, err := s.measure(ctx, "--shrink", "0")
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/bisect"
 )
 
 func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
@@ -33,14 +34,15 @@ func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
 
 func TestAFindingCountsOnlyIfTheReleaseHasNoViolation(t *testing.T) {
 	const script = `#!/bin/sh
-case "$*" in *"--seed 7 --system-version v3.7.0") %s;; esac
+case "$*" in *"--seed 7 --system-version v3.7.0 "*) %s;; esac
 echo 'seed: 7' > plan.yaml
-echo '{"tests": 5, "spent": 9000000000, "failures": [{"after": 4000000000, "first": "%s/report.html"}]}'
+echo '{"tests": 5, "spent": 9000000000,
+  "failures": [{"after": 4000000000, "first": "%s/report.html", "report": "runs/a/report.html"}]}'
 exit 1
 `
 	for onRelease, want := range map[string]*measurement{
-		"echo {}; exit 0": {"found", 4 * time.Second, 5},
-		"echo {}; exit 1": {"unrelated", 9 * time.Second, 5},
+		"echo {}; exit 0": {"found", 4 * time.Second, 5, "runs/a"},
+		"echo {}; exit 1": {"unrelated", 9 * time.Second, 5, ""},
 		"echo {}; exit 3": nil,
 		"exit 2":          nil,
 	} {
@@ -52,6 +54,23 @@ exit 1
 		got, err := s.measure(t.Context())
 		if (err != nil) != (want == nil) || want != nil && got != *want {
 			t.Errorf("%s: got %v and the error %v, want %v", onRelease, got, err, want)
+		}
+	}
+}
+
+func TestABisectionIsRightOnlyWithTheGuiltyCommit(t *testing.T) {
+	with := []bisect.Commit{{Hash: "guilty"}}
+	without := []bisect.Commit{{Hash: "other"}}
+	for want, result := range map[string]bisect.Result{
+		rightCommit:    {Outcome: bisect.Found, Commits: with},
+		innocentCommit: {Outcome: bisect.Found, Commits: without},
+		rightRange:     {Outcome: bisect.Range, Commits: with},
+		wrongRange:     {Outcome: bisect.Range, Commits: without},
+		takenForOlder:  {Outcome: bisect.Older},
+		notReproduced:  {Outcome: bisect.NotReproduced},
+	} {
+		if got := gradeOf(result, "guilty"); got != want {
+			t.Errorf("%+v is graded %q, want %q", result, got, want)
 		}
 	}
 }

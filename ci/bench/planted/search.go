@@ -28,6 +28,7 @@ type search struct {
 	checker, system  string
 	seed             int
 	workingCopy, dir string
+	isReal           bool
 }
 
 type measurement struct {
@@ -36,11 +37,18 @@ type measurement struct {
 	result  string
 	elapsed time.Duration
 	tests   int
+	// run is the directory of the failure that counts.
+	run string
 }
 
-func (s search) measure(ctx context.Context) (measurement, error) {
-	status, output, err := s.simulate(ctx, "search", "--system", s.system, "--system-version", ".",
-		"--known", "shipped", "--shrink", "0", "--seed", strconv.Itoa(s.seed))
+// measure searches the working copy. flags are further flags for the search.
+func (s search) measure(ctx context.Context, flags ...string) (measurement, error) {
+	args := []string{"simulate", "--system", s.system, "--system-version", ".", "--known", "shipped"}
+	if s.isReal {
+		args = []string{"explore", "--system", referenceFile, "--budget", "3m"}
+	}
+	args = append(args, "--runs", filepath.Join(s.dir, "search"), "--seed", strconv.Itoa(s.seed))
+	status, output, err := s.runChecker(ctx, "search", append(args, flags...)...)
 	if err != nil {
 		return measurement{}, err
 	}
@@ -58,7 +66,8 @@ func (s search) measure(ctx context.Context) (measurement, error) {
 			return m, err
 		}
 		if !fails {
-			return measurement{result: "found", elapsed: failure.After, tests: exploration.Tests}, nil
+			run := filepath.Dir(failure.Report)
+			return measurement{result: "found", elapsed: failure.After, tests: exploration.Tests, run: run}, nil
 		}
 		m.result = "unrelated"
 	}
@@ -67,6 +76,10 @@ func (s search) measure(ctx context.Context) (measurement, error) {
 
 // failsWithoutBug reports whether the test of a failure has a violation with the unchanged release.
 func (s search) failsWithoutBug(ctx context.Context, name string, failure reports.Failure) (bool, error) {
+	if s.isReal {
+		// The reference node has no known bug.
+		return false, nil
+	}
 	path := filepath.Join(filepath.Dir(failure.First), "plan.yaml")
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -77,19 +90,19 @@ func (s search) failsWithoutBug(ctx context.Context, name string, failure report
 		return false, fmt.Errorf("read %s: %w", path, err)
 	}
 	// Without --seed, the checker would go on to variants of a test that no longer fails.
-	status, _, err := s.simulate(ctx, name, "--config", path, "--seed", plan.Seed,
-		"--system-version", releases[s.system].version)
+	status, _, err := s.runChecker(ctx, name, "simulate", "--config", path, "--seed", plan.Seed,
+		"--system-version", releases[s.system].version, "--runs", filepath.Join(s.dir, name))
 	return status == statusInvalid, err
 }
 
-// simulate runs checker simulate, and returns its exit status and its JSON. The subdirectory name keeps all output.
-func (s search) simulate(ctx context.Context, name string, flags ...string) (int, []byte, error) {
+// runChecker runs a command, and returns its exit status and its JSON. The subdirectory name keeps all output.
+func (s search) runChecker(ctx context.Context, name string, args ...string) (int, []byte, error) {
 	dir := filepath.Join(s.dir, name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return 0, nil, err
 	}
 	var stderr bytes.Buffer
-	command := exec.CommandContext(ctx, s.checker, append([]string{"simulate", "--json", "--runs", dir}, flags...)...)
+	command := exec.CommandContext(ctx, s.checker, append(args, "--json")...)
 	command.Dir = s.workingCopy
 	command.Stderr = &stderr
 	output, runErr := command.Output()

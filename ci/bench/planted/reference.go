@@ -1,0 +1,28 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+)
+
+// referenceFile is the system file in a repository of the reference node.
+const referenceFile = "capsize/raftnode.yaml"
+
+// copyReferenceNode writes the checkout of Capsize in the working directory to dir. It adds a system file that knows
+// the reference node only from outside, and builds it from the source.
+func copyReferenceNode(ctx context.Context, dir string) error {
+	if _, err := git(ctx, ".", "checkout-index", "--all", "--prefix", dir+"/"); err != nil {
+		return err
+	}
+	text, err := os.ReadFile("harness/mutants/raftnode.yaml")
+	if err != nil {
+		return err
+	}
+	text = append(text, "install: [go, build, -o, raftnode, ../cmd/raftnode]\n"...)
+	path := filepath.Join(dir, referenceFile)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o644)
+}
