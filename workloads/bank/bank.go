@@ -64,7 +64,8 @@ type Store interface {
 // Fits checks that a client is a [Store].
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Store); !ok {
-		return fmt.Errorf("the bank workload needs transactions over several keys, which a %T does not support", client)
+		return errors.New("the bank workload needs transactions over several keys, " +
+			"which the system's client does not support")
 	}
 	return nil
 }

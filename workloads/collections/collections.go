@@ -161,7 +161,8 @@ func (w *Workload) Name() string { return w.kind.name }
 // Fits checks that a client has the interface of the workload.
 func (w *Workload) Fits(client any) error {
 	if !w.kind.fits(client) {
-		return fmt.Errorf("the %s workload needs %s, which a %T does not support", w.kind.name, w.kind.needs, client)
+		return fmt.Errorf("the %s workload needs %s, which the system's client does not support", w.kind.name,
+			w.kind.needs)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package echo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -30,7 +31,8 @@ type Client interface {
 // Fits checks that a client implements [Client].
 func (Workload) Fits(client any) error {
 	if _, ok := client.(Client); !ok {
-		return fmt.Errorf("the echo workload needs a node that returns messages, which a %T does not support", client)
+		return errors.New("the echo workload needs a node that returns messages, " +
+			"which the system's client does not support")
 	}
 	return nil
 }

@@ -51,8 +51,8 @@ func (w *Counters) Name() string { return w.name }
 // Fits checks that a client implements [Counter].
 func (w *Counters) Fits(client any) error {
 	if _, ok := client.(Counter); !ok {
-		return fmt.Errorf("the %s workload needs an eventually consistent counter, which a %T does not support", w.name,
-			client)
+		return fmt.Errorf("the %s workload needs an eventually consistent counter, which the system's client "+
+			"does not support", w.name)
 	}
 	return nil
 }

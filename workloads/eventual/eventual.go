@@ -68,7 +68,8 @@ func (w *Workload) Name() string { return w.name }
 // Fits checks that a client implements [Set].
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Set); !ok {
-		return fmt.Errorf("the %s workload needs an eventually consistent set, which a %T does not support", w.name, client)
+		return fmt.Errorf("the %s workload needs an eventually consistent set, which the system's client does not support",
+			w.name)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ package example
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -32,7 +33,7 @@ type Identifiers interface {
 // Fits checks that a client implements [Identifiers].
 func (Workload) Fits(client any) error {
 	if _, ok := client.(Identifiers); !ok {
-		return fmt.Errorf("the unique-ids workload needs identifiers, which a %T does not support", client)
+		return errors.New("the unique-ids workload needs identifiers, which the system's client does not support")
 	}
 	return nil
 }

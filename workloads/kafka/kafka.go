@@ -4,6 +4,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -58,7 +59,7 @@ func (*Workload) Name() string { return "kafka" }
 // Fits checks that a client implements [Logs].
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Logs); !ok {
-		return fmt.Errorf("the kafka workload needs append-only logs, which a %T does not support", client)
+		return errors.New("the kafka workload needs append-only logs, which the system's client does not support")
 	}
 	return nil
 }

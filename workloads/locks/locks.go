@@ -12,6 +12,7 @@ package locks
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/bits"
 	"strings"
@@ -80,7 +81,7 @@ type Locks interface {
 // Fits checks that a client implements [Locks].
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Locks); !ok {
-		return fmt.Errorf("the lock workload needs locks with fencing tokens, which a %T does not support", client)
+		return errors.New("the lock workload needs locks with fencing tokens, which the system's client does not support")
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 
@@ -89,7 +90,7 @@ type Queues interface {
 // Fits checks that a client implements [Queues].
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Queues); !ok {
-		return fmt.Errorf("the queue workload needs queues, which a %T does not support", client)
+		return errors.New("the queue workload needs queues, which the system's client does not support")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ package ranges
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -107,11 +108,11 @@ func (w *Workload) Name() string {
 // Fits checks that a client implements [Spaces], and for "watch" [Watchers].
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Spaces); !ok {
-		return fmt.Errorf("the %s workload needs ordered keys and reads of ranges, which a %T does not support",
-			w.Name(), client)
+		return fmt.Errorf("the %s workload needs ordered keys and reads of ranges, which the system's client "+
+			"does not support", w.Name())
 	}
 	if _, ok := client.(Watchers); !ok && w.watched {
-		return fmt.Errorf("the watch workload needs a watch, which a %T does not support", client)
+		return errors.New("the watch workload needs a watch, which the system's client does not support")
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ package register
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/anishathalye/porcupine"
@@ -203,19 +204,20 @@ func CanDelete(client any) bool {
 // compare-and-swaps, the client needs no method for them.
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(readWriter); !ok {
-		return fmt.Errorf("the register workload needs get and put, which a %T does not support", client)
+		return errors.New("the register workload needs get and put, which the system's client does not support")
 	}
 	if _, ok := client.(Store); !ok && w.options.CAS > 0 {
-		return fmt.Errorf("the register workload needs compare-and-swap, which a %T does not support", client)
+		return errors.New("the register workload needs compare-and-swap, which the system's client does not support")
 	}
 	if described, ok := client.(interface{ HasRegisters() bool }); ok && !described.HasRegisters() {
 		return fmt.Errorf("the %s workload needs registers, which the system does not have", w.options.Name)
 	}
 	if _, ok := client.(StaleStore); !ok && (w.options.Stale > 0 || w.options.Local) {
-		return fmt.Errorf("the %s workload needs stale reads, which a %T does not support", w.options.Name, client)
+		return fmt.Errorf("the %s workload needs stale reads, which the system's client does not support", w.options.Name)
 	}
 	if w.options.Deletes && !CanDelete(client) {
-		return fmt.Errorf("the %s workload is to delete keys, which a %T does not support", w.options.Name, client)
+		return fmt.Errorf("the %s workload is to delete keys, which the system's client does not support",
+			w.options.Name)
 	}
 	return nil
 }

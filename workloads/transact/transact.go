@@ -89,9 +89,8 @@ func (w *Workload) Name() string { return w.name }
 // Fits checks that a client supports the transactions.
 func (w *Workload) Fits(client any) error {
 	if !w.fits(client) {
-		return fmt.Errorf("the %s workload needs transactions of reads and writes of several keys, which a %T does not "+
-			"support",
-			w.name, client)
+		return fmt.Errorf("the %s workload needs transactions of reads and writes of several keys, which the "+
+			"system's client does not support", w.name)
 	}
 	return nil
 }
