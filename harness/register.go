@@ -70,7 +70,7 @@ type System struct {
 	isExercise bool
 	// hasWorkingCopies is true if a version can also be a directory with the source: see package workcopy.
 	hasWorkingCopies bool
-	// simulatedVersion is the default release in virtual time, if that of real runs is an installed program.
+	// simulatedVersion is the default release in virtual time. A library takes its release from its node's go.mod.
 	simulatedVersion string
 	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.
 	reuse func(ctx context.Context, p *Plan) (systems.System, error)

@@ -67,7 +67,8 @@ var systemsByName = newRegistry("system", map[string]System{
 		Client: always(nats.Client()), Version: versionOf(nats.Module), New: makeNATS, ServeWithin: slowElection,
 		Copies: nats.MaxReplicas, Groups: func(p *Plan) (systems.Groups, error) { return nats.Groups(p.Groups), nil },
 		Source: nats.Source, Simulated: nats.Simulated, hasWorkingCopies: true, maxPutSize: 512 << 10,
-		sizes: []int{3, nats.MaxReplicas}, // otherwise a node has no replica, and the states cannot be compared
+		simulatedVersion: nats.Release,
+		sizes:            []int{3, nats.MaxReplicas}, // otherwise a node has no replica, and the states cannot be compared
 	},
 	"ovsdb": {Client: always(ovsdb.Client()), New: makeOVSDB(ovsdb.Options{}), ServeWithin: slowElection},
 	"ovsdb-plain": {

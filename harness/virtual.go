@@ -179,6 +179,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	facts := &rundir.Program{Limits: slices.Concat(built.Limits, system.Limits), LostChecks: built.LostChecks}
 	r.Update(func(f *Facts) {
 		f.Virtual = true
+		f.Release = cmp.Or(f.Release, built.Release, p.SystemVersion)
 		f.Program = facts
 	})
 	complete, err := r.planVirtualFaults(planned, system.Survey())

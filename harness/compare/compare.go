@@ -196,9 +196,6 @@ func versionOf(plan harness.Plan, report *reports.Run) string {
 		return cmp.Or(report.Release, plan.SystemVersion)
 	case isBuiltByCapsize && plan.System == harness.DefaultPlan().System:
 		return "Capsize " + report.Version
-	case isBuiltByCapsize && plan.Cluster == virtual.Cluster:
-		// A simulation does not ask the program for its version.
-		return "default release"
 	}
 	return ""
 }

@@ -216,6 +216,7 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	if err != nil {
 		return err
 	}
+	p.Release = sources[len(sources)-1].ReleaseOf(all.library)
 	stamp, err := stampOf(sources, hooks.Version)
 	if err != nil {
 		return fmt.Errorf("identify the source: %w", err)

@@ -21,6 +21,8 @@ type Program struct {
 	Limits []string
 	// LostChecks names the checks whose hooks do not fit the libraries of the program.
 	LostChecks []string
+	// Release names the library that the program tests, with its version. It is empty if there is none.
+	Release string
 
 	path  string
 	entry *buildcache.Entry // keeps that file in the cache

@@ -23,7 +23,7 @@ type Facts struct {
 	Ended   time.Time `json:"ended,omitzero"` // zero: the checker was killed
 	Nodes   []string  `json:"nodes" mask:"-"`
 	Version string    `json:"version"`           // of Capsize
-	Release string    `json:"release,omitempty"` // of the system, as its program reports it
+	Release string    `json:"release,omitempty"` // of the system, as its program or its build reports it
 	// WorkingCopy is set if the system was built from a directory. Release then describes it.
 	WorkingCopy *workcopy.State `json:"workingCopy,omitempty"`
 	// Job is the CI job that made the run.

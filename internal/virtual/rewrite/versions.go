@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"go/token"
 	"path/filepath"
 	"strings"
@@ -30,6 +31,16 @@ func (p *Program) OriginOf(importPath string) (o Origin, isLinked bool) {
 		return o, true
 	}
 	return o, false
+}
+
+// ReleaseOf returns the path and the version of a module that the program links, or "" if it has no version.
+func (p *Program) ReleaseOf(module string) string {
+	for _, pkg := range p.packages {
+		if pkg.Module != nil && pkg.Module.Path == module && pkg.Module.Version != "" {
+			return module + " " + cmp.Or(pkg.Module.Replace.Version, pkg.Module.Version)
+		}
+	}
+	return ""
 }
 
 // Copy is the rewritten copy of a file.
