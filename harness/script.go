@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/run/marks"
+	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -30,6 +31,8 @@ func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script
 	case written.InRegisters() && p.Workload != register.Usual, !written.CanFind():
 		return nil, &UsageError{Reason: fmt.Sprintf("the script needs a workload that can look up what it has written, "+
 			"such as %s, set or queue, and not %s", register.Usual, p.Workload)}
+	case rule.RepeatsUpdates && !p.declaredTraits().RemovesDuplicates:
+		return nil, &UsageError{Reason: "the script needs " + moves.WhyNoRepeats}
 	case rule.Reads && written.Takes():
 		return nil, &UsageError{Reason: "the script needs reads, but with `client.queue` it can only dequeue"}
 	}

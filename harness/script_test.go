@@ -23,11 +23,12 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	return plan, RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 
-// unsimulatedRules need a fault that the simulator of the reference node lacks.
+// unsimulatedRules need a fault or a statement that the simulator of the reference node lacks.
 var unsimulatedRules = []string{
 	"lease-ignores-wall-clock", "torn-write", "snapshot-is-sent-again", "removed-leader-retires",
 	"crash-in-term-write", "crash-in-vote-write", "snapshot-under-load",
 	"crash-during-snapshot", "one-change-at-a-time", "new-leader-commits-first",
+	"repeat-at-new-leader", "repeat-after-restart", "repeat-after-snapshot",
 }
 
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {

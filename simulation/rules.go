@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
+	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -90,6 +91,9 @@ func (p Plan) withScript(rule rules.Rule) *Plan {
 func (p *Plan) lackFor(rule rules.Rule) string {
 	if !slices.Contains(rule.Sizes(), p.Nodes) {
 		return fmt.Sprintf("it needs %s nodes, so leave out Plan.Nodes", rule.SizesText())
+	}
+	if rule.RepeatsUpdates {
+		return "it needs " + moves.WhyNoRepeats
 	}
 	withoutServers := (&cluster{names: p.nodeNames(), observer: new(observer.Observer)}).forFaults()
 	for _, step := range rule.Faults() {

@@ -22,6 +22,8 @@ type ruleMutant struct {
 	Name  string
 	Rules []string
 	Edits [][2]string
+	// Sessions is true if the system file of the reference node is to send request IDs.
+	Sessions bool
 }
 
 // tutorialRaft writes the tutorial's Raft with some edits and faster elections, and returns its system file.
@@ -63,7 +65,24 @@ func (m ruleMutant) systemFile(t *testing.T) string {
 	if _, err := loaded[0].Build(t.Context(), root, dir); err != nil {
 		t.Fatal(err)
 	}
-	return copySystemFile(t, "harness/mutants/raftnode.yaml", dir)
+	file := copySystemFile(t, "harness/mutants/raftnode.yaml", dir)
+	if m.Sessions {
+		addSessions(t, file)
+	}
+	return file
+}
+
+// addSessions lets each write and each swap in the system file of the reference node begin a session of its own.
+func addSessions(t *testing.T, file string) {
+	const headers = "    headers: {Capsize-Session: '{{.Request}}', Capsize-Sequence: '1'}\n"
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	edits := strings.NewReplacer("  put:\n", "  put:\n"+headers, "  cas:\n", "  cas:\n"+headers)
+	if err := os.WriteFile(file, []byte(edits.Replace(string(text))+"removes-duplicates: true\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func checkRules(t *testing.T, system string, rules ...string) (result reports.Exploration) {

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
+	"github.com/capsize-raft/capsize/internal/nodes/requestid"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -171,6 +172,9 @@ func (c *client) exchange(
 	o, err = c.completed(o)
 	if err != nil {
 		return reply, answer, histories.InHarness(err)
+	}
+	if r.isRepeatable {
+		o.Request = requestid.Take(ctx, o.Request)
 	}
 	err = c.afterSteps(ctx, r, o, o, func(request *http.Request, o operation) error {
 		response, got, err := c.system.roundTrip(c.web, r, request)

@@ -204,7 +204,9 @@ func (s *Spec) compileRequests() (err error) {
 			return err
 		}
 	}
-	for _, compile := range []func() error{c.compileOperations, c.compileKeepOfAcquire, c.compileDelete, s.compileWatch} {
+	for _, compile := range []func() error{
+		c.compileOperations, c.compileKeepOfAcquire, c.compileDelete, s.compileWatch, s.compileDuplicates,
+	} {
 		if err := compile(); err != nil {
 			return err
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/adapters/helper"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/requestid"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -34,6 +35,8 @@ type request struct {
 	Value    any            `json:"value"`           // a [histories.Value], or the text of large values
 	Stale    bool           `json:"stale,omitempty"` // a read that may return a stale value
 	Args     map[string]any `json:"args,omitempty"`  // of a [Call], a watch or a lock
+	// Request is the ID by which the server removes duplicates of a change. It is 0 unless the file promises that.
+	Request int64 `json:"request,omitempty"`
 }
 
 // answer is the outcome, as a line of output of the program.
@@ -209,6 +212,9 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 	}
 	c.asked++
 	r.ID = c.asked
+	if c.spec.Traits.RemovesDuplicates && allowsRepetition(r.Workload) && r.isChange() {
+		r.Request = requestid.Take(ctx, c.system.requests.Add(1))
+	}
 	value, _ := r.Value.(histories.Value)
 	steps, _ := value.Micros()
 	if key := (operation{Key: r.Key, Value: transaction(steps)}).firstKey(); key != "" {

@@ -281,6 +281,8 @@ type Request struct {
 	path, body textTemplate
 	returns    result
 	grpc       *grpcMethod // nil for an HTTP request
+	// isRepeatable is true if the server removes duplicates of this request.
+	isRepeatable bool
 }
 
 // Answer is a rule for the outcome of a request.

@@ -55,6 +55,9 @@ func judgeRevisions(run *check.Run, all source) (check.Result, error) {
 		value, writer := writes(op)
 		t := statement{value: value, invoked: op.Invoked}
 		if writer {
+			t.writes = 1
+		}
+		if writer && !run.Traits.RemovesDuplicates {
 			t.writes = int32(max(1, op.Attempts))
 		}
 		if value, ok := holds(op); ok && op.Revision > 0 {

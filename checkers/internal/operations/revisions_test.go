@@ -58,3 +58,18 @@ func TestARevisionStandsForOneValue(t *testing.T) {
 		}
 	}
 }
+
+func TestARepeatedWriteHasOneRevisionIfTheSystemRemovesDuplicates(t *testing.T) {
+	for removesDuplicates, want := range map[bool]check.Verdict{false: check.Valid, true: check.Invalid} {
+		run := &check.Run{Nodes: []string{"n1"}, History: []histories.Event{
+			{Index: 0, F: "write", Key: "x", Value: histories.Int(1)},
+			{Index: 1, Type: histories.OK, F: "write", Key: "x", Value: histories.Int(1), Revision: 5, Attempts: 2},
+			{Index: 2, F: "read", Key: "x"},
+			{Index: 3, Type: histories.OK, F: "read", Key: "x", Value: histories.Int(1), Revision: 6},
+		}}
+		run.Traits.RemovesDuplicates = removesDuplicates
+		if r := (&Revisions{}).Check(t.Context(), run); r.Verdict != want {
+			t.Errorf("with removes-duplicates: %t the verdict is %s (%s), want %s", removesDuplicates, r.Verdict, r.Summary, want)
+		}
+	}
+}

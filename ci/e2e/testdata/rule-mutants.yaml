@@ -36,6 +36,18 @@ mutants:
     - ["import random", "import random, time"]
     - ["self.news.set()", "self.news.set(); self.busy = time.monotonic() + 5 * TICK"]
     - ["index + BATCH]", "index + BATCH * (time.monotonic() < self.busy)]"]
+- name: higher-term-is-never-reported
+  rules: [follower-catches-up]
+  edits:
+    - ["import random", "import random, time"]
+    - ["        self.news = ", "        self.led = 0\n        self.news = "]
+    - ['self.follow(message["leader"])', 'self.follow(message["leader"]); self.led = time.monotonic()']
+    - - '            self.observe(message["term"])'
+      - |2-
+                    has_leader = self.role == "leader" or time.monotonic() - self.led < 5 * TICK
+                    if message["term"] < self.log.term if "entries" in message else has_leader:
+                        return
+                    self.observe(message["term"])
 - name: previous-term-unchecked
   rules: [log-is-repaired]
   edits: [[" or self.log.entries[index][0] != term", ""]]
@@ -161,3 +173,6 @@ mutants:
 - {name: rules/transferee-wins-without-log, rules: [transfer-loses-nothing]}
 - {name: unseen/transfer-never-given-up, rules: [failed-transfer-ends]}
 - {name: rules/changes-overlap, rules: [one-change-at-a-time, new-leader-commits-first]}
+- {name: further/write-without-session-repeated, rules: [request-applied-once]}
+- {name: retry-applies-twice, rules: [repeat-at-new-leader, repeat-after-restart], sessions: true}
+- {name: snapshot-without-sessions, rules: [repeat-after-snapshot], sessions: true}

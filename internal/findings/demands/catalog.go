@@ -208,6 +208,15 @@ var catalog = []Demand{
 		Unmet:   "no read was answered after healing",
 		Excuses: NeedsEveryNode,
 	},
+	// internal/run/checks/rejoins
+	{
+		Key:     "node-rejoins",
+		Checker: Progress,
+		Class:   Liveness,
+		Met:     "NODE rejoined the cluster",
+		Unmet:   "the node NODE never rejoins the cluster",
+		Excuses: NeedsEveryNode,
+	},
 	// internal/run/checks/replicas
 	{
 		Key:     "replicas-kept",

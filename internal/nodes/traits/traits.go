@@ -23,6 +23,9 @@ type Declared struct {
 	// Survives lists what the system promises to survive although Raft does not demand it: late-node, early-partition and
 	// early-crash during its first start, unresolved-names, and empty-node. A search draws only those that are listed.
 	Survives []string `yaml:"survives,omitempty"`
+	// RemovesDuplicates is true if the server applies each request ID once, and answers a duplicate with the first result.
+	// Clients then repeat an indeterminate change whose request has that ID, which templates get as .Request.
+	RemovesDuplicates bool `yaml:"removes-duplicates,omitempty"`
 	// LocalFields names the fields of a state machine's results and snapshots that may differ between the nodes, such as
 	// "time" or "stats.*.hits". The comparison of state machines in virtual time ignores them.
 	LocalFields []string `yaml:"local-fields,omitempty"`

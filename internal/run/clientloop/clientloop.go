@@ -3,7 +3,7 @@
 //
 // An invocation is recorded before the request is sent, and its completion after the answer was read. After an
 // indeterminate operation a thread continues as a new process with a new client, because the operation may still be in
-// flight.
+// flight. If the system removes duplicates, the thread first repeats the request on other nodes.
 package clientloop
 
 import (
@@ -39,6 +39,8 @@ type Loop struct {
 	OpTimeout       time.Duration
 	MinFinalTimeout time.Duration // the timeout of a final read, if OpTimeout is shorter
 	Backoff         Backoff
+	// RemovesDuplicates is true if the system applies each request ID once, so that a change may be repeated.
+	RemovesDuplicates bool
 
 	paused    atomic.Bool
 	pauses    atomic.Int64 // that have ended
@@ -243,7 +245,7 @@ func (t *thread) performWhenReady(ctx context.Context, client Client, op workloa
 	if err := client.Ready(ctx, node); err != nil {
 		return histories.Operation{}, err
 	}
-	return t.perform(client, node, op), nil
+	return t.perform(ctx, client, node, op), nil
 }
 
 // next returns the thread's next operation when it is due, and reports whether there is one.
@@ -271,30 +273,16 @@ func (t *thread) next(ctx context.Context, number int) (op workloads.Op, more bo
 
 // perform performs and records one operation. If the run ends meanwhile, the operation still has its full timeout, so
 // that fewer outcomes are indeterminate.
-func (t *thread) perform(client Client, node string, op workloads.Op) histories.Operation {
-	invoke := histories.Event{
-		Process: t.process, Type: histories.Invoke, F: op.F, Key: op.Key, Value: op.Value, Node: node,
-		Stale: op.Stale, Final: op.Final,
-	}
-	if t.GroupOf != nil {
-		invoke.Group = t.GroupOf(op)
-	}
-	invoke = t.Record(invoke)
+func (t *thread) perform(ctx context.Context, client Client, node string, op workloads.Op) histories.Operation {
 	timeout := t.OpTimeout
 	if op.Final {
 		timeout = max(timeout, t.MinFinalTimeout)
 	}
-	ctx, cancel := t.Clock.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	answer := client.Perform(ctx, op)
-	done := histories.Completion(invoke, answer.Reply, answer.Err)
-	done.Node = cmp.Or(answer.AnsweredBy, answer.Node)
-	done.SetEarlier(answer.Earlier)
-	if answer.Attempts > 1 {
-		done.Attempts = answer.Attempts
+	invoked := t.invoke(t.process, node, op)
+	invoked.send(context.Background(), client, timeout)
+	// Other operations test the node to which they are sent.
+	if !t.pinned && op.Node == "" {
+		invoked.repeatElsewhere(ctx)
 	}
-	performed := histories.OperationOf(invoke, t.Record(done))
-	// Generators and triggers of faults go by the node that was asked, so that a saved test keeps its events.
-	performed.Node = cmp.Or(answer.Node, node)
-	return performed
+	return invoked.complete()
 }

@@ -83,6 +83,9 @@ func (m Marks) Workload() string { return m.workload }
 // CanFind reports whether a read shows a mark. An identifier, for example, cannot be looked up.
 func (m Marks) CanFind() bool { return m.kind().shows != nil }
 
+// Shows reports whether the answer to a read has a mark. [Marks.CanFind] must be true.
+func (m Marks) Shows(answer histories.Value, value int64) bool { return m.kind().shows(answer, value) }
+
 // Takes reports whether a read is a dequeue. That includes queues with fixed keys, because a long queue that is read
 // during other operations is too hard to check.
 func (m Marks) Takes() bool { return m.queues.Drained || m.SharesKey() }

@@ -61,6 +61,8 @@ type Observer struct {
 	changes map[string]*histories.StatusChanges
 	// last holds the latest status that each node gave while it was up. Its field Up is cleared when the node goes down.
 	last map[string]histories.Status
+	// newest holds the result of each node's last poll.
+	newest map[string]histories.Status
 }
 
 // New returns an observer. Faults aim at the leader of the Raft group main. If main is empty, they use the first group
@@ -69,6 +71,7 @@ func New(history History, main string) *Observer {
 	o := &Observer{
 		Leaders: schedule.Leadership{Main: main}, history: history, Snapshots: newSnapshots(history),
 		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
+		newest: make(map[string]histories.Status),
 	}
 	o.lastFaultTime.Store(int64(histories.Forever))
 	o.Inferred.Groups = &o.Leaders
@@ -108,6 +111,7 @@ func (o *Observer) changeOf(node string, polled histories.Status) (status histor
 	if o.changes[node] == nil {
 		o.changes[node] = new(histories.StatusChanges)
 	}
+	o.newest[node] = polled
 	status, changed = o.changes[node].Of(polled)
 	last, wasUp := o.last[node]
 	switch {
@@ -190,6 +194,13 @@ func (o *Observer) Latest(node string) histories.Status {
 		return histories.Status{}
 	}
 	return o.last[node]
+}
+
+// Polled returns the result of a node's last poll, whose indexes may be newer than those of [Observer.Latest].
+func (o *Observer) Polled(node string) histories.Status {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.newest[node]
 }
 
 // Leader returns the node that has most recently claimed to lead the main group in the highest term, or "" if there is

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/latent"
 	"github.com/capsize-raft/capsize/internal/run/checks/limits"
 	"github.com/capsize-raft/capsize/internal/run/checks/onecluster"
+	"github.com/capsize-raft/capsize/internal/run/checks/rejoins"
 	"github.com/capsize-raft/capsize/internal/run/checks/states"
 	"github.com/capsize-raft/capsize/internal/run/checks/stuckkeys"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
@@ -25,6 +26,7 @@ type check func(context.Context) bool
 func (r *Run) checks() []check {
 	env := r.Env
 	stuckKeys := &stuckkeys.Check{Env: env, Old: r.oldKeys}
+	rejoin := rejoins.Check{Env: env, Members: r.Members}
 	allDemandsMet := func(context.Context) bool { return !env.Demands.AnyUnmet() }
 	if len(env.Questions) > 0 {
 		// The run is the control of another one, and has already answered its questions.
@@ -60,6 +62,7 @@ func (r *Run) checks() []check {
 			r.writes.AfterHealing,
 			onecluster.Check{Env: env, Members: r.Members, StartWasDisturbed: r.FirstStart.FaultTime > 0}.Run,
 			r.Members.AfterHealing,
+			rejoin.IfStateLags,
 
 			// A new leader may release a stuck key, so the keys come before the leader changes. But the history lacks the
 			// writes to stuck keys, so they have to wait if the final reads are going to be repeated.
@@ -77,6 +80,9 @@ func (r *Run) checks() []check {
 				fewvoters.Check,
 				limits.Check,
 			),
+
+			// This may wait for the next polls, so it comes after the faults, whose times a saved test must keep.
+			rejoin.IfStatusLags,
 		),
 
 		// The keys are checked now unless that has happened above, and the preload must have survived all other checks.

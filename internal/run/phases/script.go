@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/checks/idle"
+	"github.com/capsize-raft/capsize/internal/run/checks/rejoins"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -85,7 +86,11 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 		OnlyLeaderWrites: env.Followers.Get().Refuse, Record: func(e histories.Event) { env.Record(e) },
 		AllVote: env.NeedsMajority(), OtherQuorums: env.OtherQuorums(),
 		CountsAllVotes: r.unasked.CountsAllVotes, ReviewVoters: r.unasked.ReviewNode,
-		Demands: moves.Demands{IdleCatchUp: idle.Check{Env: env}.DemandCatchUp},
+		RemovesDuplicates: env.Traits.RemovesDuplicates,
+		Demands: moves.Demands{
+			IdleCatchUp: idle.Check{Env: env}.DemandCatchUp,
+			Rejoin:      rejoins.Check{Env: env, Members: r.Members}.Demand,
+		},
 	}
 	if reference, is := r.cluster.(referenceCluster); is {
 		c.Status = func(_ context.Context, node string) histories.Status { return reference.Status(node) }

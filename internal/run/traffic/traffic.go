@@ -52,6 +52,7 @@ func (c *Clients) NewLoop(begin time.Duration) *clientloop.Loop {
 		Clock: c.Clock, Origin: c.Clock.Now() - c.History.Elapsed() + begin,
 		Record: c.recordOperation, GroupOf: c.Groups.Of,
 		OpTimeout: c.OpTimeout, MinFinalTimeout: c.MinFinalTimeout, Backoff: c.Backoff, Completed: c.completed,
+		RemovesDuplicates: c.Traits.RemovesDuplicates,
 	}
 }
 

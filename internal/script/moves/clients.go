@@ -241,6 +241,9 @@ func (s *Clients) AskFollower(node string) {
 	}
 }
 
+// FollowersRefuse reports whether followers refuse writes instead of forwarding them.
+func (s *Clients) FollowersRefuse() bool { return s.core.cluster.OnlyLeaderWrites }
+
 // NeedForwarding ends a script if followers refuse writes.
 func (s *Clients) NeedForwarding() {
 	s.core.require(!s.core.cluster.OnlyLeaderWrites, "followers that forward writes to the leader")

@@ -69,6 +69,8 @@ type Cluster struct {
 	NoDemotion       bool // NoDemotion is true if a node becomes a learner only by joining as one.
 	IsReference      bool // IsReference is true in the simulation of reference nodes.
 	Resets           bool // Resets is true if [Links.ConnectAndReset] can reset connections.
+	// RemovesDuplicates is true if the system applies each request ID once.
+	RemovesDuplicates bool
 
 	Election  time.Duration // Election is about how long it takes to replace a leader. The default is a second.
 	OpTimeout time.Duration // OpTimeout is the usual timeout of a client's request.
@@ -87,7 +89,8 @@ type Demands struct {
 	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
 	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
 	CatchUp func(ctx context.Context, learner string) (isMet bool)
-	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile. Unlike the other
-	// demands, it must not be nil.
+	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile. It must not be nil.
 	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
+	// Rejoin is like IdleCatchUp, but keeps writing.
+	Rejoin func(ctx context.Context, follower string) follow.Answer
 }

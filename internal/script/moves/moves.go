@@ -47,6 +47,7 @@ type Player struct {
 	Members   *Members   // Members changes and observes the members of the cluster.
 	Logs      *Logs      // Logs observes which writes a node has stored.
 	Snapshots *Snapshots // Snapshots observes how a node takes a snapshot or catches up.
+	Updates   *Updates   // Updates makes changes whose second execution shows, and repeats them.
 }
 
 // New returns a player for a cluster.
@@ -58,6 +59,7 @@ func New(cluster Cluster) *Player {
 	links := &Links{core: c, nodes: nodes, faults: faults}
 	clients := &Clients{core: c, nodes: nodes, faults: faults, links: links, concurrency: batchSize}
 	logs := &Logs{core: c, nodes: nodes}
+	registers := &Registers{core: c, nodes: nodes, clients: clients}
 	return &Player{
 		core:      c,
 		Random:    rand.New(rand.NewPCG(cluster.Seed, 0)),
@@ -65,12 +67,13 @@ func New(cluster Cluster) *Player {
 		Faults:    faults,
 		Links:     links,
 		Clients:   clients,
-		Registers: &Registers{core: c, nodes: nodes, clients: clients},
+		Registers: registers,
 		Leaders:   &Leaders{core: c, nodes: nodes, links: links, clients: clients},
 		Disks:     &Disks{core: c, faults: faults, links: links, clients: clients},
 		Members:   &Members{core: c, nodes: nodes, faults: faults, links: links},
 		Logs:      logs,
 		Snapshots: &Snapshots{core: c, nodes: nodes, logs: logs},
+		Updates:   &Updates{core: c, nodes: nodes, clients: clients, registers: registers, logs: logs},
 	}
 }
 
@@ -167,6 +170,7 @@ func (s *Player) cleanUp() {
 	s.Nodes.attempt.spare = spare{}
 	s.Links.attempt.handicap = nil
 	s.Faults.attempt.faults = append(s.Faults.attempt.faults, s.Nodes.attempt.aside...)
+	s.Updates.endRepetitions()
 	s.Heal()
 	if s.obstacle != stuck {
 		leader := s.Leaders.Serve(s.cluster.Nodes...)
@@ -185,6 +189,7 @@ func (s *Player) forgetAttempt() {
 	s.Links.attempt = linkState{}
 	s.Clients.attempt = clientState{firstKey: len(s.Clients.keys), earlierKeys: s.Clients.usedKeys}
 	s.Registers.attempt = registerState{}
+	s.Updates.attempt = updateState{}
 }
 
 // Begin waits until the whole cluster follows one leader. It returns the leader, and then the other nodes in a random

@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -208,17 +209,29 @@ func (s *Snapshots) GotSnapshot(c CatchUp) Observation {
 // NeedIdleCatchUp demands that a follower of a connected cluster catches up while nobody writes, and observes that
 // it does. If it does not, the script gives up. If the attempt has already ended, the result is the zero observation.
 func (s *Snapshots) NeedIdleCatchUp(follower string) Observation {
+	return s.needCatchUp(follower, s.core.cluster.Demands.IdleCatchUp, "nobody writes", "nobody wrote")
+}
+
+// NeedRejoin is like [Snapshots.NeedIdleCatchUp], but the cluster gets writes meanwhile.
+func (s *Snapshots) NeedRejoin(follower string) Observation {
+	return s.needCatchUp(follower, s.core.cluster.Demands.Rejoin, "no fault is active", "no fault was active")
+}
+
+// needCatchUp makes a demand of a follower. The last arguments describe its circumstances in two tenses.
+func (s *Snapshots) needCatchUp(
+	follower string, demand func(context.Context, string) follow.Answer, present, past string,
+) Observation {
 	if !s.core.isActive() {
 		return Observation{}
 	}
-	s.core.tell("%s has to catch up while nobody writes", follower)
-	answer := s.core.cluster.Demands.IdleCatchUp(s.core.ctx, follower)
+	s.core.tell("%s has to catch up while %s", follower, present)
+	answer := demand(s.core.ctx, follower)
 	if answer == follow.Unknown {
-		return Hidden("`state`, or `commit` in `status`, would show whether %s catches up while nobody writes", follower)
+		return Hidden("`state`, or `commit` in `status`, would show whether %s catches up while %s", follower, present)
 	}
 	if answer == follow.No {
-		s.core.Expect(false, "%s was not seen to catch up while nobody wrote", follower)
+		s.core.Expect(false, "%s was not seen to catch up while %s", follower, past)
 		s.core.giveUp(refused) // Further attempts would only wait as long.
 	}
-	return Seen("%s caught up while nobody wrote", follower)
+	return Seen("%s caught up while %s", follower, past)
 }

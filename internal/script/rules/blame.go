@@ -57,6 +57,9 @@ var rulesAgainst = map[evidence.Mechanism][]string{
 	evidence.ClockLease:        {"lease-ignores-wall-clock"},
 	evidence.EarlyRead:         {"new-leader-read", "follower-read", "restarted-node-read"},
 	evidence.DeniedWrite:       {"open-request-not-denied", "replaced-write-not-denied", "failed-sync"},
+	evidence.RepeatedWrite: {
+		"request-applied-once", "repeat-at-new-leader", "repeat-after-restart", "repeat-after-snapshot",
+	},
 	evidence.TwoLeaders: {
 		"minority-elects-nobody", "one-vote-per-term", "vote-survives-timeout", "late-vote", "votes-do-not-add-up",
 	},

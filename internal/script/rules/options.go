@@ -36,7 +36,8 @@ func (r Rule) Options() []string {
 func (r Rule) With(options []string) Rule {
 	r.faults = slices.Clone(r.faults) // The appends below must not write to the array of the original rule.
 	for _, o := range r.allOptions() {
-		if slices.Contains(options, o.Name) {
+		// Every script has partitions.
+		if slices.Contains(options, o.Name) && !o.Fault.Is(moves.Partition) {
 			r.faults = append(r.faults, o.Fault)
 		}
 	}

@@ -16,6 +16,7 @@ var replication = []Rule{
 		Situation: "C lacks many committed writes",
 		// The wipe comes last, because lost data can excuse a later violation.
 		Sequels: []Sequel{
+			{Option: stages.Option{Name: "rejoin", Fault: moves.Partition}, script: rejoinAfterCampaign},
 			{Option: stages.Option{Name: "idle-restart", Fault: moves.Kill}, script: restartWhileIdle},
 			{Option: stages.Option{Name: "idle-wipe", Fault: moves.Wipe}, script: wipeWhileIdle, Promise: traits.EmptyNode},
 		},
@@ -70,6 +71,17 @@ func followerCatchesUp(s *moves.Player) {
 	s.Links.Connect(a, b)
 	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, backlog), c))
 	s.Leaders.Inspect(c, b)
+}
+
+// rejoinAfterCampaign lets C return after it has campaigned, which gives it a higher term unless it has PreVote. No
+// further fault follows, because an election would repair a follower that the leader no longer reaches.
+func rejoinAfterCampaign(s *moves.Player) {
+	a, b, c := beginWithThree(s)
+	s.Links.Connect(a, b)
+	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, shortTail), c))
+	s.Wait(campaignWait)
+	s.Heal()
+	s.Confirm(s.Snapshots.NeedRejoin(c))
 }
 
 // restartWhileIdle lets C return after the last write, so that only its answer to a heartbeat can tell A that it lags.

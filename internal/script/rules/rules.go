@@ -51,6 +51,8 @@ type Rule struct {
 	Reads bool
 	// Snapshots is true if the situation needs a node that has received a snapshot.
 	Snapshots bool
+	// RepeatsUpdates is true if only a system that removes duplicates promises the rule.
+	RepeatsUpdates bool
 	// Timed is true if a cut must come between two messages. A search then shortens the elections less.
 	Timed bool
 	// Early is true if the script waits only for events, so it needs no measured election.
@@ -80,6 +82,7 @@ var All = slices.Concat(
 	withTopic("snapshots", snapshots),
 	withTopic("membership", membership),
 	withTopic("transfers", transfers),
+	withTopic("requests", requests),
 )
 
 // withTopic returns copies of the rules, with Topic set to topic.

@@ -82,6 +82,11 @@ var snapshots = []Rule{
 // situation.
 func catchUpBySnapshot(s *moves.Player, leader, node string, entries int, earlier ...moves.Observation) {
 	s.Faults.Inject(moves.Kill, node)
+	returnBySnapshot(s, leader, node, entries, earlier...)
+}
+
+// returnBySnapshot is [catchUpBySnapshot] for a node that is already down.
+func returnBySnapshot(s *moves.Player, leader, node string, entries int, earlier ...moves.Observation) {
 	catchUp := s.Snapshots.BeginCatchUp(node, leader, s.Clients.Write(leader, entries))
 	s.Confirm(append(earlier, missedWhileDown(node, entries))...)
 	s.Heal()

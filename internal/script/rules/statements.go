@@ -12,7 +12,7 @@ import (
 // promisingElection names the rules that promise an election. Only a cluster without a leader violates them.
 var promisingElection = []string{"leader-is-replaced", "candidate-learns-term"}
 
-// promisingOnlySafety names the rules outside of elections, commitment and reads that promise no progress.
+// promisingOnlySafety names the rules outside of elections, commitment, reads and requests that promise no progress.
 var promisingOnlySafety = []string{
 	"overwritten-request", "follower-syncs-first", "leader-syncs-first", "failed-sync", "vote-survives-restart",
 	"vote-survives-power-loss", "term-survives-restart", "one-change-at-a-time", "new-leader-commits-first",
@@ -26,7 +26,7 @@ func (r Rule) promisesProgress() bool {
 	if slices.Contains(promisingElection, r.Name) {
 		return true
 	}
-	isSafetyTopic := slices.Contains([]string{"elections", "commitment", "reads"}, r.Topic)
+	isSafetyTopic := slices.Contains([]string{"elections", "commitment", "reads", "requests"}, r.Topic)
 	isOnlySafety := isSafetyTopic || slices.Contains(promisingOnlySafety, r.Name)
 	return r.isRuleOfRaft() && !isOnlySafety
 }
@@ -61,6 +61,9 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	case r.Topic == "membership" || r.Topic == "transfers":
 		// Even a stale read violates these rules, because a read must count the right members for its quorum, and a
 		// transfer must end the former leader's lease.
+		return true
+	case r.Topic == "requests":
+		// Without revisions, a write that is applied again looks like a stale read, or like the loss of a later write.
 		return true
 	case f.Mechanism == evidence.EarlyRead:
 		// Of the remaining rules, only those about snapshots cover a read from a state that is not yet complete.

@@ -160,9 +160,9 @@ func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T
 		isDurable      bool
 		survives, want string
 	}{
-		{isDurable: false},
-		{isDurable: true, want: "idle-restart"},
-		{isDurable: true, survives: "empty-node", want: "idle-restart idle-wipe"},
+		{isDurable: false, want: "rejoin"},
+		{isDurable: true, want: "rejoin idle-restart"},
+		{isDurable: true, survives: "empty-node", want: "rejoin idle-restart idle-wipe"},
 	} {
 		t.Run(fmt.Sprintf("isDurable=%v,survives=%v", c.isDurable, c.survives), func(t *testing.T) {
 			s := subjecttest.Calibrated(harness.DefaultPlan(), c.isDurable)

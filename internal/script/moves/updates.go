@@ -1,0 +1,173 @@
+package moves
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// Updates makes changes whose second execution a client can see, and repeats them. A write of a register is overwritten
+// once it has taken effect, so that its value would return. A compare-and-swap would be refused although it has taken
+// effect. In other workloads, an update is a write of a new key, which would then have two elements or a wrong sum.
+type Updates struct {
+	core      *core
+	nodes     *Nodes
+	clients   *Clients
+	registers *Registers
+	logs      *Logs
+
+	attempt updateState
+}
+
+// updateState has the updates of one attempt.
+type updateState struct {
+	prepared    [][]change    // prepared has the batches of updates that have not been sent.
+	offered     []offer       // offered has the updates of [Updates.Offer].
+	repetitions []*repetition // repetitions has the updates that may be sent several times.
+}
+
+// offer is an update with its open request.
+type offer struct {
+	change
+	request *request
+}
+
+// Prepare makes batches of updates for the later moves, each of which uses one up. A batch has a write and, if the
+// system has that, a compare-and-swap. The leader writes the first values of their registers.
+func (s *Updates) Prepare(leader string, batches int) {
+	s.core.require(s.core.cluster.Marks.Workload() != requests.Pairs,
+		"registers or another workload in which a second execution of a write shows")
+	var registers []int64
+	for range batches {
+		batch := s.newBatch()
+		s.attempt.prepared = append(s.attempt.prepared, batch)
+		if s.core.cluster.Marks.InRegisters() {
+			registers = append(registers, lists.Map(batch, func(c change) int64 { return c.key })...)
+		}
+	}
+	if len(registers) > 0 {
+		s.clients.completeAll(write, leader, registers)
+		s.core.tell("%s acknowledges %s", leader, describeKeys(registers))
+	}
+}
+
+// newBatch returns updates of unused keys, and keeps these for the later reads.
+func (s *Updates) newBatch() []change {
+	if !s.core.cluster.Marks.InRegisters() {
+		key := s.clients.newKeys(1)[0]
+		return []change{{key: key, op: s.clients.opOf(write, key)}}
+	}
+	written := s.registers.newNumber()
+	s.clients.keep(written)
+	batch := []change{s.registers.overwrite(written)}
+	if slices.Contains(s.core.cluster.Updates, register.CAS) {
+		swapped := s.registers.newNumber()
+		s.clients.keep(swapped)
+		op := workloads.Op{F: register.CAS, Key: keyName(swapped), Value: histories.Ints(swapped, s.registers.newNumber())}
+		batch = append(batch, change{key: swapped, op: op})
+	}
+	return batch
+}
+
+// next uses up a prepared batch. There must be one.
+func (s *Updates) next() []change {
+	batch := s.attempt.prepared[0]
+	s.attempt.prepared = s.attempt.prepared[1:]
+	return batch
+}
+
+func describeChanges(changes []change) string {
+	return lists.And(lists.Map(changes, func(c change) string { return keyName(c.key) }))
+}
+
+// Offer sends a prepared batch to a node, and leaves its requests open.
+func (s *Updates) Offer(node string) {
+	// A node may submit an update again only after an election and a long timeout, and its client must still wait then.
+	const lifetime = 3 * openTime
+	changes := s.next()
+	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets updates of %s, which are left open", node, describeChanges(changes))
+	for _, c := range changes {
+		sent := s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, s.core.timeOf(lifetime))
+		s.attempt.offered = append(s.attempt.offered, offer{change: c, request: sent})
+	}
+}
+
+// offeredRequests returns the requests of [Updates.Offer].
+func (s *Updates) offeredRequests() []*request {
+	return lists.Map(s.attempt.offered, func(o offer) *request { return o.request })
+}
+
+// AwaitSent waits until the offered updates are on their way, which takes long if a client program has to start.
+func (s *Updates) AwaitSent() {
+	sent := s.core.await(s.core.cluster.Patience, func() bool {
+		return !slices.ContainsFunc(s.offeredRequests(), (*request).isUnsent)
+	})
+	s.core.Expect(sent, "a client did not start")
+}
+
+// AwaitAnswers waits until the offered updates have their answers, for the time of some elections at most.
+func (s *Updates) AwaitAnswers(elections float64) {
+	s.core.await(s.core.timeOf(elections), func() bool { return haveEnded(s.offeredRequests()) })
+}
+
+// Overwrite reads the offered updates that have not succeeded at a leader, and overwrites the registers of those that
+// have taken effect. It observes that there is such an update, of whose effect its own node cannot know.
+func (s *Updates) Overwrite(leader string) Observation {
+	var unsettled []offer
+	s.core.locked(func() {
+		unsettled = lists.Filter(s.attempt.offered, func(o offer) bool { return !o.request.succeeded() })
+	})
+	if len(unsettled) == 0 {
+		return Hidden("every update was acknowledged in spite of the cut; if followers forward to the leader's client " +
+			"port, that port needs `peer: true`")
+	}
+	applied := s.overwriteApplied(leader, lists.Map(unsettled, func(o offer) change { return o.change }))
+	if applied == 0 {
+		return Saw(false, "an update took effect without an acknowledgement")
+	}
+	node := unsettled[0].request.node
+	return Seen("%s showed %s that %s had not acknowledged", leader, words.Plural(applied, "update"), node)
+}
+
+// overwriteApplied reads the keys of updates at a leader, and overwrites each register whose write has taken effect. It
+// returns the number of updates that the reads have shown.
+func (s *Updates) overwriteApplied(leader string, changes []change) (applied int) {
+	reads := s.clients.completeAll(read, leader, lists.Map(changes, func(c change) int64 { return c.key }))
+	if !s.core.isActive() {
+		return 0
+	}
+	var overwrites []*request
+	for i, c := range changes {
+		if !s.shows(reads[i].result.Output, c) {
+			continue
+		}
+		applied++
+		if s.core.cluster.Marks.InRegisters() && c.op.F == register.Write {
+			op := s.registers.overwrite(c.key).op
+			overwrites = append(overwrites, s.clients.sendOp(op, s.nodes.frontOf(leader), c.key, s.core.requestTimeout()))
+		}
+	}
+	s.core.await(s.core.requestTimeout(), func() bool { return haveEnded(overwrites) })
+	s.core.tell("%s shows %s, and gets writes that replace %d of them", leader, words.Plural(applied, "update"),
+		len(overwrites))
+	return applied
+}
+
+// shows reports whether the answer to a read of its key shows that an update has taken effect.
+func (s *Updates) shows(answer histories.Value, c change) bool {
+	marks := s.core.cluster.Marks
+	switch {
+	case marks.InRegisters():
+		// The first value of a register is its key.
+		return !answer.IsNil() && !marks.Shows(answer, c.key)
+	case marks.Takes():
+		return !answer.IsNil()
+	}
+	return marks.Shows(answer, c.key)
+}

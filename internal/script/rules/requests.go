@@ -1,0 +1,231 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/script/moves"
+
+// requests has the rules by which a request takes effect once, although a node or its client sends it again.
+var requests = []Rule{
+	{
+		Name:      "request-applied-once",
+		Section:   "dissertation 6.3",
+		Script:    requestAppliedOnce,
+		Rounds:    4,
+		Statement: "A request takes effect once",
+		Situation: "An update has taken effect, but the node that got it from its client does not learn that",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name:           "repeat-at-new-leader",
+		Section:        "dissertation 6.3",
+		Script:         repeatAtNewLeader,
+		Rounds:         4,
+		RepeatsUpdates: true,
+		Statement:      "A new leader recognizes a repeated request",
+		Situation:      "A has appended an update, whose client gets no answer and sends it again",
+		faults:         []moves.Kind{moves.Delay},
+	},
+	{
+		Name:           "repeat-after-restart",
+		Section:        "dissertation 6.3",
+		Script:         repeatAfterRestart,
+		RepeatsUpdates: true,
+		Statement:      "A repeated request is recognized after a restart",
+		Situation:      "An update has taken effect, and its client sends it again after a restart of all nodes",
+		faults:         []moves.Kind{moves.Kill},
+	},
+	{
+		Name:           "repeat-after-snapshot",
+		Section:        "dissertation 6.3",
+		Script:         repeatAfterSnapshot,
+		RepeatsUpdates: true,
+		Snapshots:      true,
+		Statement:      "A snapshot has the IDs of the applied requests",
+		Situation:      "C gets an update only in a snapshot, and leads when its client sends it again",
+		faults:         []moves.Kind{moves.Kill},
+	},
+}
+
+// resubmitWait is how long a node gets to submit an update again and to answer it, in elections. A node that does so
+// later is still caught by the final reads, if the run lasts that long.
+const resubmitWait = 8
+
+// These are the rounds of [requestAppliedOnce]. All but the first say how a follower loses the answers of the leader.
+const (
+	leaderIsDeposed = iota
+	connectionBreaks
+	leaderIsLost
+	answerIsLate
+)
+
+// requestAppliedOnce tests that no node submits an update again whose result it does not know.
+func requestAppliedOnce(s *moves.Player) {
+	switch {
+	case s.Round == leaderIsDeposed:
+		deposeWithUpdates(s)
+	case s.Clients.FollowersRefuse():
+		s.Begin()
+		s.Confirm(moves.Seen("followers refuse writes, so they forward none"))
+	default:
+		loseForwardedAnswers(s)
+	}
+}
+
+// deposeWithUpdates lets A's successor commit updates for which A has got no acknowledgement. A must then neither pass
+// them on to the successor, nor tell its clients that they have failed.
+func deposeWithUpdates(s *moves.Player) {
+	// spreadWait lets the updates reach the followers, in elections.
+	const spreadWait = 0.15
+
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, 1)
+	s.Links.Deafen(a)
+	s.Updates.Offer(a)
+	s.Updates.AwaitSent()
+	s.Wait(spreadWait)
+	s.Links.Connect(b, c)
+	s.Confirm(s.Updates.Overwrite(s.Leaders.Serve(b, c)))
+	readAfterAnswers(s, a, b, c)
+}
+
+// loseForwardedAnswers lets A and B commit updates that C has forwarded, and keeps A's answers from C.
+//
+// A cut in one direction may keep C from opening a connection to A. So the script does not only send updates after the
+// cut, but also a series of them before it, over delayed links. Some of those have their answers on the way at the cut.
+func loseForwardedAnswers(s *moves.Player) {
+	const (
+		// batchesBeforeCut are sent half a link delay apart. They cover the handshake of a connection and a round trip.
+		batchesBeforeCut = 8
+		// commitDelays lets the last batch open a connection, reach A and be committed, in link delays.
+		commitDelays = 2
+		// timeoutWait lets a forwarded request time out, in elections.
+		timeoutWait = 3
+	)
+
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, batchesBeforeCut+1)
+	delay := s.Links.DelayLinks(c, 1)
+	for range batchesBeforeCut {
+		s.Updates.Offer(c)
+		s.Wait(s.Delays(0.5))
+	}
+	kind := moves.Partition
+	if s.Round != answerIsLate && s.Links.ResetsConnections() {
+		kind = moves.Reset
+	}
+	cut := s.Links.Block(kind, []string{a}, []string{c})
+	s.Updates.Offer(c)
+	s.Updates.AwaitSent()
+	s.Faults.End(delay)
+	s.Wait(s.Delays(commitDelays))
+	s.Confirm(s.Updates.Overwrite(a))
+
+	switch s.Round {
+	case leaderIsLost:
+		// The connections to A break only when C knows the new leader, to which it could forward the updates.
+		s.Links.Connect(b, c)
+		s.Leaders.Serve(b, c)
+		s.Faults.End(cut)
+		s.Updates.AwaitAnswers(resubmitWait)
+	case answerIsLate:
+		s.Updates.AwaitAnswers(timeoutWait)
+	}
+	readAfterAnswers(s, a, b, c)
+}
+
+// readAfterAnswers heals the cluster, lets the nodes deal with the open updates, and reads their keys.
+func readAfterAnswers(s *moves.Player, nodes ...string) {
+	s.Heal()
+	s.Updates.AwaitAnswers(resubmitWait)
+	s.Clients.Read(s.Leaders.Serve(nodes...))
+}
+
+// repeatAtNewLeader tests that a repeated request is recognized in each state in which its first entry can be.
+func repeatAtNewLeader(s *moves.Player) {
+	rounds := []func(s *moves.Player, a, b, c string){repeatCommitted, repeatUncommitted, repeatInherited, repeatLost}
+	s.Updates.NeedDuplicatesRemoved()
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, 1)
+	rounds[s.Round](s, a, b, c)
+	s.Heal()
+	s.Clients.Read(s.Leaders.Serve(a, b, c))
+}
+
+// repeatCommitted catches a system in which only the node that has answered a request remembers its ID.
+func repeatCommitted(s *moves.Player, a, b, c string) {
+	updates, acknowledged := s.Updates.SendAndLoseAnswers(a)
+	s.Links.Connect(b, c)
+	leader := s.Leaders.Serve(b, c)
+	s.Confirm(acknowledged)
+	s.Updates.Repeat(updates, leader)
+}
+
+// repeatUncommitted catches a leader that looks for duplicates when it appends a request, and only among those that it
+// has applied.
+func repeatUncommitted(s *moves.Player, a, _, _ string) {
+	// appendWait lets A append the repetitions, in elections.
+	const appendWait = 0.15
+
+	s.Links.Deafen(a)
+	updates, appended := s.Updates.SendAndGiveUp(a)
+	s.Confirm(appended)
+	s.Updates.RepeatSoon(updates, a)
+	s.Wait(appendWait)
+	s.Heal()
+	s.Updates.AwaitRepeated(updates)
+}
+
+// repeatInherited catches a new leader that overlooks the uncommitted entries of its predecessor. The delay leaves time
+// for a repetition between its election and its first commit.
+func repeatInherited(s *moves.Player, a, b, c string) {
+	s.Links.Deafen(a)
+	updates, appended := s.Updates.SendAndGiveUp(a)
+	s.Links.Connect(b, c)
+	s.Links.Delay()
+	s.Confirm(appended)
+	s.Updates.Repeat(updates, b, c)
+}
+
+// repeatLost catches a node that remembers an ID although its entry was replaced, and so acknowledges a repetition
+// without executing it.
+func repeatLost(s *moves.Player, a, b, c string) {
+	s.Links.ConnectAndReset(b, c)
+	updates, appended := s.Updates.SendAndGiveUp(a)
+	leader := s.Leaders.Serve(b, c)
+	s.Confirm(appended)
+	s.Leaders.Inspect(a, leader)
+	s.Updates.Repeat(updates, a)
+}
+
+// repeatAfterRestart tests that the nodes recover the IDs of the applied requests from their disks.
+func repeatAfterRestart(s *moves.Player) {
+	s.Updates.NeedDuplicatesRemoved()
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, 1)
+	updates, acknowledged := s.Updates.SendAndLoseAnswers(a)
+	s.Confirm(acknowledged)
+	restartAndRepeat(s, updates, a, b, c)
+}
+
+// restartAndRepeat restarts all nodes, repeats updates at the first leader, and reads their keys.
+func restartAndRepeat(s *moves.Player, updates moves.Repeats, nodes ...string) {
+	s.Faults.Restart(moves.Kill, nodes...)
+	s.Heal()
+	leader := s.Leaders.Serve(nodes...)
+	s.Updates.Repeat(updates, leader)
+	s.Clients.Read(leader)
+}
+
+// repeatAfterSnapshot tests that a snapshot has the IDs of the applied requests, both when a follower installs it and
+// when a node starts from it.
+func repeatAfterSnapshot(s *moves.Player) {
+	s.Updates.NeedDuplicatesRemoved()
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, 2)
+	s.Faults.Inject(moves.Kill, c)
+	first, acknowledged := s.Updates.SendAndLoseAnswers(a)
+	second, _ := s.Updates.SendAndLoseAnswers(a)
+	returnBySnapshot(s, a, c, backlog, acknowledged)
+	s.Leaders.Elect(c, b)
+	s.Updates.Repeat(first, c)
+	s.Clients.Read(c)
+	restartAndRepeat(s, second, a, b, c)
+}
