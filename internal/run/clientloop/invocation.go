@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/requestid"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -37,8 +38,9 @@ func (l *Loop) invoke(process int, node string, op workloads.Op) *invocation {
 	return &invocation{loop: l, op: op, event: l.Record(event)}
 }
 
-// send sends the request, and waits for its answer until the timeout or the end of ctx.
-func (i *invocation) send(ctx context.Context, client Client, timeout time.Duration) {
+// send sends the request, and waits for its answer until the timeout or the end of ctx. It reports false for a
+// repetition that has failed without an effect.
+func (i *invocation) send(ctx context.Context, client Client, timeout time.Duration) (isAccepted bool) {
 	if i.loop.RemovesDuplicates && i.op.F != "read" {
 		ctx = requestid.With(ctx, &i.id)
 	}
@@ -50,12 +52,13 @@ func (i *invocation) send(ctx context.Context, client Client, timeout time.Durat
 		// A repetition that has failed says nothing about the earlier request. A refusal does, because the system answers a
 		// duplicate with the result of the request.
 		if outcome == histories.Fail && !errors.As(answer.Err, new(*histories.Refusal)) {
-			return
+			return false
 		}
 		answer.Attempts = max(i.answer.Attempts, 1) + max(answer.Attempts, 1)
 	}
 	i.answer = answer
 	i.isInDoubt = outcome == histories.Info
+	return true
 }
 
 // mayRepeat reports whether the result is unknown, and the system would recognize the request if it came again.
@@ -89,8 +92,20 @@ func (i *invocation) repeatElsewhere(ctx context.Context) {
 		client := i.loop.Open(node, false)
 		// If the client is not ready, the operation stays indeterminate, and the next one reports the cause.
 		if client.Ready(ctx, node) == nil {
-			i.send(context.Background(), client, i.loop.OpTimeout)
+			i.repeatWith(ctx, client)
 		}
 		_ = client.Close() // nothing is lost with a connection
+	}
+}
+
+// repeatWith repeats the request until a node accepts it, for the timeout of an operation at most. Answers are usually
+// lost with their leader, so a single try would mostly come during an election.
+func (i *invocation) repeatWith(ctx context.Context, client Client) {
+	l := i.loop
+	end := l.Clock.Now() + l.OpTimeout
+	for !i.send(context.Background(), client, l.OpTimeout) {
+		if l.Clock.Now() >= end || !clock.Sleep(ctx, l.Clock, DefaultBackoff.Max) {
+			return
+		}
 	}
 }
