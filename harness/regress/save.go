@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -125,10 +124,7 @@ func (p place) adopt(plan *harness.Plan, run harness.Directory) error {
 	}
 	root := here + "/" + p.relative(p.checkout)
 	for _, checkout := range checkouts {
-		inCheckout := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(checkout) + `($|[^\w.-])`)
-		*plan = secrets.Rewrite(*plan, func(text string) string {
-			return inCheckout.ReplaceAllString(text, "${1}"+strings.ReplaceAll(root, "$", "$$")+"${2}")
-		})
+		*plan = secrets.Rewrite(*plan, func(text string) string { return files.MovePaths(text, checkout, root) })
 	}
 	return nil
 }
@@ -147,11 +143,11 @@ func (p place) systemFile(origin *command.Origin) (string, error) {
 			"it: repeat it with --system FILE, and save that run"}
 	}
 	path := origin.File
-	if inner, err := filepath.Rel(origin.Checkout, path); err == nil && !isBelow(path, p.checkout) {
+	if inner, err := filepath.Rel(origin.Checkout, path); err == nil && !files.IsBelow(path, p.checkout) {
 		path = filepath.Join(p.checkout, inner)
 	}
 	text, err := yamlfile.Read(path)
-	if err != nil || !isBelow(path, p.checkout) {
+	if err != nil || !files.IsBelow(path, p.checkout) {
 		return "", &harness.UsageError{Reason: fmt.Sprintf("the system file of the run, %s, is not in %s: save the test "+
 			"in the repository of that file", origin.File, p.checkout)}
 	}
@@ -172,7 +168,7 @@ func (p place) adoptWorkingCopy(plan *harness.Plan, run harness.Directory) error
 	tested := facts.WorkingCopy
 	checkout := workcopy.Locate("", p.checkout)
 	root := cmp.Or(tested.Checkout, tested.Directory)
-	if isBelow(tested.Directory, checkout) {
+	if files.IsBelow(tested.Directory, checkout) {
 		root = checkout
 	}
 	inner, _ := filepath.Rel(root, tested.Directory) // both are absolute
@@ -185,11 +181,6 @@ func (p place) adoptWorkingCopy(plan *harness.Plan, run harness.Directory) error
 	}
 	plan.SystemVersion = p.relative(local.SystemVersion)
 	return nil
-}
-
-func isBelow(path, dir string) bool {
-	inner, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(inner)
 }
 
 var notInVariable = lazy.Compile(`[^A-Z0-9]+`)

@@ -42,7 +42,7 @@ func (b *builder) ownFile() string {
 	}
 	origin := b.failure.file.CopyOf
 	origin.File = b.toTree.apply(origin.File)
-	if !isBelow(origin.File, b.tree.root) || !origin.HasChanged() {
+	if !files.IsBelow(origin.File, b.tree.root) || !origin.HasChanged() {
 		return ""
 	}
 	return origin.File
@@ -79,6 +79,9 @@ func (b *builder) build(ctx context.Context, choice fileChoice) (plan harness.Pl
 		if err != nil {
 			return plan, err
 		}
+	}
+	if err := b.tree.handOver(ctx); err != nil {
+		return plan, err
 	}
 	_, err = harness.Describe(ctx, plan)
 	return plan, err

@@ -48,12 +48,26 @@ func (s *search) conclude(ctx context.Context) *Result {
 			"up to that one has made the bug more frequent, or has added another of the same kind",
 			short(frequent), s.tallies[frequent]))
 	}
+	result.Notes = append(result.Notes, s.notesOnSkipped()...)
+	return result
+}
+
+// notesOnSkipped returns a note for each reason for which commits were skipped.
+func (s *search) notesOnSkipped() (notes []string) {
+	byReason := make(map[string][]string)
 	for _, commit := range slices.Sorted(maps.Keys(s.tallies)) {
 		if reason := s.tallies[commit].skipped; reason != "" {
-			result.Notes = append(result.Notes, fmt.Sprintf("%s was skipped, because it %s", short(commit), reason))
+			byReason[reason] = append(byReason[reason], short(commit))
 		}
 	}
-	return result
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		format := "%s was skipped, because it %s"
+		if len(byReason[reason]) > 1 {
+			format = "%s were skipped, because each %s"
+		}
+		notes = append(notes, fmt.Sprintf(format, lists.And(byReason[reason]), reason))
+	}
+	return notes
 }
 
 // clears reports whether the tests of a commit show that it lacks a bug with the given failures.

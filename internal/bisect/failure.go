@@ -85,7 +85,7 @@ func (f *failure) findSource(run harness.Directory) (err error) {
 		return refuse("the run has tested %s, and no source of yours: bisect a run of a system file, or of a working "+
 			"copy (--system-version DIR)", cmp.Or(f.Facts.Release, f.Plan.System))
 	}
-	if f.checkout == "" || !isBelow(directory, f.checkout) {
+	if f.checkout == "" || !files.IsBelow(directory, f.checkout) {
 		return refuse("the run has tested %s, which is in no Git repository", directory)
 	}
 	return nil

@@ -172,7 +172,7 @@ func (s *search) confirm(ctx context.Context, suspects []string) (isFinal bool) 
 		if t.skipped == "" && t.mayHide(first) {
 			t.skipped = "often ends its tests in another way, which may hide the failure (" + t.example + ")"
 		}
-		if t.skipped != "" && s.history.has(commit) {
+		if t.skipped != "" && s.screened[commit] {
 			delete(s.screened, commit)
 			return false
 		}

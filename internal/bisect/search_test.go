@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // A behaviour is how the variants of a commit end.
@@ -22,9 +24,16 @@ type behaviour struct {
 	broken  bool
 }
 
+// newHistory returns the history that git rev-list has printed.
+func newHistory(good, bad, list string) *history {
+	h := &history{good: good, bad: bad, parents: make(map[string][]string), commits: make(map[string]Commit)}
+	h.add(list)
+	return h
+}
+
 // linear returns a history of the commits 1 to 16, after the good commit 0.
 func linear() *history {
-	h := &history{good: "0", bad: "16", parents: make(map[string][]string), commits: make(map[string]Commit)}
+	h := newHistory("0", "16", "")
 	for n := 16; n > 0; n-- {
 		h.add(fmt.Sprintf(">\x00%d\x00%d\x00\n", n, n-1))
 	}
@@ -120,7 +129,7 @@ func TestCommitsThatCouldMisleadABisection(t *testing.T) {
 				b.broken = n == 0 || n >= 7 && n <= 10
 				return b
 			},
-			Found, []string{"5"}, "0 was skipped, because it does not build",
+			Found, []string{"5"}, "were skipped, because each does not build",
 		},
 		"the parent does not build": {
 			func(n int) behaviour {
@@ -181,8 +190,7 @@ func TestCommitsThatCouldMisleadABisection(t *testing.T) {
 }
 
 func TestABugIsFoundOnEitherSideOfAMergeAndInTheMerge(t *testing.T) {
-	h := &history{good: "0", bad: "6", parents: make(map[string][]string), commits: make(map[string]Commit)}
-	h.add(strings.ReplaceAll(">|6|5|\n>|5|2 4|\n>|4|3|\n>|3|0|\n>|2|1|\n>|1|0|\n", "|", "\x00"))
+	h := newHistory("0", "6", strings.ReplaceAll(">|6|5|\n>|5|2 4|\n>|4|3|\n>|3|0|\n>|2|1|\n>|1|0|\n", "|", "\x00"))
 	for _, failing := range [][]int{{1, 2, 5, 6}, {2, 5, 6}, {3, 4, 5, 6}, {4, 5, 6}, {5, 6}, {6}} {
 		result := play(h, 1, func(n int) behaviour {
 			if slices.Contains(failing, n) {
@@ -195,6 +203,35 @@ func TestABugIsFoundOnEitherSideOfAMergeAndInTheMerge(t *testing.T) {
 		}
 		if isMerge := failing[0] == 5; isMerge != strings.HasSuffix(result.Evidence, "parents 0 of 300 and 0 of 300") {
 			t.Errorf("%v fail, and the evidence is: %s", failing, result.Evidence)
+		}
+	}
+}
+
+func TestTheAnswerHasTheGuiltyCommitInAnyHistory(t *testing.T) {
+	const commits = 12
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		guilty := 1 + random.IntN(commits)
+		hasBug := map[int]bool{guilty: true}
+		isBroken := make(map[int]bool)
+		var lines []string
+		for n := 1; n <= commits; n++ {
+			// Each commit merges a random earlier one into the last one.
+			parents := slices.Compact([]int{n - 1, random.IntN(n)})
+			hasBug[n] = hasBug[n] || slices.ContainsFunc(parents, func(parent int) bool { return hasBug[parent] })
+			isBroken[n] = n < commits && random.IntN(4) == 0
+			lines = append(lines, fmt.Sprintf(">\x00%d\x00%s\x00\n", n, lists.Join(parents, " ", strconv.Itoa)))
+		}
+		slices.Reverse(lines)
+		h := newHistory("0", strconv.Itoa(commits), strings.Join(lines, ""))
+		result := play(h, seed, func(n int) behaviour {
+			if hasBug[n] {
+				return behaviour{fails: 0.2, broken: isBroken[n]}
+			}
+			return behaviour{broken: isBroken[n]}
+		})
+		if !slices.Contains(hashes(result), strconv.Itoa(guilty)) {
+			t.Fatalf("seed %d: commit %d is guilty, but %s", seed, guilty, result.Evidence)
 		}
 	}
 }

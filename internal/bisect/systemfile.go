@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -44,11 +43,10 @@ type move struct{ from, to string }
 // apply replaces the paths in a text, which may be a command line. It leaves a text with a secret as it is, because no
 // commit has the file of a secret.
 func (m move) apply(text string) string {
-	if m.from == "" || strings.Contains(text, "secret(") {
+	if strings.Contains(text, "secret(") {
 		return text
 	}
-	inCheckout := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(m.from) + `($|[^\w.-])`)
-	return inCheckout.ReplaceAllString(text, "${1}"+strings.ReplaceAll(m.to, "$", "$$")+"${2}")
+	return files.MovePaths(text, m.from, m.to)
 }
 
 // applyToYAML replaces the paths in all values below a node.

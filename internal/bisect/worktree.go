@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 )
@@ -122,7 +124,8 @@ func (w *workTree) linkReplacements(goMod string) error {
 	for _, directive := range module.Replace {
 		target := filepath.Join(filepath.Dir(goMod), directive.New.Path)
 		isRelative := directive.New.Version == "" && !filepath.IsAbs(directive.New.Path)
-		if !isRelative || isBelow(target, w.repository) || isBelow(w.repository, target) || !files.Exists(target) {
+		isBeside := !files.IsBelow(target, w.repository) && !files.IsBelow(w.repository, target)
+		if !isRelative || !isBeside || !files.Exists(target) {
 			continue
 		}
 		link := w.mirrored(target)
@@ -133,6 +136,19 @@ func (w *workTree) linkReplacements(goMod string) error {
 			return err
 		}
 		w.note(target + " is outside the repository, so every commit was built with its present content")
+	}
+	return nil
+}
+
+// handOver gives the work tree to the owner of the repository if the install command runs as that user, although the
+// checker is root.
+func (w *workTree) handOver(ctx context.Context) error {
+	if os.Getenv(self.InstallPrefixVariable) == "" {
+		return nil
+	}
+	out, err := exec.CommandContext(ctx, "chown", "-hR", "--reference="+w.repository, w.temporary.Path).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("chown: %w: %s", err, out)
 	}
 	return nil
 }
@@ -173,10 +189,4 @@ func shareRepository(ctx context.Context, source, dir string) error {
 	}
 	_, err = git{dir: dir, input: tags + "\n"}.run(ctx, "update-ref", "--stdin")
 	return err
-}
-
-// isBelow reports whether path is dir, or lies in it.
-func isBelow(path, dir string) bool {
-	inner, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(inner)
 }

@@ -9,11 +9,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/self"
 )
-
-// installPrefixVariable has words that precede each install command. With them action.yml lets a checker that runs as
-// root build as the job's user, so that later steps meet no caches and build results that belong to root.
-const installPrefixVariable = "_CAPSIZE_INSTALL_PREFIX"
 
 // install runs the install command of the file, if it has one.
 func (s *Spec) install(ctx context.Context) error {
@@ -21,7 +18,7 @@ func (s *Spec) install(ctx context.Context) error {
 		return nil
 	}
 	announce.Build(ctx, "%s with its install command", s.Name)
-	argv := strings.Fields(os.Getenv(installPrefixVariable))
+	argv := strings.Fields(os.Getenv(self.InstallPrefixVariable))
 	argv = append(argv, secrets.Rewrite(s.Install, secrets.Expand)...)
 	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	command.Dir = s.Directory

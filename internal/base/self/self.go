@@ -36,3 +36,7 @@ func Argv(args ...string) ([]string, error) {
 	}
 	return append(argv, args...), nil
 }
+
+// InstallPrefixVariable has words that precede each install command. With them action.yml lets a checker that runs as
+// root build as the job's user, so that later steps meet no caches and build results that belong to root.
+const InstallPrefixVariable = "_CAPSIZE_INSTALL_PREFIX"

@@ -1,0 +1,22 @@
+package files
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// IsBelow reports whether path is dir, or lies in it. It looks only at the names.
+func IsBelow(path, dir string) bool {
+	inner, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(inner)
+}
+
+// MovePaths replaces the absolute path from by to, wherever a path in a text such as a command line begins with it.
+func MovePaths(text, from, to string) string {
+	if from == "" || !strings.Contains(text, from) {
+		return text
+	}
+	path := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(from) + `($|[^\w.-])`)
+	return path.ReplaceAllString(text, "${1}"+strings.ReplaceAll(to, "$", "$$")+"${2}")
+}
