@@ -38,7 +38,7 @@ var mayImport = map[string][]string{
 	"cli":                      {"harness", "internal/bisect", "internal/draft", "internal/deploy", "internal/virtual", "internal/search", "internal/publish", "internal/run", "internal/script", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"harness":                  {"internal/bisect", "internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "internal/script", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy":          {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
-	"internal/bisect":          {"harness", "internal/search", "internal/deploy", "internal/run", "systems/command", "clusters/scratch"},
+	"internal/bisect":          {"harness", "internal/search", "internal/deploy", "internal/publish", "internal/run", "systems/command", "clusters/scratch"},
 	"internal/draft":           {"systems/command"},
 	"internal/deploy/build":    {"systems", "clusters"},
 	"internal/virtual":         {"internal/deploy/build", "internal/adapters", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},

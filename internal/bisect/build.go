@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // A fileChoice says which system file a commit is built and tested with.
@@ -33,6 +34,8 @@ type builder struct {
 	prefersOwnFiles bool
 	// builds counts the builds. Each gets a system file with a new name, because package harness caches what it has read.
 	builds int
+	// systemFile is the file of the last build, if the system has one.
+	systemFile string
 }
 
 // ownFile returns the system file of the commit in the work tree, or "" if it has none that differs from the run's.
@@ -60,13 +63,29 @@ func (b *builder) choices() []fileChoice {
 	return choices
 }
 
-// build builds the commit in the work tree, and returns the plan of the failed run for it.
-func (b *builder) build(ctx context.Context, choice fileChoice) (plan harness.Plan, err error) {
-	plan = b.failure.Plan
+// build builds the commit in the work tree.
+func (b *builder) build(ctx context.Context, choice fileChoice) (err error) {
+	if b.failure.file != nil {
+		b.systemFile, err = b.writeSystemFile(choice)
+		if err != nil {
+			return err
+		}
+	}
+	if err := b.tree.handOver(ctx); err != nil {
+		return err
+	}
+	_, err = harness.Describe(ctx, b.inTree(b.failure.Test).Plan)
+	return err
+}
+
+// inTree turns a test of the run's checkout into one of the commit that was built last.
+func (b *builder) inTree(test trial.Test) *trial.Test {
+	plan := &test.Plan
 	plan.Name = "bisect"
 	plan.Runs = filepath.Join(b.tree.temporary.Path, "runs")
 	plan.Hold = 0
 	plan.KeepData = false
+	plan.SystemFile = b.systemFile
 	plan.SystemVersion = b.toTree.apply(plan.SystemVersion)
 	plan.NodeArgs = lists.Map(plan.NodeArgs, b.toTree.apply)
 	plan.NodeEnv = lists.Map(plan.NodeEnv, b.toTree.apply)
@@ -74,17 +93,7 @@ func (b *builder) build(ctx context.Context, choice fileChoice) (plan harness.Pl
 		// The run comes from another machine.
 		plan.AgentBinary = ""
 	}
-	if b.failure.file != nil {
-		plan.SystemFile, err = b.writeSystemFile(choice)
-		if err != nil {
-			return plan, err
-		}
-	}
-	if err := b.tree.handOver(ctx); err != nil {
-		return plan, err
-	}
-	_, err = harness.Describe(ctx, plan)
-	return plan, err
+	return &test
 }
 
 // writeSystemFile writes a system file whose paths lead into the work tree, and returns its own path.

@@ -3,6 +3,8 @@ package bisect
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,12 +14,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
+	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // A failure is the run whose bug is looked for.
 type failure struct {
 	*trial.Outcome
+	// tests has the test of the run. If a search has shrunk it, the test before that follows, because shrinking often
+	// makes a failure rarer.
+	tests []trial.Test
 	// file is the run's copy of its system file. It is nil for a working copy of a built-in system.
 	file *systemFile
 	// checkout is the root of the Git working tree that the run has tested, which may have been on another machine.
@@ -45,6 +52,10 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the test of the run: %w", err)
 	}
+	f.tests = []trial.Test{f.Test}
+	if larger, found := beforeShrinking(run); found {
+		f.tests = append(f.tests, larger)
+	}
 	if err := f.findSource(run); err != nil {
 		return nil, err
 	}
@@ -58,6 +69,33 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	}
 	return nil, refuse("the run has tested %s, which is not on this machine: run the command in a checkout of that "+
 		"repository", f.checkout)
+}
+
+// beforeShrinking returns the test that a search has shrunk to that of a run, if both runs and the record of the search
+// are still in one directory.
+func beforeShrinking(run harness.Directory) (larger trial.Test, found bool) {
+	own := workcopy.Locate("", string(run))
+	runs := filepath.Dir(filepath.Dir(own))
+	// The record may come from another machine, so only the name and the time in the path of a report count.
+	runOf := func(report string) string {
+		dir := filepath.Dir(report)
+		return filepath.Join(runs, filepath.Base(filepath.Dir(dir)), filepath.Base(dir))
+	}
+	// Without the directory there is no search.
+	searches, _ := os.ReadDir(filepath.Join(runs, rundir.SearchesName))
+	for _, entry := range slices.Backward(searches) {
+		search, err := publish.LoadSearch(filepath.Join(runs, rundir.SearchesName, entry.Name()))
+		if err != nil {
+			continue
+		}
+		for _, f := range search.Failures {
+			if runOf(f.Report) == own && runOf(f.First) != own {
+				larger, err = trial.LoadTest(harness.Directory(runOf(f.First)))
+				return larger, err == nil
+			}
+		}
+	}
+	return larger, false
 }
 
 // findSource sets the fields that say what the run has tested.

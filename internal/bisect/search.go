@@ -134,7 +134,11 @@ func (s *search) test(ctx context.Context, commit string, isDone func() bool) {
 	case isFutile():
 		t.skipped = "ends its tests in another way (" + t.example + ")"
 	}
-	fmt.Fprintf(s.out, "%s: %s\n", s.history.commits[commit], t)
+	others := ""
+	if t.inconclusive > 0 && t.skipped == "" {
+		others = fmt.Sprintf("; %d more ended in another way, such as: %s", t.inconclusive, t.example)
+	}
+	fmt.Fprintf(s.out, "%s: %s%s\n", s.history.commits[commit], t, others)
 }
 
 // screen is one step of the bisection. It tests a commit until its first failure, or until it is probably good.

@@ -38,9 +38,8 @@ type tester struct {
 	builder
 	// subject provides the seeds, so that no two variants of a bisection have the same.
 	subject *subject.Subject
-	// built is the commit in the work tree, and plan is its plan. built is empty if there is none that works.
+	// built is the commit in the work tree. It is empty if there is none that works.
 	built string
-	plan  harness.Plan
 	// choice has the system file that has worked for each commit.
 	choice map[string]fileChoice
 	// repeated has the failed test, followed by the first variants that have failed.
@@ -61,7 +60,7 @@ func newTester(f *failure, tree *workTree) *tester {
 // parallel returns the number of concurrent tests.
 func (t *tester) parallel() int {
 	switch {
-	case t.plan.Cluster == "ssh" || t.plan.BasePort != 0:
+	case t.failure.Plan.Cluster == "ssh" || t.failure.Plan.BasePort != 0:
 		// The tests would share the hosts or the ports.
 		return 1
 	case t.subject.Timing.WallClock:
@@ -111,9 +110,8 @@ func (t *tester) test(ctx context.Context, commit string, counts *tally, isDone 
 }
 
 // testWith builds the commit in the work tree with a system file, and tests it.
-func (t *tester) testWith(ctx context.Context, choice fileChoice, counts *tally, isDone func() bool) (err error) {
-	t.plan, err = t.build(ctx, choice)
-	if err != nil {
+func (t *tester) testWith(ctx context.Context, choice fileChoice, counts *tally, isDone func() bool) error {
+	if err := t.build(ctx, choice); err != nil {
 		return t.cannot("does not build", err)
 	}
 	return t.runVariants(ctx, counts, isDone)
@@ -196,7 +194,7 @@ func (b *batch) next() (test *trial.Test, isCounted bool) {
 		return nil, false
 	}
 	if len(b.pending) > 0 {
-		test = b.forCommit(b.pending[0])
+		test = b.inTree(b.pending[0])
 		b.pending = b.pending[1:]
 		return test, false
 	}
@@ -204,15 +202,8 @@ func (b *batch) next() (test *trial.Test, isCounted bool) {
 	// As long as no variant has failed, the bug may need the choices of the original seed.
 	isRare := len(b.repeated) == 1 && !b.counts.hasBug() && !b.subject.Timing.WallClock
 	keepsSeed := isRare && b.begun%variants.SimilarOneIn == 0
-	return new(variants.Of(b.subject, *b.forCommit(b.failure.Test), keepsSeed)), !keepsSeed
-}
-
-// forCommit returns a test of another commit for the built one.
-func (b *batch) forCommit(test trial.Test) *trial.Test {
-	plan := b.plan
-	plan.Seed = test.Plan.Seed
-	plan.TimeLimit = test.Plan.TimeLimit
-	return &trial.Test{Plan: plan, Faults: test.Faults}
+	original := b.failure.tests[b.begun%len(b.failure.tests)]
+	return new(variants.Of(b.subject, *b.inTree(original), keepsSeed)), !keepsSeed
 }
 
 // run runs a test, and removes its directory.
