@@ -288,7 +288,7 @@ func TestPerformReturnsTheOutcome(t *testing.T) {
 			t.Errorf("%+v: %s, %v", step.op, got.Value, err)
 		}
 	}
-	if _, err := w.Perform(ctx, "no store", steps[0].op); histories.Outcome(err) != histories.Fail || !strings.Contains(err.Error(), "string") {
+	if _, err := w.Perform(ctx, "no store", steps[0].op); histories.Outcome(err) != histories.Fail || !strings.Contains(err.Error(), "needs get and put") {
 		t.Errorf("a client of another kind: %v", err)
 	}
 }
