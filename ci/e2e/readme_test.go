@@ -47,11 +47,15 @@ func TestTheCommandsOfTheReadmeWorkWithItsSystemFile(t *testing.T) {
 	}
 }
 
-// The other commands need a long build, so they run only once, in the test of their guide.
+// The other commands take long, so they run only once, in the test of their guide. A night has tests of its own.
 func TestAGuideRunsEachOtherCommandOfTheReadme(t *testing.T) {
-	guides := scriptOf(t, "docs/library.md").run + scriptOf(t, "docs/virtual-time.md").run
+	var guides string
+	for _, page := range []string{"clusters", "compare", "library", "reproduce"} {
+		guides += scriptOf(t, "docs/"+page+".md").run
+	}
 	for _, line := range scriptOf(t, "README.md").skipped {
-		if strings.HasPrefix(line, "checker ") && !strings.Contains(line, readmeSystem) && !strings.Contains(guides, line) {
+		hasOwnTest := strings.Contains(line, readmeSystem) || strings.HasPrefix(line, "checker nightly ")
+		if strings.HasPrefix(line, "checker ") && !hasOwnTest && !strings.Contains(guides, line) {
 			t.Errorf("no test runs %q", line)
 		}
 	}
