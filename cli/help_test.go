@@ -30,7 +30,8 @@ func printed(t *testing.T, line string) string {
 }
 
 func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
-	order := regexp.MustCompile(`(?s)\nTest further:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  power [^\n]*\n\nFlags:`)
+	order := regexp.MustCompile(`(?s)\nTest further:\n.*\nInspect:\n.*\nSet up:\n.*` +
+		`\nDevelop Capsize:\n  mutants .*  power .*  manual [^\n]*\n\nFlags:`)
 	if help := printed(t, "--help-all"); !order.MatchString(help) {
 		t.Errorf("the groups are not in order:\n%s", help)
 	}
