@@ -14,7 +14,7 @@ inputs:
     description: System file, or the name of a built-in system. The command regress needs none
     default: ""
   command:
-    description: run for one test, rules for the rules of Raft, explore for a search, simulate for one in virtual time, or regress for the saved regression tests
+    description: run for one test, rules for the rules of Raft, explore for a search, simulate for one in virtual time, nightly for a night that continues from the last one, or regress for the saved regression tests
     default: run
   arguments:
     description: Further flags of the command, separated by white space. Quotes have no meaning
@@ -70,6 +70,16 @@ runs:
       path: ${{ steps.fetch.outputs.bin }}
       key: ${{ steps.cache.outputs.cache-primary-key }}
 
+  # The records of earlier nights. GitHub offers those of this branch, or else of the target or the default branch.
+  # The second prefix is that of the generated nightly job, whose record each step of a pull request reads.
+  - uses: actions/cache/restore@v5
+    with:
+      path: capsize-runs/nightly/*/nightly.json
+      key: capsize-nights-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
+      restore-keys: |
+        capsize-nights-${{ inputs.artifact }}-
+        capsize-nights-capsize-
+
   - name: Test
     shell: bash
     env:
@@ -98,6 +108,13 @@ runs:
       trap 'sudo chown -R --from=root "$(id -u):$(id -g)" "${written[@]}"' EXIT
       # The variables are named because sudo-rs ignores -E.
       sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "PATH=$PATH" "HOME=$HOME" "${checker[@]}"
+
+  # Also after a failure or a timeout, but never for a pull request, whose code the next night does not test.
+  - uses: actions/cache/save@v5
+    if: always() && inputs.command == 'nightly' && github.base_ref == ''
+    with:
+      path: capsize-runs/nightly/*/nightly.json
+      key: capsize-nights-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
 
   # Without the directories of the nodes, which have secrets in clear text if the checker was killed.
   - uses: actions/upload-artifact@v6

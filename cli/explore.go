@@ -9,6 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -68,6 +70,12 @@ wrong usage.`,
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	f.StringVar(&workers.shard, "shard", "",
 		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
+	// Only checker nightly passes this flag, to the searches that it starts.
+	f.Func("after", "file with the rotation of earlier searches", func(file string) error {
+		options.After = new(reports.Rotation)
+		return rundir.ReadJSON(file, options.After)
+	})
+	f.Lookup("after").Hidden = true
 	addJSONFlag(cmd, "print the result as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
@@ -91,6 +99,7 @@ func explore(
 	if err != nil { // such as a Job that could not be removed
 		result.Notes = append(result.Notes, reports.Lines(err.Error()))
 	}
+	result.Notes = append(result.Notes, nightly.Recognize(options.Plan.Runs, result)...)
 	*status = harness.Status(result.Status)
 	message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}
 	if len(result.Failures) > 0 {

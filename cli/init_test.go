@@ -128,12 +128,11 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 	}{
 		{map[string]string{"go.mod": library}, "--system=etcd-raft --ci=github", ".github/workflows/capsize.yml", []string{
 			`system: "etcd-raft"` + "\n        command: simulate", "submodules: recursive", "fetch-depth: 0",
-			"arguments: --budget 30m --system-version . --known shipped\n        artifact: capsize-simulate",
-			"command: explore\n        arguments: --budget 30m --system-version . --known shipped\n",
+			"command: nightly\n        arguments: --search --budget 1h --system-version . --known shipped\n",
 		}},
 		{map[string]string{"store/go.mod": library}, "etcd-raft --system-version=. --ci=gitlab", ".gitlab-ci.yml", []string{
 			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 5m --system-version ./store --known shipped`,
-			`simulate --system "$CHECKER_SYSTEM" --runs capsize-runs --budget 30m`, "GIT_SUBMODULE_STRATEGY: recursive",
+			`nightly --system "$CHECKER_SYSTEM" --runs capsize-runs --search --budget 1h`, "GIT_SUBMODULE_STRATEGY: recursive",
 			`GIT_DEPTH: "0"`,
 		}},
 		{map[string]string{"go.mod": server}, "rqlite --system-version=.. --ci=github", ".github/workflows/capsize.yml", []string{

@@ -37,31 +37,39 @@ type nightFlags struct {
 	list     bool
 	collect  bool
 	system   string
-	workers  workerOptions
+	search   bool
+	// plan has the flags of a run, from which --search reads its plan.
+	plan    *cobra.Command
+	workers workerOptions
 }
 
-func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
-	flags := nightFlags{workers: workerOptions{pod: pod}}
-	cmd := &cobra.Command{
-		Use:   "nightly [MATRIX]",
-		Short: "Run a matrix of tests within a time budget",
-		Long: `Run the tests of a matrix, a YAML file, until all have run or the budget is used
+const nightlyHelp = `Run the tests of a matrix, a YAML file, until all have run or the budget is used
 up. The default is Capsize's own, for the built-in systems; see docs/nightly.md.
-Order and seeds depend on the date. Failures are repeated with the same seed and
-schedule.
+With --search, search one system for the whole budget instead, with any options
+of checker run. Order and seeds depend on the date.
+
+A night first repeats the failures of the last one in <runs>, and says which are
+new, still there or gone. It looks for the commit of each new failure.
 
 The results are in <runs>/nightly/<time>: index.html, junit.xml, summary.md and
 nightly.json. They are updated after each test.
 
-  checker nightly --system mine.yaml --budget 1h
+  checker nightly --search --system mine.yaml --budget 1h
   checker nightly --only 'etcd-*' --budget 1h
   checker nightly --resume
   checker nightly --shard 3/10      and, when all parts have run:
   checker nightly merge part-*/runs
 
-Exit status: that of the worst test, in the order 1, 3, 2, 0. Quarantined tests
-are ignored.`,
-		Args: cobra.MaximumNArgs(1),
+Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
+earlier failure is gone. Quarantined tests are ignored.`
+
+func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
+	flags := nightFlags{workers: workerOptions{pod: pod}, plan: new(cobra.Command)}
+	cmd := &cobra.Command{
+		Use:   "nightly [MATRIX]",
+		Short: "Run a night of tests, and say which failures are new",
+		Long:  nightlyHelp,
+		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			matrix, err := loadMatrix(cmd, args, flags)
 			if err != nil {
@@ -74,7 +82,7 @@ are ignored.`,
 			if err != nil {
 				return err
 			}
-			if len(args) == 0 && flags.system == "" {
+			if len(args) == 0 && flags.system == "" && !flags.search {
 				fmt.Fprintf(cmd.ErrOrStderr(), "note: without a MATRIX or --system, this tests the built-in systems for up to %s\n",
 					matrix.Budget)
 			}
@@ -90,6 +98,8 @@ are ignored.`,
 	f.SortFlags = false
 	f.StringVar(&flags.system, "system", "",
 		"instead of a MATRIX, test this system file or system with each of its workloads, under partitions, pauses and kills")
+	f.BoolVar(&flags.search, "search", false,
+		"instead of a MATRIX, search the system for the whole budget, also in virtual time if it can run there")
 	f.StringVar(&flags.system, "system-file", "", "")
 	hideFlags(cmd, plankey.SystemFile)
 	f.DurationVar(&flags.budget, "budget", 0, "time limit for all runs (default that of the matrix)")
@@ -109,6 +119,8 @@ are ignored.`,
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
+	cmd.MarkFlagsMutuallyExclusive("search", "workers")
+	addSearchFlags(cmd, flags.plan)
 	cmd.AddCommand(newMerge(status))
 	return cmd
 }
@@ -195,7 +207,7 @@ func readMatrix(args []string, system string) (*nightly.Matrix, error) {
 }
 
 func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
-	matrix, err := readMatrix(args, flags.system)
+	matrix, err := chooseMatrix(cmd, args, flags)
 	if err != nil {
 		return nil, err
 	}
@@ -291,6 +303,9 @@ func rerunNightly(cmd *cobra.Command, flags nightFlags) string {
 	}
 	if flags.system != "" {
 		words = append(words, "--system="+reports.ShellWord(flags.system))
+	}
+	if flags.search {
+		words = append(words, searchArguments(cmd, flags.plan)...)
 	}
 	if flags.workers.shard != "" {
 		words = append(words, "--shard="+flags.workers.shard)

@@ -93,14 +93,6 @@ func (w workflow) Arguments() string {
 	return "--system-version " + w.WorkingCopy + " --known shipped"
 }
 
-// NightlyBudget returns the time for each search of the nightly job. One in virtual time and a real one share an hour.
-func (w workflow) NightlyBudget() string {
-	if w.Simulates {
-		return "30m"
-	}
-	return "1h"
-}
-
 // inRepository returns a path relative to the root of the repository. It begins with "./", so that it is taken for a
 // path, whatever its extension.
 func inRepository(path string) string {

@@ -22,7 +22,11 @@ func TestOnlyTheJobsOfAGoProgramSearchItsChangesInVirtualTime(t *testing.T) {
 				t.Fatal(err)
 			}
 			jobs, _ := os.ReadFile(c.file)
-			has := func(text string) bool { return strings.Contains(string(jobs), text) }
+			pullRequest, night, _ := strings.Cut(string(jobs), "nightly:\n")
+			if !strings.Contains(night, c.history) {
+				t.Errorf("the nightly job lacks the history, in which it bisects:\n%s", night)
+			}
+			has := func(text string) bool { return strings.Contains(pullRequest, text) }
 			if !has(c.rules) || has(c.history) != simulates || has("--budget 5m\n") != simulates {
 				t.Errorf("the jobs are wrong for a program that can be simulated (%v):\n%s", simulates, jobs)
 			}

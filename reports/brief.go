@@ -51,7 +51,7 @@ func WriteNightBrief(w io.Writer, n *Night, page string, colour bool) error {
 	t := &terminal{colour: colour}
 	t.verdict(n.Verdict(), n.Headline())
 	for _, g := range n.failures() {
-		t.item("failure", g.First.Title()+": "+oneLine(g.First.what()))
+		t.item("failure", g.First.Title()+": "+oneLine(g.What()))
 	}
 	t.seed(n.Seed)
 	t.item("report", page)

@@ -32,6 +32,10 @@ type Exploration struct {
 	Latest   string        `json:"latest" mask:"-"` // directory of the first failure's run, or of another run
 
 	WorkingCopy *workcopy.State `json:"workingCopy,omitempty"` // set if the system was built from a directory
+	// Commit is checked out where the system file or the working copy is. It is empty without Git.
+	Commit string `json:"commit,omitempty" mask:"-"`
+	// Rotation is set if the search is one of a series, as those of nightly runs are.
+	Rotation *Rotation `json:"rotation,omitempty"`
 
 	Tests      int     `json:"tests"`            // with those of the calibration
 	Decided    int     `json:"decided"`          // of them: valid or invalid
@@ -141,6 +145,10 @@ type Failure struct {
 	Changed string `json:"changed,omitempty"`
 	// Release says whether the release fails the same test, if the search has tested a working copy.
 	Release string `json:"release,omitempty"`
+	// LikelyCause says what went wrong in the system, and Mechanism is the same for all failures of one bug. Each is
+	// empty if the evidence does not show it.
+	LikelyCause string `json:"likelyCause,omitempty"`
+	Mechanism   string `json:"mechanism,omitempty" mask:"-"`
 }
 
 // Undecided counts the tests of an exploration that have no result for the same reason.

@@ -50,16 +50,19 @@ func (e *Exploration) Page() string { return filepath.Join(e.Dir, rundir.SearchP
 // searchView is what the template sees.
 type searchView struct {
 	*Exploration
-	Style    template.CSS
-	Changed  *changedView
-	Lost     string
-	Facts    []Field
-	Tables   []countTable
-	Curve    *statesCurve
-	Untested []untestedRow
-	Findings []knownRow
-	Remarks  []string
-	Details  []Field
+	Style   template.CSS
+	Changed *changedView
+	Lost    string
+	Origin  string
+	// Tried and Untried divide the rules, because a short search tries only a few.
+	Tried, Untried Checklist
+	Facts          []Field
+	Tables         []countTable
+	Curve          *statesCurve
+	Untested       []untestedRow
+	Findings       []knownRow
+	Remarks        []string
+	Details        []Field
 }
 
 // WriteHTML writes the search as one page that needs neither a network nor a script. It uses only what explore.json
@@ -71,6 +74,9 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		Style:       template.CSS(pageStyle()), // the style is ours
 		Changed:     e.Coverage.Changed.view(),
 		Lost:        e.describeLostChecks(),
+		Origin:      dateAndCommit(e.Started, cmp.Or(e.Commit, e.Job.Commit)),
+		Tried:       lists.Filter(e.Rules, func(r Rule) bool { return !r.isUntried() }),
+		Untried:     lists.Filter(e.Rules, Rule.isUntried),
 		Facts:       e.facts(),
 		Tables: []countTable{
 			newCountTable("fault", "took effect", e.Coverage.Faults),
@@ -88,6 +94,15 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, strings.Map(upright, b.String()))
 	return err
+}
+
+// dateAndCommit says when something was tested, and at which commit if that is known.
+func dateAndCommit(at time.Time, commit string) string {
+	date := at.UTC().Format("2 January 2006")
+	if commit == "" {
+		return date
+	}
+	return fmt.Sprintf("%s at commit %.12s", date, commit)
 }
 
 // facts returns the numbers below the heading.
@@ -115,7 +130,7 @@ func (e *Exploration) details() []Field {
 		{"started", e.Started.UTC().Format("2006-01-02 15:04 UTC")},
 		{"seed", fmt.Sprint(e.Seed)},
 		{"shard", e.Shard},
-		{"commit", e.Job.Commit},
+		{"commit", cmp.Or(e.Commit, e.Job.Commit)},
 	}
 	if c := e.Coverage.Changed; c != nil && !c.isNotable() {
 		details = append(details, Field{"changed code", c.summary()})

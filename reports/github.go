@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
@@ -60,7 +61,8 @@ func WriteNightAnnotations(w io.Writer, n *Night) error {
 	n = mask.Record(n)
 	var b annotations
 	for _, g := range n.failures() {
-		b.add("error", g.First.Title(), g.First.what(), g.First.detail(), "rerun: "+g.First.command(n.Runs))
+		lines := append([]string{g.Label() + ": " + g.What()}, lists.Map(g.fields(n.Runs), fieldLine)...)
+		b.add("error", g.First.Title(), lines...)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

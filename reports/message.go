@@ -2,6 +2,7 @@ package reports
 
 import (
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
@@ -35,12 +36,21 @@ func WriteNightMessage(w io.Writer, n *Night) error {
 	const most = 5
 	n = mask.Record(n)
 	lines := []string{sign(n.Verdict()) + " " + n.Headline()}
-	failures := n.failures()
+	failures := slices.Concat(n.failures(), n.closed())
 	for _, g := range failures[:min(most, len(failures))] {
-		lines = append(lines, "• "+g.First.Title()+": "+chatText(g.First.what()))
+		lines = append(lines, "• "+g.First.Title()+", "+g.Label()+": "+chatText(g.What()))
+		if g.Failure != nil && g.isNew() {
+			for _, field := range g.causeAndCommit() {
+				lines = append(lines, chatText(fieldLine(field)))
+			}
+			lines = append(lines, "Reproduce: "+g.First.command(n.Runs))
+		}
 	}
 	if more := len(failures) - most; more > 0 {
 		lines = append(lines, "and "+plural(more, "more group")+" of failures")
+	}
+	for _, notice := range n.uncompared() {
+		lines = append(lines, chatText(notice.Text))
 	}
 	if to := n.Job.File("index.html"); to != "" {
 		lines = append(lines, "Report: "+to)

@@ -38,6 +38,10 @@ type Night struct {
 	Notes    []string      `json:"notes,omitempty"`
 	// Assertions are those of the systems that some run must reach.
 	Assertions []NightAssertion `json:"assertions,omitempty"`
+	// Format says which releases can continue from this record. It is 0 in a record without failures to pass on.
+	Format int `json:"format,omitempty"`
+	// PullRequest is true if the night has tested a pull request. Later nights ignore its record.
+	PullRequest bool `json:"pullRequest,omitempty"`
 }
 
 // Made is a run of a nightly run, also one that no test has as its result. Without a path it is in progress, or the
@@ -105,6 +109,21 @@ type NightTest struct {
 	Took    time.Duration `json:"took,omitempty"`   // of all runs
 	// Search is the directory of the test's search below the store, explore/<time>; empty if the test is one run.
 	Search string `json:"search,omitempty" mask:"-"`
+	// OtherSearch is the directory of a second search, and Tested says what both have covered.
+	OtherSearch string `json:"otherSearch,omitempty" mask:"-"`
+	Tested      string `json:"tested,omitempty"`
+
+	// Commit and Branch are checked out where the system file or the working copy is, and Modified is true if a file
+	// differs from that commit. LastCommit is that of the last night in which the test was decided.
+	Commit     string `json:"commit,omitempty" mask:"-"`
+	Branch     string `json:"branch,omitempty" mask:"-"`
+	Modified   bool   `json:"modified,omitempty"`
+	LastCommit string `json:"lastCommit,omitempty" mask:"-"`
+	// Uncompared says why the night cannot tell whether a failure of the test is new. It is empty if it can.
+	Uncompared string `json:"uncompared,omitempty"`
+	// Failures and Rotation are what the next night continues from.
+	Failures []*NightFailure `json:"failures,omitempty"`
+	Rotation *Rotation       `json:"rotation,omitempty"`
 }
 
 // NightRun is a run of a test.
@@ -131,10 +150,12 @@ func (t *NightTest) Title() string {
 	return fmt.Sprintf("%s #%d", t.Name, t.Nth)
 }
 
-// Red reports whether the test failed and is not quarantined.
+// Red reports whether the test has failed or has an open failure, and is not quarantined.
 func (t *NightTest) Red() bool { return t.bad() && !t.Quarantined() }
 
-func (t *NightTest) bad() bool { return t.Outcome == Invalid || t.Outcome == Missed }
+func (t *NightTest) bad() bool {
+	return t.Outcome == Invalid || t.Outcome == Missed || t.HasOpenFailure()
+}
 
 // Quarantined reports whether the test's outcome is ignored.
 func (t *NightTest) Quarantined() bool { return t.Quarantine != nil && !t.Quarantine.Expired }
@@ -193,30 +214,49 @@ func (n *Night) Headline() string {
 		if t.Run != nil && t.Run.HasKnown {
 			withKnown++
 		}
-		if t.Red() {
+		if t.Outcome == Invalid || t.Outcome == Missed {
 			red++
-			if t.New() {
+			if t.hasNewFailure() {
 				fresh++
 			}
 		}
 	}
 	ran := n.Ran() - count[Failed] - count[Calm]
 	var parts []string
+	failures := n.failures()
+	onlySearches := len(n.Tests) > 0 && len(n.which((*NightTest).isSearch)) == len(n.Tests)
 	switch {
+	case len(failures) > 0 && (onlySearches || red == 0):
+		states := countStates(failures, FailureNew, FailureFirstSeen, FailureRemains, FailureUndecided)
+		parts = append(parts, plural(len(failures), "failure")+": "+states)
 	case ran == 0:
 		parts = append(parts, "No test ran")
 	case red > 0:
 		parts = append(parts, fmt.Sprintf("%d of %s failed, %d new", red, plural(ran, "test"), fresh))
 	case ran == count[Unknown]:
 		parts = append(parts, "No test passed")
+	case onlySearches:
+		parts = append(parts, "No failure")
 	default:
 		parts = append(parts, plural(ran-count[Unknown], "test")+" passed")
 	}
+	if closed := countStates(n.closed(), FailureGone, FailureDropped); closed != "" {
+		parts = append(parts, closed)
+	}
+	counted := func(tests int) string {
+		switch {
+		case !onlySearches:
+			return fmt.Sprint(tests)
+		case tests == 1:
+			return "1 search"
+		}
+		return fmt.Sprint(tests, " searches")
+	}
 	if withKnown > 0 {
-		parts = append(parts, fmt.Sprintf("%d with known findings", withKnown))
+		parts = append(parts, counted(withKnown)+" with known findings")
 	}
 	if c := count[Unknown]; c > 0 {
-		parts = append(parts, fmt.Sprintf("%d undecided", c))
+		parts = append(parts, counted(c)+" undecided")
 	}
 	if c := count[Calm]; c > 0 {
 		parts = append(parts, fmt.Sprintf("%d without faults", c))
@@ -225,6 +265,17 @@ func (n *Night) Headline() string {
 		parts = append(parts, plural(c, "harness failure"))
 	}
 	return strings.Join(parts, "; ") + "."
+}
+
+// isSearch reports whether the test is a search. One that has not run or has failed is known only by its faults.
+func (t *NightTest) isSearch() bool { return t.Search != "" || t.Faults == "explore" }
+
+// hasNewFailure reports whether a test that has failed did not fail in that way before.
+func (t *NightTest) hasNewFailure() bool {
+	if len(t.Failures) == 0 || t.Uncompared != "" {
+		return t.New()
+	}
+	return slices.ContainsFunc(t.Failures, (*NightFailure).IsFresh)
 }
 
 // Ran returns the number of tests with an outcome.
@@ -245,38 +296,41 @@ func (n *Night) Verdict() string {
 	}[n.Status]
 }
 
-// group is the failures of one system and one kind that the same checkers found.
+// group is the failures of one bug.
 type group struct {
 	First *NightTest // the most important
 	More  []*NightTest
+	// Failure has the history of the bug. It is nil if no test of the group passes a failure on to the next night.
+	Failure *NightFailure
 }
 
-// failures groups the failed tests. New failures are first, then those that repetitions reproduced most often.
+// failures groups the open failures and the other failed tests. New ones are first, then those that repetitions
+// reproduced most often.
 func (n *Night) failures() []group {
-	return n.groups((*NightTest).Red)
-}
-
-func (n *Night) groups(which func(*NightTest) bool) []group {
-	tests := n.which(which)
+	groups := lists.Filter(n.bugs(), func(g group) bool { return g.Failure.IsOpen() })
+	tests := n.which(func(t *NightTest) bool { return t.Red() && !t.HasOpenFailure() })
 	slices.SortStableFunc(tests, func(a, b *NightTest) int {
 		return cmp.Or(lists.TrueFirst(a.New(), b.New()), lists.TrueFirst(a.Quarantine != nil, b.Quarantine != nil),
 			cmp.Compare(b.share(), a.share()), cmp.Compare(a.Title(), b.Title()))
 	})
-	var groups []group
-	at := make(map[string]int)
 	for _, t := range tests {
-		kind := string(t.Outcome) + t.System
-		if t.Run != nil {
-			kind += t.Run.Kind + strings.Join(t.Run.By, " ")
-		}
-		if i, there := at[kind]; there {
+		if i := slices.IndexFunc(groups, func(g group) bool { return g.First.kind() == t.kind() }); i >= 0 {
 			groups[i].More = append(groups[i].More, t)
-			continue
+		} else {
+			groups = append(groups, group{First: t})
 		}
-		at[kind] = len(groups)
-		groups = append(groups, group{First: t})
 	}
+	slices.SortStableFunc(groups, func(a, b group) int { return lists.TrueFirst(a.isNew(), b.isNew()) })
 	return groups
+}
+
+// kind is the same for the tests of one system in which the same checkers have found the same kind of violation.
+func (t *NightTest) kind() string {
+	kind := string(t.Outcome) + t.System
+	if t.Run != nil {
+		kind += t.Run.Kind + strings.Join(t.Run.By, " ")
+	}
+	return kind
 }
 
 // share returns the share of repetitions that reproduced the failure; 0.5 without repetitions.
@@ -308,8 +362,28 @@ type notice struct{ Text, Link string }
 // String returns both on one line.
 func (n notice) String() string { return strings.TrimSpace(n.Text + " " + n.Link) }
 
-func (n *Night) notices() []notice {
+// uncompared returns a notice for each reason why the night cannot tell whether failures are new.
+func (n *Night) uncompared() []notice {
+	tests := n.which(func(t *NightTest) bool { return t.Uncompared != "" })
 	var list []notice
+	for _, reason := range lists.Union(lists.Map(tests, func(t *NightTest) string { return t.Uncompared }), nil) {
+		affected := lists.Filter(tests, func(t *NightTest) bool { return t.Uncompared == reason })
+		isCompared := func(t NightTest) bool { return t.Uncompared != reason && t.Expect == "" }
+		subject := ""
+		if slices.ContainsFunc(n.Tests, isCompared) {
+			subject = " " + titles(affected, 3)
+		}
+		list = append(list, notice{Text: fmt.Sprintf("This night cannot compare%s, because %s.", subject, reason)})
+	}
+	return list
+}
+
+func (n *Night) notices() []notice {
+	list := n.uncompared()
+	lacksVerdict := func(t *NightTest) bool { return t.isSearch() && (t.Outcome == Unknown || t.Outcome == Failed) }
+	for _, t := range n.which(lacksVerdict) {
+		list = append(list, notice{Text: fmt.Sprintf("%s has no verdict: %s", t.Title(), short(oneLine(t.Why), 300))})
+	}
 	for _, t := range n.which(func(t *NightTest) bool { return t.Quarantine != nil }) {
 		switch until := t.Quarantine.Until; {
 		case t.Quarantine.Expired && t.bad():

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -26,8 +27,9 @@ var nightPage = sync.OnceValue(func() *template.Template {
 			}
 			return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
 		},
-		"search": func(t *NightTest) string { return "../../" + t.Search + "/" + rundir.SearchPage },
-		"short":  func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
+		"search":   func(dir string) string { return "../../" + dir + "/" + rundir.SearchPage },
+		"coverage": (*NightTest).coverage,
+		"short":    func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
 	}).Parse(pageFile("night.html.tmpl")))
 })
 
@@ -46,7 +48,7 @@ func tone(o any) string {
 // nightGroup is a group as the page shows it.
 type nightGroup struct {
 	group
-	What, Detail, Again string
+	Fields []Field
 }
 
 // system is the tests of one system, by name.
@@ -120,6 +122,9 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 		Facts    []Field
 		First    []nightGroup
 		Rest     []nightGroup
+		Closed   []nightGroup
+		Searches []*NightTest
+		Origin   string
 		Notices  []notice
 		Left     string
 		Systems  []system
@@ -128,7 +133,7 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 	}{
 		// the style is ours
 		Night: n, Style: template.CSS(pageStyle()), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
-		Systems: n.systems(), Finished: !n.Ended.IsZero(),
+		Systems: n.systems(), Finished: !n.Ended.IsZero(), Searches: n.tested(), Origin: n.origin(),
 		Harness: n.which(func(t *NightTest) bool { return len(t.Failed) > 0 }),
 		Facts: []Field{
 			{"started", n.Started.UTC().Format("2006-01-02 15:04 UTC")}, {"duration", duration(n.Spent.Round(time.Second))},
@@ -138,9 +143,9 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 			{"machine", n.Machine}, {"Capsize", n.Capsize},
 		},
 	}
-	for _, g := range n.failures() {
-		data.First = append(data.First, nightGroup{g, g.First.what(), g.First.detail(), g.First.command(n.Runs)})
-	}
+	withFields := func(g group) nightGroup { return nightGroup{g, g.fields(n.Runs)} }
+	data.First = lists.Map(n.failures(), withFields)
+	data.Closed = lists.Map(n.closed(), withFields)
 	if len(data.First) > maxFirst {
 		data.First, data.Rest = data.First[:maxFirst], data.First[maxFirst:]
 	}

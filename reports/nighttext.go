@@ -1,9 +1,11 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,7 +72,11 @@ func (t *NightTest) command(runs string) string {
 	if t.Run == nil || t.Run.Path == "" {
 		return ""
 	}
-	return Program() + " run --config " + ShellWord(path.Join(runs, t.Run.Path, "plan.yaml"))
+	verb := " run"
+	if t.Run.Cluster == "virtual" {
+		verb = " simulate"
+	}
+	return Program() + verb + " --config " + ShellWord(path.Join(runs, t.Run.Path, "plan.yaml"))
 }
 
 // reportOf returns the path of a test's report, and the job that archives the report; no path without a run.
@@ -117,27 +123,26 @@ func WriteNightLine(w io.Writer, n *Night, t *NightTest) error {
 func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 	n = mask.Record(n)
 	t := &terminal{colour: colour}
-	for _, g := range n.failures() {
-		t.line("\n  %s  %s", t.paint(red, printable(g.First.Title())), printable(oneLine(g.First.what())))
-		if reason := g.First.reason(); reason != "" {
-			t.item("reason", reason)
-		}
-		t.item("", g.First.detail())
-		if len(g.More) > 0 {
-			t.item("", "and "+plural(len(g.More), "similar failure")+": "+titles(g.More, 5))
-		}
-		if again := g.First.command(n.Runs); again != "" {
-			t.item("rerun", again)
+	for _, g := range slices.Concat(n.failures(), n.closed()) {
+		label := t.paint(colourOf(g.Tone()), g.Label())
+		t.line("\n  %s  %s  %s", label, printable(g.First.Title()), printable(oneLine(g.What())))
+		for _, field := range g.fields(n.Runs) {
+			t.item(field.Key, field.Value)
 		}
 	}
 	t.line("")
+	for _, search := range n.tested() {
+		t.item("tested", search.Title()+": "+search.coverage())
+	}
 	for _, notice := range n.notices() {
 		t.item("note", notice.String())
 	}
 	if left := n.left(); left != "" {
 		t.item("skipped", left)
 	}
-	t.item("note", n.Compared)
+	if n.Compared != "" {
+		t.item("note", n.Compared)
+	}
 	t.line("\n%s  %s\n", t.paint(colourOf(n.Verdict()), strings.ToUpper(n.Verdict())), n.Headline())
 	t.item("seed", fmt.Sprint(n.Seed))
 	t.item("report", page)
@@ -173,34 +178,18 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	n = mask.Record(n)
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s\n\n", sign(n.Verdict()), markdown(n.Headline(), 300))
-	failures := n.failures()
-	if len(failures) > 0 {
-		b.WriteString("| test | finding | before | reproduced | report |\n|---|---|---|---|---|\n")
+	fmt.Fprintf(&b, "Night of %s.\n\n", markdown(n.origin(), 100))
+	groups := slices.Concat(n.failures(), n.closed())
+	for _, g := range groups[:min(maxSummary, len(groups))] {
+		n.writeGroup(&b, g)
 	}
-	for _, g := range failures[:min(maxSummary, len(failures))] {
-		name := markdown(g.First.Title(), 120)
-		if len(g.More) > 0 {
-			name += fmt.Sprintf(" and %d similar", len(g.More))
-		}
-		report := ""
-		if job, file := n.reportOf(g.First); job.Files != "" {
-			report = strings.TrimSpace(markdownLink(whereIn(job, file)))
-		} else if file != "" {
-			report = markdown(file, 300) + markdownLink(job.Link) // a code span cannot have every text within a table
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", name, markdown(g.First.what(), 500),
-			markdown(g.First.since(), 100), g.First.Rate(), report)
+	if more := len(groups) - maxSummary; more > 0 {
+		fmt.Fprintf(&b, "%s of failures: see index.html.\n\n", plural(more, "more group"))
 	}
-	if more := len(failures) - maxSummary; more > 0 {
-		fmt.Fprintf(&b, "\n%s of failures: see index.html.\n", plural(more, "more group"))
-	}
-	if len(failures) > 0 {
-		b.WriteString("\n")
-	}
-	searches := n.which(func(t *NightTest) bool { return t.Search != "" })
+	searches := n.tested()
 	for _, t := range searches[:min(maxSummary, len(searches))] {
 		page := whereInMarkdown(n.Job.Beside("../../"+t.Search), path.Join(n.Runs, t.Search, rundir.SearchPage))
-		fmt.Fprintf(&b, "- Search %s, %s: %s\n", markdown(t.Title(), 120), t.Word(), page)
+		fmt.Fprintf(&b, "- Search %s: %s. Page: %s\n", markdown(t.Title(), 120), markdown(t.coverage(), 300), page)
 	}
 	for _, notice := range n.notices() {
 		fmt.Fprintf(&b, "- %s%s\n", markdown(notice.Text, 500), markdownLink(notice.Link))
@@ -215,6 +204,26 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	_, err := io.WriteString(w, b.String())
 	return err
 }
+
+// writeGroup writes a bug as a paragraph of Markdown with a list.
+func (n *Night) writeGroup(b *strings.Builder, g group) {
+	fmt.Fprintf(b, "**%s: %s** (%s)\n\n", words.Capitalized(g.Label()), markdown(g.What(), 500),
+		markdown(g.First.Title(), 120))
+	for _, field := range g.fields(n.Runs) {
+		value := markdown(field.Value, 600)
+		if field.Key == "rerun" {
+			value = codeSpan(field.Value)
+		}
+		fmt.Fprintf(b, "- %s: %s\n", field.Key, value)
+	}
+	if job, file := n.reportOf(g.First); file != "" && g.isOpen() {
+		fmt.Fprintf(b, "- report: %s\n", whereInMarkdown(job, file))
+	}
+	b.WriteString("\n")
+}
+
+// coverage says what the search of a test has covered. The record of an earlier release has only its outcome.
+func (t *NightTest) coverage() string { return cmp.Or(t.Tested, t.Word()) }
 
 // WriteNightJUnit writes a suite for each system with a case for each test, in the format of [WriteJUnit]. Failed tests
 // are failures; unknown, and a failure of the harness, are errors; quarantined tests, and those that did not run, are
@@ -247,11 +256,13 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 		what.Text += xmlText("\n\nreport: " + whereIn(job, file))
 	}
 	switch {
-	case t.Outcome == NotRun:
+	case t.Outcome == NotRun && !t.Red():
 		c.Skipped = &skipped{Message: "not run"}
 	case t.Quarantined():
 		c.Skipped = &skipped{Message: xmlText(
 			fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen))}
+	case t.HasOpenFailure():
+		c.Failure = n.troubleOf(t)
 	case t.bad():
 		c.Failure = what
 	case t.Outcome == Unknown || t.Outcome == Failed:
@@ -259,3 +270,19 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 	}
 	s.add(t.Title(), t.Took, c)
 }
+
+// troubleOf describes the open failures of a test, the new ones first.
+func (n *Night) troubleOf(t *NightTest) *trouble {
+	alone := Night{Tests: []NightTest{*t}}
+	var text []string
+	for _, g := range alone.failures() {
+		text = append(text, g.Label()+": "+oneLine(g.What()))
+		text = append(text, lists.Map(g.fields(n.Runs), fieldLine)...)
+		if job, file := n.reportOf(g.First); file != "" {
+			text = append(text, "report: "+whereIn(job, file))
+		}
+	}
+	return newTrouble(text[0], string(Invalid), text...)
+}
+
+func fieldLine(f Field) string { return f.Key + ": " + f.Value }

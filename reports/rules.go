@@ -50,6 +50,9 @@ const (
 
 func (r Rule) isUnconfirmed() bool { return r.Result == RuleHeld && r.Observed == SituationUnobserved }
 
+// isUntried reports whether the search has no result of the rule's script, for lack of time or of an ability.
+func (r Rule) isUntried() bool { return r.NotTried || r.Result == RuleNotApplicable }
+
 // RuleResult is what the test of a rule has shown.
 type RuleResult string
 

@@ -68,3 +68,24 @@ func TestDifferentBugsOfOneKindAreDifferentCases(t *testing.T) {
 		t.Errorf("the cases are %q and %q", first, second)
 	}
 }
+
+func TestThePageOfASearchBeginsWithItsCommitAndCauseAndFoldsUntriedRules(t *testing.T) {
+	e := &Exploration{
+		Verdict: "invalid", Commit: "0123456789abcdef", Failures: []Failure{{Title: "Lost", LikelyCause: "n1 forgot"}},
+		Rules: Checklist{{Name: "played", Result: RuleHeld}, {Name: "waiting", Result: RuleNotReached, NotTried: true}},
+	}
+	var page strings.Builder
+	if err := e.WriteHTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	rest := page.String()
+	for _, want := range []string{
+		"<header", "1 January 0001 at commit 0123456789ab", "n1 forgot", "</header>", "played", "<summary>1 rule not tried",
+		"waiting", "</details>",
+	} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing or comes too early", want)
+		}
+	}
+}

@@ -131,12 +131,12 @@ func newProject(t *testing.T, platform string, build bool) *project {
 }
 
 // shortJobs makes the jobs take seconds. The store has no Raft, so a run without faults replaces the rules, and its
-// report their checklist. The search ends at its first finding.
+// report their checklist. The night has only kills, which show its bug at once.
 var shortJobs = strings.NewReplacer(
 	"command: rules", "arguments: --time-limit 2s --nemesis none",
 	"checker rules", "checker run --time-limit 2s --nemesis none",
 	"[capsize-runs/explore/*/junit.xml,", "[capsize-runs/mystore-*/*/junit.xml,",
-	"--budget 1h", "--budget 3m --nemesis kill --shrink 0")
+	"--budget 1h", "--budget 30s --nemesis kill")
 
 func (p *project) decode(file string, into any) {
 	p.t.Helper()

@@ -2,7 +2,6 @@ package nightly
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,7 +15,7 @@ func (j *job) addAssertions(ctx context.Context, run *reports.NightRun) {
 	if run.Path == "" {
 		return
 	}
-	all, err := harness.Assertions(ctx, harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(run.Path))))
+	all, err := harness.Assertions(ctx, j.directoryOf(run))
 	if err != nil {
 		return
 	}

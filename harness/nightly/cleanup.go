@@ -60,7 +60,7 @@ func newCleaner(root string, keep Keep, nights []storedNight, out io.Writer) *cl
 func (k *cleaner) add(night storedNight) {
 	expected := make(map[string]bool)
 	for i := range night.Tests {
-		if t := &night.Tests[i]; t.Outcome == reports.Foreseen {
+		if t := &night.Tests[i]; t.Outcome == reports.Foreseen && t.Run != nil {
 			expected[t.Run.Path] = true
 		}
 	}
@@ -116,8 +116,10 @@ func (k *cleaner) clean(n *reports.Night) error {
 		name := k.nights[0].name
 		problems = append(problems, k.each(k.remove, n, func(r *storedRun) bool { return r.night == name }))
 		for _, t := range k.nights[0].Tests {
-			if isSearch(t.Search) && !files.Exists(filepath.Join(k.at(t.Search), keepFile)) {
-				problems = append(problems, k.delete(t.Search))
+			for _, search := range []string{t.Search, t.OtherSearch} {
+				if isSearch(search) && !files.Exists(filepath.Join(k.at(search), keepFile)) {
+					problems = append(problems, k.delete(search))
+				}
 			}
 		}
 		problems = append(problems, k.delete(nightsDir, name))

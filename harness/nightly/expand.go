@@ -33,6 +33,8 @@ type Test struct {
 
 	line  int      // in the matrix
 	fixed []string // for a search, whose budget is the time limit: the keys that it does not vary. Nil for a single run
+	// fillsNight is true for a search that has an equal share of what is left of the budget.
+	fillsNight bool
 }
 
 // defaultWithin is the limit for detecting a known bug.
@@ -45,6 +47,9 @@ const installed = "installed"
 // that a system does not support. A version that no system has, and an entry without a supported
 // combination, are errors.
 func (m *Matrix) Expand() (tests []Test, leftOut int, err error) {
+	if m.searched != nil {
+		return m.searched.tests(m.Budget), 0, nil
+	}
 	for i := range m.Tests {
 		some, out, err := m.expand(&m.Tests[i])
 		if err != nil {

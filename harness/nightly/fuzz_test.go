@@ -2,12 +2,15 @@ package nightly
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // A matrix is either rejected as wrong usage, or has tests with distinct names, which become directories.
@@ -40,6 +43,29 @@ tests:
 				t.Errorf("the name %q is used twice, or is not that of a directory", test.Name)
 			}
 			names[name] = true
+		}
+	})
+}
+
+// Whatever the record of the last night has, the next night can continue from it and write its own reports.
+func FuzzRecord(f *testing.F) {
+	f.Add([]byte(`{"started":"2026-01-01T00:00:00Z","format":1,"tests":[{"name":"a","rotation":{"searches":-1},
+"failures":[{"state":"new","symptoms":[{}],"tried":-2,"test":{"plan":"nodes: 3"}}]}]}`))
+	f.Add([]byte(`{"started":"2026-01-01T00:00:00Z","format":1,"tests":[{"name":"a","failures":[null]}]}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		last := new(reports.Night)
+		if json.Unmarshal(data, last) != nil || !isIntact(last) {
+			return
+		}
+		test := reports.NightTest{Name: "a"}
+		inherit(&test, []storedNight{{"last", last}}, nil, "")
+		for _, failure := range test.Failures {
+			if failure.State != reports.FailureUndecided || passesNeeded(failure.Failed, failure.Tried) < minPasses {
+				t.Errorf("a failure could be gone without enough tests: %+v", failure)
+			}
+		}
+		if err := reports.WriteNightSummary(io.Discard, &reports.Night{Tests: []reports.NightTest{test}}); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -30,6 +30,8 @@ func describeMachine() string {
 func parallelism(tests []Test) (int, string) {
 	for _, t := range tests {
 		switch {
+		case t.fillsNight:
+			return 1, "a search uses all processors"
 		case t.Plan.Cluster == "ssh":
 			return 1, "tests share the hosts of --cluster ssh"
 		case t.Plan.BasePort != 0:

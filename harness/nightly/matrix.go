@@ -2,6 +2,9 @@
 // workloads, fault groups and clusters. It orders the tests at random, repeats failures, separates
 // failures of the harness from those of a system, compares the results with earlier nightly runs,
 // and limits the disk space.
+//
+// The record of a night passes the open failures of each test on to the next night, with their tests. A tracker repeats
+// them, finds the commits of new ones, and decides which are gone.
 package nightly
 
 import (
@@ -37,7 +40,8 @@ type Matrix struct {
 	// Shard limits the tests to a part of the matrix.
 	Shard Shard `yaml:"-"`
 
-	path string
+	path     string
+	searched *searchedSystem // replaces Tests; nil unless the matrix is from Searches
 }
 
 // Keep limits the disk space of nightly runs.
@@ -117,9 +121,13 @@ func Load(file string) (*Matrix, error) {
 	return Parse(file, data)
 }
 
+func newMatrix(file string) *Matrix {
+	return &Matrix{path: file, Budget: 8 * time.Hour, Repeat: 5, Keep: Keep{Days: 7, Total: 50 << 30, Nights: 100}}
+}
+
 // Parse parses the file of a matrix.
 func Parse(file string, data []byte) (*Matrix, error) {
-	m := &Matrix{path: file, Budget: 8 * time.Hour, Repeat: 5, Keep: Keep{Days: 7, Total: 50 << 30, Nights: 100}}
+	m := newMatrix(file)
 	var document yaml.Node
 	if err := yaml.Unmarshal(data, &document); err != nil {
 		return nil, m.syntaxError(err)
@@ -145,7 +153,7 @@ func (m *Matrix) Files() (matrix, knownBugs string) { return m.path, m.relative(
 // Validate returns a [harness.UsageError] for the first invalid value outside of the tests.
 func (m *Matrix) Validate() error {
 	switch {
-	case len(m.Tests) == 0 && m.KnownBugs == "":
+	case len(m.Tests) == 0 && m.KnownBugs == "" && m.searched == nil:
 		return m.invalid(0, "tests", "", "an entry, such as {systems: [raftnode], faults: [partition]}")
 	case m.Budget <= 0:
 		return m.invalid(0, "budget", m.Budget.String(), "more than 0, such as 8h")

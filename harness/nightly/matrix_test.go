@@ -148,9 +148,7 @@ tests:
 		t.Fatal(err)
 	}
 	for i, want := range []string{"raftnode-explore", "raftnode-queue-kill-explore"} {
-		file := filepath.Join(t.TempDir(), "plan.yaml")
-		err := saveKeys(file, tests[i].Plan, tests[i].fixed)
-		text, _ := os.ReadFile(file)
+		text, err := encodeKeys(tests[i].Plan, tests[i].fixed)
 		has := func(line string) bool { return strings.Contains(string(text), line) }
 		if err != nil || tests[i].Name != want || tests[i].Plan.TimeLimit != 5*time.Minute || !has("nodes: 5") ||
 			has("time-limit") || has("rate") || has("workload: queue") != (i == 1) || has("nemesis") != (i == 1) {

@@ -92,6 +92,11 @@ func addPast(night *reports.Night, stored []storedNight) {
 	for i := range night.Tests {
 		if t := &night.Tests[i]; len(t.Before) == 0 {
 			t.Before = before(earlier, t.Name)
+			if len(t.Before) > 0 && t.Uncompared != "" {
+				// The part has had no record, so only the outcomes of the test can be compared.
+				t.Failures = nil
+				t.Uncompared = ""
+			}
 		}
 	}
 	if len(night.Worse) == 0 {
@@ -226,6 +231,11 @@ func runsOf(t *reports.NightTest) []*reports.NightRun {
 	}
 	for i := range t.Failed {
 		runs = append(runs, &t.Failed[i])
+	}
+	for _, f := range t.Failures {
+		if f.Run != nil {
+			runs = append(runs, f.Run)
+		}
 	}
 	return runs
 }

@@ -15,6 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/bisect"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -34,10 +37,14 @@ type Options struct {
 	// Prepare builds or downloads the system of a plan. It is called once for each system. Nil: nothing to prepare.
 	Prepare func(ctx context.Context, plan *harness.Plan) error
 	Run     Runner
-	Checker string    // the program that runs the searches of entries with explore
+	Checker string    // the program that runs searches and variants; without it, no failure is passed on to the next night
 	Out     io.Writer // gets a line for each completed test
 	// Progress is called after each test, not concurrently, and must not keep the record. It may be nil.
 	Progress func(*reports.Night)
+
+	// runSearch and runBisection are nil except in unit tests, which have neither a cluster nor a repository.
+	runSearch    func(ctx context.Context, checker string, order searchOrder) (*reports.Exploration, error)
+	runBisection func(ctx context.Context, checker string, plan harness.Plan, o bisect.Options) (*bisect.Result, error)
 }
 
 // job is a nightly run in progress.
@@ -62,7 +69,7 @@ type job struct {
 // runs stop early, and the result covers what has run. All files are written after each test. If that fails, the
 // record so far comes with the error, because a violation in it counts.
 func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
-	j, err := open(o)
+	j, err := open(ctx, o)
 	if err != nil {
 		return nil, "", err
 	}
@@ -80,7 +87,7 @@ func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 				if !more {
 					break
 				}
-				if err := j.finish(i, j.runTest(working, j.tests[i])); err != nil {
+				if err := j.finish(i, j.runTest(working, i)); err != nil {
 					return err
 				}
 			}
@@ -122,13 +129,17 @@ func Tests(m *Matrix, only []string, seed uint64) ([]Test, int, error) {
 }
 
 // open creates the record of a nightly run, or loads that of the last one to resume it.
-func open(o Options) (*job, error) {
+func open(ctx context.Context, o Options) (*job, error) {
+	if o.runSearch == nil {
+		o.runSearch = searchInProcess
+		o.runBisection = bisectInProcess
+	}
 	asGiven := o.Runs
 	var err error
 	if o.Runs, err = filepath.Abs(o.Runs); err != nil {
 		return nil, fmt.Errorf("open the runs: %w", err)
 	}
-	nights, err := load(o.Runs)
+	nights, damaged, err := loadWithDamaged(o.Runs)
 	if err != nil {
 		return nil, err
 	}
@@ -155,31 +166,59 @@ func open(o Options) (*job, error) {
 	r.Machine, r.Capsize, r.LeftOut, r.Ended, r.Notes = describeMachine(), harness.Version(), leftOut, time.Time{}, nil
 	r.Shard = o.Matrix.Shard.String()
 	r.Job = reports.JobOf(os.Getenv, j.dir)
+	r.Format = recordFormat
+	r.PullRequest = targetBranch() != ""
 	if r.Parallel, j.why = parallelism(tests); o.Parallel > 0 {
 		r.Parallel, j.why = o.Parallel, "--parallel"
 	}
-	j.addTests(tests, nights)
+	j.addTests(ctx, tests, nights, damaged)
+	j.noteOrphans(nights)
+	if r.PullRequest {
+		nights = nil // so that its cleaner leaves them alone
+	}
 	j.deadline = j.started.Add(o.Matrix.Budget - j.before)
 	j.cleaner = newCleaner(o.Runs, o.Matrix.Keep, append(nights, storedNight{filepath.Base(j.dir), r}), o.Out)
 	return j, j.save()
 }
 
-// addTests adds the tests to the record. A resumed nightly run keeps the results it has.
-func (j *job) addTests(tests []Test, nights []storedNight) {
+// addTests adds the tests to the record, first those with failures to repeat. A resumed nightly run keeps the results
+// and the failures that it has.
+func (j *job) addTests(ctx context.Context, tests []Test, nights []storedNight, damaged []string) {
 	done := j.record.Tests
-	j.tests, j.record.Tests = tests, nil
+	j.record.Tests = nil
+	heads := make(map[string]workcopy.Head)
+	var withFailures int
 	for _, t := range tests {
 		j.prepareOnce(t)
-		same := func(d reports.NightTest) bool {
-			return d.Name == t.Name && d.Nth == t.Nth && d.Outcome != reports.NotRun
+		head, isKnown := heads[systemKey(t)]
+		if !isKnown {
+			head = search.HeadOf(ctx, &t.Plan)
+			heads[systemKey(t)] = head
 		}
-		if i := slices.IndexFunc(done, same); i >= 0 {
-			j.record.Tests = append(j.record.Tests, done[i])
-			continue
+		record := j.newRecord(t, nights)
+		describeSource(&record, head)
+		if j.tracksFailures() && t.Expect == reports.ExpectValid {
+			inherit(&record, nights, damaged, j.record.Capsize)
 		}
-		j.record.Tests = append(j.record.Tests, j.newRecord(t, nights))
+		if i := slices.IndexFunc(done, func(d reports.NightTest) bool { return d.Title() == record.Title() }); i >= 0 {
+			record.Failures = done[i].Failures
+			record.Rotation = done[i].Rotation
+			if done[i].Outcome != reports.NotRun {
+				record = done[i]
+			}
+		}
+		at := len(j.tests)
+		if record.HasOpenFailure() {
+			at = withFailures
+			withFailures++
+		}
+		j.tests = slices.Insert(j.tests, at, t)
+		j.record.Tests = slices.Insert(j.record.Tests, at, record)
 	}
 }
+
+// tracksFailures reports whether the night can repeat failures with their variants.
+func (j *job) tracksFailures() bool { return j.Checker != "" }
 
 // resume loads the last nightly run. It returns a usage error if there is nothing to resume.
 func (j *job) resume(nights []storedNight) error {
@@ -255,7 +294,8 @@ func (j *job) take() (int, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for ; j.next < len(j.tests); j.next++ {
-		if j.record.Tests[j.next].Outcome == reports.NotRun && j.fits(j.tests[j.next].Plan.TimeLimit) {
+		t := &j.tests[j.next]
+		if j.record.Tests[j.next].Outcome == reports.NotRun && (t.fillsNight || j.fits(t.Plan.TimeLimit)) {
 			j.next++
 			return j.next - 1, true
 		}
@@ -273,6 +313,8 @@ func (j *job) finish(i int, r result) error {
 	t := &j.record.Tests[i]
 	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = r.outcome, r.why, r.run, r.again, r.failed, r.took
 	t.Search = r.search
+	t.OtherSearch = r.otherSearch
+	t.Tested = r.tested
 	j.record.Status = int(statusOf(j.record, false))
 	if err := reports.WriteNightLine(j.Out, j.record, t); err != nil {
 		return fmt.Errorf("print the result of %s: %w", t.Title(), err)
@@ -303,13 +345,13 @@ func statusOf(n *reports.Night, interrupted bool) harness.Status {
 	var all tally.Tally
 	for i := range n.Tests {
 		switch t := &n.Tests[i]; {
+		case t.Red():
+			all.Add(tally.Violation, 1)
 		case t.Outcome == reports.NotRun:
 		case t.Outcome == reports.Calm:
 			all.Add(tally.Calm, 1)
 		case t.Quarantined():
 			all.Add(tally.Passed, 1)
-		case t.Red():
-			all.Add(tally.Violation, 1)
 		case t.Outcome == reports.Failed:
 			all.Add(tally.Failed, 1)
 		case t.Outcome == reports.Unknown: // the user has asked for this very test, so no other one makes up for it

@@ -32,20 +32,35 @@ type storedNight struct {
 
 // load reads the records of all nightly runs in a store, the latest last. It skips unreadable ones.
 func load(root string) ([]storedNight, error) {
+	nights, _, err := loadWithDamaged(root)
+	return nights, err
+}
+
+// loadWithDamaged is like [load], and also returns the names of the nightly runs whose records are unreadable.
+func loadWithDamaged(root string) (nights []storedNight, damaged []string, err error) {
 	entries, err := os.ReadDir(filepath.Join(root, nightsDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read earlier nightly runs: %w", err)
+		return nil, nil, fmt.Errorf("read earlier nightly runs: %w", err)
 	}
-	var nights []storedNight
 	for _, entry := range entries {
 		night := new(reports.Night)
 		err := rundir.ReadJSON(filepath.Join(root, nightsDir, entry.Name(), recordFile), night)
-		if err == nil {
+		switch {
+		case err == nil && isIntact(night):
 			findRuns(root, night)
 			nights = append(nights, storedNight{entry.Name(), night})
+		case entry.IsDir() && !errors.Is(err, fs.ErrNotExist): // a night that has just begun has no record yet
+			damaged = append(damaged, entry.Name())
 		}
 	}
-	return nights, nil
+	return nights, damaged, nil
+}
+
+// isIntact reports whether a record that is valid JSON also has what every nightly run writes.
+func isIntact(night *reports.Night) bool {
+	return !night.Started.IsZero() && lists.All(night.Tests, func(t reports.NightTest) bool {
+		return lists.All(t.Failures, func(f *reports.NightFailure) bool { return f != nil && len(f.Symptoms) > 0 })
+	})
 }
 
 func (j *job) saveRecord() error {
@@ -127,6 +142,9 @@ const maxEarlier = 20
 func before(nights []storedNight, name string) []reports.Outcome {
 	var list []reports.Outcome
 	for _, night := range nights {
+		if night.PullRequest {
+			continue
+		}
 		var worst reports.Outcome
 		for i := range night.Tests {
 			// Of several repetitions, a failed one counts.
@@ -158,6 +176,9 @@ var measured = []struct {
 
 // compare compares this nightly run with the others of its store.
 func (j *job) compare() error {
+	if j.Matrix.searched != nil {
+		return nil // the tests of a search differ from night to night, so their speed cannot be compared
+	}
 	nights, err := load(j.Runs)
 	if err != nil {
 		return err
@@ -170,7 +191,7 @@ func (j *job) compare() error {
 // before them. Only nightly runs on the same machine with the same parallelism count.
 func compare(r *reports.Night, nights []storedNight) {
 	alike := lists.Filter(nights, func(night storedNight) bool {
-		return night.Machine == r.Machine && night.Parallel == r.Parallel
+		return night.Machine == r.Machine && night.Parallel == r.Parallel && !night.PullRequest
 	})
 	alike = alike[max(0, len(alike)-maxEarlier):]
 	r.Worse = nil

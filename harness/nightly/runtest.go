@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -21,11 +22,13 @@ type result struct {
 	failed  []reports.NightRun
 	took    time.Duration
 	search  string // the directory of its search, below the store
+	// otherSearch and tested are as in [reports.NightTest].
+	otherSearch, tested string
 }
 
-// runTest runs a test once, and again if the harness failed. A violation is repeated with the same
-// seed and schedule. A known bug is searched with one seed after the other.
-func (j *job) runTest(ctx context.Context, t Test) (r result) {
+// runTest repeats the earlier failures of the test with an index, runs the test, and examines its new failures.
+func (j *job) runTest(ctx context.Context, index int) (r result) {
+	t := j.tests[index]
 	started := time.Now()
 	defer func() { r.took = time.Since(started) }()
 	if err := j.ready[systemKey(t)](ctx); ctx.Err() != nil {
@@ -33,9 +36,64 @@ func (j *job) runTest(ctx context.Context, t Test) (r result) {
 	} else if err != nil {
 		return result{outcome: reports.Failed, why: err.Error()}
 	}
-	if t.fixed != nil {
-		return j.explore(ctx, t)
+	k := j.newTracker(index)
+	defer k.save()
+	if t.fillsNight {
+		end := shareOf(j.deadline, max(1, (len(j.tests)-index)/j.record.Parallel))
+		const repeatShare = 2 // The earlier failures get at most half of the time.
+		r = k.explore(ctx, k.repeatEarlier(ctx, shareOf(end, repeatShare)), end)
+	} else if others := k.repeatEarlier(ctx, j.endOfShare()); t.fixed != nil {
+		r = k.explore(ctx, others, time.Time{})
+	} else {
+		r = j.runSingle(ctx, t)
+		k.examine(ctx, slices.Concat(k.failuresOf(r), others), j.endOfShare())
 	}
+	if ctx.Err() == nil {
+		k.conclude()
+	}
+	return k.withFailures(r)
+}
+
+// endOfShare returns the time until which a test of a matrix may repeat or examine its failures.
+func (j *job) endOfShare() time.Time {
+	const parts = 8 // of what is left of the budget
+	return shareOf(j.deadline, parts)
+}
+
+// directoryOf returns the directory of a run that has one.
+func (j *job) directoryOf(run *reports.NightRun) harness.Directory {
+	return harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(run.Path)))
+}
+
+// failuresOf returns the failure of a single run, if the tracker is to follow it. Its repetitions show how often it
+// occurs.
+func (k *tracker) failuresOf(r result) []*reports.NightFailure {
+	if r.outcome != reports.Invalid || !k.isActive() {
+		return nil
+	}
+	f, err := failureOfRun(k.job.directoryOf(r.run))
+	if err != nil || k.isFollowedElsewhere(f) {
+		return nil // the outcome of the test still counts
+	}
+	f.Tried = len(lists.Filter(r.again, reports.NightRun.Decided))
+	f.Failed = len(lists.Filter(r.again, func(run reports.NightRun) bool { return run.Verdict == r.run.Verdict }))
+	return []*reports.NightFailure{f}
+}
+
+// withFailures makes a result invalid if only a repetition has shown a failure in this night.
+func (k *tracker) withFailures(r result) result {
+	for _, f := range k.record.Failures {
+		if r.outcome != reports.Invalid && k.isActive() && f.WasSeen() {
+			r.outcome, r.why, r.run = reports.Invalid, f.Title, f.Run
+		}
+	}
+	return r
+}
+
+// runSingle runs a test once, and again if the harness failed. A violation is repeated with the same
+// seed and schedule. A known bug is searched with one seed after the other.
+func (j *job) runSingle(ctx context.Context, t Test) (r result) {
+	started := time.Now()
 	plan := t.Plan
 	plan.Runs = j.Runs
 	for {
@@ -142,7 +200,7 @@ func (r *result) repeat(ctx context.Context, j *job, t Test) {
 	plan := t.Plan
 	plan.Runs, plan.Seed = j.Runs, r.run.Seed
 	plan.Name += reports.Again
-	planned := harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(r.run.Path))).Schedule()
+	planned := j.directoryOf(r.run).Schedule()
 	if files.Exists(planned) {
 		plan.Schedule = planned
 	}

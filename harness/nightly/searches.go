@@ -24,14 +24,16 @@ func isSearch(dir string) bool {
 func (p *part) copySearches(runs string) {
 	for i := range p.Tests {
 		t := &p.Tests[i]
-		if !isSearch(t.Search) || files.Same(p.store, runs) {
-			continue
+		for _, search := range []*string{&t.Search, &t.OtherSearch} {
+			if !isSearch(*search) || files.Same(p.store, runs) {
+				continue
+			}
+			copied, err := p.copySearch(runs, *search)
+			if err != nil {
+				p.Notes = append(p.Notes, fmt.Sprintf("The search %s has no page: %v.", t.Title(), err))
+			}
+			*search = copied
 		}
-		copied, err := p.copySearch(runs, t.Search)
-		if err != nil {
-			p.Notes = append(p.Notes, fmt.Sprintf("The search %s has no page: %v.", t.Title(), err))
-		}
-		t.Search = copied
 	}
 }
 

@@ -8,8 +8,10 @@ import (
 	"html/template"
 	"net/http"
 	"path"
+	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/site"
 )
@@ -20,7 +22,7 @@ type endedNight struct {
 	path string
 }
 
-// nights returns the latest complete nightly runs, the newest first.
+// nights returns the latest complete nightly runs, the newest first. It omits those of pull requests.
 func (s *Server) nights(limit int) []endedNight {
 	const maxRead = 100
 	var nights []endedNight
@@ -32,7 +34,7 @@ func (s *Server) nights(limit int) []endedNight {
 		night := endedNight{path: page.Path}
 		err = json.NewDecoder(file).Decode(&night.Night)
 		_ = file.Close() // only read
-		if err == nil && !night.Ended.IsZero() {
+		if err == nil && !night.Ended.IsZero() && !night.PullRequest {
 			if nights = append(nights, night); len(nights) == limit {
 				break
 			}
@@ -41,19 +43,57 @@ func (s *Server) nights(limit int) []endedNight {
 	return nights
 }
 
+// maxTrendSearches bounds the nightly runs and the searches that the trends read.
+const maxTrendSearches = 100
+
+// searchResults returns the verdicts of the latest searches, the newest first. A search of a nightly run has the
+// outcome of its test, which includes the repetitions of earlier failures, and which CI restores without the search.
+func (s *Server) searchResults() []site.Run {
+	var results []site.Run
+	isOfNight := make(map[string]bool)
+	for _, night := range s.nights(maxTrendSearches) {
+		for _, t := range night.Tests {
+			if t.Search == "" {
+				continue
+			}
+			isOfNight[t.Search] = true
+			isOfNight[t.OtherSearch] = true
+			digest := reports.Digest{Name: t.Name, Started: night.Started, Verdict: string(t.Outcome), Headline: t.Why}
+			if t.Outcome == reports.Foreseen || t.HasOpenFailure() {
+				digest.Verdict = string(reports.Invalid)
+				digest.Headline = night.Headline()
+			}
+			results = append(results, site.Run{Digest: digest, Path: night.path, IsSearch: true})
+		}
+	}
+	for _, page := range s.store.Pages(rundir.SearchesName, rundir.SearchRecord, maxTrendSearches) {
+		var search struct{ Name, Verdict, Headline string }
+		if isOfNight[page.Path] || json.Unmarshal(s.read(page.Path+"/"+rundir.SearchRecord), &search) != nil {
+			continue
+		}
+		digest := reports.Digest{Name: search.Name, Started: page.Made, Verdict: search.Verdict, Headline: search.Headline}
+		results = append(results, site.Run{Digest: digest, Path: page.Path, IsSearch: true})
+	}
+	slices.SortStableFunc(results, func(a, b site.Run) int { return b.Started.Compare(a.Started) })
+	return results
+}
+
 var badgeImage = template.Must(template.New("badge").Parse(`<svg xmlns="http://www.w3.org/2000/svg" width="{{.Width}}"` +
 	` height="20" role="img" aria-label="nightly run: {{.Text}}" font-family="Verdana,DejaVu Sans,sans-serif" font-size="11">` +
 	`<title>nightly run: {{.Text}}</title><rect width="{{.Width}}" height="20" rx="3" fill="#444b53"/>` +
 	`<rect x="50" width="{{.Rest}}" height="20" rx="3" fill="{{.Colour}}"/>` +
 	`<text x="7" y="14" fill="#fff">nightly</text><text x="57" y="14" fill="#fff">{{.Text}}</text></svg>` + "\n"))
 
-// badge sends an image with the verdict of the latest nightly run, which other sites may embed.
+// badge sends an image with the verdict of the latest nightly run, which other sites may embed. Without one it shows
+// the latest search, because the jobs of earlier releases run only that.
 func (s *Server) badge(w http.ResponseWriter, _ *http.Request) {
-	text, colour := "no result", "#6b7280"
+	text := "no result"
 	if nights := s.nights(1); len(nights) > 0 {
 		text = nights[0].Verdict()
-		colour = cmp.Or(map[string]string{"valid": "#177a3c", "invalid": "#c4202c"}[text], "#8a5a00")
+	} else if searches := s.searchResults(); len(searches) > 0 {
+		text = searches[0].Verdict
 	}
+	colour := cmp.Or(map[string]string{"valid": "#177a3c", "invalid": "#c4202c", "no result": "#6b7280"}[text], "#8a5a00")
 	const letter = 7 // pixels
 	rest := len(text)*letter + 14
 	w.Header().Set("Content-Type", "image/svg+xml")

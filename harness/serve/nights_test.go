@@ -45,3 +45,32 @@ func TestTheBadgeAndTheFeedHaveTheNightlyRunsThatEnded(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestTheTrendsHaveOneRowForASearchAndNoneForItsTests(t *testing.T) {
+	root, _, get := serving(t)
+	write(t, filepath.Join(root, "explore/20261202T010000Z/explore.json"), `{"name":"by-hand","verdict":"invalid"}`)
+	if badge := get("/nightly.svg").Body.String(); !strings.Contains(badge, ">invalid</text>") {
+		t.Errorf("the badge of a search without a nightly run: %s", badge)
+	}
+	for day, outcome := range []reports.Outcome{reports.Valid, reports.Invalid, reports.Valid} {
+		at := time.Date(2026, 12, 3+day, 1, 0, 0, 0, time.UTC)
+		name := at.Format("20060102T150405Z")
+		test := reports.NightTest{Name: "mine-explore", Outcome: outcome, Search: "explore/" + name}
+		writeNight(t, root, name, reports.Night{
+			Started: at, Ended: at.Add(time.Hour), Tests: []reports.NightTest{test}, PullRequest: day == 2,
+		})
+	}
+	for _, name := range []string{"mine-explore-17", "mine-explore-again-18", "other-19"} {
+		write(t, filepath.Join(root, name, "20261204T010000Z/run.json"), `{}`)
+		write(t, filepath.Join(root, name, "20261204T010000Z/digest.json"), `{"name":"`+name+`","verdict":"valid"}`)
+	}
+	page := get("/trends").Body.String()
+	for text, want := range map[string]bool{
+		"valid for 1 night, invalid since 4 Dec": true, "/runs/nightly/20261204T010000Z/index.html": true, "by-hand": true,
+		"other-19": true, "mine-explore-17": false, "again-18": false, "20261205T010000Z": false,
+	} {
+		if strings.Contains(page, text) != want {
+			t.Errorf("%q is on the page: %t", text, !want)
+		}
+	}
+}

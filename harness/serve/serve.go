@@ -198,7 +198,8 @@ func (s *Server) trends(w http.ResponseWriter, r *http.Request) {
 	if runs, ok := s.runs(w); ok {
 		page, _ := strconv.Atoi(r.URL.Query().Get("page")) // 0: the first
 		show(w, http.StatusOK, (&site.Trends{
-			Runs: runs, Name: r.URL.Query().Get("name"), Search: r.URL.Query().Get("q"), Shown: page,
+			Runs: runs, Searches: s.searchResults(),
+			Name: r.URL.Query().Get("name"), Search: r.URL.Query().Get("q"), Shown: page,
 		}).Write)
 	}
 }

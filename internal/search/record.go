@@ -217,7 +217,10 @@ func describeFailure(f *reports.Failure, o *trial.Outcome) {
 	f.Report = o.Report()
 	f.Command = o.Run.Command
 	f.Hint = o.Judgement.Hint
-	f.LookAt = o.Run.Cause().Advice()
+	cause := o.Run.Cause()
+	f.LookAt = cause.Advice()
+	f.Mechanism = string(cause.Mechanism)
+	f.LikelyCause = reports.Lines(cause.Text)
 	f.Shared = lists.Join(o.Run.Shared, "\n", evidence.SharedEvent.String)
 	if o.Facts.Program != nil {
 		f.Real = o.Facts.Program.Real

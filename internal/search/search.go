@@ -22,10 +22,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -83,6 +85,10 @@ type Options struct {
 	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero means that the search is
 	// not divided.
 	Shard, Shards int
+
+	// After says what the earlier searches of a series have tried. This search then begins with what has waited longest,
+	// and its result has the rotation for the next one. It is nil for a search that is not part of a series.
+	After *reports.Rotation
 
 	// Out receives the progress. It may be nil.
 	Out io.Writer
@@ -262,6 +268,7 @@ func newSearch(o Options) *search {
 		Shard:     max(1, o.Shard),
 		Shards:    max(1, o.Shards),
 		OnlyRules: o.onlyRules,
+		Rotation:  o.After.Next(),
 	})
 }
 
@@ -340,14 +347,14 @@ func openSearch(ctx context.Context, o Options) (s *search, err error) {
 	s.ledger.tally.LeaveOut(s.subject.Described.LeftOut...)
 	s.subject.Plan.Name = cmp.Or(s.subject.Plan.Name, "explore-"+s.subject.Described.Name)
 	s.subject.Started = time.Now()
-	if err := s.beginResult(); err != nil {
+	if err := s.beginResult(ctx); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
 // beginResult fills in the part of the result that is known before the first test, and creates its directory.
-func (s *search) beginResult() (err error) {
+func (s *search) beginResult(ctx context.Context) (err error) {
 	s.ledger.result = reports.Exploration{
 		Name:        s.subject.Plan.Name,
 		System:      s.subject.Described.Name,
@@ -357,6 +364,8 @@ func (s *search) beginResult() (err error) {
 		Parallel:    s.options.Parallel,
 		OnlyRules:   s.subject.OnlyRules != nil,
 		WorkingCopy: s.subject.Described.WorkingCopy,
+		Rotation:    s.subject.Rotation,
+		Commit:      HeadOf(ctx, &s.subject.Plan).Commit,
 	}
 	if source := s.subject.Described.WorkingCopy; source != nil {
 		s.ledger.result.Notes = []string{"the system was built from " + source.String()}
@@ -372,6 +381,18 @@ func (s *search) beginResult() (err error) {
 		return fmt.Errorf("create the directory of the search: %w", err)
 	}
 	return nil
+}
+
+// HeadOf returns what is checked out where the plan has its working copy or its system file. It returns nothing for a
+// built-in system in a released version.
+func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
+	switch {
+	case workcopy.Is(plan.SystemVersion):
+		return workcopy.HeadOf(ctx, plan.SystemVersion)
+	case plan.SystemFile != "":
+		return workcopy.HeadOf(ctx, filepath.Dir(plan.SystemFile))
+	}
+	return workcopy.Head{}
 }
 
 // ChangedKeys returns the keys of a plan that have another value than by default.
@@ -416,6 +437,7 @@ func (s *search) shrinker() *shrinker {
 		drawn:    s.driver.drawn,
 		cells:    s.driver.cells,
 		budget:   s.options.Shrink,
+		after:    s.options.After,
 		parallel: s.options.Parallel,
 	}
 }

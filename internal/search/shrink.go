@@ -30,6 +30,8 @@ type shrinker struct {
 	// budget is the time for all failures.
 	budget   time.Duration
 	parallel int
+	// after has the failures that an earlier search of the series has shrunk. It may be nil.
+	after *reports.Rotation
 }
 
 // shrinkConfidence is lower than the default of "checker shrink", since a search has little time for many cases.
@@ -51,6 +53,9 @@ func (s *shrinker) shrinkAll(ctx context.Context) {
 		}
 		if f.Checker == trial.StartChecker {
 			// A start test has neither faults nor clients to remove.
+			continue
+		}
+		if s.after.HasReported(*f) {
 			continue
 		}
 		s.shrinkAndCompare(ctx, f, budget)

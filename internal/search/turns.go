@@ -69,7 +69,7 @@ func (d *driver) phases() []phase {
 	// The rules may take the whole budget, so some drawn tests and the cells with public bugs begin between them.
 	withRules.extra = slices.Concat([]turn{
 		{source: d.drawn, isDue: d.isDrawnTestDue, elections: ruleElections},
-		{source: d.cells, isDue: func(int, int) bool { return d.cells.HasUntriedLikelyCell() }, elections: cellElections},
+		{source: d.cells, isDue: d.isCellDue, elections: cellElections},
 	}, rare)
 
 	// Afterwards cells and drawn tests alternate, and the drawn tests take over when no cell is possible.
@@ -113,6 +113,12 @@ func afterRounds(distance func() int) func(round, begun int) bool {
 
 // isWanted reports whether the number of tests that the user has asked for allows a further round.
 func (d *driver) isWanted(round int) bool { return d.subject.Tests == 0 || round < d.subject.Tests }
+
+// isCellDue reports whether a cell follows a rule. In a series of searches all cells take turns with the rules, because
+// on a slow system the rules would take the whole budget of every search.
+func (d *driver) isCellDue(int, int) bool {
+	return d.cells.HasUntriedLikelyCell() || d.cells.HasWaitingCell()
+}
 
 // isDrawnTestDue reports whether a drawn test follows the rule of a round, after begun earlier ones. The first one
 // follows the first rule. The distance between drawn tests then grows until it reaches [driver.rulesPerDrawnTest].

@@ -27,6 +27,16 @@ type Run struct {
 	Path   string // below the runs, with slashes: <name>/<time>
 	GoesOn bool   // its checker is at work
 	Judge  string // the command that judges the run; empty: the run needs none
+	// IsSearch is true for the result of a whole search. Path is then the directory of its page.
+	IsSearch bool
+}
+
+// Page returns the name of the file that shows the run.
+func (r Run) Page() string {
+	if r.IsSearch {
+		return "index.html"
+	}
+	return "report.html"
 }
 
 // State returns the run's verdict, or why it has none.

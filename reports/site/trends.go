@@ -8,16 +8,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // Trends is the page with the history of each test.
 type Trends struct {
 	Page
-	Runs   []Run  // the newest first
-	Name   string // only this test; empty: all
-	Search string // part of the tests' names
-	Shown  int    // page, from 1
+	Runs []Run // the newest first
+	// Searches has the results of whole searches, the newest first. They replace the runs of their tests.
+	Searches []Run
+	Name     string // only this test; empty: all
+	Search   string // part of the tests' names
+	Shown    int    // page, from 1
 }
 
 const (
@@ -114,10 +118,25 @@ func nights(runs []Run, most int) []night {
 	return list
 }
 
+// testOfSearch matches the name of a run that a search or a repetition of its failure has made. Its group is the name
+// of the search.
+var testOfSearch = lazy.Compile(`^(.+?)(?:` + reports.Again + `|(?:` + reports.Again + `)?-\d+)$`)
+
+// withSearches returns the runs, in which the searches replace their tests. Each of those has a name of its own, so it
+// has no trend.
+func (t *Trends) withSearches() []Run {
+	isSearch := lists.Set(lists.Map(t.Searches, func(r Run) string { return r.Name }))
+	single := lists.Filter(t.Runs, func(r Run) bool {
+		match := testOfSearch.FindStringSubmatch(r.Name)
+		return match == nil || !isSearch[match[1]]
+	})
+	return append(single, t.Searches...)
+}
+
 // tests groups the runs by name: first those whose last run failed, then the flaky ones.
 func (t *Trends) tests() []*test {
 	byName, repeats := make(map[string][]Run), make(map[string][]Run)
-	for _, run := range t.Runs {
+	for _, run := range t.withSearches() {
 		if of, repeat := strings.CutSuffix(run.Name, reports.Again); repeat && t.Name != run.Name {
 			repeats[of] = append(repeats[of], run)
 		} else if (t.Name == "" || run.Name == t.Name) && strings.Contains(strings.ToLower(run.Name),
@@ -223,6 +242,9 @@ var measures = []struct {
 func seconds(v float64) string { return reports.Duration(time.Duration(v * float64(time.Second))) }
 
 func (t *test) measure() {
+	if t.Last.IsSearch {
+		return // its tests differ from night to night
+	}
 	for _, m := range measures {
 		c := course{Name: m.name, Last: "–", Chart: &chart{Width: float64(max(len(t.Nights), 1)), Height: 64}}
 		var values []float64

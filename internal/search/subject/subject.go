@@ -81,6 +81,8 @@ type Subject struct {
 	Shard, Shards int
 	// OnlyRules has the rules of a search that tests nothing else. It is nil in a search with drawn tests.
 	OnlyRules []rules.Rule
+	// Rotation says what this search and the earlier ones of its series have tried. It may be nil.
+	Rotation *reports.Rotation
 
 	// DrawnTests counts the seeds that [Subject.NextSeed] has returned.
 	DrawnTests uint64

@@ -94,6 +94,9 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	} else {
 		c.line.Add(sources.InterruptionOf(c.Rule, o))
 	}
+	if c.line.Tests > 0 {
+		s.subject.Rotation.MarkTried(c.Name)
+	}
 	return sources.CountIfTested(o)
 }
 
@@ -104,6 +107,12 @@ func (s *Source) Report(result *reports.Exploration) { result.Stages = s.table }
 func (s *Source) HasUntriedLikelyCell() bool {
 	next := s.nextCell()
 	return next != nil && next.Cell.IsLikely && next.begun == 0
+}
+
+// HasWaitingCell reports whether the search continues a series, and has not begun a test of the next cell.
+func (s *Source) HasWaitingCell() bool {
+	next := s.nextCell()
+	return next != nil && s.subject.Rotation.Continues() && next.begun == 0
 }
 
 // NeighbourOf returns the test of a cell that shares either the stage or the interruption with the named script, but
@@ -138,7 +147,8 @@ type cell struct {
 
 // nextCell returns the cell that has had the fewest tests for its weight, or nil if there is none. Ties are broken in
 // this order: the procedure with the fewest tests for each of its likely cells, the script that is repeated most often
-// within a test, and the interruption with the fewest tests in its procedure.
+// within a test, and the interruption with the fewest tests in its procedure. In a search that continues a series, the
+// cell that has waited longest precedes all of that.
 func (s *Source) nextCell() *cell {
 	if len(s.cells) == 0 {
 		return nil
@@ -171,12 +181,26 @@ func (s *Source) nextCell() *cell {
 	}
 	return slices.MinFunc(s.cells, func(a, b *cell) int {
 		return cmp.Or(
+			cmp.Compare(s.lastTried(a), s.lastTried(b)),
 			cmp.Compare(cost(a), cost(b)),
 			cmp.Compare(testsPerLikelyCell(a), testsPerLikelyCell(b)),
 			cmp.Compare(b.Repeats, a.Repeats),
 			cmp.Compare(testsByColumn[columnOf(a)], testsByColumn[columnOf(b)]),
 		)
 	})
+}
+
+// lastTried returns the number of the last search that has begun a test of a cell. It is 0 for all cells unless this
+// search continues a series.
+func (s *Source) lastTried(c *cell) int {
+	rotation := s.subject.Rotation
+	switch {
+	case !rotation.Continues():
+		return 0
+	case c.begun > 0:
+		return rotation.Searches
+	}
+	return rotation.LastTried(c.Name)
 }
 
 // leaveOutForwarding gives up the cells that need a follower to forward writes. why becomes the reason in the lines of

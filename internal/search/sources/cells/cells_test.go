@@ -332,3 +332,26 @@ func TestACellGetsItsHabitAndIsLikelyOnlyIfTheSystemHasTheHabit(t *testing.T) {
 		})
 	}
 }
+
+func TestASeriesOfShortSearchesTriesEachCellBeforeItRepeatsOne(t *testing.T) {
+	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj.Rotation = new(reports.Rotation)
+	o := subjecttest.Ran(t, "")
+	tried := make(map[string]bool)
+	for range 2 {
+		subj.Rotation = subj.Rotation.Next()
+		s := New(subj)
+		if s.HasWaitingCell() != (len(tried) > 0) {
+			t.Fatalf("search %d: only a later search lets all cells take turns with the rules", subj.Rotation.Searches)
+		}
+		for range 5 {
+			next, _ := s.Next()
+			if tried[next.Rule()] {
+				t.Fatalf("%s is repeated after only %d cells", next.Rule(), len(tried))
+			}
+			tried[next.Rule()] = true
+			o.Test = *next
+			s.Observe(o)
+		}
+	}
+}

@@ -50,7 +50,11 @@ func New(of *subject.Subject) *Source {
 		// The shards are numbered from 1, and take the series in turn.
 		isOfThisShard := i%of.Shards == of.Shard-1
 		if line.Why == "" && isOfThisShard {
-			s.series = append(s.series, &diskSeries{DiskSeries: series, line: line})
+			continued := &diskSeries{DiskSeries: series, line: line}
+			if position := of.Rotation.Position(continued.name()); position > 0 && position < len(series.Scripts) {
+				continued.next = position
+			}
+			s.series = append(s.series, continued)
 		}
 	}
 	return s
@@ -102,6 +106,10 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 		reach = script.ReachIn(o.Run.History)
 	}
 	series.advance(reach)
+	if !o.Interrupted {
+		s.subject.Rotation.MarkTried(series.name())
+		s.subject.Rotation.SetPosition(series.name(), series.next)
+	}
 	return sources.CountIfTested(o)
 }
 
@@ -116,8 +124,21 @@ func (s *Source) nextSeries() *diskSeries {
 		return nil
 	}
 	return slices.MinFunc(waiting, func(a, b *diskSeries) int {
-		return cmp.Or(cmp.Compare(a.passes, b.passes), cmp.Compare(a.cost(), b.cost()))
+		return cmp.Or(
+			cmp.Compare(a.passes, b.passes),
+			cmp.Compare(s.lastTried(a), s.lastTried(b)),
+			cmp.Compare(a.cost(), b.cost()),
+		)
 	})
+}
+
+// lastTried returns the number of the last search that has tested a series. It is 0 for all of them unless this search
+// continues earlier ones.
+func (s *Source) lastTried(series *diskSeries) int {
+	if !s.subject.Rotation.Continues() {
+		return 0
+	}
+	return s.subject.Rotation.LastTried(series.name())
 }
 
 // A diskSeries lets one operation of a procedure fail after the other, each in a test of its own. A pass ends when the
@@ -134,6 +155,9 @@ type diskSeries struct {
 	// isRunning is true from the start of a test until its outcome is observed.
 	isRunning bool
 }
+
+// name identifies the series in a [reports.Rotation].
+func (d *diskSeries) name() string { return "disk-errors." + d.line.Row() }
 
 // cost says how far the series has come in its pass. Within a pass, the series with the lowest cost gets the next test.
 // A test of any operation other than an fsync counts fsyncWeight times, so those series advance more slowly.

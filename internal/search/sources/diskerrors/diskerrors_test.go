@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
@@ -84,5 +85,27 @@ func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
 	}
 	if why := result.DiskErrors[0].Why; !strings.Contains(why, "data") {
 		t.Errorf("the first series is left out because %q, want a reason that names `data`", why)
+	}
+}
+
+func TestASeriesOfShortSearchesContinuesWithTheDiskErrorThatHasWaitedLongest(t *testing.T) {
+	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj.Rotation = new(reports.Rotation)
+	var tried []string
+	for range len(New(subj).series) + 1 {
+		subj.Rotation = subj.Rotation.Next()
+		s := New(subj)
+		next, _ := s.Next()
+		if slices.Contains(tried, next.Rule()) {
+			t.Fatalf("%s is repeated after only %q", next.Rule(), tried)
+		}
+		tried = append(tried, next.Rule())
+		// A test with a violation lets its series move on.
+		o := subjecttest.Ran(t, "crash", checkers.Result{Checker: "crashes", Verdict: checkers.Invalid})
+		o.Test = *next
+		s.Observe(o)
+	}
+	if last := tried[len(tried)-1]; !strings.HasSuffix(last, "-2") {
+		t.Errorf("after the first operation of each series comes %s, want a second one", last)
 	}
 }

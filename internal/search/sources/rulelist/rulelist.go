@@ -2,6 +2,7 @@
 package rulelist
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -41,7 +42,13 @@ func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.R
 	for _, rule := range s.waiting {
 		s.byName[rule.Name] = rule
 	}
+	slices.SortStableFunc(s.waiting, s.compareLastTried)
 	return s
+}
+
+// compareLastTried orders first the rule that has waited longer in a series of searches.
+func (s *Source) compareLastTried(a, b listedRule) int {
+	return cmp.Compare(s.subject.Rotation.LastTried(a.Name), s.subject.Rotation.LastTried(b.Name))
 }
 
 // HasEarly reports whether the next rule needs no measured time, and so can begin during the calibration.
@@ -67,7 +74,9 @@ func (s *Source) EndCalibration(isListed, hasServed bool) {
 			s.lines[i].Why = "it was not run, because the search ended with its first test"
 		}
 	}
-	slices.SortStableFunc(s.waiting, func(a, b listedRule) int { return lists.TrueFirst(a.isUrgent(), b.isUrgent()) })
+	slices.SortStableFunc(s.waiting, func(a, b listedRule) int {
+		return cmp.Or(s.compareLastTried(a, b), lists.TrueFirst(a.isUrgent(), b.isUrgent()))
+	})
 }
 
 // IsListed reports whether the result of a calibrated search has a checklist.
@@ -129,6 +138,9 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	line.Took = o.Took
 	line.Result, line.Why = s.resultOf(o, reach)
 	line.NotTried = o.Interrupted && line.Result == reports.RuleNotReached && !o.AffectsResult()
+	if !line.NotTried {
+		s.subject.Rotation.MarkTried(rule.Name)
+	}
 	if line.Result != reports.RuleNotApplicable {
 		ObserveSituation(line, reach)
 	}

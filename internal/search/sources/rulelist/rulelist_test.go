@@ -150,3 +150,24 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 		})
 	}
 }
+
+func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
+	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj.Rotation = new(reports.Rotation)
+	var tried []string
+	for range 4 {
+		subj.Rotation = subj.Rotation.Next()
+		s := newSource(subj)
+		s.EndCalibration(true /* isListed */, true /* hasServed */)
+		for range 5 {
+			next, _ := s.Next()
+			if slices.Contains(tried, next.Rule()) {
+				t.Fatalf("%s is repeated after only %q", next.Rule(), tried)
+			}
+			tried = append(tried, next.Rule())
+			o := subjecttest.Ran(t, "")
+			o.Test = *next
+			s.Observe(o)
+		}
+	}
+}

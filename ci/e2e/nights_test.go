@@ -1,0 +1,181 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// A plantedEdit replaces a text in a file of docs/examples/unchanged.
+type plantedEdit struct{ file, correct, wrong string }
+
+var (
+	forgetsItsLog = plantedEdit{
+		"log.go", "entries = append(entries[:r.From], r.Entries...)", "// The leader sends the entries again.",
+	}
+	panicsAtStepDown = plantedEdit{
+		"raft.go", "\tterm = other\n", "\tif leads {\n\t\tpanic(\"a leader has met a later term\")\n\t}\n\tterm = other\n",
+	}
+)
+
+func TestFiveNightsInVirtualTime(t *testing.T) { playFiveNights(t, "store-explore-virtual") }
+
+func TestFiveNightsWithRealProcesses(t *testing.T) { playFiveNights(t, "store-explore") }
+
+// playFiveNights lets the generated job run one of its searches for five nights.
+func playFiveNights(t *testing.T, search string) {
+	testenv.Nightly(t)
+	r := newNightlyRepository(t, search)
+	r.wantNight("30s", "No failure.", nil)
+
+	r.commitHarmless(6)
+	first := r.commitEdit(forgetsItsLog.file, forgetsItsLog.correct, forgetsItsLog.wrong)
+	r.commitHarmless(4)
+	found := r.wantNight("6m", "1 failure: 1 new.", map[string]reports.FailureState{first: reports.FailureNew})
+
+	r.commitHarmless(1)
+	second := r.commitEdit(panicsAtStepDown.file, panicsAtStepDown.correct, panicsAtStepDown.wrong)
+	r.commitHarmless(1)
+	again := r.wantNight("6m", "2 failures: 1 new, 1 still there.",
+		map[string]reports.FailureState{first: reports.FailureRemains, second: reports.FailureNew})
+	if old := again.Tests[0].Failures[0]; !old.Since.Equal(found.Started) || old.SinceCommit != found.Tests[0].Commit {
+		t.Errorf("the first failure is now from %s and %s", old.Since, old.SinceCommit)
+	}
+
+	r.commitEdit(forgetsItsLog.file, forgetsItsLog.wrong, forgetsItsLog.correct)
+	r.wantNight("4m", "1 failure: 1 still there; 1 gone.",
+		map[string]reports.FailureState{first: reports.FailureGone, second: reports.FailureRemains})
+
+	r.commitEdit(panicsAtStepDown.file, panicsAtStepDown.wrong, panicsAtStepDown.correct)
+	r.wantNight("3m", "No failure; 1 gone.", map[string]reports.FailureState{second: reports.FailureGone})
+}
+
+// nightlyRepository is a repository with a small store and the generated jobs for GitLab.
+type nightlyRepository struct {
+	t       *testing.T
+	dir     string
+	checker string
+	search  string
+	// last is the checkout of the last night, from which the next one gets only what the job caches.
+	last     string
+	harmless int
+}
+
+func newNightlyRepository(t *testing.T, search string) *nightlyRepository {
+	t.Helper()
+	init := newChecker(t, "init", "store.yaml", "--ci", "gitlab", "--repository", "https://example.org/capsize")
+	if err := os.CopyFS(init.Dir, os.DirFS(filepath.Join(repository, "docs/examples/unchanged"))); err != nil {
+		t.Fatal(err)
+	}
+	r := &nightlyRepository{t: t, dir: init.Dir, checker: init.Path, search: search}
+	r.git("init", "-q", "-b", "main")
+	if status := init.run(t); status != 0 {
+		t.Fatalf("checker init: status %d\n%s", status, &init.out)
+	}
+	write(t, filepath.Join(r.dir, "capsize.yaml"), "nodes: 3\n")
+	r.commit("Add the store")
+	return r
+}
+
+func (r *nightlyRepository) git(args ...string) string {
+	r.t.Helper()
+	user := []string{"-c", "user.name=test", "-c", "user.email=test@example.org"}
+	return command(r.t, r.dir, []string{"GIT_CONFIG_GLOBAL=" + os.DevNull}, "git", append(user, args...)...)
+}
+
+func (r *nightlyRepository) commit(subject string) (hash string) {
+	r.t.Helper()
+	r.git("add", ".")
+	r.git("commit", "-q", "-m", subject)
+	return r.git("rev-parse", "HEAD")
+}
+
+func (r *nightlyRepository) commitEdit(file, before, after string) (hash string) {
+	r.t.Helper()
+	path := filepath.Join(r.dir, file)
+	text := read(r.t, path)
+	if !strings.Contains(text, before) {
+		r.t.Fatalf("%s lacks %q", file, before)
+	}
+	write(r.t, path, strings.Replace(text, before, after, 1))
+	return r.commit("Change " + file)
+}
+
+func (r *nightlyRepository) commitHarmless(commits int) {
+	r.t.Helper()
+	for range commits {
+		r.harmless++
+		r.commitEdit("main.go", "func check(", fmt.Sprintf("const revision%d = true\n\nfunc check(", r.harmless))
+	}
+}
+
+// runJob runs the script of the nightly job in a fresh checkout, and returns its exit status and its output.
+func (r *nightlyRepository) runJob(budget string) (status int, log string) {
+	r.t.Helper()
+	var jobs map[string]struct {
+		Variables map[string]string
+		Script    []string
+		Cache     struct{ Paths []string }
+	}
+	if err := yaml.Unmarshal([]byte(read(r.t, filepath.Join(r.dir, ".gitlab-ci.yml"))), &jobs); err != nil {
+		r.t.Fatal(err)
+	}
+	job := jobs["capsize-nightly"]
+	p := &project{t: r.t, dir: r.t.TempDir(), env: []string{
+		"PATH=" + filepath.Dir(r.checker) + ":" + os.Getenv("PATH"), "GITHUB_BASE_REF=", "GITHUB_ACTIONS=",
+	}}
+	r.git("clone", "-q", ".", p.dir)
+	if r.last != "" {
+		command(r.t, r.last, nil, "sh", "-ec", `cp --parents `+strings.Join(job.Cache.Paths, " ")+` "$0"`, p.dir)
+	}
+	r.last = p.dir
+	script := strings.Replace(strings.Join(job.Script, "\n"), "--budget 1h", "--budget "+budget+" --only "+r.search, 1)
+	status = p.shell(script, jobs[".capsize"].Variables)
+	return status, p.log.String()
+}
+
+// wantNight runs a night, and compares its summary with a headline, and the states of its failures by their commits.
+func (r *nightlyRepository) wantNight(budget, headline string, states map[string]reports.FailureState) *reports.Night {
+	r.t.Helper()
+	status, log := r.runJob(budget)
+	r.t.Log(log)
+	pages, _ := filepath.Glob(filepath.Join(r.last, "capsize-runs/nightly/*/summary.md"))
+	if len(pages) != 1 {
+		r.t.Fatalf("status %d, and the summaries %q", status, pages)
+	}
+	night := new(reports.Night)
+	if err := json.Unmarshal([]byte(read(r.t, filepath.Join(filepath.Dir(pages[0]), "nightly.json"))), night); err != nil {
+		r.t.Fatal(err)
+	}
+	summary := read(r.t, pages[0])
+	wantStatus := 1
+	if strings.HasPrefix(headline, "No failure") {
+		wantStatus = 0
+	}
+	if status != wantStatus || night.Headline() != headline {
+		r.t.Errorf("status %d, want %d and %q:\n%s", status, wantStatus, headline, summary)
+	}
+	failures := night.Tests[0].Failures
+	for _, f := range failures {
+		if f.Culprit != "" && states[f.Culprit] == "" {
+			r.t.Errorf("the innocent commit %s is named:\n%s", f.Culprit, summary)
+		}
+	}
+	for commit, state := range states {
+		isRight := func(f *reports.NightFailure) bool { return f.Culprit == commit && f.State == state }
+		isNamed := state == reports.FailureGone || strings.Contains(summary, commit[:12])
+		if !slices.ContainsFunc(failures, isRight) || !isNamed {
+			r.t.Errorf("the failure of commit %s is not %s:\n%s", commit, state, summary)
+		}
+	}
+	return night
+}

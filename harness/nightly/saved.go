@@ -1,0 +1,130 @@
+package nightly
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// This file turns a failed run into a failure with a test that a later night can repeat in another checkout.
+
+// nightKeys are the keys that a saved test takes from the night that repeats it. So it tests the system file and the
+// programs of that night, and the record has no path of a checkout and none of the secrets in the nodes' arguments.
+var nightKeys = plankey.Names(
+	plankey.Name, plankey.Runs, plankey.KeepData, plankey.Hold, plankey.Schedule, plankey.Known, plankey.UpgradeTo,
+	plankey.System, plankey.SystemVersion, plankey.SystemFile, plankey.NodeBinary, plankey.NodeArgs, plankey.NodeEnv,
+	plankey.Cluster, plankey.BasePort, plankey.Image, plankey.Hosts, plankey.AgentBinary, plankey.CheckMemory,
+	plankey.LogPattern, plankey.LogIgnore, plankey.SSHKey, plankey.SSHKnownHosts, plankey.SSHConfig,
+	plankey.KubeContext, plankey.KubeNamespace, plankey.KubePrivileges, plankey.KubeStorageClass,
+)
+
+// maxScheduleBytes bounds the schedule of a saved test, and so the size of the record.
+const maxScheduleBytes = 256 << 10
+
+// failureOfSearch returns a failure of a search, with its run and its test but without a state.
+func failureOfSearch(f reports.Failure) *reports.NightFailure {
+	dir := harness.Directory(filepath.Dir(f.Report))
+	failure := &reports.NightFailure{
+		Title: f.Title, LikelyCause: f.LikelyCause, LookAt: f.LookAt, Symptoms: []reports.Symptom{f.Symptom()},
+		Run: loadRun(dir),
+	}
+	// Without its test the failure still counts, and the next night says that it cannot repeat it.
+	failure.Test, _ = saveTest(dir)
+	return failure
+}
+
+// failureOfRun is like [failureOfSearch] for a single run that is invalid.
+func failureOfRun(dir harness.Directory) (*reports.NightFailure, error) {
+	judgement, run, err := harness.Redraw(dir)
+	if err != nil {
+		return nil, err
+	}
+	violation := tally.ViolationOf(judgement, nil)
+	if violation == nil {
+		return nil, fmt.Errorf("the run %s has no violation", dir)
+	}
+	cause := run.Cause()
+	f := tally.FailureOf(judgement, violation)
+	f.Title = judgement.Title
+	f.Report = dir.Report()
+	f.LikelyCause = reports.Lines(cause.Text)
+	f.LookAt = cause.Advice()
+	f.Mechanism = string(cause.Mechanism)
+	return failureOfSearch(f), nil
+}
+
+// loadRun returns the run in a directory of the store, or nil if it cannot be read.
+func loadRun(dir harness.Directory) *reports.NightRun {
+	digest, err := harness.LoadDigest(dir)
+	if err != nil {
+		return nil
+	}
+	digest.Measures = reports.Measures{} // tests of different nights cannot be compared
+	path := filepath.Base(filepath.Dir(string(dir))) + "/" + filepath.Base(string(dir))
+	return &reports.NightRun{Path: path, Digest: digest}
+}
+
+// saveTest returns the test of a run.
+func saveTest(dir harness.Directory) (reports.SavedTest, error) {
+	plan, planErr := harness.LoadPlan(dir.Plan())
+	digest, digestErr := harness.LoadDigest(dir)
+	judgement, judgementErr := rundir.LoadJudgement(dir)
+	if err := errors.Join(planErr, digestErr, judgementErr); err != nil {
+		return reports.SavedTest{}, err
+	}
+	isOwn := func(key string) bool { return !slices.Contains(nightKeys, key) }
+	text, err := encodeKeys(plan, lists.Filter(plankey.Names(plankey.All...), isOwn))
+	if err != nil {
+		return reports.SavedTest{}, err
+	}
+	test := reports.SavedTest{
+		Plan: string(text), HasFaults: len(digest.Faults) > 0, Known: lists.Map(judgement.Known, entryOf),
+	}
+	if plan.Faultless() {
+		return test, nil
+	}
+	// The random faults of a seed depend on the machine, so the test has its steps.
+	steps, err := os.ReadFile(dir.Schedule())
+	if err != nil {
+		return reports.SavedTest{}, err
+	}
+	if len(steps) > maxScheduleBytes {
+		return reports.SavedTest{}, fmt.Errorf("%s is too large for the record", dir.Schedule())
+	}
+	test.Schedule = string(steps)
+	return test, nil
+}
+
+func entryOf(c known.Count) string { return c.Entry.String() }
+
+// restoreTest returns the plan of a saved test for the system of tonight's plan, and writes its schedule to dir.
+func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Directory) (harness.Plan, error) {
+	plan := tonight
+	plan.Name += reports.Again
+	plan.Schedule = ""
+	if test.Plan == "" {
+		return plan, errors.New("the record does not have it")
+	}
+	if err := yaml.Unmarshal([]byte(test.Plan), &plan); err != nil {
+		return plan, fmt.Errorf("read its plan: %w", err)
+	}
+	if test.Schedule != "" {
+		plan.Schedule = dir.Schedule()
+		if err := harness.WriteFile(plan.Schedule, []byte(test.Schedule)); err != nil {
+			return plan, err
+		}
+	}
+	return plan, plan.Validate()
+}

@@ -1,0 +1,307 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// NightFailure is a bug that a test of a nightly run has found, in this night or in an earlier one. Each night passes
+// it on to the next, until it is gone or dropped.
+type NightFailure struct {
+	State FailureState `json:"state" mask:"-"`
+	// Why is the reason of the states [FailureUndecided] and [FailureDropped].
+	Why         string    `json:"why,omitempty"`
+	Title       string    `json:"title"`
+	LikelyCause string    `json:"likelyCause,omitempty"`
+	LookAt      string    `json:"lookAt,omitempty"` // a sentence that names the code of its likely cause
+	Symptoms    []Symptom `json:"symptoms"`
+	// Run is a run of this night with its test. It is nil if there was none.
+	Run *NightRun `json:"run,omitempty"`
+
+	// Since and SinceCommit are the start and the commit of the night that first found it.
+	Since       time.Time `json:"since"`
+	SinceCommit string    `json:"sinceCommit,omitempty" mask:"-"`
+	// Good is the commit of the night before that. It is empty if there was none, and once Origin is final.
+	Good string `json:"good,omitempty" mask:"-"`
+	// Bad is the newest commit of the range that the last of its Bisections has left. The next one begins there.
+	Bad        string `json:"bad,omitempty" mask:"-"`
+	Bisections int    `json:"bisections,omitempty"`
+	// Origin says which commit has introduced it, with the evidence, or why that is unknown. Culprit is that commit.
+	Origin  string `json:"origin,omitempty"`
+	Culprit string `json:"culprit,omitempty" mask:"-"`
+
+	// Failed of Tried variants of its test have shown it while it was there.
+	Failed int `json:"failed"`
+	Tried  int `json:"tried"`
+	// Passed is the number of its tests that have passed since it was last seen, in PassedNights nights.
+	Passed       int `json:"passed,omitempty"`
+	PassedNights int `json:"passedNights,omitempty"`
+	// IdleNights is the number of nights in a row in which no repetition of its test was decided.
+	IdleNights int       `json:"idleNights,omitempty"`
+	Test       SavedTest `json:"test" mask:"-"`
+}
+
+// FailureState is what a night has found out about a failure.
+type FailureState string
+
+// These are the states of a failure.
+const (
+	FailureNew       FailureState = "new"
+	FailureFirstSeen FailureState = "first seen" // found by a night that could not compare
+	FailureRemains   FailureState = "still there"
+	FailureUndecided FailureState = "not shown to be gone" // it did not occur, but too few of its tests have passed
+	FailureGone      FailureState = "gone"
+	FailureDropped   FailureState = "dropped" // nothing shows that it is gone, but later nights ignore it
+)
+
+// Symptom is one way in which a bug shows.
+type Symptom struct {
+	Kind string `json:"kind" mask:"-"`
+	// Exit has the words of the log with which a node exited, without numbers.
+	Exit      string `json:"exit,omitempty"`
+	Mechanism string `json:"mechanism,omitempty" mask:"-"`
+}
+
+// Symptom returns the way in which the failure of a search has shown.
+func (f Failure) Symptom() Symptom {
+	return Symptom{Kind: f.Kind, Exit: f.Cause, Mechanism: f.Mechanism}
+}
+
+// resembles reports whether two symptoms may be of one bug. The mechanism decides if both have one.
+func (s Symptom) resembles(other Symptom) bool {
+	if s.Mechanism != "" && other.Mechanism != "" {
+		return s.Mechanism == other.Mechanism
+	}
+	return s.Kind == other.Kind && s.Exit == other.Exit
+}
+
+// SavedTest is the test of a failure, without what belongs to the machine or the checkout of its night.
+type SavedTest struct {
+	Plan     string `json:"plan,omitempty"`     // in YAML; empty if the test could not be saved
+	Schedule string `json:"schedule,omitempty"` // in YAML
+	// HasFaults is true if a fault took effect in the failed run.
+	HasFaults bool `json:"hasFaults,omitempty"`
+	// Known has the entries of the known findings that did not accept the failure.
+	Known []string `json:"known,omitempty"`
+	// Series counts the series of variants that have run, because each has seeds of its own.
+	Series int `json:"series,omitempty"`
+}
+
+// IsOpen reports whether the failure fails its night.
+func (f *NightFailure) IsOpen() bool { return f.State != FailureGone && f.State != FailureDropped }
+
+// IsFresh reports whether this night is the first that has found the failure.
+func (f *NightFailure) IsFresh() bool { return f.State == FailureNew || f.State == FailureFirstSeen }
+
+// WasSeen reports whether a test of this night has shown the failure.
+func (f *NightFailure) WasSeen() bool { return f.IsFresh() || f.State == FailureRemains }
+
+// Resembles reports whether two failures share a symptom.
+func (f *NightFailure) Resembles(other *NightFailure) bool {
+	return slices.ContainsFunc(f.Symptoms, func(a Symptom) bool {
+		return slices.ContainsFunc(other.Symptoms, a.resembles)
+	})
+}
+
+// isBugOf reports whether a failure belongs to the bug of one that is at least as old.
+func (f *NightFailure) isBugOf(first *NightFailure) bool {
+	if f.Culprit != "" && (first.Culprit != "" || first.Since.Before(f.Since)) {
+		return f.Culprit == first.Culprit
+	}
+	return f.Resembles(first)
+}
+
+// history says since when the failure is known, and what its state rests on.
+func (f *NightFailure) history() string {
+	parts := []string{"first seen on " + dateAndCommit(f.Since, f.SinceCommit)}
+	if f.Passed > 0 {
+		passed := "its test and its variants passed " + plural(f.Passed, "time")
+		if f.PassedNights > 1 {
+			passed += fmt.Sprintf(" in %d nights", f.PassedNights)
+		}
+		parts = append(parts, passed)
+	}
+	switch {
+	case f.Tried > 0 && f.Passed > 0:
+		parts = append(parts, fmt.Sprintf("before, %d of %s failed", f.Failed, plural(f.Tried, "variant")))
+	case f.Tried > 0:
+		parts = append(parts, fmt.Sprintf("%d of %s failed", f.Failed, plural(f.Tried, "variant")))
+	}
+	if f.Why != "" {
+		parts = append(parts, f.Why)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// HasOpenFailure reports whether the test has a failure that is neither gone nor dropped.
+func (t *NightTest) HasOpenFailure() bool {
+	return slices.ContainsFunc(t.Failures, (*NightFailure).IsOpen)
+}
+
+// bugs returns a group for each bug with a failure in one of the tests. A bug is open if any of its failures is.
+func (n *Night) bugs() []group {
+	var all []group
+	for _, t := range n.which(func(t *NightTest) bool { return !t.Quarantined() }) {
+		for _, f := range t.Failures {
+			shown := *t
+			shown.Run = f.Run
+			all = append(all, group{First: &shown, Failure: f})
+		}
+	}
+	slices.SortStableFunc(all, func(x, y group) int {
+		a, b := x.Failure, y.Failure
+		return cmp.Or(
+			lists.TrueFirst(a.IsOpen(), b.IsOpen()),
+			lists.TrueFirst(a.State != FailureUndecided, b.State != FailureUndecided),
+			a.Since.Compare(b.Since),
+			lists.TrueFirst(a.Culprit != "", b.Culprit != ""),
+		)
+	})
+	var groups []group
+	for _, next := range all {
+		i := slices.IndexFunc(groups, func(g group) bool {
+			older, younger := g.Failure, next.Failure
+			if younger.Since.Before(older.Since) {
+				older, younger = younger, older
+			}
+			return g.First.System == next.First.System && younger.isBugOf(older)
+		})
+		if i < 0 {
+			groups = append(groups, next)
+			continue
+		}
+		groups[i].add(next)
+	}
+	return groups
+}
+
+// add adds a further failure of the group's bug. The bug is as old as the oldest of its failures.
+func (g *group) add(next group) {
+	if next.Failure.Since.Before(g.Failure.Since) {
+		merged := *g.Failure
+		merged.Since = next.Failure.Since
+		merged.SinceCommit = next.Failure.SinceCommit
+		merged.Origin = next.Failure.Origin
+		merged.Culprit = next.Failure.Culprit
+		if merged.IsFresh() {
+			merged.State = FailureRemains
+		}
+		g.Failure = &merged
+	}
+	if next.First.Title() != g.First.Title() && next.Failure.IsOpen() {
+		g.More = append(g.More, next.First)
+	}
+}
+
+// closed returns the bugs that are gone or dropped.
+func (n *Night) closed() []group {
+	return lists.Filter(n.bugs(), func(g group) bool { return !g.Failure.IsOpen() })
+}
+
+// isNew reports whether the group has not failed in an earlier night.
+func (g group) isNew() bool {
+	if g.Failure == nil {
+		return g.First.New()
+	}
+	return g.Failure.IsFresh()
+}
+
+func (g group) isOpen() bool { return g.Failure == nil || g.Failure.IsOpen() }
+
+// Tone returns the verdict in whose colour the label is shown.
+func (g group) Tone() string {
+	switch FailureState(g.Label()) {
+	case FailureGone:
+		return string(Valid)
+	case FailureUndecided, FailureDropped:
+		return string(Unknown)
+	default:
+		return string(Invalid)
+	}
+}
+
+// Label returns the state of the group in a few words.
+func (g group) Label() string {
+	switch {
+	case g.Failure != nil:
+		return string(g.Failure.State)
+	case g.First.New():
+		return string(FailureNew)
+	}
+	return string(FailureRemains)
+}
+
+// What describes the violation in a sentence.
+func (g group) What() string {
+	if g.Failure == nil {
+		return g.First.what()
+	}
+	return g.Failure.Title
+}
+
+// fields returns what every report says below [group.What]. runs is the store.
+func (g group) fields(runs string) []Field {
+	fields := g.causeAndCommit()
+	if g.Failure != nil {
+		fields = append(fields, Field{"history", g.Failure.history()})
+	}
+	if g.Failure == nil || g.Failure.IsFresh() && g.First.Search == "" {
+		fields = append(fields, Field{"test", g.First.detail()})
+	}
+	if len(g.More) > 0 {
+		fields = append(fields, Field{"similar", "also in " + titles(g.More, 5)})
+	}
+	if again := g.First.command(runs); again != "" && g.isOpen() {
+		fields = append(fields, Field{"rerun", again})
+	}
+	return fields
+}
+
+// causeAndCommit returns what is known of those two. An old failure has had its cause in an earlier summary.
+func (g group) causeAndCommit() []Field {
+	f := g.Failure
+	if f == nil {
+		return lists.Filter([]Field{{"reason", g.First.reason()}}, hasValue)
+	}
+	var fields []Field
+	if f.IsFresh() {
+		cause := cmp.Or(f.LikelyCause, g.First.reason())
+		fields = []Field{{"cause", short(oneLine(cause), 400)}, {"hint", f.LookAt}}
+	}
+	if f.IsOpen() {
+		fields = append(fields, Field{"commit", f.Origin})
+	}
+	return lists.Filter(fields, hasValue)
+}
+
+func hasValue(f Field) bool { return f.Value != "" }
+
+// countStates counts groups by their labels, as in "1 new, 2 still there". It counts only the given states.
+func countStates(groups []group, states ...FailureState) string {
+	var parts []string
+	for _, state := range states {
+		if count := len(lists.Filter(groups, func(g group) bool { return g.Label() == string(state) })); count > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", count, state))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// tested returns the tests whose searches have run.
+func (n *Night) tested() []*NightTest {
+	return n.which(func(t *NightTest) bool { return t.Search != "" })
+}
+
+// origin says when the night ran, and at which commit if all its tests have the same one.
+func (n *Night) origin() string {
+	commits := lists.Union(lists.Map(n.Tests, func(t NightTest) string { return t.Commit }), nil)
+	if len(commits) != 1 || commits[0] == "" {
+		return dateAndCommit(n.Started, n.Job.Commit)
+	}
+	return dateAndCommit(n.Started, commits[0])
+}
