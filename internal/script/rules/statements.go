@@ -39,12 +39,15 @@ func (r Rule) isRuleOfRaft() bool { return r.Topic != "" }
 func (r Rule) IsViolatedBy(f Failure) bool {
 	isStall := slices.Contains(stallSymptoms, f.Symptom)
 	isUnconfirmedRead := f.Mechanism == evidence.UnconfirmedRead || f.Mechanism == evidence.ClockLease
-	// The order of the cases matters. Stalls and crashes are decided before the cases for reads, members and transfers,
-	// and those rules are decided before the mechanisms that apply to the remaining ones.
+	listed, isListed := contradictions[r.Name]
+	// The order of the cases matters. Stalls and crashes are decided before the case for reads, and those rules are
+	// decided before the mechanisms that apply to the remaining ones.
 	switch {
 	case !r.isRuleOfRaft():
 		// The statement of every other script is only that the cluster survives.
 		return true
+	case isListed:
+		return listed.includes(f)
 	case slices.Contains(promisingElection, r.Name):
 		// Without a known mechanism, only a cluster that does not serve at all points to a missing leader.
 		mayLackLeader := f.Mechanism != "" || f.Symptom == "no-service"
@@ -58,10 +61,6 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 		isReadBug := isUnconfirmedRead || f.Mechanism == evidence.EarlyRead
 		mayBeReadBug := mayBeWrongRead(f.Symptom) && allowsReadBug(f.Mechanism)
 		return isReadBug || mayBeReadBug
-	case r.Topic == "membership" || r.Topic == "transfers":
-		// Even a stale read violates these rules, because a read must count the right members for its quorum, and a
-		// transfer must end the former leader's lease.
-		return true
 	case r.Topic == "requests":
 		// Without revisions, a write that is applied again looks like a stale read, or like the loss of a later write.
 		return true

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -33,6 +34,23 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 		{"follower-read", "stale-read", "", true},
 		{"follower-read", "lost-write", evidence.Unsynced, false},
 		{"follower-read", "crash", "", false},
+		{"new-member-catches-up", "diverged-state", "", true},
+		{"new-member-catches-up", "two-leaders", "", false},
+		{"members-survive-restart", "membership", "", true},
+		{"members-survive-restart", "lost-write", evidence.LostAtRestart, false},
+		{"removed-leader-retires", "stale-read", evidence.UnconfirmedRead, true},
+		{"removed-leader-retires", "stale-read", evidence.EarlyRead, false},
+		{"learner-does-not-count", "lost-write", evidence.CommitWithoutMajority, true},
+		{"learner-does-not-count", invariants.PersistBeforeSend.Kind(), "", false},
+		{"learner-does-not-count", "crash", "", false},
+		{"one-change-at-a-time", invariants.Membership.Kind(), "", true},
+		{"one-change-at-a-time", "stale-read", evidence.UnconfirmedRead, false},
+		{"new-leader-commits-first", "two-leaders", "", true},
+		{"new-leader-commits-first", "two-leaders", evidence.ForgottenVote, false},
+		{"transfer-loses-nothing", "stale-read", evidence.OutdatedLeader, true},
+		{"transfer-loses-nothing", "no-service", "", false},
+		{"failed-transfer-ends", "no-service", evidence.StalledReplication, true},
+		{"failed-transfer-ends", "lost-write", "", false},
 		// Any failure violates a script that is no rule of Raft, such as a cell.
 		{Cells()[0].Name, "no-service", "", true},
 	} {
@@ -46,9 +64,18 @@ func TestARuleIsViolatedOnlyByWhatItsStatementForbids(t *testing.T) {
 }
 
 func TestTheListsOfStatementsNameOnlyExistingRules(t *testing.T) {
-	for _, name := range slices.Concat(promisingElection, promisingOnlySafety) {
+	for _, name := range slices.Concat(promisingElection, promisingOnlySafety, slices.Collect(maps.Keys(contradictions))) {
 		if _, known := Named(name); !known {
 			t.Errorf("the lists name the unknown rule %s, want only existing rules", name)
+		}
+	}
+}
+
+func TestExactlyTheRulesAboutMembersAndTransfersListTheirContradictions(t *testing.T) {
+	for _, rule := range All {
+		_, isListed := contradictions[rule.Name]
+		if want := rule.Topic == "membership" || rule.Topic == "transfers"; isListed != want {
+			t.Errorf("%s has an entry: %t, want %t", rule.Name, isListed, want)
 		}
 	}
 }
