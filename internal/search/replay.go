@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"errors"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/search/replay"
@@ -24,7 +23,7 @@ func (s *shrinker) replayAll(ctx context.Context) {
 			// A cluster that did not start has no history.
 			continue
 		}
-		replayed, err := replayFailure(ctx, f)
+		replayed, err := s.replayFailure(ctx, f)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -39,24 +38,63 @@ func (s *shrinker) replayAll(ctx context.Context) {
 }
 
 // replayFailure runs the saved plan of a failure, as its printed command does, and compares the two histories.
-func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
-	dir := harness.Directory(f.Run.Dir)
-	saved, err := trial.LoadTest(dir)
+//
+// They can differ because the first run shared its process with earlier tests. If new processes agree on a history that
+// fails in the same way, the failure gets such a run instead, so that its report shows what its command repeats.
+func (s *shrinker) replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
+	first, err := trial.LoadOutcome(harness.Directory(f.Run.Dir))
 	if err != nil {
 		return replay.Comparison{}, err
 	}
+	second, comparison, err := s.repeatInNewProcess(ctx, first, f.Checker)
+	if err != nil {
+		return comparison, err
+	}
+	defer func() {
+		if f.Run.Dir != second.Run.Dir {
+			discard(second.Run.Dir)
+		}
+	}()
+	failsAlike := second.Judgement.Status == harness.StatusInvalid && second.Judgement.Kind == first.Judgement.Kind
+	if comparison.Exact || !failsAlike {
+		return comparison, nil
+	}
+	third, amongNew, err := s.repeatInNewProcess(ctx, second, f.Checker)
+	if err != nil {
+		return comparison, err
+	}
+	discard(third.Run.Dir)
+	if !amongNew.Exact {
+		return comparison, nil
+	}
+	dir := harness.Directory(second.Run.Dir)
+	second.Facts.Conditions = first.Facts.Conditions
+	if err := second.Facts.Save(dir); err != nil {
+		return comparison, err
+	}
+	return amongNew, redescribe(f, dir)
+}
+
+// repeatInNewProcess runs the saved plan of a run that a checker has failed, and compares the new run with it.
+func (s *shrinker) repeatInNewProcess(ctx context.Context, failed *trial.Outcome, checker string) (
+	*trial.Outcome, replay.Comparison, error,
+) {
+	saved, err := trial.LoadTest(harness.Directory(failed.Run.Dir))
+	if err != nil {
+		return nil, replay.Comparison{}, err
+	}
+	saved.Plan.Runs = s.subject.Plan.Runs
 	// The simulators of earlier tests are ended, so that this run gets a new process.
 	virtual.EndSimulators()
 	result, err := trial.RunOptions.Run(ctx, saved.Plan)
 	if err != nil {
-		return replay.Comparison{}, err
+		return nil, replay.Comparison{}, err
 	}
-	defer discard(result.Report.Dir)
-	first, firstErr := trial.LoadOutcome(dir)
-	second, secondErr := trial.LoadOutcome(harness.Directory(result.Report.Dir))
-	if err := errors.Join(firstErr, secondErr); err != nil {
-		return replay.Comparison{}, err
+	again, err := trial.LoadOutcome(harness.Directory(result.Report.Dir))
+	if err != nil {
+		discard(result.Report.Dir)
+		return nil, replay.Comparison{}, err
 	}
-	failsAgain := tally.ViolationOf(result.Judgement, []string{f.Checker}) != nil
-	return replay.Compare(replay.RecordOf(first.Run.History), replay.RecordOf(second.Run.History), failsAgain), nil
+	failsAgain := tally.ViolationOf(result.Judgement, []string{checker}) != nil
+	return again, replay.Compare(replay.RecordOf(failed.Run.History), replay.RecordOf(again.Run.History), failsAgain), nil
 }

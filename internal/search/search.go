@@ -236,8 +236,8 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	}
 	shrinking := s.shrinker()
 	shrinking.shrinkAll(ctx)
+	shrinking.replayAll(ctx) // It can replace the run that is explained.
 	shrinking.explainAll()
-	shrinking.replayAll(ctx)
 	for i, f := range s.ledger.result.Failures {
 		if f.Release == "" {
 			s.ledger.result.Failures[i].Release = OnRelease(ctx, harness.Directory(f.Run.Dir), s.options.Out)

@@ -2,8 +2,9 @@
 //
 // [Build] links the main package of a node with package simulator, and with its adapter unless a system file
 // describes it. A process of the result is a simulator: it performs one [Job] after the other, and writes the history
-// and the logs that a real run would have. [Program.Run] gives a job to an idle simulator. Package rewrite separates
-// the variables of the nodes, and package kernel is their operating system.
+// and the logs that a real run would have. [Program.Run] gives a job to an idle simulator, unless earlier jobs
+// would change its history. Package rewrite separates the variables of the nodes, and package kernel is their operating
+// system.
 package virtual
 
 import (

@@ -29,6 +29,7 @@ type Program struct {
 	delve string            // the program under which it runs, if any
 	mu    sync.Mutex
 	idle  []*simulator // each exits when this process does, because no more jobs can follow
+	reuse reuse
 }
 
 // simulator is a running process of a program.
@@ -50,9 +51,21 @@ func CleanScratch() (removed []string, err error) {
 }
 
 // Run performs a job in a simulator of its own. An error means that the simulator has ended instead.
-func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
+func (p *Program) Run(ctx context.Context, job Job) (Result, error) {
+	used, isChecked := p.takeIdle()
+	if isChecked {
+		return p.runInBoth(ctx, job, used)
+	}
+	return p.runIn(ctx, job, used)
+}
+
+// runIn performs a job in a simulator, or in a new one if s is nil.
+func (p *Program) runIn(ctx context.Context, job Job, s *simulator) (result Result, err error) {
 	dir, err := scratch.New(scratchParent(), scratchPrefix)
 	if err != nil {
+		if s != nil {
+			_ = s.end() // It has reported all of its jobs.
+		}
 		return result, fmt.Errorf("make a directory for the simulated nodes: %w", err)
 	}
 	defer func() { _ = dir.Remove() }() // The next test removes what remains.
@@ -60,16 +73,18 @@ func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
 	if p.delve != "" {
 		return p.debug(ctx, job)
 	}
-	s, err := p.take(ctx)
-	if err != nil {
-		return result, err
+	if s == nil {
+		if s, err = p.start(ctx); err != nil {
+			return result, err
+		}
 	}
 	spare := context.AfterFunc(ctx, s.Kill)
 	result, err = s.perform(job)
 	alive := spare()
 	if alive && err == nil && !result.Last {
-		p.put(s)
-		return result, nil
+		if isKept := p.put(s); isKept {
+			return result, nil
+		}
 	}
 	exit := s.end()
 	switch {
@@ -81,15 +96,21 @@ func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
 	return result, fmt.Errorf("the process of the simulation ended: %w\n%s", cmp.Or(exit, err), &s.printed)
 }
 
-// take returns an idle simulator, or starts one.
-func (p *Program) take(ctx context.Context) (*simulator, error) {
+// takeIdle returns a simulator that has performed other jobs, or nil if the next job needs a new one. isChecked says
+// whether its history must be compared with that of a new one.
+func (p *Program) takeIdle() (s *simulator, isChecked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if last := len(p.idle) - 1; last >= 0 {
-		s := p.idle[last]
-		p.idle = p.idle[:last]
-		return s, nil
+	last := len(p.idle) - 1
+	if last < 0 {
+		return nil, false
 	}
+	s = p.idle[last]
+	p.idle = p.idle[:last]
+	return s, p.reuse.next()
+}
+
+func (p *Program) start(ctx context.Context) (*simulator, error) {
 	s := new(simulator)
 	command := child.Command{Path: p.path, Stdout: &s.printed, Stderr: &s.printed}
 	var err error
@@ -97,10 +118,15 @@ func (p *Program) take(ctx context.Context) (*simulator, error) {
 	return s, err
 }
 
-func (p *Program) put(s *simulator) {
+// put keeps a simulator for a later job, and reports whether it has done so.
+func (p *Program) put(s *simulator) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.reuse.isUnsafe {
+		return false
+	}
 	p.idle = append(p.idle, s)
+	return true
 }
 
 // EndSimulators ends the idle simulators of all programs, so that the next job runs in a new process.

@@ -172,6 +172,9 @@ func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 		if err != nil || len(report.History) < 100 {
 			t.Fatalf("seed %d: %+v, %v", seed, report, err)
 		}
+		if slices.Contains(report.Notes, virtual.UnsafeReuseNote) {
+			t.Errorf("seed %d: %s", seed, virtual.UnsafeReuseNote)
+		}
 		return replay.RecordOf(report.History)
 	}
 	first := make(map[uint64]replay.Record)

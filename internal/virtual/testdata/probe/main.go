@@ -108,6 +108,9 @@ func stopAtSignal(signals <-chan os.Signal) {
 }
 
 func misbehave() {
+	// All tests of a simulator share this variable of the standard library.
+	isReused := net.DefaultResolver.StrictErrors
+	net.DefaultResolver.StrictErrors = true
 	switch *then {
 	case "exit":
 		os.Exit(7)
@@ -118,6 +121,8 @@ func misbehave() {
 		want(syscall.Kill(os.Getpid(), syscall.SIGTERM), nil)
 	case "address": // Go places its heap at random
 		log.Fatalf("stopped at %#p", new(int))
+	case "reused":
+		log.Fatal("the simulator is reused: ", isReused)
 	case "fatal":
 		mu.Unlock()
 	case "fault":
