@@ -28,6 +28,9 @@ func WriteSummary(w io.Writer, r *Run) error {
 	for _, quote := range r.logQuotes() {
 		fmt.Fprintf(&b, "\n%s\n", markdown(quote.String(), 500))
 	}
+	for _, place := range r.Changed {
+		fmt.Fprintf(&b, "\nChanged line: %s.\n", markdown(place, 500))
+	}
 	if cause := r.furtherCause(); cause != "" {
 		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
 	}

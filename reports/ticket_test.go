@@ -48,3 +48,11 @@ func TestOnlyTheFaultsDuringTheWrongAnswerAreActive(t *testing.T) {
 	wants(t, notationOf(s), "x | y means")
 	lacks(t, notationOf(s), "-/->")
 }
+
+func TestAPageNamesTheChangedLinesInItsEvidence(t *testing.T) {
+	r := invalidRun(100)
+	lacks(t, written(t, WriteHTML, r)+written(t, WriteSummary, r), "Changed line")
+	r.Changed = []string{"<raft>/log.go:3 is in the stack"}
+	wants(t, written(t, WriteHTML, r), "Changed line:</strong> &lt;raft&gt;/log.go:3 is in the stack.")
+	wants(t, written(t, WriteSummary, r), "Changed line: ", "log.go:3 is in the stack.")
+}

@@ -1,11 +1,16 @@
 package search
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // A conclusion is the step that gives a search its verdict, its checklist and its advice after the last test.
@@ -29,7 +34,6 @@ func (c *conclusion) conclude(interrupted bool) {
 	result := &c.ledger.result
 	result.Coverage = c.ledger.coverage.Result(c.subject.Scope())
 	c.changed.Report(&result.Coverage)
-	c.changed.Explain(result.Failures)
 	if total := c.ledger.testingTime + c.ledger.overhead; total > 0 {
 		result.Outside = float64(c.ledger.overhead) / float64(total)
 	}
@@ -49,6 +53,9 @@ func (c *conclusion) conclude(interrupted bool) {
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.
 func (c *conclusion) save() error {
 	result := &c.ledger.result
+	for i := range result.Failures {
+		c.ledger.noteUnwritten(c.nameChangedLines(&result.Failures[i]))
+	}
 	result.Latest = c.ledger.lastRun
 	if len(result.Failures) > 0 {
 		result.Latest = result.Failures[0].Run.Dir
@@ -60,4 +67,24 @@ func (c *conclusion) save() error {
 		}
 	}
 	return publish.Exploration(c.subject.Plan.Runs, result)
+}
+
+// nameChangedLines adds the changed lines that the evidence of a failure names to the failure and to the reports of its
+// run. Shrinking replaces that run, so they are looked up each time the result is saved.
+func (c *conclusion) nameChangedLines(f *reports.Failure) error {
+	places := c.changed.NamedIn(f.Run)
+	f.Changed = strings.Join(places, "\n")
+	if slices.Equal(places, f.Run.Changed) {
+		return nil
+	}
+	dir := harness.Directory(f.Run.Dir)
+	facts, err := rundir.LoadFacts(dir)
+	if err != nil {
+		return err
+	}
+	facts.Changed = places
+	if err := facts.Save(dir); err != nil {
+		return err
+	}
+	return redescribe(f, dir)
 }

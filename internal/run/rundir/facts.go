@@ -76,6 +76,8 @@ type Facts struct {
 	Conditions []Condition `json:"conditions,omitempty"`
 	// Shared has what the tests of a search that failed like this one have in common, the most telling event first.
 	Shared []evidence.SharedEvent `json:"shared,omitempty"`
+	// Changed describes the changed lines of a working copy that the evidence of the failure names.
+	Changed []string `json:"changed,omitempty"`
 	// Promises are what the run has demanded of its system. Runs of earlier releases do not have them.
 	Promises *Promises `json:"promises,omitempty"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.

@@ -10,19 +10,15 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Explain sets the field Changed of each failure to the changed lines that its evidence names. A nil set does nothing.
-func (s *Set) Explain(failures []reports.Failure) {
+// NamedIn describes the changed lines that the evidence of a failed run names. A nil set has none.
+func (s *Set) NamedIn(run *reports.Run) []string {
 	if s == nil || len(s.files) == 0 {
-		return
+		return nil
 	}
 	// The places are a hint beside the failure, which a longer list would bury.
 	const maxPlaces = 5
-	for i := range failures {
-		if f := &failures[i]; f.Run != nil {
-			places := s.namedBy(f.Run.QuotedLines())
-			f.Changed = strings.Join(places[:min(len(places), maxPlaces)], "\n")
-		}
-	}
+	places := s.namedBy(run.QuotedLines())
+	return places[:min(len(places), maxPlaces)]
 }
 
 // namedBy describes the changed lines that the output of a node points to. The output points to a line if a stack
