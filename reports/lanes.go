@@ -146,7 +146,11 @@ func (s *stay) Text() string {
 		role := strings.TrimSuffix(s.Status.Role+" of "+s.Status.Leader, " of ")
 		return role + histories.InTerm(" in term %d", s.Status.Term)
 	case pictures.Seeking:
-		return fmt.Sprintf("%s%s, without a leader", s.Status.Role, histories.InTerm(" in term %d", s.Status.Term))
+		role := s.Status.Role
+		if role == "follower" { // Most systems only report whether a node leads.
+			role = "follower or candidate"
+		}
+		return fmt.Sprintf("%s%s, without a leader", role, histories.InTerm(" in term %d", s.Status.Term))
 	case pictures.Down:
 		return "down: " + s.Cause
 	case pictures.Paused:

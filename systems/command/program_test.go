@@ -28,6 +28,7 @@ while read -r line; do
 	*'"key":"refused"'*) echo "{\"id\":$id,\"type\":\"refused\",\"value\":9}" ;;
 	*'"key":"follower"'*) echo "{\"id\":$id,\"type\":\"not-leader\",\"leader\":\"n2\",\"error\":\"ask n2\"}" ;;
 	*'"key":"down"'*) echo "{\"id\":$id,\"type\":\"not-sent\",\"error\":\"refused\"}" ;;
+	*'"key":"moved"'*) echo "{\"id\":$id,\"type\":\"ok\",\"answered-by\":\"n2\"}" ;;
 	*'"key":"text"'*) echo "connecting" ;;
 	*'"key":"other"'*) echo "{\"id\":0,\"type\":\"ok\"}" ;;
 	*'"key":"crash"'*) echo "no such host" >&2; exit 3 ;;
@@ -91,6 +92,18 @@ func TestAProgramPerformsOperations(t *testing.T) {
 	lines, err := os.ReadFile(log)
 	if err != nil || !strings.Contains(string(lines), `"f":"cas","key":"ok","value":[4,5]}`) {
 		t.Errorf("%s, %v", lines, err)
+	}
+}
+
+func TestAProgramNamesTheNodeThatHasAnsweredOneOperation(t *testing.T) {
+	kv, _ := programmed(t)
+	for _, c := range []struct{ key, want string }{{"moved", "n2"}, {"ok", ""}} {
+		if _, err := kv.Put(t.Context(), c.key, 5); err != nil {
+			t.Fatal(err)
+		}
+		if got := systems.ClientCapabilitiesOf(kv).AnsweredBy(); got != c.want {
+			t.Errorf("the put of %s was answered by %q, want %q", c.key, got, c.want)
+		}
 	}
 }
 

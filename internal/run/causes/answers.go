@@ -289,7 +289,7 @@ func (r *Run) oldValue() Cause {
 // describeMiss says which node has missed a write and which one had shown it, each with its role if that is known.
 func (r *Run) describeMiss(w *timeline.Write) string {
 	withRole := func(op histories.Operation) string {
-		role := r.Timeline.StatusAt(op.Node, op.Return).Role
+		role := r.Timeline.RoleOf(op.Node, r.Timeline.StatusAt(op.Node, op.Return), op.Return)
 		if role != "leader" && role != "follower" {
 			return checkers.NodeOf(op)
 		}
@@ -358,7 +358,7 @@ func (r *Run) wrongResult() Cause {
 		return Cause{}
 	}
 	if op, _ := v.SubjectOperation(); v.Anomaly == checkers.WrongRevision && r.restarted(op.Node, v.At) {
-		return c.in(part("what a start restores, and how an answer is matched with its request"))
+		return c // The node may have restored a wrong state, or given the answer to another request.
 	}
 	if r.retried() {
 		return c.in(part(retries+", since an operation of the proof was sent again", sessions, stateMachine))

@@ -114,13 +114,14 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 		if n.Up && n.Role == "leader" && n.Term >= after[leader].Term {
 			leader = name
 		}
+		role := r.Timeline.RoleOf(name, n.Status, to)
 		switch {
 		case !slices.Contains(silent, name):
 		case n.Up && n.AppliedTerm:
 			// The node may have campaigned in many later terms.
-			roles = append(roles, name+" "+n.Role+histories.InTerm(" with applied term %d", n.Term))
+			roles = append(roles, name+" "+role+histories.InTerm(" with applied term %d", n.Term))
 		case n.Up:
-			roles = append(roles, name+" "+n.Role+histories.InTerm(" in term %d", n.Term))
+			roles = append(roles, name+" "+role+histories.InTerm(" in term %d", n.Term))
 		default:
 			roles = append(roles, name+" without a status")
 		}
@@ -133,8 +134,8 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 	const usualElections = 3
 	switch {
 	case len(elected) > usualElections:
-		return fmt.Sprintf("a leader was elected %d times, but none lasted", len(elected)) + who,
-			part("what makes a leader step down or a follower campaign, and " + catchUp), ""
+		// Timers, lost heartbeats and a log that is never repaired all look like this, so there is no advice.
+		return fmt.Sprintf("a leader was elected %d times, but none lasted", len(elected)) + who, place{}, ""
 	case last > first+usualElections:
 		return fmt.Sprintf("no leader lasted: the term rose from %d to %d", first, last) + who,
 			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus),
@@ -144,8 +145,8 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 			part("whether the rejection of a vote or pre-vote makes the candidate adopt the higher term", consensus),
 			evidence.UnlearnedTerm
 	case leader == "":
-		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes"),
-			evidence.StalledElection
+		// Nothing shows whether the nodes do not campaign, or reject each other.
+		return "the nodes ended without a leader" + who, place{}, evidence.StalledElection
 	case r.Timeline.IsIsolated(leader, from, to):
 		return leader + " remained the leader while it was cut off from most nodes, and they elected no other" + who,
 			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),

@@ -12,7 +12,7 @@ import (
 
 func TestAnAppliedTermIsNotCalledTheTermOfItsNode(t *testing.T) {
 	for isApplied, want := range map[bool]string{false: "n1 follower in term 2", true: "n1 follower with applied term 2"} {
-		status := &histories.Status{Up: true, Role: "follower", Term: 2, AppliedTerm: isApplied}
+		status := &histories.Status{Up: true, Role: "follower", Leader: "n2", Term: 2, AppliedTerm: isApplied}
 		history := []histories.Event{{Process: histories.Observer, Node: "n1", Status: status}}
 		nodes := []string{"n1", "n2"}
 		r := Run{Timeline: timeline.New(history, nodes, nil, nil)}
@@ -34,6 +34,30 @@ func TestAnOutageAfterAWrongAnswerIsNotItsCause(t *testing.T) {
 		}
 		if cause := r.stall(); (cause.Text != "") != want {
 			t.Errorf("an outage from %s on gives the cause %q", from, cause.Text)
+		}
+	}
+}
+
+func TestANodeWithoutALeaderIsNotCalledAFollower(t *testing.T) {
+	following := func(node, leader string) histories.Event {
+		e := status(0, node, "follower", 2)
+		e.Status.Leader = leader
+		return e
+	}
+	leading := status(0, "n3", "leader", 2)
+	for _, c := range []struct {
+		want    string
+		history []histories.Event
+	}{
+		{"n1 leaderless in term 2", []histories.Event{following("n1", ""), following("n2", "")}},
+		{"n1 leaderless in term 2, n2 follower", []histories.Event{following("n1", ""), following("n2", "n3"), leading}},
+		// This system never names its leader.
+		{"n1 follower in term 2", []histories.Event{following("n1", ""), following("n2", ""), leading}},
+	} {
+		nodes := []string{"n1", "n2", "n3"}
+		r := Run{Timeline: timeline.New(c.history, nodes, nil, nil)}
+		if text, _, _ := r.leadership(time.Second, time.Minute, nodes); !strings.Contains(text, c.want) {
+			t.Errorf("the text is %q, want it to contain %q", text, c.want)
 		}
 	}
 }

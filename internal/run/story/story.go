@@ -205,7 +205,7 @@ func (c *teller) nodeAt(name string, at, seen time.Duration) Node {
 	if hasVoted && later.Role != "leader" {
 		status = later
 	}
-	node := Node{Name: name, Role: status.Role, Term: status.Term}
+	node := Node{Name: name, Role: c.RoleOf(name, status, seen), Term: status.Term}
 	for i := range c.Faults {
 		f := &c.Faults[i]
 		if !f.IsActive(at) || !slices.Contains(f.Nodes, name) {

@@ -3,8 +3,12 @@ package story
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 var five = []string{"n1", "n2", "n3", "n4", "n5"}
@@ -40,5 +44,41 @@ func TestTheLinksAreDescribedByWhoCannotReachWhom(t *testing.T) {
 		if got := (&teller{&timeline.Timeline{Nodes: five}}).describeLinks(cut); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
+	}
+}
+
+// The history below is short, because a story without a script only looks at the recent past.
+const (
+	tick = 50 * time.Millisecond
+	end  = 60 * tick
+)
+
+// faultEvents returns the events of a fault that lasts for one tick.
+func faultEvents(at time.Duration, name, node string) (events []histories.Event) {
+	for i, phase := range []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed} {
+		fault := &histories.Fault{ID: int(at / tick), Name: name, Phase: phase, Nodes: []string{node}}
+		events = append(events, histories.Event{
+			Time: at + time.Duration(i/2)*tick, Process: histories.Nemesis, Fault: fault,
+		})
+	}
+	return events
+}
+
+func TestAStoryKeepsTheRestartAndTheChangeOfTheNodeThatFails(t *testing.T) {
+	history := append(faultEvents(tick, "demote", "n2"), faultEvents(3*tick, "kill", "n2")...)
+	// These faults come later, and are more than a story has room for.
+	for at := 5 * tick; at < end; at += 2 * tick {
+		history = append(history, faultEvents(at, "pause", "n1")...)
+	}
+	line := timeline.New(history, five, schedule.FaultEffects(), nil)
+	about := func(node string) string {
+		steps := Tell(line, Failure{Title: node + " crashes", Node: node, At: end}).Steps
+		return lists.Join(steps, "\n", func(step Step) string { return step.Text })
+	}
+	if text := about("n2"); !strings.Contains(text, "n2 restarts") || !strings.Contains(text, "n2 is promoted") {
+		t.Errorf("the story about n2 lacks its restart or its promotion:\n%s", text)
+	}
+	if text := about("n3"); strings.Contains(text, "n2 restarts") {
+		t.Errorf("the story about n3 has the restart of n2:\n%s", text)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Change is something other than an entry of the log that has changed the state of a node.
@@ -160,12 +161,14 @@ func (t *Timeline) lastReturn(node string, from, until time.Duration) time.Durat
 
 // restartDeeds has the words for the faults whose restart is told in a special way.
 var restartDeeds = map[string]deed{
-	"amnesia":    restartsEmpty,
 	"late-start": {"starts for the first time", "started late"},
 	"upgrade":    {"restarts in another release", "was upgraded"},
 }
 
 func restartAfter(f *Fault) deed {
+	if (schedule.Planned{Fault: f.Kind, Params: f.Params}).WipesData() {
+		return restartsEmpty
+	}
 	if f.LosesPower {
 		return deed{"restarts after its power failure", "restarted from a power failure"}
 	}

@@ -16,3 +16,15 @@ func TestATargetOfChurnIsNotSaidToHaveBeenRemoved(t *testing.T) {
 		}
 	}
 }
+
+func TestARestartSaysWhetherItsNodeHasLostItsData(t *testing.T) {
+	for _, c := range []struct{ fault, volume, want string }{
+		{"readdress", "kept", "restarted"},
+		{"readdress", "lost", "restarted with an empty disk"},
+		{"amnesia", "", "restarted with an empty disk"},
+	} {
+		if got := restartAfter(&Fault{Kind: c.fault, Params: map[string]string{"volume": c.volume}}).did; got != c.want {
+			t.Errorf("after %s with the volume %q, the node %s, want %q", c.fault, c.volume, got, c.want)
+		}
+	}
+}

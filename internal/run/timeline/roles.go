@@ -52,6 +52,9 @@ func (t *Timeline) readPolls() {
 			p.since = t.electedAt(i)
 			t.Elections = append(t.Elections, Election{Node: e.Node, Term: e.Status.Term, At: p.since})
 		}
+		if e.Status.Role == "follower" && e.Status.Leader != "" {
+			t.followersNameLeaders = true
+		}
 		if e.Status.Up {
 			lastUp[e.Node] = *e.Status
 		}
@@ -127,6 +130,20 @@ func (t *Timeline) StatusAt(node string, at time.Duration) histories.Status {
 		}
 	}
 	return histories.Status{}
+}
+
+// RoleOf returns the role that a node with a status had at a time. Most systems only report whether a node leads, so
+// their candidates and pre-candidates appear as followers. Such a node is called "leaderless" if it has no leader to
+// follow.
+func (t *Timeline) RoleOf(node string, status histories.Status, at time.Duration) string {
+	if status.Role != "follower" || status.Leader != "" {
+		return status.Role
+	}
+	isItsLeader := func(other string) bool { return leads(t.StatusAt(other, at)) && t.Reaches(other, node, at, at) }
+	if !t.followersNameLeaders && slices.ContainsFunc(t.Nodes, isItsLeader) {
+		return status.Role
+	}
+	return "leaderless"
 }
 
 // ElectionsIn returns the elections after one time, and until another.

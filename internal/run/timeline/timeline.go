@@ -29,6 +29,8 @@ type Timeline struct {
 	polls     map[string][]poll // by node
 	snapshots []*histories.Event
 
+	followersNameLeaders bool // some status of a follower has its leader
+
 	learners     []string      // that had no vote when the run began
 	managedSince time.Duration // from when the system may have changed its members by itself
 }
