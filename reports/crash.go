@@ -200,7 +200,7 @@ func (c *crash) text() string {
 	return strings.TrimRight(t.String(), "\n")
 }
 
-// shortened returns the crash with only the lines that fit into a failure on one screen: the message, and those around
+// shortened returns the crash with only the lines that fit into a failure on one screen: the reason, and those around
 // the own frame, or else the last ones.
 func (c *crash) shortened() *crash {
 	const around = 2
@@ -217,7 +217,8 @@ func (c *crash) shortened() *crash {
 	short.Lines = nil
 	isGap := false
 	for i, line := range c.Lines {
-		isShown := i == 0 || centre-around <= i && i <= centre+around || c.HasMessage(line)
+		isReason := c.HasMessage(line) || c.quote != "" && strings.Contains(line.Text, c.quote)
+		isShown := i == 0 || centre-around <= i && i <= centre+around || isReason
 		if isShown {
 			short.Lines = append(short.Lines, line)
 		} else if !isGap {

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/reports/internal/traceback"
 )
 
 var pythonCrash = slices.Concat(
@@ -195,4 +196,17 @@ func TestAFailureSaysWhichScriptWasRunning(t *testing.T) {
 	r.Results = append(r.Results, checkers.Result{Checker: "script", Verdict: checkers.Valid, Evidence: &checkers.Table{Text: "A node votes once"}})
 	wants(t, written(t, WriteHTML, r), "Script:</strong> the one for the rule &#34;A node votes once&#34; was running.")
 	wants(t, written(t, plainText, r), `script   the one for the rule "A node votes once" was running`)
+}
+
+func TestAShortenedExitKeepsItsFirstError(t *testing.T) {
+	var output traceback.Traceback
+	for _, text := range []string{
+		"INFO started", "INFO served a request", "INFO serving", "ERROR cannot join the cluster", "INFO draining",
+		"INFO drained", "ERROR cannot clean: context canceled", "INFO closing", "INFO closed", "INFO bye",
+	} {
+		output.Lines = append(output.Lines, traceback.Line{Text: text})
+	}
+	text := newCrash("n2", output).shortened().text()
+	wants(t, text, "cannot join the cluster")
+	lacks(t, text, "served a request")
 }
