@@ -14,11 +14,10 @@ import (
 // reuse decides whether a simulator may perform several jobs, which saves the start of a process for each.
 //
 // Each node has its own copy of the program's variables, but all tests of a simulator share those of the standard
-// library and of Capsize's clients. Only the first test fills their caches, and takes their locks to do so. The runtime
-// counts those locks among the steps after which it makes a busy goroutine sleep. So if a goroutine takes many steps at
-// once, as one that initializes gRPC does, earlier tests change when it sleeps. These caches cannot be emptied, and
-// another way of counting would change the histories of saved tests. Some jobs therefore run in both a used and a new
-// simulator, and after a difference every job gets a new one.
+// library and of Capsize's clients. A program can change them. Even a cache can matter, because only the first test
+// takes the locks that fill it, and the runtime counts locks among the steps after which a busy goroutine sleeps. This
+// state cannot be reset in general, and another way of counting would change the histories of saved tests. Some jobs
+// therefore run in both a used and a new simulator, and after a difference every job gets a new one.
 type reuse struct {
 	isUnsafe bool
 	// jobs counts the jobs of used simulators, and checkedJob is the number of the last one that ran twice.
