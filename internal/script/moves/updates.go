@@ -2,6 +2,7 @@ package moves
 
 import (
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -24,6 +25,10 @@ type Updates struct {
 
 	attempt updateState
 }
+
+// forwardTimeout is a little more than the five seconds for which servers commonly wait for the answer to a forwarded
+// request, however fast their elections are.
+const forwardTimeout = 6 * time.Second
 
 // updateState has the updates of one attempt.
 type updateState struct {
@@ -89,11 +94,11 @@ func describeChanges(changes []change) string {
 // Offer sends a prepared batch to a node, and leaves its requests open.
 func (s *Updates) Offer(node string) {
 	// A node may submit an update again only after an election and a long timeout, and its client must still wait then.
-	const lifetime = 3 * openTime
+	lifetime := max(s.core.timeOf(3*openTime), 3*forwardTimeout)
 	changes := s.next()
 	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets updates of %s, which are left open", node, describeChanges(changes))
 	for _, c := range changes {
-		sent := s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, s.core.timeOf(lifetime))
+		sent := s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, lifetime)
 		s.attempt.offered = append(s.attempt.offered, offer{change: c, request: sent})
 	}
 }
@@ -114,6 +119,11 @@ func (s *Updates) AwaitSent() {
 // AwaitAnswers waits until the offered updates have their answers, for the time of some elections at most.
 func (s *Updates) AwaitAnswers(elections float64) {
 	s.core.await(s.core.timeOf(elections), func() bool { return haveEnded(s.offeredRequests()) })
+}
+
+// AwaitTimeouts is like [Updates.AwaitAnswers], but also outlasts the usual timeouts of a forwarded request.
+func (s *Updates) AwaitTimeouts(elections float64) {
+	s.core.await(max(s.core.timeOf(elections), forwardTimeout), func() bool { return haveEnded(s.offeredRequests()) })
 }
 
 // Overwrite reads the offered updates that have not succeeded at a leader, and overwrites the registers of those that

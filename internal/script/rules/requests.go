@@ -126,7 +126,7 @@ func loseForwardedAnswers(s *moves.Player) {
 		s.Faults.End(cut)
 		s.Updates.AwaitAnswers(resubmitWait)
 	case answerIsLate:
-		s.Updates.AwaitAnswers(timeoutWait)
+		s.Updates.AwaitTimeouts(timeoutWait)
 	}
 	readAfterAnswers(s, a, b, c)
 }

@@ -126,8 +126,8 @@ func (c Check) Demand(ctx context.Context, node string) follow.Answer {
 		return follow.Unknown
 	}
 	if err != nil {
-		err = fmt.Errorf("all nodes were connected, and the cluster accepted %d writes in %s, but %w", writes,
-			c.DemandLimit(), err)
+		err = fmt.Errorf("%w, although all nodes were connected, and the cluster has since accepted %d writes in %s", err,
+			writes, c.DemandLimit())
 	}
 	if err != nil && writes == 0 {
 		guess := grounds.ByGuess("lag-without-writes", "raise --recovery-limit")
