@@ -79,7 +79,7 @@ var (
 
 // hasFailed reports whether an answer looks like an error, whatever the rules of the file say.
 func (s *sample) hasFailed() bool {
-	return !answers.IsSuccess(s.Status) || len(s.patterns(saysNotLeader, hasError)) > 0
+	return !answers.IsSuccess(s.Status) || len(s.patterns(saysNotLeader, saysNoLeader, hasError)) > 0
 }
 
 // quote returns the node and its answer for a comment.

@@ -201,6 +201,24 @@ func TestAnErrorDuringAFaultGetsARuleButIsNoRefusal(t *testing.T) {
 	}
 }
 
+func TestANodeWithoutALeaderRefusesUnlessItMayHaveAcceptedTheRequest(t *testing.T) {
+	for body, isRefusal := range map[string]bool{
+		`{"status":"NO_LEADER"}`:                          true,
+		`{"error":"leader is unknown"}`:                   true,
+		`{"error":"no leader, so the request timed out"}`: false,
+		`{"status":"UNAVAILABLE"}`:                        false,
+	} {
+		var l Learner
+		answers.Watcher(l.Watch(t.Context()))(answers.Received{
+			Request: "client.put", Status: answers.GRPCOK, Body: []byte(body), Means: unknown, IsStated: true,
+		})
+		lines, err := l.Lines(struct{}{})
+		if err != nil || strings.Contains(lines, "means: not-leader") != isRefusal {
+			t.Errorf("%s: %v:\n%s", body, err, lines)
+		}
+	}
+}
+
 func FuzzAnyAnswerGivesValidYAML(f *testing.F) {
 	f.Add([]byte(`{"error":{"message":"not leader\n#"},"code":-1,"leader":2}`))
 	f.Add([]byte("fail\xff\u2028: ["))

@@ -1,6 +1,7 @@
 package conventions
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -68,9 +69,10 @@ func (l *Learner) rulesFor(request string, isGuarded bool) []rule {
 	general := l.generalRule(request)
 	isError := func(s *sample) bool { return s.hasFailed() || general != nil && general.matches(s) }
 
-	refusals := cover(all, l.refusalRule)
-	absences := cover(lists.Filter(missing, func(s *sample) bool { return s.Err != nil || isError(s) }), l.absenceRule)
+	refusals := l.refusalRules(request, all)
 	left := unmatched(all, refusals)
+	failedReads := lists.Filter(missing, func(s *sample) bool { return s.Err != nil || isError(s) })
+	absences := cover(failedReads, func(s *sample) *rule { return l.absenceRule(s, left) })
 	isAbsenceAnError := slices.ContainsFunc(missing, isError)
 	if isAbsenceAnError {
 		left = unmatched(left, absences)
@@ -117,21 +119,31 @@ func unmatched(samples []*sample, rules []rule) []*sample {
 
 func isRedirected(s *sample) bool { return errors.As(s.Err, new(*histories.NotLeader)) }
 
-// refusalRule returns the rule for an answer that a follower has given to this request, or to another one.
-func (l *Learner) refusalRule(s *sample) *rule {
-	isSettled := s.IsStated && s.Means == unknown && len(s.patterns(saysNotLeader)) == 0
-	if isRedirected(s) || s.situation == ofMissingKey || isSettled {
-		return nil
-	}
-	others := l.where(s.Request, served, ofMissingKey)
-	// A wrong not-leader accuses a correct system, so the rule must not match the answer of a deposed leader.
-	others = append(others, lists.Filter(l.samples, func(other *sample) bool { return other.mayHaveActed })...)
+// refusalRules returns the rules for those answers to a request with which a node has refused it.
+func (l *Learner) refusalRules(request string, all []*sample) []rule {
+	// A wrong not-leader accuses a correct system, so a rule must not match the answer of a deposed leader.
+	ofDeposed := lists.Filter(l.samples, func(s *sample) bool { return s.mayHaveActed })
+	others := append(l.where(request, served, ofMissingKey), ofDeposed...)
+	known := lists.Filter(l.samples, func(s *sample) bool { return s.situation == atFollower })
+	return cover(all, func(s *sample) *rule {
+		if isRedirected(s) || s.situation == ofMissingKey {
+			return nil
+		}
+		return cmp.Or(followerRule(s, known, others), leaderlessRule(s, others))
+	})
+}
+
+// followerRule returns the rule for an answer that is like one of the known refusals of followers.
+func followerRule(s *sample, known, others []*sample) *rule {
 	evidence := "The follower " + s.quote()
 	if s.IsStated && s.Means == unknown {
+		if len(s.patterns(saysNotLeader)) == 0 {
+			return nil
+		}
 		evidence += "\nLeave this rule out if a deposed leader gives the same answer."
 	}
-	for _, refusal := range l.samples {
-		if refusal.situation != atFollower || refusal.Status != s.Status {
+	for _, refusal := range known {
+		if refusal.Status != s.Status {
 			continue
 		}
 		patterns := refusal.patterns(saysNotLeader)
@@ -148,13 +160,25 @@ func (l *Learner) refusalRule(s *sample) *rule {
 	return nil
 }
 
+// leaderlessRule returns the rule for a node that knows no leader. A survey never gets that answer, because it waits
+// for a leader, so only the words show that it is a refusal.
+func leaderlessRule(s *sample, others []*sample) *rule {
+	if s.Means == "fail" {
+		return nil
+	}
+	evidence := "Without a leader, " + s.quote() +
+		"\nLeave this rule out if a node also answers so after it has appended or forwarded the request."
+	return ruleFor(s, s.patterns(saysNoLeader), others, notLeader, evidence)
+}
+
 // vague matches the texts that a server may use for any error.
 var vague = lazy.Compile(`(?i)^(\w+[ _]){0,2}(err|error|fail|failed|failure|unavailable)$`)
 
 func isSpecific(pattern string) bool { return !vague.MatchString(pattern) }
 
-// absenceRule returns the rule for the answer to a read of a missing key.
-func (l *Learner) absenceRule(s *sample) *rule {
+// absenceRule returns the rule for the answer to a read of a missing key. No rule for a refusal matches the answers
+// in left.
+func (l *Learner) absenceRule(s *sample, left []*sample) *rule {
 	if s.Means == notFound || isRedirected(s) || len(s.patterns(saysNotLeader)) > 0 || s.mayHaveActed {
 		return nil
 	}
@@ -165,8 +189,8 @@ func (l *Learner) absenceRule(s *sample) *rule {
 	others := l.where(s.Request, served)
 	if s.hasFailed() {
 		// The rules for errors cannot precede this one, because they would match a missing key too.
-		others = append(others, lists.Filter(l.where(s.Request, atFollower), func(refusal *sample) bool {
-			return !isRedirected(refusal) && l.refusalRule(refusal) == nil
+		others = append(others, lists.Filter(left, func(refusal *sample) bool {
+			return refusal.situation == atFollower && !isRedirected(refusal)
 		})...)
 	}
 	return ruleFor(s, patterns, others, notFound, "For a key that was never written, "+s.quote())

@@ -27,6 +27,8 @@ type signKind int
 const (
 	// saysNotLeader is a text or a flag that says so.
 	saysNotLeader signKind = iota
+	// saysNoLeader is a text that says that the node knows no leader.
+	saysNoLeader
 	// namesLeader is a field with a hint where to ask instead.
 	namesLeader
 	// hasError is a field that any error would have, whereas hasText stands for the words of one particular error.
@@ -49,6 +51,7 @@ var (
 	// harmless matches the values with which a field for errors says that there is none.
 	harmless   = lazy.Compile(`(?i)^((\w+_)?(ok|none|success|no_?error|unspecified)|0|2\d\d|<?nil>?|null|)$`)
 	errorWords = lazy.Compile(`(?i)(^|[^a-z])(err|fail|exception|unavailable|time[d _-]*out|no[ _-]?leader|not[ _-]?found)`)
+	noLeader   = lazy.Compile(`(?i)no[ _-]?(known )?leader|leader[ _-]?(is )?(unknown|not[ _-]?(known|found|elected))`)
 	redirect   = lazy.Compile(`(?i)redirect`)
 	// variable matches the parts of a text that differ between answers, or that JSON may escape.
 	variable = lazy.Compile(`\S*\d\S*|[^\w :,.-]`)
@@ -127,6 +130,9 @@ func signsOfField(name string, value any) (found []sign) {
 func signsOfText(text string) (found []sign) {
 	if phrase := cmp.Or(answers.NotLeader.FindString(text), redirect.FindString(text)); phrase != "" {
 		found = append(found, sign{kind: saysNotLeader, pattern: phrase})
+	}
+	if phrase := noLeader.FindString(text); phrase != "" {
+		found = append(found, sign{kind: saysNoLeader, pattern: phrase})
 	}
 	longest := slices.MaxFunc(variable.Split(text, -1), func(a, b string) int { return len(a) - len(b) })
 	if phrase := strings.Trim(longest, " :,.-"); len(phrase) > 2 {
