@@ -118,9 +118,11 @@ func (c *Comparison) describesNode(d difference) string {
 	isNode := func(value string) bool { return slices.Contains(c.nodes, strings.Trim(value, `"`)) }
 	onlyRises := isLess(d.A, d.B) && !isLess(h.latest, d.B)
 	isLeadersValue := h.byLeader[d.A] == d.recorded.leader && h.byLeader[d.B] == d.leader
+	// A change raises an index in the log too, but not the term.
+	isCounter := IsLogIndex(d.Path) || termName.MatchString(d.Path.Name()) && !h.followsChanges
 	switch {
-	case IsLogIndex(d.Path) && onlyRises:
-		return "it is an index in the log of the node that answers"
+	case isCounter && onlyRises:
+		return "it is the term or an index in the log of the node that answers"
 	case h.followsChanges:
 		return ""
 	case isNode(d.A) && isNode(d.B):
@@ -128,8 +130,6 @@ func (c *Comparison) describesNode(d difference) string {
 	case roleValue.MatchString(d.A) && roleValue.MatchString(d.B),
 		leaderFlag.MatchString(d.Path.Name()) && (d.A == "true" || d.B == "true"):
 		return "it is the role of the node that answers"
-	case termName.MatchString(d.Path.Name()) && onlyRises:
-		return "it is the term of the node that answers"
 	case !h.nodesShare && hasSeveralNodes(h.byNode):
 		return "it depends only on the node that answers"
 	case !h.leadersShare && isLeadersValue && hasSeveralNodes(h.byLeader):
