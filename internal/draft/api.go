@@ -3,6 +3,7 @@ package draft
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,12 +21,11 @@ type method = protoreflect.MethodDescriptor
 // api is the gRPC methods of a repository, apart from those of Raft itself.
 type api struct {
 	all []method
-	// raftServices are the services that have a method of Raft.
-	raftServices []protoreflect.Descriptor
 	// gets and puts are the candidates for a key-value store, the likeliest first. The first two belong to one service.
 	gets, puts []method
-	// files declare these candidates, or else the other methods for clients.
-	files []string
+	// requests are these candidates, or else the other methods for clients, and files declare them.
+	requests []method
+	files    []string
 	// statuses are the methods that tell whether a node leads.
 	statuses []method
 	// importPaths has the candidates for each directory of imports.
@@ -43,12 +43,14 @@ const (
 
 var (
 	serviceKeyword = lazy.Compile(`\bservice\s+\w+\s*(\{|/)`)
-	raftMethod     = lazy.Compile(`(?i)append_?entr|(request|pre)_?vote|^vote$|install_?snapshot|timeout_?now|heartbeat|` +
+	raftMethod     = lazy.Compile(`(?i)append_?entr|(request|pre)_?(for_?)?vote|^vote$|install_?snapshot|timeout_?now|heartbeat|` +
 		`^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
 	adminMethod = lazy.Compile(`(?i)join|leave|peer|member|voter|learner|cluster|leader|snapshot|health|liveness|` +
 		`readiness|ping|metric|suspend|shutdown|crash|partition|isolate|internal|admin|debug|(add|remove)_?(node|server)`)
 	getMethod = lazy.Compile(`(?i)get|read|query|lookup|range|fetch`)
-	putMethod = lazy.Compile(`(?i)put|set|write|store|insert|propose`)
+	// readMethod matches the reads of an application.
+	readMethod = lazy.Compile(`(?i)^(get|list|read|query|lookup|range|fetch|find|search|scan|describe|count)`)
+	putMethod  = lazy.Compile(`(?i)put|set|write|store|insert|propose`)
 	// conditional matches the names of methods that do more than a plain read or write.
 	conditional = lazy.Compile(`Compare|If[A-Z]|And[A-Z]|NX|Batch|Multi|Txn`)
 	weakWord    = lazy.Compile(`(?i)stale|local|eventual|inconsistent|serializable`)
@@ -59,16 +61,12 @@ func isProto(name string) bool { return strings.EqualFold(filepath.Ext(name), ".
 // findAPI returns the methods for clients, or nil. A file that cannot be read is only noted if another one, or a
 // compose file, can be used.
 func (w *writer) findAPI() (*api, error) {
-	var paths, others []string
-	for _, path := range w.repo.find(isProto) {
-		if text, err := compose.ReadText(path); err != nil || serviceKeyword.MatchString(text) {
-			paths = append(paths, path)
-		} else {
-			others = append(others, path)
-		}
-	}
+	paths := lists.Filter(w.repo.find(isProto), func(path string) bool {
+		text, err := compose.ReadText(path)
+		return err != nil || serviceKeyword.MatchString(text)
+	})
 	if len(paths) == 0 {
-		paths = others // One of them may be so malformed that its service was not recognized.
+		paths = w.repo.find(isProto) // One of them may be so malformed that its service was not recognized.
 	}
 	a := new(api)
 	var failure error
@@ -80,19 +78,20 @@ func (w *writer) findAPI() (*api, error) {
 		set, importPaths, err := finder.Load(filepath.Dir(w.path), path)
 		if err != nil {
 			failure = cmp.Or(failure, err)
-			w.note("%s is left out, because it cannot be read: %v", w.relative(path), err)
+			w.noteUnread(path, err)
 			continue
 		}
 		read = append(read, w.relative(path))
 		a.importPaths = append(a.importPaths, importPaths...)
 		for _, m := range set.Methods() {
-			if raftMethod.MatchString(string(m.Name())) {
-				a.raftServices = append(a.raftServices, m.Parent())
-			} else if !isKnown[m.FullName()] {
+			if !isKnown[m.FullName()] && !raftMethod.MatchString(string(m.Name())) {
 				isKnown[m.FullName()] = true
 				a.all = append(a.all, m)
 			}
 		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(finder.Unread)) {
+		w.noteUnread(path, finder.Unread[path])
 	}
 	if len(read) == 0 && len(w.Sources) == 0 {
 		return nil, failure
@@ -101,17 +100,14 @@ func (w *writer) findAPI() (*api, error) {
 		return nil, nil
 	}
 	a.classify()
-	forClients := slices.Concat(a.gets, a.puts)
-	if !a.isStore() {
-		forClients = lists.Filter(a.all, func(m method) bool { return !isAdministrative(m) && m.Input().Fields().Len() > 0 })
-	}
-	for _, m := range forClients {
-		a.files = appendNew(a.files, m.ParentFile().Path())
+	for _, m := range a.requests {
+		a.files = lists.AppendNew(a.files, m.ParentFile().Path())
 	}
 	if len(a.files) == 0 {
 		w.note("No method in %s seems to serve clients, so the draft does not use gRPC.", few(read))
 		return nil, nil
 	}
+	a.statuses = lists.Filter(a.statuses, isBeside(cmp.Or(slices.Concat(a.puts, a.requests)...)))
 	w.Sources = append(w.Sources, a.files...)
 	return a, nil
 }
@@ -132,19 +128,25 @@ func (a *api) classify() {
 			gets = append(gets, m)
 		case isPlain && putMethod.MatchString(name) && request.find(valueField) != nil:
 			puts = append(puts, m)
+		case isPlain && request.find(choiceField) != nil && request.find(valueField) != nil && answer.find(valueField) != nil:
+			gets = append(gets, m) // One method takes all commands.
+			puts = append(puts, m)
 		}
 	}
 	// Two services need not share any state, so a read counts only beside a write, and the other way round.
 	a.puts = lists.Filter(puts, func(put method) bool { return slices.ContainsFunc(gets, isBeside(put)) })
 	gets = lists.Filter(gets, func(get method) bool { return slices.ContainsFunc(puts, isBeside(get)) })
 	if !a.isStore() {
+		a.requests = lists.Filter(unary, func(m method) bool { return !isAdministrative(m) && m.Input().Fields().Len() > 0 })
+		a.requests = lists.Filter(a.requests, isBeside(cmp.Or(a.requests...)))
+		a.requests = a.requests[:min(len(a.requests), maxListed)]
 		return
 	}
 	rank(a.puts, func(m method) bool { return !isAdministrative(m) })
 	a.gets = rank(gets, func(m method) bool { return !weakWord.MatchString(string(m.Name())) })
 	rank(a.gets, isBeside(a.puts[0]), func(m method) bool { return strictWord.MatchString(string(m.Name())) })
 	a.puts = lists.Filter(a.puts, func(put method) bool { return slices.ContainsFunc(a.gets, isBeside(put)) })
-	a.statuses = lists.Filter(a.statuses, isBeside(a.puts[0]))
+	a.requests = slices.Concat(a.gets, a.puts)
 }
 
 func isAdministrative(m method) bool {

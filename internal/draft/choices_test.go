@@ -65,7 +65,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"the image names the program": {
 			nodesWith(built, "") + module + "== cmd/router/main.go" + program + store +
-				"== Dockerfile\nFROM go\nRUN go build ./cmd/router\nENTRYPOINT [\"/router\", \"a b\"]\nCMD [\"-v\"]",
+				"== Dockerfile\nFROM go\nRUN go build ./cmd/router/...\nENTRYPOINT [\"/router\", \"a b\"]\nCMD [\"-v\"]",
 			`package: ./cmd/router\s+start:\s+- /router\s+- 'a b'\s+- -v`, "FILL-IN",
 		},
 		"a script starts the program": {
@@ -83,12 +83,36 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"an ID that no peer lists": {
 			"== compose.yaml\nservices: {a1: {image: a, command: -p a2:70 -i a1}, a2: {image: a, command: -p a1:70 -i a2}}",
-			`FILL-IN\({{.Node}} if`, "",
+			`confirm-settings: .*accepts the names n1`, "",
 		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
 			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,
-			`client: {number: 90`, "",
+			`client: {number: FILL-IN\(90 or 80;`, "",
+		},
+		"a port that only the peers name": {
+			"== compose.yaml\nservices: {a1: {image: a, command: -j a2:82}, a2: {image: a, command: -j a1:81}}",
+			`number: FILL-IN\(81 once`, "",
+		},
+		"a port that no peer dials": {nodesWith("image: kv, ports: [80]", ""), `confirm-settings: .*peer: true marks`, ""},
+		"a number that may be no port": {
+			nodesWith(`image: kv, ports: [80], environment: {JSON: '{"size":128}'}`, ""), `client: {number: 80`, "number: 128",
+		},
+		"a volume beside the data": {
+			nodesWith("image: kv, environment: {WAL_DIR: /wal}", ""), `data: FILL-IN\(/wal or /data\)`, "",
+		},
+		"a volume with the data": {nodesWith("image: kv, environment: {WAL_DIR: /data/wal}", ""), "data: /data\n", ""},
+		"an image without the program": {
+			nodesWith(built, "") + module + "== Dockerfile\nFROM python\nCMD [\"/kv.py\"]", `package: FILL-IN`, "",
+		},
+		"a program for a demonstration": {module + "== demo/main.go" + program, `\(./cmd/kv or ./demo\)`, ""},
+		"another language":              {store + "== server.py\nimport grpc", `(?s)ports: 'FILL-IN.*any node`, ""},
+		"a library that is not used": {
+			"== go.mod\ngithub.com/hashicorp/raft v1 // indirect\n== m.go" + program, "", "one-a",
+		},
+		"a port for Raft and one for metrics": {
+			module + `var a = flag.String("metrics", ":80", "HTTP")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
+			`ports: 'FILL-IN`, "",
 		},
 		"a flag with a port for Raft": {
 			module + `var a = flag.String("api", ":80", "a")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
@@ -119,10 +143,24 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"a server without gRPC": {storeWith("", "", "", "") + "== app.py\n@app.get('/kv')", "confirm-protos", ""},
 		"a table":               {storeWith("", "string table = 2;", "", ""), `"table": FILL-IN`, ""},
-		"an error message":      {storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, ""},
-		"a numeric code":        {storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, ""},
-		"a flag of success":     {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
-		"only a leader":         {storeWith("", "", "string leader = 2;", ""), `if: 'FILL-IN\(.*Answer.leader`, ""},
+		"an error message": {
+			storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, "",
+		},
+		"a numeric code": {
+			storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, "",
+		},
+		"a flag of success": {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
+		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `confirm-protos: .*apart by leader`, ""},
+		"an unset field":    {storeWith("", "int32 version = 2;", "", ""), `confirm-protos: .*about version`, ""},
+		"only a stale read": {
+			strings.Replace(storeWith("", "", "", ""), "Get(", "GetLocal(", 1), `confirm-protos: .*GetLocal`, "",
+		},
+		"a server with sockets": {storeWith("", "", "", "") + "== kv.cc\nbind(s);", "confirm-protos", ""},
+		"one method for all commands": {
+			"== kv.proto\nsyntax = \"proto3\"; service KV { rpc Do(C) returns (C); }\n" +
+				"message C { string op = 1; string key = 2; string value = 3; }",
+			`(?s)get:\s+method: KV/Do.*"op": FILL-IN.*put:\s+method: KV/Do`, "",
+		},
 	})
 }
 
@@ -142,6 +180,9 @@ func TestFilesAreReadAsTheirToolsReadThem(t *testing.T) {
 		},
 		"an import in two places": {importing + twoDirs, `proto-paths: \[FILL-IN\(a or b\)\]`, ""},
 		"a buf workspace":         {importing + twoDirs + "\n== buf.yaml\nmodules: [{path: b}]", `proto-paths: \[b\]`, ""},
-		"an old buf workspace":    {importing + twoDirs + "\n== buf.work.yaml\ndirectories: [a]", `proto-paths: \[a\]`, ""},
+		"a broken buf workspace": {
+			importing + twoDirs + "\n== buf.yaml\nmodules: [", `(?s)FILL-IN\(a or b\).*buf.yaml is left out`, "",
+		},
+		"an old buf workspace": {importing + twoDirs + "\n== buf.work.yaml\ndirectories: [a]", `proto-paths: \[a\]`, ""},
 	})
 }

@@ -2,10 +2,10 @@ package draft
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
@@ -33,6 +33,12 @@ type cluster struct {
 	fixed []string
 	// knowsPeers is true if a template names another node.
 	knowsPeers bool
+	// assumptions say what must be true for the values that the repository does not settle.
+	assumptions []string
+}
+
+func (c *cluster) assume(format string, args ...any) {
+	c.assumptions = lists.AppendNew(c.assumptions, fmt.Sprintf(format, args...))
 }
 
 // read collects the hosts and the settings of the nodes.
@@ -52,9 +58,8 @@ func (c *cluster) read() error {
 	}
 	c.arguments = argumentsOf(c.nodes)
 	c.variables = variablesOf(c.nodes)
-	build := c.nodes[0].Build
-	text, _ := compose.ReadText(build.Dockerfile) // A missing file becomes a gap in the install command.
-	c.dockerfile = compose.ParseDockerfile(text, build.Target)
+	text, _ := compose.ReadText(c.nodes[0].Build.Dockerfile) // A missing file becomes a gap in the install command.
+	c.dockerfile = compose.ParseDockerfile(text, c.nodes[0].Build.Target)
 	return nil
 }
 
@@ -84,7 +89,7 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 		}
 		c.arguments = argumentsOf(c.nodes)
 	}
-	mounts := w.sortMounts(c)
+	volumes, copies := w.sortMounts(c)
 	w.findConfigs(c)
 	ports := c.findPorts(api)
 	w.writeImage(c)
@@ -92,7 +97,7 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 		w.writeAliases(c, source)
 	}
 	w.writePorts(c, ports)
-	w.writeData(c, mounts.volumes)
+	w.writeData(c, volumes)
 	if program != nil {
 		w.writePackage(c, program)
 		w.listFlags(program)
@@ -102,8 +107,9 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 		w.skipServiceConfig(c)
 	}
 	w.writeVariables(c)
-	w.writeFiles(c, mounts.copies)
+	w.writeFiles(c, copies)
 	w.writeFormation(c)
+	w.confirm("settings", c.assumptions...)
 }
 
 // wrapper matches a command line that does not begin with the program of a node, or that is unknown.
@@ -114,7 +120,8 @@ func (w *writer) writePackage(c *cluster, p *goProgram) {
 	line := strings.Join(c.dockerfile.CommandLine(c.nodes[0]), " ")
 	w.section("With this package of %s, checker simulate runs the program without the image.", p.source)
 	value := choose(p.candidates)
-	if wrapper.MatchString(line) || len(c.nodes[0].Entrypoint) == 0 && !strings.HasPrefix(line, "-") {
+	isForeign := c.dockerfile.Exists && !w.isInImage(p.dir, c)
+	if isForeign || wrapper.MatchString(line) || len(c.nodes[0].Entrypoint) == 0 && !strings.HasPrefix(line, "-") {
 		value = gap(oneOf(p.candidates) + " once start is the command line of that program; or remove this line")
 	} else if slices.Contains(c.fixed, "the aliases") {
 		value = gap(oneOf(p.candidates) + " once the program needs no aliases; or remove this line")
@@ -125,10 +132,10 @@ func (w *writer) writePackage(c *cluster, p *goProgram) {
 // confirmServices says which services are the nodes and what is left out, and asks if there is another reading.
 func (w *writer) confirmServices(c *cluster) {
 	if len(c.rivals) > 0 {
-		w.confirm("compose-file", "%s has the cluster; otherwise run checker init with %s", c.source, oneOf(c.rivals))
+		w.confirm("compose-file", c.source+" has the cluster; otherwise run checker init with "+oneOf(c.rivals))
 	}
 	if doubt := c.project.Doubt(c.nodes); doubt != "" {
-		w.confirm("services", "the cluster consists of %s; %s", few(c.Names), doubt)
+		w.confirm("services", "the cluster consists of "+few(c.Names)+"; "+doubt)
 	}
 	w.note("The nodes come from %s in %s. A run names them and their hosts n1, n2 and so on.", few(c.Names), c.source)
 	others := lists.Filter(c.project.Services, func(s compose.Service) bool { return !slices.Contains(c.Names, s.Name) })
@@ -137,7 +144,7 @@ func (w *writer) confirmServices(c *cluster) {
 	}
 	for _, node := range c.nodes {
 		if needed := node.Needed(others); len(needed) > 0 {
-			w.note("The nodes refer to %s, which a run does not start.", few(needed))
+			c.assume("the nodes work without %s, which a run does not start", few(needed))
 		}
 		if len(node.Unused) > 0 {
 			w.note("These settings of the services are not used: %s.", lists.And(node.Unused))
@@ -155,7 +162,7 @@ func (w *writer) writeImage(c *cluster) {
 		w.section("The image is that of %s in %s. Pull or build it before a run.", first.Name, c.source)
 	} else {
 		w.section("The image is built as for %s in %s.", first.Name, c.source)
-		if _, hasRuns := below(first.Build.Context, w.path); hasRuns {
+		if files.IsBelow(w.path, first.Build.Context) {
 			w.comment("", "Add runs to .dockerignore, or the results of each run may cause a new build.")
 		}
 		image = cmp.Or(image, w.name+":capsize")
@@ -163,7 +170,7 @@ func (w *writer) writeImage(c *cluster) {
 	origins := lists.Map(c.nodes, func(s compose.Service) string {
 		return cmp.Or(strings.Join(w.buildCommand(s.Build, image), " "), s.Image)
 	})
-	if allEqual(origins) {
+	if lists.AllEqual(origins) {
 		w.line("image: %s", scalar(image))
 	} else {
 		w.line("image: %s", gap("one image for all nodes, such as "+image+"; those of the services differ"))
@@ -190,16 +197,12 @@ func (w *writer) buildCommand(build compose.Build, image string) []string {
 	for _, name := range slices.Sorted(maps.Keys(build.Args)) {
 		argv = append(argv, "--build-arg="+name+"="+build.Args[name])
 	}
-	context := w.relative(build.Context)
-	if strings.HasPrefix(context, "-") {
-		context = "./" + context
-	}
-	return append(argv, context)
+	return append(argv, dotted(w.relative(build.Context)))
 }
 
-// sizeSetting matches a setting that gives the number of nodes. Its groups are the name and the number.
-var sizeSetting = lazy.Compile(`(?i)((?:bootstrap.?expect|(?:cluster|group).?size|(?:num|number.?of|total|expected).?` +
-	`(?:nodes|servers|replicas|peers)|(?:node|server|replica)s?.?count)["=:\x00 ]+)(\d+)\b`)
+// sizeSetting matches the name of a setting that gives the number of nodes.
+const sizeSetting = `(?i)((?:bootstrap.?expect|(?:cluster|group).?size|(?:num|number.?of|total|expected).?` +
+	`(?:nodes|servers|replicas|peers)|(?:node|server|replica)s?.?count)["=:\x00 ]+)`
 
 // template returns the template for a setting, or else a gap. Every text begins with prefix, which the result lacks.
 func (w *writer) template(c *cluster, s setting, prefix string) string {
@@ -209,30 +212,21 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 		return gaps.Mark("a template for " + name + ", because none gives the values of all services")
 	}
 	if t.IsFixed {
-		c.fixed = appendNew(c.fixed, name)
+		c.fixed = lists.AppendNew(c.fixed, name)
 	}
 	if t.IsReordered {
-		w.note("The services list their peers in %s in different orders, but the draft sorts them.", name)
+		c.assume("the order of the peers in %s does not matter", name)
 	}
 	c.knowsPeers = c.knowsPeers || strings.Contains(t.Text, ".Peers") || strings.Contains(t.Text, ".Others")
-	// Unless the peers list it as an ID too, a host's name may be a word that the program expects.
-	asID := regexp.MustCompile(regexp.QuoteMeta(c.Names[len(c.Names)-1]) + `($|[^:\w.-]|:\D)`)
-	isListed := slices.ContainsFunc(c.settings(), func(other setting) bool { return asID.MatchString(other.texts[0]) })
-	if before, isName := strings.CutSuffix(t.Text, "{{.Node}}"); isName && !isListed {
-		t.Text = before + gaps.Mark("{{.Node}} if any name or the host will do; otherwise a template for "+few(c.Names))
+	if strings.Contains(t.Text, ".Node}}") {
+		c.assume("the program accepts the names n1, n2 and so on, which .Node gives, instead of %s", few(c.Names))
 	}
 	if len(lists.Set(loopback.FindAllString(t.Text, -1))) > 1 {
 		// Each node has a network of its own in a run, so such a list cannot lead to its peers.
 		t.Text = loopback.ReplaceAllString(t.Text, gaps.Mark("$0; or the .Dial of a node if it means one"))
 	}
-	text := sizeSetting.ReplaceAllStringFunc(prefix+t.Text, func(match string) string {
-		parts := sizeSetting.FindStringSubmatch(match)
-		if parts[2] != strconv.Itoa(len(c.nodes)) {
-			return match
-		}
-		return parts[1] + "{{len $.Peers}}"
-	})
-	return strings.TrimPrefix(text, prefix)
+	size := regexp.MustCompile(fmt.Sprint(sizeSetting, len(c.nodes), `\b`))
+	return strings.TrimPrefix(size.ReplaceAllString(prefix+t.Text, "${1}{{len $$.Peers}}"), prefix)
 }
 
 // commaHint shows the list that most servers need.
@@ -259,10 +253,10 @@ func (w *writer) writeArguments(c *cluster) {
 		w.section("These templates give the command of each node in %s.", c.source)
 		w.line("args:")
 	}
-	if !allEqual(hasEntrypoint) {
+	if !lists.AllEqual(hasEntrypoint) {
 		w.line("  - %s", gap("the entry point of the image for the nodes whose service does not replace it"))
-	} else if !allEqual(hasCommand) && !hasEntrypoint[0] {
-		w.note("Some services have no command. If they need the CMD of the image, add it to args for these nodes.")
+	} else if !lists.AllEqual(hasCommand) && !hasEntrypoint[0] {
+		c.assume("the services without a command do not need the CMD of the image")
 	}
 	for _, argument := range c.arguments {
 		for word := range strings.SplitSeq(w.template(c, argument, ""), pattern.Break) {

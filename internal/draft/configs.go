@@ -53,7 +53,7 @@ func (c *cluster) sourceOf(node compose.Service, name string) string {
 	}
 	target := c.absolute(name)
 	for _, mount := range node.Mounts {
-		rest, isMounted := below(mount.Target, target)
+		rest, isMounted := files.RestBelow(target, mount.Target)
 		if isMounted && (mount.Source == "" || dataWord.MatchString(mount.Target)) {
 			return ""
 		}
@@ -85,7 +85,7 @@ func (w *writer) addConfig(c *cluster, target string, sources []string) bool {
 		}
 		texts = append(texts, compose.WithoutReferences(text))
 	}
-	if allEqual(texts) && !c.Mentions(texts[0], 0) && !loopback.MatchString(texts[0]) {
+	if lists.AllEqual(texts) && !c.Mentions(texts[0], 0) && !loopback.MatchString(texts[0]) {
 		return false
 	}
 	c.configs = append(c.configs, setting{target, lists.Map(texts, referToSecrets)})

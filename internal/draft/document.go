@@ -42,6 +42,7 @@ func (d *document) comment(indent, format string, args ...any) {
 
 var (
 	plainScalar = lazy.Compile(`^-*[A-Za-z_./][\w./=-]*$`)
+	plainWords  = lazy.Compile(`^[\w ;./-]*$`)
 	keyword     = lazy.Compile(`(?i)^(null|true|false|-?\.(inf|nan|\d.*))$`)
 )
 
@@ -58,8 +59,6 @@ func scalar(text string) string {
 }
 
 func flowList(list []string) string { return "[" + lists.Join(list, ", ", scalar) + "]" }
-
-var plainWords = lazy.Compile(`^[\w ;./-]*$`)
 
 // gap returns the YAML for a value that is missing. It avoids quotes, which would be wrong around a number.
 func gap(missing string) string {
@@ -83,9 +82,12 @@ func choose(candidates []string) string {
 	return gap(oneOf(candidates))
 }
 
-// confirm writes a gap for a choice on which many values depend. Its key is not part of a finished file.
-func (d *document) confirm(subject, format string, args ...any) {
-	d.line("\nconfirm-%s: %s", subject, gap("remove this line if "+fmt.Sprintf(format, args...)))
+// confirm writes one gap for assumptions on which many values depend, if there are any. Its key is not part of a
+// finished file.
+func (d *document) confirm(subject string, assumptions ...string) {
+	if len(assumptions) > 0 {
+		d.line("\nconfirm-%s: %s", subject, gap("remove this line if "+strings.Join(assumptions, "; and if ")))
+	}
 }
 
 // rank sorts candidates by signs that speak for them, the strongest sign first. It returns those that no sign tells
@@ -96,12 +98,4 @@ func rank[E any](candidates []E, signs ...func(E) bool) (best []E) {
 	}
 	slices.SortStableFunc(candidates, compare)
 	return lists.Filter(candidates, func(e E) bool { return compare(e, candidates[0]) == 0 })
-}
-
-// appendNew appends a text to a list that does not have it yet.
-func appendNew(list []string, text string) []string {
-	if slices.Contains(list, text) {
-		return list
-	}
-	return append(list, text)
 }

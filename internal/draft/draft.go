@@ -98,7 +98,7 @@ func New(options Options) (*Draft, error) {
 	if cluster != nil {
 		w.writeCluster(cluster, program, api)
 	} else {
-		w.writeProcess(program, api)
+		w.writeProcess(program)
 	}
 	w.writeClient(api)
 	return w.finish(options.Header)
@@ -135,7 +135,11 @@ func (w *writer) finish(header string) (*Draft, error) {
 
 func (w *writer) note(format string, args ...any) {
 	const maxLength = 600
-	w.Notes = appendNew(w.Notes, words.SafeLine(fmt.Sprintf(format, args...), maxLength))
+	w.Notes = lists.AppendNew(w.Notes, words.SafeLine(fmt.Sprintf(format, args...), maxLength))
+}
+
+func (w *writer) noteUnread(path string, err error) {
+	w.note("%s is left out, because it cannot be read: %v", w.relative(path), err)
 }
 
 // relative returns a path as the system file must spell it.

@@ -29,6 +29,7 @@ var (
 	strictWord   = lazy.Compile(`(?i)lineari[sz]|consistent|strong`)
 	levelField   = lazy.Compile(`(?i)consisten|level|mode$|quorum|fresh|read_?(type|pref|opt|index)|leader`)
 	scopeField   = lazy.Compile(`(?i)^(table|namespace|bucket|database|collection|tenant|shard|group)_?(id|name)?$`)
+	idField      = lazy.Compile(`(?i:^(key|id|name)$|_(key|id|name)$)|[a-z](Id|ID|Name)$`)
 	choiceField  = lazy.Compile(`(?i)^(op|operation|op_?type|type|action)$`)
 
 	foundField    = lazy.Compile(`(?i)^(is_?|key_?)?(found|exists?)$`)
@@ -37,9 +38,9 @@ var (
 	codeField     = lazy.Compile(`(?i)^(status|result|err|error|ret)?_?(code|no)?$`)
 	headerField   = lazy.Compile(`(?i)^(\w*header|status|meta|base\w*)\.`)
 	redirectField = lazy.Compile(`(?i)^(is_?|should_?)?redirect`)
-	hintField     = lazy.Compile(`(?i)leader|redirect|^(message|msg|reason|reply|response|info)$`)
 	leaderField   = lazy.Compile(`(?i)^(leader|redirect)_?(hint|addr|address|id|server|to)?$`)
 	isLeaderField = lazy.Compile(`(?i)^(is_?)?leader$`)
+	leaderValue   = lazy.Compile(`(?i)leader$`)
 	roleField     = lazy.Compile(`(?i)^(raft_?|node_?)?(role|state)$`)
 	termField     = lazy.Compile(`(?i)^(current_?|raft_?)?term$`)
 )
@@ -154,7 +155,7 @@ func (list fields) body(valueOf func(field) string) string {
 		}
 		hasOneOf[f.ContainingOneof()] = f.ContainingOneof() != nil
 		parent := strings.TrimSuffix(strings.TrimSuffix(f.path, string(f.Name())), ".")
-		names = appendNew(names, parent)
+		names = lists.AppendNew(names, parent)
 		members[parent] = append(members[parent], fmt.Sprintf("%q: %s", f.Name(), value))
 	}
 	var parts []string
@@ -178,7 +179,7 @@ func leaderTemplate(answer fields) string {
 	}
 	// Without a term beside it, a state may be that of anything.
 	f := answer.find(roleField, protoreflect.StringKind, protoreflect.EnumKind)
-	if f != nil && (answer.find(termField) != nil || slices.ContainsFunc(f.enumValues(), hintField.MatchString)) {
+	if f != nil && (answer.find(termField) != nil || slices.ContainsFunc(f.enumValues(), leaderValue.MatchString)) {
 		return `{{match "(?i)leader$" .Answer.` + f.path + "}}"
 	}
 	return ""

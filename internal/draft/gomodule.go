@@ -22,19 +22,21 @@ type goProgram struct {
 	// oneAddressLibrary is a required library whose nodes have one address for all peers, if there is one.
 	oneAddressLibrary string
 	usesGRPC          bool
-	flags             []goFlag
+	// flags has a line for each flag, with the source text of its default and its usage, after a line for its file.
+	flags []string
 }
 
-// goFlag is a flag that a file defines. Its details are the source text of its default and its usage.
-type goFlag struct{ file, name, details string }
-
 var (
-	// raftPortFlag matches the name and the details of a flag whose default is a port for Raft alone.
-	raftPortFlag      = lazy.Compile(`(?i)^raft\W?(addr\w*|port|bind|listen)? "?([\w.]*:)?\d{2,5}"?,`)
+	// raftPortFlag matches the line of a flag whose default is a port for Raft alone.
+	raftPortFlag      = lazy.Compile(`(?i)^--raft\W?(addr\w*|port|bind|listen)?: "?([\w.]*:)?\d{2,5}"?,`)
+	portFlag          = lazy.Compile(`(?i)^\S+ "[\w.]*:\d{2,5}",|^\S*port: "?\d`)
+	clientProgram     = lazy.Compile(`(?i)(client|cli|ctl|bench\w*)$`)
+	settingsFile      = lazy.Compile(`/(cmd|config|serve)/[^/]*(start|serve|run|root|config|flags)[^/]*$`)
+	builtFiles        = lazy.Compile(`(^|/)(\.\.\.|[^/]*\.go)$`)
 	mainFunction      = lazy.Compile(`(?m)^func main\(\)`)
 	serverName        = lazy.Compile(`(?i)serve|node|daemon|d$`)
 	helperPath        = lazy.Compile(`(?i)client|cli\b|ctl|bench|test|tool|script|demo|gen\b|load|example|dashboard|board`)
-	oneAddressLibrary = lazy.Compile(`github\.com/(hashicorp/raft|lni/dragonboat(/v\d+)?) `)
+	oneAddressLibrary = lazy.Compile(`github\.com/(hashicorp/raft|lni/dragonboat(/v\d+)?) \S+\s*\n`)
 	// flagDefinition matches a flag of the packages flag and pflag. Its groups are the name, and the default and usage.
 	flagDefinition = lazy.Compile(`(?m)\.(?:String|Bool|Duration|U?[Ii]nt\d*)(?:Slice|Array)?(?:Var)?P?\(` +
 		`(?:&[\w.]+, )?"([\w.-]+)", (.*, .*")\)\s*$`)
@@ -47,11 +49,12 @@ func (w *writer) findProgram(c *cluster) *goProgram {
 		return nil
 	}
 	isServer := func(dir string) bool {
-		name, _ := below(w.repo.root, dir)
+		name, _ := files.RestBelow(dir, w.repo.root)
 		return !helperPath.MatchString(name)
 	}
-	best := rank(dirs, func(dir string) bool { return w.isInImage(dir, c) }, isServer)
-	rank(best, func(dir string) bool { return serverName.MatchString(filepath.Base(dir)) })
+	best := rank(dirs, func(dir string) bool { return w.isInImage(dir, c) },
+		func(dir string) bool { return !clientProgram.MatchString(dir) })
+	rank(best, isServer, func(dir string) bool { return serverName.MatchString(filepath.Base(dir)) })
 	p := &goProgram{dir: best[0], module: w.moduleOf(best[0])}
 	p.candidates = lists.Map(best, func(dir string) string { return dotted(w.relative(dir)) })
 	if !isServer(p.dir) && !w.isInImage(p.dir, c) {
@@ -64,11 +67,11 @@ func (w *writer) findProgram(c *cluster) *goProgram {
 	p.source = w.relative(goMod)
 	required, err := compose.ReadText(goMod)
 	if err != nil {
-		w.note("%s is left out, because it cannot be read: %v", p.source, err)
+		w.noteUnread(goMod, err)
 		return nil
 	}
 	w.Sources = append(w.Sources, p.source)
-	p.oneAddressLibrary = strings.TrimSpace(oneAddressLibrary.FindString(required))
+	p.oneAddressLibrary = strings.TrimSpace(oneAddressLibrary.FindString(required + "\n"))
 	p.flags = w.flagsOf(p.dir)
 	p.usesGRPC = strings.Contains(required, "google.golang.org/grpc ")
 	return p
@@ -92,7 +95,7 @@ func (w *writer) mainPackages() (dirs []string) {
 		text, _ := compose.ReadText(file) // An unreadable file has no function.
 		isIgnored := strings.Contains(text, "build ignore") || strings.Contains(text, "build tools")
 		if dir := filepath.Dir(file); mainFunction.MatchString(text) && !isIgnored && w.moduleOf(dir) != "" {
-			dirs = appendNew(dirs, dir)
+			dirs = lists.AppendNew(dirs, dir)
 		}
 	}
 	return dirs
@@ -110,13 +113,13 @@ func (w *writer) moduleOf(dir string) string {
 
 // isInImage reports whether the Dockerfile of the nodes builds a main package. The cluster may be nil.
 func (w *writer) isInImage(dir string, c *cluster) bool {
-	name, _ := below(w.moduleOf(dir), dir)
-	isBuilt := func(word string) bool { return path.Clean(word) == name || isGoSource(word) && path.Dir(word) == name }
+	name, _ := files.RestBelow(dir, w.moduleOf(dir))
+	isBuilt := func(word string) bool { return path.Clean(builtFiles.ReplaceAllString(word, "$1.")) == name }
 	return c != nil && slices.ContainsFunc(c.dockerfile.GoBuilds, isBuilt)
 }
 
-// writeProcess writes the keys that start a node without a compose file. The program and the API may be nil.
-func (w *writer) writeProcess(p *goProgram, a *api) {
+// writeProcess writes the keys that start a node without a compose file. The program may be nil.
+func (w *writer) writeProcess(p *goProgram) {
 	start := "[" + gap("the command line of a node") + "]"
 	if p == nil {
 		w.section("Neither a compose file nor a Go module says how a node is built. These files are copied to each node.")
@@ -124,12 +127,12 @@ func (w *writer) writeProcess(p *goProgram, a *api) {
 		w.writeInstall(nil)
 	} else {
 		program := w.writeBuild(p)
-		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("the arguments of a node"))
+		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("the arguments of a node if package runs exactly one"))
 	}
-	peer := w.writeUsualPorts(p, a)
+	w.writeUsualPorts(p)
 	w.section(`Each argument is a template, such as '--id={{.Node}}', '--listen={{.Listen "client"}}' or ` +
 		`'--data={{.Dir}}/data'. A file with template: true can use the same names.`)
-	w.line(commaHint, peer)
+	w.line(commaHint, "client")
 	if p != nil {
 		w.listFlags(p)
 	}
@@ -143,29 +146,33 @@ func (w *writer) writeProcess(p *goProgram, a *api) {
 	w.line(formHint)
 }
 
-// writeUsualPorts writes the ports of a node, and returns the name of the port for peers. Its arguments may be nil.
-func (w *writer) writeUsualPorts(p *goProgram, a *api) string {
+// writeUsualPorts writes the ports of a node, which are a gap unless the program's flags name them. It may be nil.
+func (w *writer) writeUsualPorts(p *goProgram) {
 	const shared = "{client: {number: 8080, peer: true}}"
 	const separate = "{client: {number: 8080}, peer: {number: 8081, peer: true}}"
-	isRaftPort := func(f goFlag) bool { return raftPortFlag.MatchString(f.name + " " + f.details) }
-	hasOwnTransport := p != nil && p.oneAddressLibrary != ""
-	w.section("A run chooses free ports if it must, so pass them to the node.")
+	w.section("A run chooses free ports if it must, so pass them to the node. Templates refer to them by name.")
 	switch {
-	case a.isStore() && slices.Contains(a.raftServices, a.puts[0].Parent()) && !hasOwnTransport:
-		w.line("ports: %s", shared)
-		return "client"
-	case p == nil && a.isStore() && len(a.raftServices) == 0, p != nil && slices.ContainsFunc(p.flags, isRaftPort):
+	case p != nil && p.hasTwoPorts():
 		w.line("ports: %s", separate)
+	case len(w.repo.find(programSource.MatchString)) == 0:
+		w.line("ports: %s", shared) // An API without a program shows only this port.
 	default:
 		w.line("ports: %s", gap(separate+"; or "+shared+" if clients and peers share a port"))
 	}
-	return "peer"
+}
+
+// hasTwoPorts reports whether the flags name a port for Raft, one for clients, and no other.
+func (p *goProgram) hasTwoPorts() bool {
+	ports := lists.Filter(p.flags, portFlag.MatchString)
+	rank(ports, raftPortFlag.MatchString)
+	return len(ports) == 2 && raftPortFlag.MatchString(ports[0]) && clientWord.MatchString(ports[1]) &&
+		!sideWord.MatchString(ports[1])
 }
 
 // writeBuild writes how a Go program gets to the nodes, and returns its name there.
 func (w *writer) writeBuild(p *goProgram) string {
 	name := plainName(filepath.Base(p.dir))
-	inModule, _ := below(p.module, p.dir)
+	inModule, _ := files.RestBelow(p.dir, p.module)
 	install := []string{"go", "build", "-o", "bin/" + name, dotted(inModule)}
 	if module := w.relative(p.module); module != "." {
 		install = slices.Insert(install, 1, "-C", module)
@@ -182,27 +189,25 @@ func (w *writer) writeBuild(p *goProgram) string {
 }
 
 // flagsOf returns the flags that a program defines in its own package, or in a package for commands or settings.
-func (w *writer) flagsOf(main string) (all []goFlag) {
+func (w *writer) flagsOf(main string) (lines []string) {
 	const maxFlags = 40
 	for _, file := range w.repo.find(isGoSource) {
 		if filepath.Dir(file) != main && !settingsFile.MatchString(filepath.ToSlash(file)) {
 			continue
 		}
 		text, _ := compose.ReadText(file) // An unreadable file has no flags.
-		for _, flag := range flagDefinition.FindAllStringSubmatch(text, maxFlags-len(all)) {
-			all = append(all, goFlag{w.relative(file), flag[1], flag[2]})
+		for i, flag := range flagDefinition.FindAllStringSubmatch(text, max(0, maxFlags-len(lines))) {
+			if i == 0 {
+				lines = append(lines, w.relative(file)+" defines these flags:")
+			}
+			lines = append(lines, "--"+flag[1]+": "+flag[2])
 		}
 	}
-	return all
+	return lines
 }
 
 func (w *writer) listFlags(p *goProgram) {
-	for i, flag := range p.flags {
-		if i == 0 || flag.file != p.flags[i-1].file {
-			w.comment("", "%s defines these flags:", flag.file)
-		}
-		w.comment("", "--%s: %s", flag.name, flag.details)
+	for _, line := range p.flags {
+		w.comment("", "%s", line)
 	}
 }
-
-var settingsFile = lazy.Compile(`/(cmd|config|serve)/[^/]*(start|serve|run|root|config|flags)[^/]*$`)

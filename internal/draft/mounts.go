@@ -1,24 +1,19 @@
 package draft
 
 import (
+	"cmp"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/draft/compose"
 )
-
-// mounts is what the nodes mount, apart from the configuration files that become templates.
-type mounts struct {
-	// volumes has the paths in a container at which a node can keep data.
-	volumes []string
-	copies  []fileCopy
-}
 
 // fileCopy is an entry of the key files. Its source may be a gap.
 type fileCopy struct{ from, to string }
@@ -32,30 +27,30 @@ var (
 		`(?:\b|_)(?:data|storage)|-dir)["']?[=:\x00] *["']?([\w./-]+)`)
 )
 
-// sortMounts decides what each mount of the nodes is for, and adds the configuration files to the cluster.
-func (w *writer) sortMounts(c *cluster) (sorted mounts) {
+// sortMounts decides what each mount of the nodes is for, and adds the configuration files to the cluster. It
+// returns the paths in a container at which a node can keep data, and the files that need no template.
+func (w *writer) sortMounts(c *cluster) (volumes []string, copies []fileCopy) {
 	for _, column := range c.alignMounts() {
 		first := column[slices.IndexFunc(column, func(m compose.Mount) bool { return m.Target != "" })]
 		sources := lists.Map(column, func(m compose.Mount) string { return m.Source })
 		info, err := os.Stat(first.Source)
-		_, isInRepository := below(w.repo.root, first.Source)
-		_, hasProject := below(first.Source, c.project.Path)
+		hasProject := files.IsBelow(c.project.Path, first.Source)
 		isOutput := dataWord.MatchString(first.Target) || logWord.MatchString(first.Target)
-		hasFiles := err == nil && (!info.IsDir() || allEqual(sources) && !isOutput)
+		hasFiles := err == nil && (!info.IsDir() || lists.AllEqual(sources) && !isOutput)
 		isInput := first.IsReadOnly || hasProject || hasFiles || first.Source != "" && configWord.MatchString(first.Target)
 		targets := lists.Map(column, func(m compose.Mount) string { return m.Target })
 		switch {
 		case !isInput:
-			sorted.volumes = append(sorted.volumes, c.unifyPaths(targets))
+			volumes = append(volumes, c.unifyPaths(targets))
 		case first.Source == c.nodes[0].Build.Context && c.dockerfile.CopiesContext:
 			w.note("The mount at %s is left out, because the Dockerfile copies the same directory.", first.Target)
-		case first.Source != "" && !isInRepository:
+		case first.Source != "" && !files.IsBelow(first.Source, w.repo.root):
 			w.note("The mount at %s is left out, because its source is outside of the repository.", first.Target)
 		default:
-			sorted.copies = append(sorted.copies, w.addInput(c, c.unifyPaths(targets), column)...)
+			copies = append(copies, w.addInput(c, c.unifyPaths(targets), column)...)
 		}
 	}
-	return sorted
+	return volumes, copies
 }
 
 // alignMounts returns the corresponding mounts of all nodes: those with the same target, or else at the same position.
@@ -85,7 +80,7 @@ func (c *cluster) alignMounts() (columns [][]compose.Mount) {
 // differ, it changes the settings that name them. If no setting does, the result is a gap.
 func (c *cluster) unifyPaths(paths []string) string {
 	present := lists.Filter(paths, func(name string) bool { return name != "" })
-	if allEqual(present) {
+	if lists.AllEqual(present) {
 		return present[0]
 	}
 	if !lists.All(present, c.mentions) {
@@ -115,26 +110,23 @@ func (w *writer) addInput(c *cluster, target string, column []compose.Mount) (co
 		return nil
 	}
 	missing := []fileCopy{{gaps.Mark("one source for what the services mount at " + target), target}}
-	if len(sources) == 0 {
-		return missing
-	}
-	info, err := os.Stat(sources[0])
+	info, err := os.Stat(cmp.Or(sources...))
 	isComplete := len(sources) == len(c.nodes)
 	switch {
 	case err != nil:
 		return missing
 	case isComplete && !info.IsDir() && w.addConfig(c, target, sources):
 		return nil
-	case isComplete && info.IsDir() && (!allEqual(sources) || configWord.MatchString(target)):
+	case isComplete && info.IsDir() && (!lists.AllEqual(sources) || configWord.MatchString(target)):
 		if w.addConfigsBelow(c, target, sources) {
 			sources = sources[:1]
 		}
 	}
-	if !allEqual(sources) && !haveSameText(sources) {
+	if !lists.AllEqual(sources) && !haveSameText(sources) {
 		return missing
 	}
 	if !isComplete {
-		w.note("Only some services mount %s, but every node of a run gets it.", target)
+		c.assume("every node may get %s, although only some services mount it", target)
 	}
 	return []fileCopy{{w.relative(sources[0]), target}}
 }
@@ -144,9 +136,9 @@ func (w *writer) addInput(c *cluster, target string, column []compose.Mount) (co
 func (w *writer) addConfigsBelow(c *cluster, target string, dirs []string) (isRestEqual bool) {
 	isRestEqual = true
 	for _, file := range w.repo.files {
-		name, isBelow := below(dirs[0], file)
+		name, isBelow := files.RestBelow(file, dirs[0])
 		// A file that a setting names is found through that setting, which also says which node reads it.
-		if !isBelow || allEqual(dirs) && c.mentions(path.Base(name)) {
+		if !isBelow || lists.AllEqual(dirs) && c.mentions(path.Base(name)) {
 			continue
 		}
 		sources := lists.Map(dirs, func(dir string) string { return filepath.Join(dir, name) })
@@ -157,41 +149,34 @@ func (w *writer) addConfigsBelow(c *cluster, target string, dirs []string) (isRe
 	return isRestEqual
 }
 
-// writeData writes the directory for durable data. It prefers a volume, and among several the one that a setting names.
+// writeData writes the directory for durable data. Its candidates are the volumes, and the directories outside of them
+// that a setting names.
 func (w *writer) writeData(c *cluster, volumes []string) {
-	configured, isNamed := c.configuredData()
-	isConfigured := func(volume string) bool {
-		_, isBelow := below(volume, c.absolute(configured[0]))
-		return isBelow
+	candidates := lists.Union(volumes, lists.Map(lists.Filter(c.dockerfile.Volumes, path.IsAbs), path.Clean))
+	isConfigured := make(map[string]bool)
+	for _, dirs := range c.configuredData() {
+		at := slices.IndexFunc(candidates, func(dir string) bool { return files.IsBelow(c.absolute(dirs[0]), dir) })
+		if at < 0 {
+			at = len(candidates)
+			candidates = append(candidates, c.absolute(c.unifyPaths(dirs)))
+		}
+		isConfigured[candidates[at]] = true
 	}
-	volumes = lists.Filter(volumes, func(volume string) bool {
-		return isConfigured(volume) || !logWord.MatchString(volume) || dataWord.MatchString(volume)
-	})
-	if len(volumes) == 0 && isNamed {
-		volumes = []string{c.absolute(c.unifyPaths(configured))}
+	rank(candidates, func(dir string) bool { return isConfigured[dir] }, dataWord.MatchString)
+	w.section("Disk faults reach this directory, and a run starts without data. The candidates come from %s and its "+
+		"Dockerfile. A relative path in the program probably begins at %s", c.source, c.absolute("."))
+	value := choose(candidates)
+	if len(candidates) == 0 || !isConfigured[candidates[0]] && logWord.MatchString(candidates[0]) {
+		value = gap(oneOf(append(candidates, "an absolute path")) + "; remove this line if a node stores nothing")
 	}
-	if len(volumes) == 0 {
-		volumes = lists.Filter(c.dockerfile.Volumes, path.IsAbs)
-	}
-	if len(volumes) == 0 {
-		w.section("Disk faults need the directory of the durable data, but %s names none, except perhaps for logs.", c.source)
-		w.comment("", "A relative path in the program probably begins at %s", c.absolute("."))
-		w.line("data: %s", gap("an absolute path; remove this line if a node stores nothing"))
-		return
-	}
-	best := rank(volumes, isConfigured, dataWord.MatchString)
-	w.section("Disk faults reach this directory, which %s or its Dockerfile names. A run starts without data.", c.source)
-	w.line("data: %s", choose(best))
-	if len(volumes) > 1 {
-		w.note("Disk faults reach only one of %s. A run mounts nothing at the others.", few(volumes))
-	}
+	w.line("data: %s", value)
 }
 
-// configuredData returns the data directory that a setting gives to each node, or else the root.
-func (c *cluster) configuredData() (dirs []string, isNamed bool) {
+// configuredData returns the data directory of each node, for each setting that gives one to all nodes.
+func (c *cluster) configuredData() (all [][]string) {
 	isResolvable := c.nodes[0].WorkingDir+c.dockerfile.WorkingDir != ""
 	for _, s := range c.settings() {
-		dirs = nil
+		var dirs []string
 		for _, text := range s.texts {
 			found := dataSetting.FindStringSubmatch(text)
 			if found == nil || path.Ext(found[1]) != "" || found[1] == "/" {
@@ -203,8 +188,8 @@ func (c *cluster) configuredData() (dirs []string, isNamed bool) {
 			}
 		}
 		if len(dirs) == len(c.nodes) {
-			return dirs, true
+			all = append(all, dirs)
 		}
 	}
-	return []string{"/"}, false
+	return all
 }

@@ -51,8 +51,14 @@ var (
 func (c *cluster) findPorts(a *api) []*port {
 	c.replaceLoopback(c.collectPorts())
 	ports := c.collectPorts()
-	best := rank(ports, clientSigns(a)...)
-	if len(best) != 1 || !best[0].mayServeClients(a.isStore()) {
+	rank(ports, func(p *port) bool { return p.mayServeClients(a.isStore()) },
+		func(p *port) bool { return a.isStore() && grpcWord.MatchString(p.words) && !p.isDialed },
+		func(p *port) bool { return a == nil && clientWord.MatchString(p.words) },
+		func(p *port) bool { return p.isPublished })
+	// A name does not say which protocol a port has, so it is certain only if clients can reach no other.
+	published := lists.Filter(ports, func(p *port) bool { return p.isPublished })
+	isOnlyOne := len(ports) == 1 || len(published) == 1 && published[0] == ports[0]
+	if !isOnlyOne || !ports[0].mayServeClients(a.isStore()) {
 		numbers := lists.Map(ports, func(p *port) string { return strconv.Itoa(p.Numbers[0]) })
 		ports = slices.Insert(ports, 0, &port{Port: pattern.Port{Numbers: make([]int, len(c.nodes))}, candidates: numbers})
 	}
@@ -62,7 +68,7 @@ func (c *cluster) findPorts(a *api) []*port {
 			p.Name = "client"
 		case p.servesPeers() && !slices.ContainsFunc(ports, (*port).isNamedPeer):
 			p.Name = "peer"
-		case p.servesPeers() || p.words != "" && !allEqual(p.Numbers) || i < maxNamed: // A range would fill the draft.
+		case p.servesPeers() || p.words != "" && !lists.AllEqual(p.Numbers): // Any other number may be no port of a node.
 			p.Name = fmt.Sprint("port-", p.Numbers[0])
 		}
 	}
@@ -79,20 +85,8 @@ func (p *port) mayServeClients(hasGRPC bool) bool {
 	if sideWord.MatchString(p.words) || hasGRPC && httpWord.MatchString(p.words) {
 		return false
 	}
-	isOnlyDialed := p.isDialed && len(p.sources) == 1 && p.words == ""
-	isOnlyForPeers := isOnlyDialed || peerWord.MatchString(p.words) && !p.isPublished
-	return clientWord.MatchString(p.words) || !isOnlyForPeers
-}
-
-// clientSigns returns what speaks for a port as the one for clients. A name counts only if the protocol is known. Many
-// servers have one port for clients and peers, so its use by peers does not count against a port.
-func clientSigns(a *api) []func(*port) bool {
-	return []func(*port) bool{
-		func(p *port) bool { return p.mayServeClients(a.isStore()) },
-		func(p *port) bool { return a.isStore() && grpcWord.MatchString(p.words) && !p.isDialed },
-		func(p *port) bool { return a == nil && clientWord.MatchString(p.words) },
-		func(p *port) bool { return p.isPublished || grpcWord.MatchString(p.words) },
-	}
+	isForPeers := peerWord.MatchString(p.words) || p.isDialed && p.words == ""
+	return p.isPublished || clientWord.MatchString(p.words) || !isForPeers
 }
 
 // collectPorts returns the ports that the settings, the services and the Dockerfile mention.
@@ -122,10 +116,10 @@ func (c *cluster) collectPorts() (ports []*port) {
 }
 
 func (p *port) merge(mention *port) {
-	if allEqual(p.Numbers) && p.Numbers[0] == mention.Numbers[0] && !slices.Contains(mention.Numbers, 0) {
+	if lists.AllEqual(p.Numbers) && p.Numbers[0] == mention.Numbers[0] && !slices.Contains(mention.Numbers, 0) {
 		p.Numbers = mention.Numbers // The earlier mention was about the first node, as in LEADER_PORT.
 	}
-	p.sources = appendNew(p.sources, mention.sources[0])
+	p.sources = lists.AppendNew(p.sources, mention.sources[0])
 	p.words += mention.words
 	p.isDialed = p.isDialed || mention.isDialed
 	p.isPublished = p.isPublished || mention.isPublished
@@ -170,7 +164,11 @@ func (c *cluster) declaredPorts() []*port {
 		exposed.add(0, number)
 	}
 	checks := setting{"the health check", lists.Map(c.nodes, func(s compose.Service) string { return s.Healthcheck })}
-	return slices.Concat(declared.ports, c.portsIn(checks), exposed.ports)
+	checked := c.portsIn(checks)
+	for _, p := range checked {
+		p.words = "" // A health check does not configure the port.
+	}
+	return slices.Concat(declared.ports, checked, exposed.ports)
 }
 
 // portsIn returns the ports that a setting mentions. Those of the node itself are kept apart from those of its peers,
@@ -242,7 +240,7 @@ func (c *cluster) replaceLoopback(ports []*port) {
 	published := make(map[string]string)
 	for i, node := range c.nodes {
 		for _, p := range ports {
-			if !allEqual(p.Numbers) {
+			if !lists.AllEqual(p.Numbers) {
 				addresses[strconv.Itoa(p.Numbers[i])] = fmt.Sprint(node.Name, ":", p.Numbers[i])
 			}
 		}
@@ -265,6 +263,7 @@ func (c *cluster) replaceLoopback(ports []*port) {
 		if lists.All(loopback.FindAllStringSubmatch(strings.Join(s.texts, " "), -1), mayMeanItself) {
 			continue
 		}
+		c.assume("the addresses on localhost in %s mean the nodes", s.label())
 		for i, text := range s.texts {
 			s.texts[i] = loopback.ReplaceAllStringFunc(text, func(address string) string {
 				_, number, _ := strings.Cut(address, ":")
@@ -288,12 +287,15 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 		} else {
 			w.comment("  ", "This port occurs in %s.", few(p.sources))
 		}
-		// Unless the settings name the peers, the program learns their numbers elsewhere, and a run cannot change them.
-		if !allEqual(p.Numbers) && (!namesPeers || p.words == "" && !c.mentions(number)) {
+		// A run can change a number only if the settings give it both to its node and to the peers.
+		if !lists.AllEqual(p.Numbers) && (!namesPeers || p.words == "") {
 			number = gap(number + " once every node binds it and its peers know that; each service has another number")
 		}
 		if p.servesPeers() || p == peer {
 			number += ", peer: true"
+		}
+		if !p.isDialed && (p.Name != "client" || p == peer) {
+			c.assume("a node binds each of the ports, and peer: true marks exactly those that its peers use")
 		}
 		w.line("  %s: {number: %s}", p.Name, number)
 	}

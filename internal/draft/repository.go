@@ -24,6 +24,8 @@ var (
 	composeName = lazy.Compile(`(?i)^(.*[._-])?compose([._-].*)?\.ya?ml$`)
 	// usualComposeName matches the files that Compose reads without being told to.
 	usualComposeName = lazy.Compile(`(?i)^(docker-)?compose\.ya?ml$`)
+	composeKey       = lazy.Compile(`(?m)^(services|include) *:|"services" *:`)
+	clientKey        = lazy.Compile(`(?m)^client *:`)
 	// foreignDir matches directories with tools, results of builds, or the code of others.
 	foreignDir = lazy.Compile(`^(\.(git|hg|cache|venv|tox|devcontainer|cargo|m2|local)|venv|vendor|node_modules|target|` +
 		`third[_-]?party|testdata|site-packages|runs|.*@v\d.*)$`)
@@ -40,11 +42,6 @@ func IsCompose(path string) bool {
 	looksLikeOne := composeKey.MatchString(text) || usualComposeName.MatchString(filepath.Base(path))
 	return looksLikeOne && !clientKey.MatchString(text)
 }
-
-var (
-	composeKey = lazy.Compile(`(?m)^(services|include) *:|"services" *:`)
-	clientKey  = lazy.Compile(`(?m)^client *:`)
-)
 
 // repository lists the files below a directory by their absolute paths, those nearest to it first.
 type repository struct {
@@ -96,18 +93,11 @@ func (r *repository) find(matches func(name string) bool) []string {
 func (r *repository) contains(path string) bool {
 	root, rootErr := filepath.EvalSymlinks(r.root)
 	target, err := filepath.EvalSymlinks(path)
-	_, isBelow := below(root, target)
-	return rootErr == nil && err == nil && isBelow
-}
-
-// below returns the rest of a path after a directory, if the path is that directory or lies in it.
-func below(dir, path string) (rest string, isBelow bool) {
-	rest, err := filepath.Rel(dir, path)
-	return filepath.ToSlash(rest), err == nil && filepath.IsLocal(rest)
+	return rootErr == nil && err == nil && files.IsBelow(target, root)
 }
 
 func (r *repository) servesTests(path string) bool {
-	name, _ := below(r.root, path)
+	name, _ := files.RestBelow(path, r.root)
 	return testPath.MatchString(name)
 }
 
@@ -144,7 +134,7 @@ func (w *writer) findCluster(chosen string) (*cluster, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		if err != nil {
-			w.note("%s is left out, because it cannot be read: %v", name, err)
+			w.noteUnread(path, err)
 			continue
 		}
 		nodes, score := project.Nodes()
@@ -182,7 +172,7 @@ const maxSourceFiles = 1000
 // serverSources yields the paths and the texts of the source files below a directory, except for tests and tools.
 func (r *repository) serverSources(dir string) iter.Seq2[string, string] {
 	paths := lists.Filter(r.find(programSource.MatchString), func(path string) bool {
-		name, isBelow := below(dir, path)
+		name, isBelow := files.RestBelow(path, dir)
 		// Many Java packages begin with com.example.
 		return isBelow && !helperPath.MatchString(strings.ReplaceAll(name, "/example/", "/"))
 	})

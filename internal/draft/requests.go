@@ -3,6 +3,7 @@ package draft
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,30 +22,10 @@ func (w *writer) writeClient(a *api) {
 	switch {
 	case w.client.Keys != "":
 		w.line("\n%s", strings.TrimSpace(w.client.Keys))
-	case a.isStore():
-		if w.repo.servesTests(filepath.Join(filepath.Dir(w.path), a.files[0])) || w.repo.speaksOnlyHTTP() {
-			w.confirm("protos", "the nodes serve the methods of %s; it may be unused or belong to an example", a.files[0])
-		}
-		w.writeGRPC(a)
 	case a != nil:
-		w.listMethods(a.all, "No gRPC service reads and writes keys, so only you know the requests for these methods:")
-		w.listRoutes()
-		w.line("protos: %s", flowList(a.files))
-		w.line("client: %s", gap("get and put; or changes and reads as in docs/application.md"))
+		w.writeGRPC(a)
 	default:
 		w.writeHTTP()
-	}
-}
-
-func (w *writer) listMethods(methods []method, introduction string) {
-	if len(methods) > 0 {
-		w.section("%s", introduction)
-	}
-	for _, m := range methods[:min(len(methods), maxListed)] {
-		w.comment("", "%s", signature(m))
-	}
-	if len(methods) > maxListed {
-		w.comment("", "There are %d more.", len(methods)-maxListed)
 	}
 }
 
@@ -71,42 +52,48 @@ func (w *writer) writeHTTP() {
 var routeDefinition = lazy.Compile(`(?i)(?:Handle(?:Func)?|route|Mapping|createContext|[._](?:get|put|post))\(\s*` +
 	`["']((?:[A-Z]+ )?/[\w/{}<>:.*-]*)["']`)
 
-// speaksOnlyHTTP reports whether the source has routes, but never mentions gRPC.
-func (r *repository) speaksOnlyHTTP() (hasRoutes bool) {
-	for _, text := range r.serverSources(r.root) {
-		if strings.Contains(strings.ToLower(text), "grpc") || strings.Contains(text, "tonic::") {
-			return false
-		}
-		hasRoutes = hasRoutes || routeDefinition.MatchString(text)
-	}
-	return hasRoutes
-}
+// listening matches source code that accepts connections.
+var listening = lazy.Compile(`Listen|Socket|\b(bind|socket|listen)\(|RpcController|(?i:grpc)`)
 
-// listRoutes lists the paths that the source seems to serve.
-func (w *writer) listRoutes() {
+// listRoutes lists the paths that the source seems to serve. It reports whether the source has a server at all, whose
+// logic then decides which methods are for clients.
+func (w *writer) listRoutes() (hasServer bool) {
 	listed := 0
 	for file, text := range w.repo.serverSources(w.repo.root) {
+		hasServer = hasServer || listening.MatchString(text)
 		var routes []string
 		for _, found := range routeDefinition.FindAllStringSubmatch(text, maxListed-listed) {
-			routes = appendNew(routes, found[1])
+			routes = lists.AppendNew(routes, found[1])
 		}
 		if len(routes) > 0 {
 			w.comment("", "%s has the routes %s", w.relative(file), lists.And(routes))
 		}
 		listed += len(routes)
 	}
+	return hasServer || listed > 0
 }
 
 func (w *writer) writeGRPC(a *api) {
 	w.section("These files declare the gRPC methods below: see docs/grpc.md.")
+	hasServer := w.listRoutes()
 	w.line("protos: %s", flowList(a.files))
 	if len(a.importPaths) > 0 {
 		w.line("proto-paths: [%s]", strings.Join(lists.Union(lists.Map(a.importPaths, choose), nil), ", "))
 	}
 	w.section("The purposes of the methods and their fields are guessed from their names. " + aboutAnswers)
 	w.line("client:")
-	w.writeCall("get", a.gets, storeBody(a.gets[0], false), rulesOfGet(a.gets[0]))
-	w.writeCall("put", a.puts, storeBody(a.puts[0], true), rulesOfPut(a.puts[0]))
+	var assumptions []string
+	if a.isStore() {
+		w.writeCall("  ", "get", a.gets, bodyOf(a.gets[0], keyField, nil, nil), rulesOfGet(a.gets[0]))
+		rules := rulesOfChange(a.puts[0], gap("not-leader if such a write never takes effect; otherwise unknown"))
+		w.writeCall("  ", "put", a.puts, bodyOf(a.puts[0], keyField, valueField, nil), rules)
+		assumptions = storeAssumptions(a.gets[0], a.puts[0])
+	} else {
+		assumptions = w.writeApplication(a.requests)
+	}
+	if hasServer || w.repo.servesTests(filepath.Join(filepath.Dir(w.path), a.files[0])) {
+		assumptions = append(assumptions, "clients may call these methods of "+a.files[0]+" at any node")
+	}
 	if len(a.statuses) > 0 {
 		answer := fieldsOf(a.statuses[0].Output())
 		w.section("%s", signature(a.statuses[0]))
@@ -117,36 +104,111 @@ func (w *writer) writeGRPC(a *api) {
 			w.line("  term: %s", term.path)
 		}
 	}
-	used := slices.Concat(a.gets, a.puts, a.statuses)
+	w.confirm("protos", assumptions...)
+	used := slices.Concat(a.requests, a.statuses)
 	unused := lists.Filter(a.all, func(m method) bool { return !slices.Contains(used, m) })
-	w.listMethods(unused, "The draft does not call these methods, which may serve for status, form or members:")
-}
-
-// writeCall writes a request with its rules, which are those for the first of the candidates for its method.
-func (w *writer) writeCall(name string, candidates []method, body string, rules []string) {
-	w.comment("  ", "In %s, %s", candidates[0].ParentFile().Path(), signature(candidates[0]))
-	w.line("  %s:", name)
-	w.line("    method: %s", choose(lists.Map(candidates, protofiles.MethodName)))
-	w.line("    body: %s", scalar(body))
-	w.line("    answers:")
-	for _, rule := range rules {
-		w.line("      - {%s}", rule)
+	if len(unused) > 0 {
+		w.section("The draft does not call %d methods, which may serve for status, form or members:", len(unused))
+	}
+	for _, m := range unused[:min(len(unused), maxListed)] {
+		w.comment("", "%s", signature(m))
 	}
 }
 
-func storeBody(m method, isWrite bool) string {
-	request := fieldsOf(m.Input())
-	key := request.find(keyField)
-	value := request.find(valueField)
-	return request.body(func(f field) string {
-		switch {
-		case f == *key:
-			return f.encode(".Key")
-		case isWrite && f == *value:
-			return f.encode(".Value")
-		default:
-			return f.usualValue()
+// writeCall writes a request with its rules, which are those for the first of the candidates for its method.
+func (w *writer) writeCall(indent, name string, candidates []method, body string, rules []string) {
+	w.comment(indent, "In %s, %s", candidates[0].ParentFile().Path(), signature(candidates[0]))
+	w.line("%s%s:", indent, scalar(name))
+	w.line("%s  method: %s", indent, choose(lists.Map(candidates, protofiles.MethodName)))
+	w.line("%s  body: %s", indent, scalar(body))
+	w.line("%s  answers:", indent)
+	for _, rule := range rules {
+		w.line("%s    - {%s}", indent, rule)
+	}
+}
+
+// storeAssumptions names what a .proto file does not settle: whether a request may lack a field, and what the values of
+// a field in an answer mean. Only a value, a flag for a missing key and an error that is a message have one reading.
+func storeAssumptions(get, put method) (assumptions []string) {
+	if weakWord.MatchString(string(get.Name())) {
+		assumptions = append(assumptions, string(get.Name())+" is meant to be linearizable")
+	}
+	var unset, unread []string
+	for _, m := range []method{get, put} {
+		for _, f := range fieldsOf(m.Input()) {
+			if !f.is(keyField) && !f.is(valueField) && (f.usualValue() == "" || f.is(requestField)) {
+				unset = lists.AppendNew(unset, f.path)
+			}
 		}
+		for _, f := range fieldsOf(m.Output()) {
+			isError := f.is(errorField) && f.Message() != nil || f.top() != f.path && errorField.MatchString(f.top())
+			if !f.is(keyField) && !f.is(valueField) && !f.is(foundField) && !isError {
+				unread = lists.AppendNew(unread, f.path)
+			}
+		}
+	}
+	if len(unset) > 0 {
+		assumptions = append(assumptions, "the bodies are right about "+few(unset))
+	}
+	if len(unread) > 0 {
+		assumptions = append(assumptions, "the rules tell a success, a missing key and a refusal apart by "+few(unread))
+	}
+	return assumptions
+}
+
+// valueFields has the pattern for the fields that get a new value, which only the changes of an application have.
+var valueFields = map[string]*lazy.Regexp{"changes": lazy.Compile(`.`)}
+
+// writeApplication writes the changes and the reads of a system that is no key-value store, and returns what it has
+// assumed. The names of the methods and their fields are its only evidence.
+func (w *writer) writeApplication(requests []method) (assumptions []string) {
+	// An identifier is kept if a change returns it without taking it.
+	keepers := make(map[string]method)
+	groups := make(map[string][]method)
+	for _, m := range requests {
+		if readMethod.MatchString(string(m.Name())) {
+			groups["reads"] = append(groups["reads"], m)
+			continue
+		}
+		groups["changes"] = append(groups["changes"], m)
+		for _, f := range fieldsOf(m.Output()) {
+			takes := func(other method) bool { return other.Input().Fields().ByName(f.Name()) != nil }
+			if f.isScalar() && f.is(idField) && f.top() == f.path && !takes(m) && slices.ContainsFunc(requests, takes) {
+				keepers[f.path] = cmp.Or(keepers[f.path], m)
+			}
+		}
+	}
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		w.line("  %s:", group)
+		for _, m := range groups[group] {
+			body := bodyOf(m, idField, valueFields[group], keepers)
+			w.writeCall("    ", string(m.Name()), []method{m}, body, rulesOfChange(m, "not-leader"))
+			kept := lists.Filter(fieldsOf(m.Output()), func(f field) bool { return keepers[f.path] == m })
+			if len(kept) > 0 {
+				w.line("      keep: {%s}", lists.Join(kept, ", ", func(f field) string { return f.path + ": " + f.path }))
+			}
+		}
+		names := lists.Map(groups[group], func(m method) string { return string(m.Name()) })
+		assumptions = append(assumptions, "the "+group+" of docs/application.md are "+few(names))
+	}
+	return append(assumptions, "their bodies and rules suit the server, and a refused change never takes effect")
+}
+
+// bodyOf returns the template of a request, in which the fields with such names get the key and a new value. The
+// pattern for values is nil in a read. A field for which keepers has a change gets what that change has returned.
+func bodyOf(m method, key, value *lazy.Regexp, keepers map[string]method) string {
+	return fieldsOf(m.Input()).body(func(f field) string {
+		switch {
+		case keepers[f.path] != nil:
+			return fmt.Sprintf("{{json (.Kept %q)}}", f.path)
+		case f.usualValue() != "" || f.Kind() == protoreflect.BoolKind || f.Enum() != nil:
+			return f.usualValue()
+		case f.is(key):
+			return f.encode(".Key")
+		case value != nil && f.is(value):
+			return f.encode(".Value")
+		}
+		return ""
 	})
 }
 
@@ -194,11 +256,10 @@ func rulesOfGet(m method) (rules []string) {
 	return append(rules, "code: OK, means: ok, value: "+selector, "code: NOT_FOUND, means: not-found")
 }
 
-// rulesOfPut returns the rules for the answer to a write. Many servers also say that they do not lead after they have
-// appended a write, so only the user knows what a refusal means.
-func rulesOfPut(m method) (rules []string) {
+// rulesOfChange returns the rules for the answer to a request that may have an effect. Many servers also say that they
+// do not lead after they have appended a write, so only the user knows what a refusal means.
+func rulesOfChange(m method, refused string) (rules []string) {
 	answer := fieldsOf(m.Output())
-	refused := gap("not-leader if such a write never takes effect; otherwise unknown")
 	rules = refusalRules(answer, refused)
 	for _, reason := range lists.Filter(answer.outer(), field.isReason) {
 		condition := fmt.Sprintf("match %q .Answer.%s", answers.NotLeader.String(), reason.path)
@@ -211,8 +272,7 @@ func rulesOfPut(m method) (rules []string) {
 	return append(rules, "code: OK, means: ok")
 }
 
-// refusalRules returns the rule for a flag, a text or a message with which a node sends its client elsewhere. If only
-// a remark or a leader could show a refusal, the condition is a gap, because a success may have these too.
+// refusalRules returns the rule for a flag, a text or a message with which a node sends its client elsewhere.
 func refusalRules(answer fields, means string) []string {
 	for _, f := range answer {
 		isRefusal := redirectField.MatchString(f.top()) || answers.NotLeader.MatchString(f.top())
@@ -220,12 +280,6 @@ func refusalRules(answer fields, means string) []string {
 		if isRefusal && canBeEmpty {
 			return []string{rule("not (not .Answer."+f.top()+")", withLeader(means, answer))}
 		}
-	}
-	outer := answer.outer()
-	hint := outer.find(hintField)
-	if hint != nil && !slices.ContainsFunc(outer, field.isReason) && outer.find(successField) == nil {
-		condition := gap("the condition of a refusal, perhaps with .Answer." + hint.path + "; or remove this rule")
-		return []string{fmt.Sprintf("code: OK, if: %s, means: %s", condition, withLeader(means, answer))}
 	}
 	return nil
 }
@@ -243,7 +297,7 @@ func failureRules(answer fields, means string) (rules []string) {
 	for _, f := range answer {
 		switch {
 		case f.top() != f.path && errorField.MatchString(f.top()):
-			rules = appendNew(rules, rule(`ne (print .Answer.`+f.top()+`) "<nil>"`, "unknown"))
+			rules = lists.AppendNew(rules, rule(`ne (print .Answer.`+f.top()+`) "<nil>"`, "unknown"))
 		case !f.isOuter() || f.IsList():
 		case f.is(errorField) && f.Message() != nil:
 			rules = append(rules, rule(`ne (print .Answer.`+f.path+`) "<nil>"`, "unknown"))

@@ -23,10 +23,6 @@ type setting struct {
 // label returns the name of the setting for a sentence. The words before the first flag have no name.
 func (s setting) label() string { return cmp.Or(s.name, "the command") }
 
-func allEqual[E comparable](list []E) bool {
-	return !slices.ContainsFunc(list, func(e E) bool { return e != list[0] })
-}
-
 // variablesOf returns the variables that any of the nodes has.
 func variablesOf(nodes []compose.Service) (variables []setting) {
 	all := make(map[string]string)

@@ -9,13 +9,14 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // checkFinished refuses a compose file, and a draft of checker init that still has gaps. Their other mistakes would
 // only distract from that.
 func checkFinished(root *yaml.Node) error {
-	hasServices := valueOf(root, "services") != nil || valueOf(root, "include") != nil
-	if hasServices && valueOf(root, "client") == nil {
+	hasServices := !yamlfile.ValueOf(root, "services").IsZero() || !yamlfile.ValueOf(root, "include").IsZero()
+	if hasServices && yamlfile.ValueOf(root, "client").IsZero() {
 		return errors.New("this is a compose file; run `checker init` with its path to make a system file from it")
 	}
 	open := gaps.Open(root)

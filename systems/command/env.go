@@ -22,17 +22,14 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 	if err := checkFinished(root.Node); err != nil {
 		return err
 	}
-	holders := []*yaml.Node{root.Node}
-	if releases := valueOf(root.Node, "releases"); releases != nil {
-		holders = append(holders, releases.Content...)
-	}
+	holders := append([]*yaml.Node{root.Node}, yamlfile.ValueOf(root.Node, "releases").Content...)
 	for _, holder := range holders {
-		if files := valueOf(holder, "files"); files != nil {
-			if err := readModes(files, valueOf(root.Node, "copy-of") != nil); err != nil {
+		if files := yamlfile.ValueOf(holder, "files"); !files.IsZero() {
+			if err := readModes(files, !yamlfile.ValueOf(root.Node, "copy-of").IsZero()); err != nil {
 				return err
 			}
 		}
-		if env := valueOf(holder, "env"); env != nil && env.Kind == yaml.MappingNode {
+		if env := yamlfile.ValueOf(holder, "env"); env.Kind == yaml.MappingNode {
 			if err := replaceByList(env); err != nil {
 				return err
 			}
@@ -43,16 +40,6 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 	}
 	d.spec.root = root.Node
 	return decode(d.spec)
-}
-
-// valueOf returns the value of a key of a map, or nil.
-func valueOf(node *yaml.Node, key string) *yaml.Node {
-	for i := 0; node.Kind == yaml.MappingNode && i+1 < len(node.Content); i += 2 {
-		if node.Content[i].Value == key {
-			return node.Content[i+1]
-		}
-	}
-	return nil
 }
 
 // replaceByList replaces a map of environment variables by the list of NAME=value. Values stay as they were written.

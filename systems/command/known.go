@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
@@ -45,10 +46,10 @@ func (s *Spec) checkKnown() error {
 
 // warningsOfKnown names the empty entries of the list known, which the decoder drops silently.
 func (s *Spec) warningsOfKnown() (warnings []string) {
-	if s.root == nil || valueOf(s.root, "known") == nil {
+	if s.root == nil {
 		return nil
 	}
-	for i, entry := range valueOf(s.root, "known").Content {
+	for i, entry := range yamlfile.ValueOf(s.root, "known").Content {
 		if entry.ShortTag() == "!!null" {
 			warnings = append(warnings, fmt.Sprintf("known[%d]: the entry is empty, so it has no effect", i))
 		}

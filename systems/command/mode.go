@@ -6,14 +6,16 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // readModes lets the modes in a list of files mean what they mean to chmod, although YAML takes 755 for a decimal
 // number and "0755" for a text. isCopy: [Spec.Save] has written the file, with decimal numbers.
 func readModes(files *yaml.Node, isCopy bool) error {
 	for _, file := range files.Content {
-		mode := valueOf(file, "mode")
-		if mode == nil || mode.Tag == "!!null" {
+		mode := yamlfile.ValueOf(file, "mode")
+		if mode.IsZero() || mode.Tag == "!!null" {
 			continue
 		}
 		octal, err := strconv.ParseUint(strings.TrimPrefix(mode.Value, "0o"), 8, 12)

@@ -7,29 +7,25 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 )
 
 // The request that acquires a plain lock has the key keep. [Request] cannot have a field for it, because it is embedded
 // in [SequenceStep], which has that key already. So this file reads and writes the key.
 
-// acquireIn returns the mapping of that request in a system file, or nil.
-func acquireIn(node *yaml.Node) *yaml.Node {
-	for _, key := range []string{"client", "operations", requests.PlainLock, requests.Acquire} {
-		if node = valueOf(node, key); node == nil {
-			return nil
-		}
-	}
-	return node
+// acquireIn returns the mapping of that request in a system file.
+func acquireIn(root *yaml.Node) *yaml.Node {
+	return yamlfile.ValueOf(root, "client", "operations", requests.PlainLock, requests.Acquire)
 }
 
 // takeKeepOfAcquire reads the key, and removes it from the file.
 func (s *Spec) takeKeepOfAcquire(root *yaml.Node) error {
 	acquire := acquireIn(root)
-	if acquire == nil || valueOf(acquire, "keep") == nil {
+	keep := yamlfile.ValueOf(acquire, "keep")
+	if keep.IsZero() {
 		return nil
 	}
-	keep := valueOf(acquire, "keep")
 	at := slices.Index(acquire.Content, keep)
 	acquire.Content = slices.Delete(acquire.Content, at-1, at+1)
 	return keep.Decode(&s.Client.acquire.Keep)

@@ -8,8 +8,14 @@ import (
 
 // IsBelow reports whether path is dir, or lies in it. It looks only at the names.
 func IsBelow(path, dir string) bool {
-	inner, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(inner)
+	_, isBelow := RestBelow(path, dir)
+	return isBelow
+}
+
+// RestBelow is like [IsBelow], and also returns the rest of the path after the directory, with slashes.
+func RestBelow(path, dir string) (rest string, isBelow bool) {
+	rest, err := filepath.Rel(dir, path)
+	return filepath.ToSlash(rest), err == nil && filepath.IsLocal(rest)
 }
 
 // MovePaths replaces the absolute path from by to, wherever a path in a text such as a command line begins with it.

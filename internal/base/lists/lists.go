@@ -64,3 +64,8 @@ func Set[E comparable](list []E) map[E]bool {
 func All[E any](list []E, holds func(E) bool) bool {
 	return !slices.ContainsFunc(list, func(e E) bool { return !holds(e) })
 }
+
+// AllEqual reports whether no two elements differ.
+func AllEqual[E comparable](list []E) bool {
+	return All(list, func(e E) bool { return e == list[0] })
+}

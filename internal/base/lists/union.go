@@ -11,3 +11,11 @@ func Union[E cmp.Ordered](a, b []E) []E {
 	slices.Sort(all)
 	return slices.Compact(all)
 }
+
+// AppendNew appends an element to a list that does not have it yet.
+func AppendNew[E comparable](list []E, element E) []E {
+	if slices.Contains(list, element) {
+		return list
+	}
+	return append(list, element)
+}

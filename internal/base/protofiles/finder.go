@@ -3,7 +3,6 @@ package protofiles
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // maxSearched bounds the files and directories among which a [Finder] looks for imports.
@@ -26,8 +26,10 @@ type missingImports struct {
 type Finder struct {
 	// Root is the absolute path of the directory below which imports are searched.
 	Root string
+	// Unread has the error of each buf workspace that [Finder.Load] could not read, by its path. Its modules get no
+	// preference. The map is nil until an import was searched.
+	Unread map[string]error
 
-	isScanned bool
 	// files are the .proto files below Root, and modules are the directories that its buf workspaces list.
 	files, modules []string
 }
@@ -72,10 +74,10 @@ func (f *Finder) dirsWith(imported string) (dirs []string) {
 }
 
 func (f *Finder) scan() {
-	if f.isScanned {
+	if f.Unread != nil {
 		return
 	}
-	f.isScanned = true
+	f.Unread = make(map[string]error)
 	seen := 0
 	// A directory that cannot be read has no import to offer.
 	_ = filepath.WalkDir(f.Root, func(path string, entry fs.DirEntry, err error) error {
@@ -88,29 +90,32 @@ func (f *Finder) scan() {
 		case strings.HasSuffix(name, ".proto"):
 			f.files = append(f.files, path)
 		case entry.Type().IsRegular() && (name == "buf.yaml" || name == "buf.work.yaml"):
-			f.modules = append(f.modules, modulesOf(path)...)
+			modules, err := modulesOf(path)
+			if err != nil {
+				f.Unread[path] = err
+			}
+			f.modules = append(f.modules, modules...)
 		}
 		return nil
 	})
 }
 
-// modulesOf returns the directories that a buf workspace lists, in either version of its format. It returns none if the
-// file cannot be read, so that every directory is a candidate.
-func modulesOf(path string) []string {
+// modulesOf returns the directories that a buf workspace lists, in either version of its format.
+func modulesOf(path string) ([]string, error) {
 	var workspace struct {
 		Directories []string
 		Modules     []struct{ Path string }
 	}
-	info, err := os.Stat(path)
-	if err != nil || info.Size() > MaxBytes {
-		return nil
+	text, err := yamlfile.Read(path)
+	if err != nil {
+		return nil, err
 	}
-	text, err := os.ReadFile(path)
-	if err != nil || yaml.Unmarshal(text, &workspace) != nil {
-		return nil
+	// Unlike yamlfile.Decode, this allows the many other keys of buf.
+	if err := yaml.Unmarshal(text, &workspace); err != nil {
+		return nil, err
 	}
 	for _, module := range workspace.Modules {
 		workspace.Directories = append(workspace.Directories, module.Path)
 	}
-	return lists.Map(workspace.Directories, func(dir string) string { return filepath.Join(filepath.Dir(path), dir) })
+	return lists.Map(workspace.Directories, func(dir string) string { return filepath.Join(filepath.Dir(path), dir) }), nil
 }

@@ -94,6 +94,19 @@ func (r *Root) UnmarshalYAML(node *yaml.Node) error {
 	return nil
 }
 
+// ValueOf returns the value at a path of keys in nested maps. If there is none, the result is a new node that is zero.
+func ValueOf(node *yaml.Node, keys ...string) *yaml.Node {
+	if len(keys) == 0 {
+		return node
+	}
+	for pairs := node.Content; node.Kind == yaml.MappingNode && len(pairs) >= 2; pairs = pairs[2:] {
+		if pairs[0].Value == keys[0] {
+			return ValueOf(pairs[1], keys[1:]...)
+		}
+	}
+	return new(yaml.Node)
+}
+
 // Expand replaces each alias and each merge key below the root of a document by a copy of what it stands for, and
 // removes the keys that begin with [Extension]. Code that looks at the tree then needs to know none of them.
 func Expand(root *yaml.Node) error {

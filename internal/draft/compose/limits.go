@@ -95,18 +95,18 @@ func (c *sizeCheck) checkDocument(root *yaml.Node, dir string) error {
 		return err
 	}
 	var referred []string
-	for pairs := valueOf(root, "services").Content; len(pairs) >= 2; pairs = pairs[2:] {
+	for pairs := yamlfile.ValueOf(root, "services").Content; len(pairs) >= 2; pairs = pairs[2:] {
 		c.services = append(c.services, pairs[0].Value)
-		referred = append(referred, c.pathsIn(valueOf(valueOf(pairs[1], "extends"), "file"), dir)...)
+		referred = append(referred, c.pathsIn(yamlfile.ValueOf(pairs[1], "extends", "file"), dir)...)
 	}
 	if len(c.services) > maxServices {
 		return fmt.Errorf("it has more than %d services, which is the limit", maxServices)
 	}
-	for _, included := range valueOf(root, "include").Content {
-		paths := append(c.pathsIn(included, dir), c.pathsIn(valueOf(included, "path"), dir)...)
+	for _, included := range yamlfile.ValueOf(root, "include").Content {
+		paths := append(c.pathsIn(included, dir), c.pathsIn(yamlfile.ValueOf(included, "path"), dir)...)
 		referred = append(referred, paths...)
 		// An included project has variables of its own. Reading them here bounds them, and reveals their secrets.
-		envFiles := c.pathsIn(valueOf(included, "env_file"), dir)
+		envFiles := c.pathsIn(yamlfile.ValueOf(included, "env_file"), dir)
 		for _, path := range paths {
 			envFiles = append(envFiles, filepath.Join(filepath.Dir(path), ".env"))
 		}
@@ -164,14 +164,4 @@ func (c *sizeCheck) pathsIn(node *yaml.Node, dir string) (paths []string) {
 		paths = append(paths, path)
 	}
 	return paths
-}
-
-// valueOf returns the value of a key of a map, or else an empty node.
-func valueOf(node *yaml.Node, key string) *yaml.Node {
-	for pairs := node.Content; node.Kind == yaml.MappingNode && len(pairs) >= 2; pairs = pairs[2:] {
-		if pairs[0].Value == key {
-			return pairs[1]
-		}
-	}
-	return new(yaml.Node)
 }

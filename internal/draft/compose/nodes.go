@@ -82,9 +82,7 @@ func (s Service) isLinked(group []Service) bool {
 	return len(s.Needed(group)) > 0 || slices.ContainsFunc(group, needsIt)
 }
 
-func haveOneStem(services []Service) bool {
-	return lists.All(services, func(s Service) bool { return s.stem() == services[0].stem() })
-}
+func haveOneStem(services []Service) bool { return lists.AllEqual(lists.Map(services, Service.stem)) }
 
 // stem identifies the services that have the same program, and the same name except for an ordinal.
 func (s Service) stem() string { return s.program() + " " + ordinal.ReplaceAllString(s.Name, "") }
@@ -95,30 +93,21 @@ func (s Service) program() string {
 
 // resembles reports whether two services run the same program, and have at least half of their settings in common.
 func (s Service) resembles(other Service) bool {
-	if s.program() != other.program() {
-		return false
-	}
 	own := s.settingNames()
 	others := other.settingNames()
-	shared := 0
-	for name := range own {
-		if others[name] {
-			shared++
-		}
-	}
-	return 2*shared >= max(len(own), len(others))
+	shared := len(own) + len(others) - len(lists.Union(own, others))
+	return s.program() == other.program() && 2*shared >= max(len(own), len(others))
 }
 
 // settingNames returns the names of the variables and the flags, and the first word of the command line.
-func (s Service) settingNames() map[string]bool {
-	names := lists.Set(slices.Collect(maps.Keys(s.Env)))
+func (s Service) settingNames() (names []string) {
 	for i, word := range strings.Fields(strings.Join(slices.Concat(s.Entrypoint, s.Command), " ")) {
 		if i == 0 || strings.HasPrefix(word, "-") {
 			name, _, _ := strings.Cut(word, "=")
-			names[name] = true
+			names = append(names, name)
 		}
 	}
-	return names
+	return lists.Union(names, slices.Collect(maps.Keys(s.Env)))
 }
 
 // Needed returns the names of those other services on which the service depends, or whose hosts it names.
@@ -136,19 +125,12 @@ func (s Service) Needed(services []Service) (names []string) {
 // rate returns how much speaks for a group of services as the cluster.
 func rate(group []Service) (score int) {
 	last := group[len(group)-1]
-	size := max(len(group), last.Replicas)
-	for _, sign := range []struct {
-		holds  bool
-		points int
-	}{
-		{size > 1, 8},
-		{size > 2, 4},
-		{len(last.Needed(group)) > 0, 4},
-		{last.Build.Context != "", 5},
-	} {
-		if sign.holds {
-			score += sign.points
-		}
+	score = []int{1: 0, 2: 8, 3: 12}[min(max(len(group), last.Replicas), 3)]
+	if len(last.Needed(group)) > 0 {
+		score += 4
+	}
+	if last.Build.Context != "" {
+		score += 5
 	}
 	return score
 }

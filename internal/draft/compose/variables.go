@@ -61,9 +61,7 @@ func readVariables(dir string) (*variables, error) {
 }
 
 func (v *variables) note(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(v.notes, text) {
-		v.notes = append(v.notes, text)
-	}
+	v.notes = lists.AppendNew(v.notes, fmt.Sprintf(format, args...))
 }
 
 var lineNumber = lazy.Compile(`^line \d+: `)
