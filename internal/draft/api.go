@@ -43,8 +43,8 @@ const (
 
 var (
 	serviceKeyword = lazy.Compile(`\bservice\s+\w+\s*(\{|/)`)
-	raftMethod     = lazy.Compile(`(?i)append_?entr|(request|pre)_?(for_?)?vote|^vote$|install_?snapshot|timeout_?now|heartbeat|` +
-		`^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
+	raftMethod     = lazy.Compile(`(?i)append_?entr|(request|pre)_?(for_?)?vote|^vote$|install_?snapshot|` +
+		`timeout_?now|heartbeat|^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
 	adminMethod = lazy.Compile(`(?i)join|leave|peer|member|voter|learner|cluster|leader|snapshot|health|liveness|` +
 		`readiness|ping|metric|suspend|shutdown|crash|partition|isolate|internal|admin|debug|(add|remove)_?(node|server)`)
 	getMethod = lazy.Compile(`(?i)get|read|query|lookup|range|fetch`)
