@@ -26,10 +26,6 @@ type Updates struct {
 	attempt updateState
 }
 
-// forwardTimeout is a little more than the five seconds for which servers commonly wait for the answer to a forwarded
-// request, however fast their elections are.
-const forwardTimeout = 6 * time.Second
-
 // updateState has the updates of one attempt.
 type updateState struct {
 	prepared    [][]change    // prepared has the batches of updates that have not been sent.
@@ -94,7 +90,8 @@ func describeChanges(changes []change) string {
 // Offer sends a prepared batch to a node, and leaves its requests open.
 func (s *Updates) Offer(node string) {
 	// A node may submit an update again only after an election and a long timeout, and its client must still wait then.
-	lifetime := max(s.core.timeOf(3*openTime), 3*forwardTimeout)
+	const minLifetime = 15 * time.Second
+	lifetime := max(s.core.timeOf(3*openTime), minLifetime)
 	changes := s.next()
 	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets updates of %s, which are left open", node, describeChanges(changes))
 	for _, c := range changes {
@@ -118,12 +115,13 @@ func (s *Updates) AwaitSent() {
 
 // AwaitAnswers waits until the offered updates have their answers, for the time of some elections at most.
 func (s *Updates) AwaitAnswers(elections float64) {
-	s.core.await(s.core.timeOf(elections), func() bool { return haveEnded(s.offeredRequests()) })
+	s.AwaitTimeouts(elections, 0)
 }
 
-// AwaitTimeouts is like [Updates.AwaitAnswers], but also outlasts the usual timeouts of a forwarded request.
-func (s *Updates) AwaitTimeouts(elections float64) {
-	s.core.await(max(s.core.timeOf(elections), forwardTimeout), func() bool { return haveEnded(s.offeredRequests()) })
+// AwaitTimeouts is like [Updates.AwaitAnswers], but has a lower bound for its limit, because a server's timeouts need
+// not depend on its elections.
+func (s *Updates) AwaitTimeouts(elections float64, least time.Duration) {
+	s.core.await(max(s.core.timeOf(elections), least), func() bool { return haveEnded(s.offeredRequests()) })
 }
 
 // Overwrite reads the offered updates that have not succeeded at a leader, and overwrites the registers of those that

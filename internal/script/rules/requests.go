@@ -1,6 +1,10 @@
 package rules
 
-import "github.com/capsize-raft/capsize/internal/script/moves"
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/script/moves"
+)
 
 // requests has the rules by which a request takes effect once, although a node or its client sends it again.
 var requests = []Rule{
@@ -8,7 +12,7 @@ var requests = []Rule{
 		Name:      "request-applied-once",
 		Section:   "dissertation 6.3",
 		Script:    requestAppliedOnce,
-		Rounds:    4,
+		Rounds:    answerIsLate + len(answerDelays),
 		Statement: "A request takes effect once",
 		Situation: "An update has taken effect, but the node that got it from its client does not learn that",
 		faults:    []moves.Kind{moves.Delay},
@@ -55,6 +59,11 @@ const (
 	leaderIsLost
 	answerIsLate
 )
+
+// answerDelays has the least delay of the answers for each round from answerIsLate on. The delays are a little longer
+// than the usual timeouts of a forwarded request. The longest alone would not do, because a node that hears from no
+// leader uses up its further attempts and gives up.
+var answerDelays = []time.Duration{0, 3500 * time.Millisecond, 5500 * time.Millisecond}
 
 // requestAppliedOnce tests that no node submits an update again whose result it does not know.
 func requestAppliedOnce(s *moves.Player) {
@@ -108,7 +117,7 @@ func loseForwardedAnswers(s *moves.Player) {
 		s.Wait(s.Delays(0.5))
 	}
 	kind := moves.Partition
-	if s.Round != answerIsLate && s.Links.ResetsConnections() {
+	if s.Round < answerIsLate && s.Links.ResetsConnections() {
 		kind = moves.Reset
 	}
 	cut := s.Links.Block(kind, []string{a}, []string{c})
@@ -118,15 +127,15 @@ func loseForwardedAnswers(s *moves.Player) {
 	s.Wait(s.Delays(commitDelays))
 	s.Confirm(s.Updates.Overwrite(a))
 
-	switch s.Round {
-	case leaderIsLost:
+	switch {
+	case s.Round == leaderIsLost:
 		// The connections to A break only when C knows the new leader, to which it could forward the updates.
 		s.Links.Connect(b, c)
 		s.Leaders.Serve(b, c)
 		s.Faults.End(cut)
 		s.Updates.AwaitAnswers(resubmitWait)
-	case answerIsLate:
-		s.Updates.AwaitTimeouts(timeoutWait)
+	case s.Round >= answerIsLate:
+		s.Updates.AwaitTimeouts(timeoutWait, answerDelays[s.Round-answerIsLate])
 	}
 	readAfterAnswers(s, a, b, c)
 }
