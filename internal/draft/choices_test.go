@@ -66,7 +66,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		"the image names the program": {
 			nodesWith(built, "") + module + "== cmd/router/main.go" + program + store +
 				"== Dockerfile\nFROM go\nRUN go build ./cmd/router/...\nENTRYPOINT [\"/router\", \"a b\"]\nCMD [\"-v\"]",
-			`package: ./cmd/router\s+start:\s+- /router\s+- 'a b'\s+- -v`, "FILL-IN",
+			`package: ./cmd/router\s+start:\s+- /router\s+- 'a b'\s+- -v`, "",
 		},
 		"a script starts the program": {
 			nodesWith(built, "") + module + "== Dockerfile\nFROM go\nCMD ./run.sh", `package: FILL-IN\(./cmd/kv once`, "",
@@ -101,17 +101,27 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		"a volume beside the data": {
 			nodesWith("image: kv, environment: {WAL_DIR: /wal}", ""), `data: FILL-IN\(/wal or /data\)`, "",
 		},
+		"a server that may ignore its volume and its settings": {
+			nodesWith(linked, "") + "== src/demo/Main.hs\nlisten s",
+			`(?s)data: /data\n.*confirm-settings: .*clients use the first.*durable data in /data;.*its peers from`, "",
+		},
+		"an image that the repository builds": {
+			nodesWith(built, "") + "== Dockerfile\nFROM kv", `confirm-settings: .*durable data in /data;`, "",
+		},
+		"a server beside a foreign image": {
+			nodesWith(linked+", command: -v", "") + module + "var _ net.Conn", `package: FILL-IN`, "",
+		},
 		"a volume with the data": {nodesWith("image: kv, environment: {WAL_DIR: /data/wal}", ""), "data: /data\n", ""},
 		"an image without the program": {
 			nodesWith(built, "") + module + "== Dockerfile\nFROM python\nCMD [\"/kv.py\"]", `package: FILL-IN`, "",
 		},
 		"a program for a demonstration": {module + "== demo/main.go" + program, `\(./cmd/kv or ./demo\)`, ""},
-		"another language":              {store + "== server.py\nimport grpc", `(?s)ports: 'FILL-IN.*any node`, ""},
+		"another language":              {store + "== server.py\nimport grpc", `(?s)ports: 'FILL-IN.*every node`, ""},
 		"a library that is not used": {
 			"== go.mod\ngithub.com/hashicorp/raft v1 // indirect\n== m.go" + program, "", "one-a",
 		},
-		"a port for Raft and one for metrics": {
-			module + `var a = flag.String("metrics", ":80", "HTTP")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
+		"a server that may bind other ports than its flags name": {
+			module + `var a = flag.String("api", ":80", "listen")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
 			`ports: 'FILL-IN`, "",
 		},
 		"a flag with a port for Raft": {

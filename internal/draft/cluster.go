@@ -109,6 +109,9 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	w.writeVariables(c)
 	w.writeFiles(c, copies)
 	w.writeFormation(c)
+	if w.hasServer {
+		c.assume("the program learns its identity and its peers from this file, whatever the number of nodes")
+	}
 	w.confirm("settings", c.assumptions...)
 }
 
@@ -120,7 +123,7 @@ func (w *writer) writePackage(c *cluster, p *goProgram) {
 	line := strings.Join(c.dockerfile.CommandLine(c.nodes[0]), " ")
 	w.section("With this package of %s, checker simulate runs the program without the image.", p.source)
 	value := choose(p.candidates)
-	isForeign := c.dockerfile.Exists && !w.isInImage(p.dir, c)
+	isForeign := w.hasServer && !w.isInImage(p.dir, c)
 	if isForeign || wrapper.MatchString(line) || len(c.nodes[0].Entrypoint) == 0 && !strings.HasPrefix(line, "-") {
 		value = gap(oneOf(p.candidates) + " once start is the command line of that program; or remove this line")
 	} else if slices.Contains(c.fixed, "the aliases") {

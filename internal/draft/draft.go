@@ -62,6 +62,9 @@ type writer struct {
 	// path is the absolute path of the system file, and name is the name of the system.
 	path, name string
 	client     Client
+	// hasServer is true if the repository has the code of a server. That code may ignore any setting or declaration, so
+	// these no longer settle what a node does.
+	hasServer bool
 }
 
 // New returns the draft for the repository around the file. Its text is empty if the repository describes no server.
@@ -85,6 +88,7 @@ func New(options Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.hasServer = cluster != nil && cluster.dockerfile.Exists || repo.hasServer()
 	api, err := w.findAPI()
 	if err != nil {
 		return nil, err

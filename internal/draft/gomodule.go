@@ -27,8 +27,6 @@ type goProgram struct {
 }
 
 var (
-	// raftPortFlag matches the line of a flag whose default is a port for Raft alone.
-	raftPortFlag      = lazy.Compile(`(?i)^--raft\W?(addr\w*|port|bind|listen)?: "?([\w.]*:)?\d{2,5}"?,`)
 	portFlag          = lazy.Compile(`(?i)^\S+ "[\w.]*:\d{2,5}",|^\S*port: "?\d`)
 	clientProgram     = lazy.Compile(`(?i)(client|cli|ctl|bench\w*)$`)
 	settingsFile      = lazy.Compile(`/(cmd|config|serve)/[^/]*(start|serve|run|root|config|flags)[^/]*$`)
@@ -127,7 +125,7 @@ func (w *writer) writeProcess(p *goProgram) {
 		w.writeInstall(nil)
 	} else {
 		program := w.writeBuild(p)
-		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("the arguments of a node if package runs exactly one"))
+		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("its arguments if install builds it and it runs one node"))
 	}
 	w.writeUsualPorts(p)
 	w.section(`Each argument is a template, such as '--id={{.Node}}', '--listen={{.Listen "client"}}' or ` +
@@ -146,27 +144,19 @@ func (w *writer) writeProcess(p *goProgram) {
 	w.line(formHint)
 }
 
-// writeUsualPorts writes the ports of a node, which are a gap unless the program's flags name them. It may be nil.
+// writeUsualPorts writes the ports of a node, which are a gap if a server's code decides them. The program may be nil.
 func (w *writer) writeUsualPorts(p *goProgram) {
 	const shared = "{client: {number: 8080, peer: true}}"
 	const separate = "{client: {number: 8080}, peer: {number: 8081, peer: true}}"
 	w.section("A run chooses free ports if it must, so pass them to the node. Templates refer to them by name.")
 	switch {
-	case p != nil && p.hasTwoPorts():
+	case p != nil && !w.hasServer && len(lists.Filter(p.flags, portFlag.MatchString)) == 2:
 		w.line("ports: %s", separate)
 	case len(w.repo.find(programSource.MatchString)) == 0:
 		w.line("ports: %s", shared) // An API without a program shows only this port.
 	default:
 		w.line("ports: %s", gap(separate+"; or "+shared+" if clients and peers share a port"))
 	}
-}
-
-// hasTwoPorts reports whether the flags name a port for Raft, one for clients, and no other.
-func (p *goProgram) hasTwoPorts() bool {
-	ports := lists.Filter(p.flags, portFlag.MatchString)
-	rank(ports, raftPortFlag.MatchString)
-	return len(ports) == 2 && raftPortFlag.MatchString(ports[0]) && clientWord.MatchString(ports[1]) &&
-		!sideWord.MatchString(ports[1])
 }
 
 // writeBuild writes how a Go program gets to the nodes, and returns its name there.
@@ -183,7 +173,7 @@ func (w *writer) writeBuild(p *goProgram) string {
 	w.line("files: [{from: %s}]", scalar(w.relative(filepath.Join(p.module, "bin", name))))
 	if p.oneAddressLibrary != "" {
 		w.section("go.mod requires %s, in which all peers reach a node at the same address.", p.oneAddressLibrary)
-		w.line("one-address: true")
+		w.line("one-address: %s", gap("true if the nodes use the transport of that library; otherwise false"))
 	}
 	return name
 }

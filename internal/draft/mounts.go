@@ -168,6 +168,8 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 	value := choose(candidates)
 	if len(candidates) == 0 || !isConfigured[candidates[0]] && logWord.MatchString(candidates[0]) {
 		value = gap(oneOf(append(candidates, "an absolute path")) + "; remove this line if a node stores nothing")
+	} else if w.hasServer && len(candidates) == 1 {
+		c.assume("the program really keeps all of its durable data in %s", candidates[0])
 	}
 	w.line("data: %s", value)
 }

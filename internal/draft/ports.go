@@ -97,8 +97,7 @@ func (c *cluster) collectPorts() (ports []*port) {
 	}
 	mentions = append(mentions, c.declaredPorts()...)
 	// A mention with the number of every node shows which numbers belong together, so these come first.
-	isComplete := func(p *port) bool { return !slices.Contains(p.Numbers, 0) }
-	slices.SortStableFunc(mentions, func(a, b *port) int { return lists.TrueFirst(isComplete(a), isComplete(b)) })
+	rank(mentions, func(p *port) bool { return !slices.Contains(p.Numbers, 0) })
 	for _, mention := range mentions {
 		number := cmp.Or(mention.Numbers...)
 		if number <= 0 || slices.Max(mention.Numbers) > math.MaxUint16 {
@@ -294,8 +293,8 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 		if p.servesPeers() || p == peer {
 			number += ", peer: true"
 		}
-		if !p.isDialed && (p.Name != "client" || p == peer) {
-			c.assume("a node binds each of the ports, and peer: true marks exactly those that its peers use")
+		if w.hasServer || !p.isDialed && (p.Name != "client" || p == peer) {
+			c.assume("a node binds these ports, clients use the first, and peer: true marks exactly those that peers use")
 		}
 		w.line("  %s: {number: %s}", p.Name, number)
 	}

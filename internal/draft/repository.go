@@ -18,6 +18,7 @@ import (
 const (
 	maxEntries      = 50_000
 	maxComposeFiles = 40
+	maxSourceFiles  = 1000
 )
 
 var (
@@ -30,7 +31,11 @@ var (
 	foreignDir = lazy.Compile(`^(\.(git|hg|cache|venv|tox|devcontainer|cargo|m2|local)|venv|vendor|node_modules|target|` +
 		`third[_-]?party|testdata|site-packages|runs|.*@v\d.*)$`)
 	// testPath matches the paths of files that probably serve only tests or examples.
-	testPath = lazy.Compile(`(?i)(^|[/_.-])(tests?|e2e|bench\w*|jepsen|mocks?)[/_.-]|^examples?/`)
+	testPath      = lazy.Compile(`(?i)(^|[/_.-])(tests?|e2e|bench\w*|jepsen|mocks?)[/_.-]|^examples?/`)
+	programSource = lazy.Compile(`\.(go|py|java|kt|scala|clj|rs|m?[jt]s|[cfh]s|cc?|cpp|cxx|h|hpp|exs?|erl|rb|` +
+		`ml|zig|php|swift|dart|lua|nim)$|entrypoint|^application`)
+	// networking matches source code that may accept connections.
+	networking = lazy.Compile(`(?i)listen|socket|serve|http|rpc|tcp|\bbind\(|\bnet\b|["']/`)
 )
 
 // IsCompose reports whether a path names an existing compose file.
@@ -163,11 +168,14 @@ func namesOf(services []compose.Service) []string {
 	return lists.Map(services, func(s compose.Service) string { return s.Name })
 }
 
-var programSource = lazy.Compile(
-	`\.(go|py|java|kt|scala|rs|[jt]s|cs|cc?|cpp|h|hpp|exs?|erl|rb)$|entrypoint|^application`)
-
-// maxSourceFiles bounds the files that are searched for host names and routes.
-const maxSourceFiles = 1000
+// hasServer reports whether any source file may belong to a server. If there are too many to read, it assumes so.
+func (r *repository) hasServer() bool {
+	paths := r.find(programSource.MatchString)
+	return len(paths) > maxSourceFiles || slices.ContainsFunc(paths, func(path string) bool {
+		text, err := compose.ReadText(path)
+		return err != nil || networking.MatchString(text)
+	})
+}
 
 // serverSources yields the paths and the texts of the source files below a directory, except for tests and tools.
 func (r *repository) serverSources(dir string) iter.Seq2[string, string] {

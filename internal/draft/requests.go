@@ -52,15 +52,10 @@ func (w *writer) writeHTTP() {
 var routeDefinition = lazy.Compile(`(?i)(?:Handle(?:Func)?|route|Mapping|createContext|[._](?:get|put|post))\(\s*` +
 	`["']((?:[A-Z]+ )?/[\w/{}<>:.*-]*)["']`)
 
-// listening matches source code that accepts connections.
-var listening = lazy.Compile(`Listen|Socket|\b(bind|socket|listen)\(|RpcController|(?i:grpc)`)
-
-// listRoutes lists the paths that the source seems to serve. It reports whether the source has a server at all, whose
-// logic then decides which methods are for clients.
-func (w *writer) listRoutes() (hasServer bool) {
+// listRoutes lists the paths that the source seems to serve.
+func (w *writer) listRoutes() {
 	listed := 0
 	for file, text := range w.repo.serverSources(w.repo.root) {
-		hasServer = hasServer || listening.MatchString(text)
 		var routes []string
 		for _, found := range routeDefinition.FindAllStringSubmatch(text, maxListed-listed) {
 			routes = lists.AppendNew(routes, found[1])
@@ -70,12 +65,11 @@ func (w *writer) listRoutes() (hasServer bool) {
 		}
 		listed += len(routes)
 	}
-	return hasServer || listed > 0
 }
 
 func (w *writer) writeGRPC(a *api) {
 	w.section("These files declare the gRPC methods below: see docs/grpc.md.")
-	hasServer := w.listRoutes()
+	w.listRoutes()
 	w.line("protos: %s", flowList(a.files))
 	if len(a.importPaths) > 0 {
 		w.line("proto-paths: [%s]", strings.Join(lists.Union(lists.Map(a.importPaths, choose), nil), ", "))
@@ -91,8 +85,9 @@ func (w *writer) writeGRPC(a *api) {
 	} else {
 		assumptions = w.writeApplication(a.requests)
 	}
-	if hasServer || w.repo.servesTests(filepath.Join(filepath.Dir(w.path), a.files[0])) {
-		assumptions = append(assumptions, "clients may call these methods of "+a.files[0]+" at any node")
+	if w.hasServer || w.repo.servesTests(filepath.Join(filepath.Dir(w.path), a.files[0])) {
+		assumptions = append(assumptions, "every node offers these methods of "+a.files[0]+" to clients over plain gRPC, "+
+			"and its answers mean what the draft takes them for")
 	}
 	if len(a.statuses) > 0 {
 		answer := fieldsOf(a.statuses[0].Output())
