@@ -34,11 +34,13 @@ func (s *search) conclude(ctx context.Context) *Result {
 	first := s.first()
 	parents := s.history.parents[first]
 	isCleared := func(commit string) bool { return s.clears(commit, s.tallies[first].failures()) }
+	// An innocent change of the timing can make a rare bug frequent, but it hardly makes every variant fail.
+	isConfirmed := lists.All(parents, s.isThorough) || s.tallies[first].failsNearlyAlways()
 	var result *Result
 	switch {
 	case !s.history.has(first):
 		result = s.older()
-	case len(parents) > 0 && lists.All(parents, isCleared):
+	case len(parents) > 0 && lists.All(parents, isCleared) && isConfirmed:
 		result = s.found()
 	default:
 		result = s.rangeOfSuspects(ctx)
@@ -76,6 +78,8 @@ func (s *search) clears(commit string, failures evidence.Share) bool {
 	return t.isCleared(failures) && !t.mayHide(s.tallies[s.first()])
 }
 
+func (s *search) isThorough(commit string) bool { return s.tallyOf(commit).isThorough() }
+
 // firstFrequent returns the oldest failing commit that does not fail far less often than a later one. The failures of
 // the commits before it may come from another bug of the same kind.
 func (s *search) firstFrequent() string {
@@ -107,10 +111,14 @@ func (s *search) found() *Result {
 		whose = "its parents"
 	}
 	passes := lists.Map(parents, func(parent string) string { return fmt.Sprint("0 of ", s.tallies[parent].passed) })
-	return &Result{
+	result := &Result{
 		Outcome: Found, Commits: []Commit{s.history.commits[first]},
 		Evidence: fmt.Sprintf("commit %s %s, and %s %s", short(first), s.tallies[first], whose, lists.And(passes)),
 	}
+	if !lists.All(parents, s.isThorough) {
+		result.Notes = []string{"the time did not suffice to look for a rarer form of the bug in " + whose}
+	}
+	return result
 }
 
 // rangeOfSuspects returns the commits that nothing has cleared.
@@ -137,7 +145,7 @@ func (s *search) rangeOfSuspects(ctx context.Context) *Result {
 	}
 	text := fmt.Sprintf("no commit is named, because %s: the bug is in the range %s (%s)",
 		reason, span, words.Plural(len(suspects), "commit"))
-	if !lists.All(before, isCleared) {
+	if !lists.All(before, isCleared) || !lists.All(before, s.isThorough) {
 		text += " or older"
 	}
 	text += fmt.Sprintf(", and %s %s", short(last), s.tallies[last])

@@ -149,10 +149,16 @@ func (f *failure) answerOf(o *trial.Outcome) answer {
 	if o.FailsLike(f.Judgement) && o.HasFailed() && !slices.ContainsFunc(lost, isOfKnownBug) {
 		return fails
 	}
-	if o.Decided() && lists.All(lost, isOfKnownBug) && !f.mayBeExcusedIn(o) {
+	if o.Decided() && lists.All(lost, isOfKnownBug) && !f.mayBeExcusedIn(o) && !f.missesFaults(o) {
 		return passes
 	}
 	return inconclusive
+}
+
+// missesFaults reports whether no fault took effect in a test, although one did in the failed run. That happens with a
+// commit whose nodes do not say who leads, for example, so its passes would accuse the commit that has mended this.
+func (f *failure) missesFaults(o *trial.Outcome) bool {
+	return len(f.EffectiveFaults()) > 0 && len(o.EffectiveFaults()) == 0
 }
 
 // mayBeExcusedIn reports whether a known finding has ended a test, or has excused something that would have been a

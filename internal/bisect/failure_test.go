@@ -23,6 +23,21 @@ func outcome(kind string, lost ...string) *trial.Outcome {
 	return o
 }
 
+func TestAVariantWithoutFaultsPassesOnlyIfTheRunHadNone(t *testing.T) {
+	withFault := func(o *trial.Outcome) *trial.Outcome {
+		faults := &checkers.FaultsEvidence{ByName: map[string]int{"kill": 1}}
+		o.Judgement.Results = append(o.Judgement.Results, checkers.Result{Verdict: checkers.Valid, Evidence: faults})
+		return o
+	}
+	f := &failure{Outcome: withFault(outcome("outage"))}
+	if got := f.answerOf(outcome("")); got != inconclusive {
+		t.Errorf("without a fault: got the answer %d", got)
+	}
+	if got := f.answerOf(withFault(outcome(""))); got != passes {
+		t.Errorf("with a fault: got the answer %d", got)
+	}
+}
+
 func TestOnlyTheSameFailureFailsAndOnlyAFullCheckPasses(t *testing.T) {
 	overloaded := outcome("outage")
 	overloaded.WasOverloaded = true

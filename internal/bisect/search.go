@@ -165,8 +165,7 @@ func (s *search) confirm(ctx context.Context, suspects []string) (isFinal bool) 
 	for _, commit := range s.history.parentsOf(suspects) {
 		t := s.tallyOf(commit)
 		s.test(ctx, commit, func() bool {
-			isThorough := t.passed >= thoroughVariants || t.spent >= thoroughTime
-			return t.hasBug() || isThorough && t.isCleared(first.failures())
+			return t.hasBug() || t.isThorough() && t.isCleared(first.failures())
 		})
 		if t.hasBug() {
 			// The bug is rarer than it seemed, so the other commits may have passed by chance too.

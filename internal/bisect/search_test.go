@@ -235,3 +235,28 @@ func TestTheAnswerHasTheGuiltyCommitInAnyHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortBudgetNamesOnlyACommitThatNearlyAlwaysFails(t *testing.T) {
+	for _, c := range []struct {
+		child, parent tally
+		outcome       Outcome
+		says          string
+	}{
+		{tally{failed: 7, passed: 7}, tally{passed: 100}, Range, "0..1 (1 commit) or older"},
+		{tally{failed: 7, passed: 7}, tally{passed: thoroughVariants}, Found, "0 of 300"},
+		{tally{failed: 7, passed: 7}, tally{passed: 100, spent: thoroughTime}, Found, "0 of 100"},
+		{tally{failed: 7}, tally{passed: 14}, Found, "the time did not suffice"},
+		{tally{failed: 7}, tally{passed: 4}, Range, "the budget has ended"},
+	} {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		cancel(errBudget)
+		s := newSearch(newHistory("0", "1", ">\x001\x000\x00\n"), nil, limits{}, io.Discard)
+		s.tallies = map[string]*tally{"1": &c.child, "0": &c.parent}
+		s.failing = []string{"1"}
+		result := s.conclude(ctx)
+		text := strings.Join(append(result.Notes, result.Evidence), "\n")
+		if result.Outcome != c.outcome || !strings.Contains(text, c.says) {
+			t.Errorf("the commit %s, and its parent %s: %s: %s", &c.child, &c.parent, result.Outcome, text)
+		}
+	}
+}

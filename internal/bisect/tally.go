@@ -19,6 +19,8 @@ const (
 	safetyFactor = 2
 	// minRateRatio is how many times as often one commit must fail as another to fail far more often.
 	minRateRatio = 4
+	// nearlyAll is the share of failed variants from which a commit is named before its parent is tested thoroughly.
+	nearlyAll = 0.9
 	// hidingSignificance is the highest p-value at which a parent has more inconclusive tests than its child. It is higher
 	// than significance, because this suspicion only keeps a commit from being named.
 	hidingSignificance = 0.02
@@ -63,6 +65,12 @@ func (t *tally) isCleared(failures evidence.Share) bool {
 	}
 	return contrast.Fisher(failures, evidence.Share{Of: t.passed / safetyFactor}) <= significance
 }
+
+// isThorough reports whether the commit has had enough variants to reveal a much rarer bug than that of its child.
+func (t *tally) isThorough() bool { return t.passed >= thoroughVariants || t.spent >= thoroughTime }
+
+// failsNearlyAlways reports whether the bug hardly depends on the timing of a test.
+func (t *tally) failsNearlyAlways() bool { return float64(t.failed) >= nearlyAll*float64(t.decided()) }
 
 // mayHide reports whether the inconclusive variants of a commit may be those in which a later commit fails. That
 // happens if another bug strikes first in the same situation, and the later commit has only mended that one.

@@ -246,6 +246,9 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 		}
 	case answer == passes:
 		b.counts.passed++
+	case o.Decided() && b.failure.missesFaults(o):
+		b.counts.inconclusive++
+		b.counts.example = "no fault took effect"
 	default:
 		b.counts.inconclusive++
 		b.counts.example = words.SafeLine(o.Title(), maxReason)
