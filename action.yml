@@ -71,14 +71,15 @@ runs:
       key: ${{ steps.cache.outputs.cache-primary-key }}
 
   # The records of earlier nights. GitHub offers those of this branch, or else of the target or the default branch.
-  # The second prefix is that of the generated nightly job, whose record each step of a pull request reads.
+  # A prefix ends with a slash, which no name of an artifact has, so it does not match a longer name. The second prefix
+  # is that of the generated nightly job, whose record the other commands read. A night continues only from its own.
   - uses: actions/cache/restore@v5
     with:
       path: capsize-runs/nightly/*/nightly.json
-      key: capsize-nights-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
+      key: capsize-nights-${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
       restore-keys: |
-        capsize-nights-${{ inputs.artifact }}-
-        capsize-nights-capsize-
+        capsize-nights-${{ inputs.artifact }}/
+        ${{ inputs.command != 'nightly' && 'capsize-nights-capsize/' || '' }}
 
   - name: Test
     shell: bash
@@ -114,7 +115,7 @@ runs:
     if: always() && inputs.command == 'nightly' && github.base_ref == ''
     with:
       path: capsize-runs/nightly/*/nightly.json
-      key: capsize-nights-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
+      key: capsize-nights-${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
 
   # Without the directories of the nodes, which have secrets in clear text if the checker was killed.
   - uses: actions/upload-artifact@v6
