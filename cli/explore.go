@@ -70,12 +70,14 @@ wrong usage.`,
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	f.StringVar(&workers.shard, "shard", "",
 		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
-	// Only checker nightly passes this flag, to the searches that it starts.
+	// Only checker nightly passes these flags, to the searches that it starts.
 	f.Func("after", "file with the rotation of earlier searches", func(file string) error {
 		options.After = new(reports.Rotation)
 		return rundir.ReadJSON(file, options.After)
 	})
+	f.BoolVar(&options.NewSeedsOnly, "new-seeds", false, "with --variants: keep the seed of the run in none of them")
 	f.Lookup("after").Hidden = true
+	f.Lookup("new-seeds").Hidden = true
 	addJSONFlag(cmd, "print the result as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)

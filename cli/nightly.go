@@ -251,7 +251,7 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	defer stop()
 	return nightly.Run(ctx, nightly.Options{
 		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seedOf(), Parallel: flags.parallel,
-		Resume: flags.resume, Checker: program,
+		Resume: flags.resume, Checker: program, IsWorker: flags.workers.pod != nil,
 		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, textOutput(cmd)),
 		Prepare: func(ctx context.Context, plan *harness.Plan) error {
 			_, err := harness.TraitsOf(ctx, plan)

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -66,12 +67,13 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 	return nightly.Searches(plan, from.set.HasNamed), nil
 }
 
-// searchArguments returns the words that a command line needs to repeat the searches of a night.
+// searchArguments returns the words that a command line needs to repeat the searches of a night. They appear in all
+// its results, so obvious secrets are masked.
 func searchArguments(nightly, plan *cobra.Command) []string {
 	words := lists.Map(changedSearchFlags(nightly, plan), func(flag *pflag.Flag) string {
 		value := flag.Value.String()
 		if list, isList := flag.Value.(pflag.SliceValue); isList {
-			value = strings.Join(list.GetSlice(), ",")
+			value = strings.Join(mask.Words(list.GetSlice()), ",")
 		}
 		return "--" + flag.Name + "=" + reports.ShellWord(value)
 	})

@@ -53,6 +53,9 @@ func WriteNightBrief(w io.Writer, n *Night, page string, colour bool) error {
 	for _, g := range n.failures() {
 		t.item("failure", g.First.Title()+": "+oneLine(g.What()))
 	}
+	for _, orphan := range n.Orphans {
+		t.item("note", oneLine(orphan))
+	}
 	t.seed(n.Seed)
 	t.item("report", page)
 	t.rerun(n.Command)

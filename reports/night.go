@@ -36,6 +36,8 @@ type Night struct {
 	Made     []Made        `json:"made,omitempty"`             // all its runs, for cleaning up
 	Removed  []string      `json:"removed,omitempty" mask:"-"` // runs that were deleted
 	Notes    []string      `json:"notes,omitempty"`
+	// Orphans has a sentence for each test with an open failure that the last night had and this one lacks.
+	Orphans []string `json:"orphans,omitempty"`
 	// Assertions are those of the systems that some run must reach.
 	Assertions []NightAssertion `json:"assertions,omitempty"`
 	// Format says which releases can continue from this record. It is 0 in a record without failures to pass on.
@@ -243,6 +245,9 @@ func (n *Night) Headline() string {
 	if closed := countStates(n.closed(), FailureGone, FailureDropped); closed != "" {
 		parts = append(parts, closed)
 	}
+	if len(n.Orphans) > 0 {
+		parts = append(parts, plural(len(n.Orphans), "failed test")+" no longer run")
+	}
 	counted := func(tests int) string {
 		switch {
 		case !onlySearches:
@@ -362,10 +367,10 @@ type notice struct{ Text, Link string }
 // String returns both on one line.
 func (n notice) String() string { return strings.TrimSpace(n.Text + " " + n.Link) }
 
-// uncompared returns a notice for each reason why the night cannot tell whether failures are new.
+// uncompared returns a notice for each reason why the night cannot tell whether failures are new or gone.
 func (n *Night) uncompared() []notice {
 	tests := n.which(func(t *NightTest) bool { return t.Uncompared != "" })
-	var list []notice
+	list := lists.Map(n.Orphans, func(orphan string) notice { return notice{Text: orphan} })
 	for _, reason := range lists.Union(lists.Map(tests, func(t *NightTest) string { return t.Uncompared }), nil) {
 		affected := lists.Filter(tests, func(t *NightTest) bool { return t.Uncompared == reason })
 		isCompared := func(t NightTest) bool { return t.Uncompared != reason && t.Expect == "" }

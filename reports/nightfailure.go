@@ -88,8 +88,18 @@ type SavedTest struct {
 	HasFaults bool `json:"hasFaults,omitempty"`
 	// Known has the entries of the known findings that did not accept the failure.
 	Known []string `json:"known,omitempty"`
+	// Findings has the violations of the failed run, so that a later night can tell whether a new entry accepts them.
+	Findings []SavedFinding `json:"findings,omitempty"`
 	// Series counts the series of variants that have run, because each has seeds of its own.
 	Series int `json:"series,omitempty"`
+}
+
+// SavedFinding is what an entry of the known findings must match to accept a violation.
+type SavedFinding struct {
+	Kind       string `json:"kind"`
+	Title      string `json:"title"`
+	Text       string `json:"text"`
+	IsLiveness bool   `json:"liveness,omitempty"`
 }
 
 // IsOpen reports whether the failure fails its night.

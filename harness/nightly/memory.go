@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -116,20 +118,34 @@ func copyFailures(failures []*reports.NightFailure) []*reports.NightFailure {
 	})
 }
 
-// noteOrphans says which open failures of the last night belong to tests that the matrix no longer has, as after a
-// system file was renamed. They would otherwise vanish without a word.
-func (j *job) noteOrphans(nights []storedNight) {
-	nights = lists.Filter(nights, func(n storedNight) bool { return !n.PullRequest && n.Matrix == j.record.Matrix })
-	if len(nights) == 0 || len(j.Only) > 0 || j.record.Shard != "" {
-		return
+// orphans returns a sentence for each test that has an open failure since the last night with the same selection of
+// tests, but that this night lacks, as after a system file was renamed. The failure would otherwise vanish unnoticed.
+func (j *job) orphans(nights []storedNight) (sentences []string) {
+	alike := lists.Filter(nights, func(n storedNight) bool {
+		return !n.PullRequest && n.Matrix == j.record.Matrix && slices.Equal(n.Only, j.Only)
+	})
+	if len(alike) == 0 || j.record.Shard != "" {
+		return nil
 	}
-	for _, old := range nights[len(nights)-1].Tests {
+	for _, old := range alike[len(alike)-1].Tests {
 		remains := slices.ContainsFunc(j.record.Tests, func(t reports.NightTest) bool { return t.Title() == old.Title() })
-		if old.HasOpenFailure() && !remains {
-			j.record.Notes = append(j.record.Notes, fmt.Sprintf("The last night had a failure in %s, which this night "+
-				"does not test, so nothing shows that it is gone.", old.Title()))
+		records := earlierTests(nights, &old)
+		if last := records[len(records)-1]; !remains && last.HasOpenFailure() && !last.Quarantined() {
+			sentences = append(sentences, fmt.Sprintf("Nothing shows that the failure in %s is gone, because %s.",
+				old.Title(), j.whyMissing(&old)))
 		}
 	}
+	return sentences
+}
+
+// whyMissing says why this night lacks a test of an earlier one.
+func (j *job) whyMissing(old *reports.NightTest) string {
+	if searched := j.Matrix.searched; searched != nil && old.Cluster == virtual.Cluster {
+		if _, err := searched.virtualPlan(); err != nil {
+			return "the system cannot run in virtual time: " + text.Short(reports.Lines(err.Error()), maxReason)
+		}
+	}
+	return "this night has no test with that name"
 }
 
 // Recognize returns a sentence for each failure of a pull request's search which the nights of its target branch have

@@ -39,6 +39,8 @@ type Options struct {
 	Run     Runner
 	Checker string    // the program that runs searches and variants; without it, no failure is passed on to the next night
 	Out     io.Writer // gets a line for each completed test
+	// IsWorker is true on a worker, whose record no later night reads.
+	IsWorker bool
 	// Progress is called after each test, not concurrently, and must not keep the record. It may be nil.
 	Progress func(*reports.Night)
 
@@ -172,7 +174,8 @@ func open(ctx context.Context, o Options) (*job, error) {
 		r.Parallel, j.why = o.Parallel, "--parallel"
 	}
 	j.addTests(ctx, tests, nights, damaged)
-	j.noteOrphans(nights)
+	r.Orphans = j.orphans(nights)
+	nights = withDamaged(nights, damaged)
 	if r.PullRequest {
 		nights = nil // so that its cleaner leaves them alone
 	}
@@ -360,6 +363,9 @@ func statusOf(n *reports.Night, interrupted bool) harness.Status {
 		default:
 			all.Add(tally.Passed, 1)
 		}
+	}
+	for _, orphan := range n.Orphans {
+		all.Obstruct(harness.StatusUnknown, orphan)
 	}
 	if interrupted {
 		all.Interrupt()

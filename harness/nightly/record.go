@@ -2,6 +2,7 @@ package nightly
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -54,6 +55,14 @@ func loadWithDamaged(root string) (nights []storedNight, damaged []string, err e
 		}
 	}
 	return nights, damaged, nil
+}
+
+// withDamaged adds an empty record for each damaged one, so that the cleaner removes these nights in their turn.
+func withDamaged(nights []storedNight, damaged []string) []storedNight {
+	empty := lists.Map(damaged, func(name string) storedNight { return storedNight{name, new(reports.Night)} })
+	all := slices.Concat(nights, empty)
+	slices.SortFunc(all, func(a, b storedNight) int { return cmp.Compare(a.name, b.name) })
+	return all
 }
 
 // isIntact reports whether a record that is valid JSON also has what every nightly run writes.

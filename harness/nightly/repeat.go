@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -63,7 +64,7 @@ type repetition struct {
 	shownBy *reports.NightFailure
 	// others has the failures with other symptoms.
 	others []otherFailure
-	// accepted is an entry of the known findings that has accepted a finding, and that the failure did not have.
+	// accepted is an entry of the known findings that accepts the failure, and that its run did not have.
 	accepted string
 	// doubt says why the tests that have passed show nothing. It is nil if they do.
 	doubt error
@@ -87,11 +88,25 @@ func (r *repetition) addFailure(of, found *reports.NightFailure, tests int) {
 }
 
 func (r *repetition) addKnown(of *reports.NightFailure, counts []known.Count) {
-	for _, entry := range lists.Map(known.Occurred(counts), entryOf) {
-		if !slices.Contains(of.Test.Known, entry) {
-			r.accepted = entry
+	for _, met := range known.Occurred(counts) {
+		if !slices.Contains(of.Test.Known, entryOf(met)) && accepts(met, of) {
+			r.accepted = entryOf(met)
 		}
 	}
+}
+
+// accepts reports whether an entry that has occurred matches a finding of a failure's run, or another of its symptoms.
+func accepts(met known.Count, f *reports.NightFailure) bool {
+	symptoms := lists.Map(f.Symptoms, func(s reports.Symptom) reports.SavedFinding {
+		return reports.SavedFinding{Kind: known.KindOf(s.Kind), Title: f.Title, Text: s.Exit + "\n" + f.LikelyCause}
+	})
+	return slices.ContainsFunc(slices.Concat(f.Test.Findings, symptoms), func(own reports.SavedFinding) bool {
+		if met.Kind == known.Any {
+			// Such an entry matches every finding, so only its example says which bug it has accepted.
+			return slices.Equal(loglines.Words(met.Example), loglines.Words(own.Title))
+		}
+		return met.Matches(own.Kind, own.Text) || own.IsLiveness && met.Matches(known.Outage, own.Text)
+	})
 }
 
 // withTest calls use with the plan of a failure's test. It returns why there is no such plan, or else what use returns.
@@ -203,7 +218,7 @@ func (k *tracker) judge(f *reports.NightFailure, once, variants repetition) {
 		f.Tried += variants.failed + variants.passed
 	case once.accepted != "" || variants.accepted != "":
 		f.State = reports.FailureDropped
-		f.Why = "a new entry of the known findings accepts what its test shows: " + cmp.Or(once.accepted, variants.accepted)
+		f.Why = "a new entry of the known findings accepts it: " + cmp.Or(once.accepted, variants.accepted)
 	case doubt == nil && passed > 0:
 		f.IdleNights = 0
 		f.Passed += passed

@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -65,8 +64,8 @@ func (j *job) directoryOf(run *reports.NightRun) harness.Directory {
 	return harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(run.Path)))
 }
 
-// failuresOf returns the failure of a single run, if the tracker is to follow it. Its repetitions show how often it
-// occurs.
+// failuresOf returns the failure of a single run, if the tracker is to follow it. Its repetitions do not count
+// towards its rate, because they have the seed that has failed.
 func (k *tracker) failuresOf(r result) []*reports.NightFailure {
 	if r.outcome != reports.Invalid || !k.isActive() {
 		return nil
@@ -75,8 +74,6 @@ func (k *tracker) failuresOf(r result) []*reports.NightFailure {
 	if err != nil || k.isFollowedElsewhere(f) {
 		return nil // the outcome of the test still counts
 	}
-	f.Tried = len(lists.Filter(r.again, reports.NightRun.Decided))
-	f.Failed = len(lists.Filter(r.again, func(run reports.NightRun) bool { return run.Verdict == r.run.Verdict }))
 	return []*reports.NightFailure{f}
 }
 

@@ -6,11 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -30,8 +34,12 @@ var nightKeys = plankey.Names(
 	plankey.KubeContext, plankey.KubeNamespace, plankey.KubePrivileges, plankey.KubeStorageClass,
 )
 
-// maxScheduleBytes bounds the schedule of a saved test, and so the size of the record.
-const maxScheduleBytes = 256 << 10
+// These bound a saved test, and so the size of the record.
+const (
+	maxScheduleBytes = 256 << 10
+	maxFindings      = 5
+	maxFindingText   = 4000
+)
 
 // failureOfSearch returns a failure of a search, with its run and its test but without a state.
 func failureOfSearch(f reports.Failure) *reports.NightFailure {
@@ -84,13 +92,14 @@ func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	if err := errors.Join(planErr, digestErr, judgementErr); err != nil {
 		return reports.SavedTest{}, err
 	}
-	isOwn := func(key string) bool { return !slices.Contains(nightKeys, key) }
-	text, err := encodeKeys(plan, lists.Filter(plankey.Names(plankey.All...), isOwn))
+	plan.Settings = mask.Words(plan.Settings)
+	text, err := encodeOwnKeys(plan)
 	if err != nil {
 		return reports.SavedTest{}, err
 	}
 	test := reports.SavedTest{
 		Plan: string(text), HasFaults: len(digest.Faults) > 0, Known: lists.Map(judgement.Known, entryOf),
+		Findings: saveFindings(judgement.Results),
 	}
 	if plan.Faultless() {
 		return test, nil
@@ -107,6 +116,23 @@ func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	return test, nil
 }
 
+// encodeOwnKeys returns the keys of a plan that belong to its test, and not to its night.
+func encodeOwnKeys(plan harness.Plan) ([]byte, error) {
+	isOwn := func(key string) bool { return !slices.Contains(nightKeys, key) }
+	return encodeKeys(plan, lists.Filter(plankey.Names(plankey.All...), isOwn))
+}
+
+// saveFindings returns the first violations of a run.
+func saveFindings(results []checkers.Result) []reports.SavedFinding {
+	open := lists.Filter(checkers.Reported(nil, results...), func(f checkers.Finding) bool { return f.Excuse == nil })
+	return mask.Record(lists.Map(open[:min(len(open), maxFindings)], func(f checkers.Finding) reports.SavedFinding {
+		return reports.SavedFinding{
+			Kind: f.Kind, Title: f.Title, Text: fmt.Sprintf("%.*s", maxFindingText, mask.Text(f.KnownText())),
+			IsLiveness: f.Class == checkers.ClassLiveness,
+		}
+	}))
+}
+
 func entryOf(c known.Count) string { return c.Entry.String() }
 
 // restoreTest returns the plan of a saved test for the system of tonight's plan, and writes its schedule to dir.
@@ -117,8 +143,11 @@ func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Direc
 	if test.Plan == "" {
 		return plan, errors.New("the record does not have it")
 	}
-	if err := yaml.Unmarshal([]byte(test.Plan), &plan); err != nil {
+	if err := decodeOwnKeys(test.Plan, &plan); err != nil {
 		return plan, fmt.Errorf("read its plan: %w", err)
+	}
+	if err := restoreSecrets(plan.Settings, tonight.Settings); err != nil {
+		return plan, err
 	}
 	if test.Schedule != "" {
 		plan.Schedule = dir.Schedule()
@@ -127,4 +156,34 @@ func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Direc
 		}
 	}
 	return plan, plan.Validate()
+}
+
+// decodeOwnKeys applies a saved plan except for [nightKeys]. A record may come from a cache that other jobs can write,
+// so it must not choose programs or paths.
+func decodeOwnKeys(text string, plan *harness.Plan) error {
+	saved := *plan
+	if err := yaml.Unmarshal([]byte(text), &saved); err != nil {
+		return err
+	}
+	own, err := encodeOwnKeys(saved)
+	if err != nil {
+		return err
+	}
+	return yaml.Unmarshal(own, plan)
+}
+
+// restoreSecrets replaces each masked setting of a saved test by tonight's setting with that name.
+func restoreSecrets(saved, tonight []string) error {
+	for i, setting := range saved {
+		name, value, _ := strings.Cut(setting, "=")
+		if !strings.Contains(value, secrets.Redacted) {
+			continue
+		}
+		at := slices.IndexFunc(tonight, func(other string) bool { return strings.HasPrefix(other, name+"=") })
+		if at < 0 {
+			return fmt.Errorf("the record does not keep the secret setting %s, so add it to --settings", name)
+		}
+		saved[i] = tonight[at]
+	}
+	return nil
 }

@@ -112,7 +112,8 @@ func (o searchOrder) arguments(dir string) ([]string, error) {
 		"--shrink", o.shrink.String(), "--parallel", fmt.Sprint(o.parallel),
 	}
 	if o.variants > 0 {
-		return append(args, "--variants", fmt.Sprint(o.variants), "--shard", o.shard.String()), nil
+		// A seed that has failed fails again until any edit changes the order of events, so it would inflate the rate.
+		return append(args, "--variants", fmt.Sprint(o.variants), "--new-seeds", "--shard", o.shard.String()), nil
 	}
 	rotation := filepath.Join(dir, "rotation.json")
 	return append(args, "--after", rotation), rundir.WriteJSON(rotation, o.after)

@@ -1,6 +1,7 @@
 package nightly
 
 import (
+	"errors"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -30,12 +31,7 @@ func (s *searchedSystem) tests(budget time.Duration) []Test {
 	set := plankey.SetOf(s.isSet)
 	tests := []Test{searchOf(s.plan, set)}
 
-	simulated := s.plan
-	simulated.Cluster = virtual.Cluster
-	simulated.Hosts = nil
-	simulated.BasePort = 0
-	isProgram := simulated.SystemFile != "" || simulated.HasGoSource()
-	if s.plan.Cluster != virtual.Cluster && isProgram && simulated.Validate() == nil {
+	if simulated, err := s.virtualPlan(); err == nil && s.plan.Cluster != virtual.Cluster {
 		for _, key := range plankey.Lacking(plankey.InProgram) {
 			set[key] = false
 		}
@@ -45,6 +41,19 @@ func (s *searchedSystem) tests(budget time.Duration) []Test {
 		tests[i].Plan.TimeLimit = budget / time.Duration(len(tests))
 	}
 	return tests
+}
+
+// virtualPlan returns the plan of the search in virtual time. Its error says why the system cannot run there.
+func (s *searchedSystem) virtualPlan() (harness.Plan, error) {
+	simulated := s.plan
+	simulated.Cluster = virtual.Cluster
+	simulated.Hosts = nil
+	simulated.BasePort = 0
+	if simulated.SystemFile == "" && !simulated.HasGoSource() {
+		return simulated, errors.New("it has neither a system file nor Go source")
+	}
+	err := simulated.Validate()
+	return simulated, err
 }
 
 // searchOf returns the search of a plan. Its name does not have the directory of a working copy, because that may

@@ -100,8 +100,8 @@ func (k *tracker) repeatEarlier(ctx context.Context, end time.Time) (others []*r
 	return others
 }
 
-// add adds the failures that the night has found. Until about end, it runs variants of the new ones of a search, which
-// show how often they occur and which of them are one bug.
+// add adds the failures that the night has found. Until about end, it runs variants of the new ones, which show how
+// often they occur and which of them are one bug.
 func (k *tracker) add(ctx context.Context, found []*reports.NightFailure, end time.Time) {
 	if !k.isActive() {
 		return
@@ -111,7 +111,9 @@ func (k *tracker) add(ctx context.Context, found []*reports.NightFailure, end ti
 		k.save()
 		// Without a sample, a symptom of an old bug passes for a new one, and is gone only after maxPasses tests.
 		hasTime := k.test.fillsNight || time.Now().Before(end)
-		if added != nil && k.test.fixed != nil && ctx.Err() == nil && hasTime {
+		// Only later nights use the sample of a single run, and on a worker it would delay the result.
+		isUseful := k.test.fixed != nil || !k.job.IsWorker
+		if added != nil && isUseful && ctx.Err() == nil && hasTime {
 			k.sample(ctx, added, shareOf(end, len(found)-i))
 			k.save()
 		}

@@ -1,12 +1,15 @@
 package nightly
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -33,6 +36,8 @@ type buggy struct {
 	isHidden bool
 	// newestSuspect lets the bisections leave a range that ends with this commit.
 	newestSuspect string
+	// keptNights replaces the default of the matrix, unless it is 0.
+	keptNights int
 
 	orders     []searchOrder
 	bisections []bisect.Options
@@ -141,13 +146,19 @@ func (b *buggy) night(headline string) (night *reports.Night, dir string) {
 	plan.ResolveSystem("")
 	matrix := Searches(plan, func(string) bool { return false })
 	matrix.Budget = time.Hour
+	matrix.Keep.Nights = cmp.Or(b.keptNights, matrix.Keep.Nights)
 	night, dir, err := Run(b.t.Context(), Options{
 		Matrix: matrix, Only: []string{"store-explore"}, Runs: b.runs, Out: io.Discard, Checker: "checker", Run: b.run,
 		runSearch: b.search, runBisection: b.bisect,
 	})
 	b.must(err)
-	isClean := strings.HasPrefix(headline, "No failure")
-	if night.Headline() != headline || (night.Status == 0) != isClean || (night.Status == 1) == isClean {
+	status := harness.StatusInvalid
+	if strings.Contains(headline, "no longer run") {
+		status = harness.StatusUnknown
+	} else if strings.HasPrefix(headline, "No failure") {
+		status = harness.StatusValid
+	}
+	if night.Headline() != headline || night.Status != int(status) {
 		b.t.Fatalf("status %d and %q, want %q", night.Status, night.Headline(), headline)
 	}
 	return night, dir
@@ -424,5 +435,66 @@ func TestAnotherCauseOfAnOldKindIsNewOnlyWithACommitOfItsOwn(t *testing.T) {
 		b.night("1 failure: 1 still there.")
 		b.bugs["crash in a snapshot"] = b.commit()
 		b.night("2 failures: 1 new, 1 still there.")
+	})
+}
+
+func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
+	withOneFailure(t, "single run", func(b *buggy, _ string) {
+		order := b.orders[len(b.orders)-2]
+		j := &job{
+			Options: Options{
+				Matrix: newMatrix("matrix"), Runs: b.runs, Checker: "checker", Out: io.Discard, runSearch: b.search,
+			},
+			tests: []Test{{Plan: order.plan, Expect: reports.ExpectValid}}, dir: b.t.TempDir(),
+			record: &reports.Night{Tests: make([]reports.NightTest, 1)},
+		}
+		found := failureOfSearch(reports.Failure{Kind: "crash", Report: b.writeRun(order.plan, "invalid").Report()})
+		for _, j.IsWorker = range []bool{true, false} {
+			j.record.Tests[0].Failures = nil
+			j.newTracker(0).add(b.t.Context(), []*reports.NightFailure{found}, time.Now().Add(time.Minute))
+			if j.IsWorker && found.Tried > 0 {
+				b.t.Error("a worker has run variants")
+			}
+		}
+		args, err := b.orders[len(b.orders)-1].arguments(b.t.TempDir())
+		if err != nil || found.Tried != sampleVariants || !slices.Contains(args, "--new-seeds") {
+			b.t.Errorf("%d of %d variants have failed, with %q and %v", found.Failed, found.Tried, args, err)
+		}
+	})
+}
+
+func TestAFailureWhoseSearchHasDisappearedMakesOneNightUnknown(t *testing.T) {
+	withOneFailure(t, "not in virtual time", func(b *buggy, dir string) {
+		clear(b.bugs)
+		editRecord(b, dir, func(n *reports.Night) {
+			n.Tests[0].Name += "-virtual"
+			n.Tests[0].Cluster = "virtual"
+		})
+		file := filepath.Join(b.dir, "store.yaml")
+		system, err := os.ReadFile(file)
+		b.must(err)
+		b.must(os.WriteFile(file, bytes.Replace(system, []byte("\npackage:"), []byte("\n#"), 1), 0o644))
+		night, _ := b.night("No failure; 1 failed test no longer run.")
+		b.wantInReports(night, "is gone, because the system cannot run in virtual time")
+		var brief strings.Builder
+		b.must(reports.WriteNightBrief(&brief, night, "", false))
+		if !strings.Contains(brief.String(), "store-explore-virtual") {
+			b.t.Errorf("the reason is missing in:\n%s", &brief)
+		}
+		b.night("No failure.")
+	})
+}
+
+func TestADamagedNightIsRemovedInItsTurn(t *testing.T) {
+	withOneFailure(t, "damaged", func(b *buggy, dir string) {
+		b.must(os.Truncate(filepath.Join(dir, recordFile), 500))
+		clear(b.bugs)
+		b.keptNights = 2
+		for _, isKept := range []bool{true, false} {
+			b.night("No failure.")
+			if _, err := os.Stat(dir); (err == nil) != isKept {
+				b.t.Errorf("is kept: want %t, got %v", isKept, err)
+			}
+		}
 	})
 }

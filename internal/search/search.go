@@ -81,6 +81,8 @@ type Options struct {
 	// Near replaces the calibration and the drawn tests by variants of the plan, which differ from it only in their seeds
 	// and in the times of their faults.
 	Near bool
+	// NewSeedsOnly gives each of these variants a new seed, so that they measure how often a failure occurs.
+	NewSeedsOnly bool
 
 	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero means that the search is
 	// not divided.
@@ -189,6 +191,7 @@ func (s *search) runTests(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		source.NewSeedsOnly = s.options.NewSeedsOnly
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
 		only := phase{continues: s.driver.isWanted, main: []turn{{source: source, isDue: always}}}
 		return s.driver.run(searching, budget, only)

@@ -17,6 +17,9 @@ const SimilarOneIn = 3
 
 // Source varies the plan of a search.
 type Source struct {
+	// NewSeedsOnly leaves out the variants that keep the seed of the plan.
+	NewSeedsOnly bool
+
 	subject  *subject.Subject
 	original trial.Test
 	// begun counts the variants that Next has returned.
@@ -39,7 +42,7 @@ func New(s *subject.Subject) (*Source, error) {
 // Next returns the next variant.
 func (s *Source) Next() (*trial.Test, error) {
 	s.begun++
-	keepsSeed := s.begun%SimilarOneIn == 0
+	keepsSeed := !s.NewSeedsOnly && s.begun%SimilarOneIn == 0
 	next := Of(s.subject, s.original, keepsSeed)
 	// The first simulation may finish after the budget, because an interrupted one has no result and a search needs one.
 	next.OutlastsBudget = s.begun == 1 && !s.subject.Timing.WallClock
