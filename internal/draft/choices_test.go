@@ -85,6 +85,14 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			"== compose.yaml\nservices: {a1: {image: a, command: -p a2:70 -i a1}, a2: {image: a, command: -p a1:70 -i a2}}",
 			`confirm-settings: .*accepts the names n1`, "",
 		},
+		"names without a number in a list": {
+			"== compose.yaml\nservices: {kv-a: &n {image: a, environment: {ALL: 'kv-a,kv-b,kv-c'}}, kv-b: *n, kv-c: *n}",
+			`ALL: '{{range .Peers}}{{.Node}}{{.Comma}}{{end}}'`, "remains in",
+		},
+		"a name that may be an ordinary word": {
+			"== compose.yaml\nservices: {red: &n {image: a, environment: {FIRST: red}}, blue: *n, green: *n}",
+			`confirm-settings: .*remains in FIRST`, "",
+		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
 			nodesWith("image: kv, environment: {HTTP_PORT: 80, GRPC_PORT: 90}, ports: [80, 90]", "") + store,
@@ -106,7 +114,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			`(?s)data: /data\n.*confirm-settings: .*clients use the first.*durable data in /data;.*its peers from`, "",
 		},
 		"an image that the repository builds": {
-			nodesWith(built, "") + "== Dockerfile\nFROM kv", `confirm-settings: .*durable data in /data;`, "",
+			nodesWith(built, "") + "== Dockerfile\nFROM kv", `confirm-settings: .*build step;.*durable data in /data;`, "",
 		},
 		"a server beside a foreign image": {
 			nodesWith(linked+", command: -v", "") + module + "var _ net.Conn", `package: FILL-IN`, "",

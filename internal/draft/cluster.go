@@ -169,6 +169,7 @@ func (w *writer) writeImage(c *cluster) {
 			w.comment("", "Add runs to .dockerignore, or the results of each run may cause a new build.")
 		}
 		image = cmp.Or(image, w.name+":capsize")
+		c.assume("the Dockerfile needs no earlier build step")
 	}
 	origins := lists.Map(c.nodes, func(s compose.Service) string {
 		return cmp.Or(strings.Join(w.buildCommand(s.Build, image), " "), s.Image)
@@ -223,6 +224,9 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 	c.knowsPeers = c.knowsPeers || strings.Contains(t.Text, ".Peers") || strings.Contains(t.Text, ".Others")
 	if strings.Contains(t.Text, ".Node}}") {
 		c.assume("the program accepts the names n1, n2 and so on, which .Node gives, instead of %s", few(c.Names))
+	}
+	if slices.ContainsFunc(c.Names, func(own string) bool { return c.Mentions(t.Text, slices.Index(c.Names, own)) }) {
+		c.assume("the name of a service that remains in %s does not refer to a node", name)
 	}
 	if len(lists.Set(loopback.FindAllString(t.Text, -1))) > 1 {
 		// Each node has a network of its own in a run, so such a list cannot lead to its peers.

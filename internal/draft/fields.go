@@ -34,6 +34,7 @@ var (
 
 	foundField    = lazy.Compile(`(?i)^(is_?|key_?)?(found|exists?)$`)
 	successField  = lazy.Compile(`(?i)^(is_?)?(ok|success|successful|succeeded|accepted|committed|applied|status|result)$`)
+	successValue  = lazy.Compile(`(?i)(^|_)(ok|success|none|no_?error)$`)
 	errorField    = lazy.Compile(`(?i)^err(or)?_?(msg|message)?$`)
 	codeField     = lazy.Compile(`(?i)^(status|result|err|error|ret)?_?(code|no)?$`)
 	headerField   = lazy.Compile(`(?i)^(\w*header|status|meta|base\w*)\.`)

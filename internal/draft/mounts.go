@@ -19,6 +19,7 @@ import (
 type fileCopy struct{ from, to string }
 
 var (
+	pathWord   = lazy.Compile(`[\w./-]+`)
 	dataWord   = lazy.Compile(`(?i)data|stor(e|age)|state|persist|(\b|_)(wal|db)(\b|_)|/var/lib/`)
 	logWord    = lazy.Compile(`(?i)[/_-]logs?(/|$)|(snapshots?|cache|node_modules)$`)
 	configWord = lazy.Compile(`(?i)conf|^/etc/|cert|tls|ssl|secret|script|\.(ya?ml|toml|json|properties|sh|jar|py|ini)$`)
@@ -98,8 +99,6 @@ func (c *cluster) unifyPaths(paths []string) string {
 	}
 	return present[0]
 }
-
-var pathWord = lazy.Compile(`[\w./-]+`)
 
 // addInput handles a file or a directory that the nodes mount at target. It returns what can simply be copied.
 func (w *writer) addInput(c *cluster, target string, column []compose.Mount) (copies []fileCopy) {

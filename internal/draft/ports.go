@@ -37,6 +37,7 @@ var (
 	loopback      = lazy.Compile(`\b(?:localhost|127\.0\.0\.1|host\.docker\.internal):(\d+)\b`)
 	wildcardHosts = []string{"", "0.0.0.0", "[::]"}
 
+	labelWord    = lazy.Compile(`^-*[A-Za-z][\w.-]*[A-Za-z]{2}$`)
 	clientWord   = lazy.Compile(`(?i)client|http|api|rest|public|web`)
 	grpcWord     = lazy.Compile(`(?i)grpc|client`)
 	httpWord     = lazy.Compile(`(?i)http|rest|web|gateway`)
@@ -195,8 +196,6 @@ type occurrence struct {
 	owner, number int
 	label         string
 }
-
-var labelWord = lazy.Compile(`^-*[A-Za-z][\w.-]*[A-Za-z]{2}$`)
 
 // occurrencesIn returns the ports in the text of a node.
 func (c *cluster) occurrencesIn(node int, text string) (found []occurrence) {

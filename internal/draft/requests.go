@@ -216,8 +216,6 @@ func rule(condition, means string) string {
 const isKeyMissing = `and (match "(?i)not.?found|no.?(such.?)?key|not.?exist" .Answer.%[1]s) ` +
 	`(not (match "(?i)leader" .Answer.%[1]s))`
 
-var successValue = lazy.Compile(`(?i)(^|_)(ok|success|none|no_?error)$`)
-
 // rulesOfGet returns the rules for the answer to a read. A read has no effect, so it is safe to send it to another
 // node after any refusal.
 func rulesOfGet(m method) (rules []string) {

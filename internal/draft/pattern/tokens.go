@@ -89,7 +89,7 @@ func (c *Cluster) isMeantAsHost(label, before, host string) bool {
 	const maxContext = 40
 	line := before[max(0, len(before)-maxContext):]
 	line = line[strings.LastIndexByte(line, '\n')+1:]
-	isDistinct := len(c.Names) > 1 && strings.ContainsAny(host, "0123456789")
+	isDistinct := len(c.Names) > 1 && strings.ContainsAny(host, "0123456789-_.")
 	return isDistinct || aboutHosts.MatchString(label+" "+line)
 }
 
