@@ -110,7 +110,7 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	w.writeFiles(c, copies)
 	w.writeFormation(c)
 	if w.hasServer {
-		c.assume("the program learns its identity and its peers from this file, whatever the number of nodes")
+		c.assume("a node learns its identity and its peers from this file, even if their number or IP addresses change")
 	}
 	w.confirm("settings", c.assumptions...)
 }
