@@ -29,8 +29,10 @@ func TestALibraryWhoseCodeIsRenamedIsValidAndLosesNoCheck(t *testing.T) {
 			if err := c.Start(); err != nil {
 				t.Fatal(err)
 			}
-			if status := c.status(t); status != 0 || strings.Contains(c.out.String(), "the library hooks for") {
-				t.Errorf("the status is %d, or a check is lost:\n%s", status, c.out.String())
+			status := c.status(t)
+			t.Log(c.out.String())
+			if status != 0 || strings.Contains(c.out.String(), "the library hooks for") {
+				t.Errorf("the status is %d, or a check is lost", status)
 			}
 		})
 	}

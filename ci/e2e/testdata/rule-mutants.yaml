@@ -151,6 +151,31 @@ mutants:
                 asyncio.get_running_loop().call_later(0.05, os._exit, 0)
             asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop)
             await listen(options.peer, node.serve_peer)
+- name: forwards-again-after-three-seconds
+  rules: [request-applied-once]
+  edits:
+    - - 'self.follow(message["leader"])'
+      - 'self.follow(message["leader"]); self.leader_name = message["from"]'
+    - - "message = json.loads(line)\n"
+      - |
+        message = json.loads(line)
+                    if "forward" in message:
+                        answer = await self.propose(message["forward"]) if self.role == "leader" else (503, {})
+                        writer.write(json.dumps(answer).encode() + b"\n")
+                        continue
+    - - "            return 307 if self.leader else 503, {\"error\": \"not the leader\"}\n"
+      - |2
+                    for _ in range(25):
+                        with contextlib.suppress(OSError, ValueError):
+                            if self.leader and self.role != "leader":
+                                async with asyncio.timeout(3):
+                                    reader, writer = await asyncio.open_connection(*self.peers[self.leader_name].split(":"))
+                                    writer.write(json.dumps({"forward": [method, path, body, expected]}).encode() + b"\n")
+                                    status, content = json.loads(await reader.readline())
+                                    writer.close()
+                                    return status, content
+                        await asyncio.sleep(2 * TICK)
+                    return 504, {}
 - name: torn-line-kept
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"]]
