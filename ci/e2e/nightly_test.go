@@ -100,6 +100,7 @@ func TestNightlyRunsByCronAndWorkflow(t *testing.T) {
 }
 
 func byCron(t *testing.T) {
+	testenv.Nightly(t)
 	runs := t.TempDir()
 	env := []string{"NIGHTLY_RUNS=" + runs}
 	status, out := inTree(t, env, "ci/nightly-cron", matrixFile(t))
@@ -122,6 +123,7 @@ func byCron(t *testing.T) {
 }
 
 func byWorkflow(t *testing.T) {
+	testenv.Nightly(t)
 	data, err := os.ReadFile(filepath.Join(repository, ".github", "workflows", "nightly.yml"))
 	if err != nil {
 		t.Fatal(err)

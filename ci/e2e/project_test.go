@@ -67,9 +67,12 @@ func TestFromAnEmptyRepositoryToAFailingNightlyJob(t *testing.T) {
 		if status, junit := p.gitLabJob("capsize-merge-request"); status != 0 || !strings.Contains(junit, "<testcase") {
 			t.Errorf("the job for a merge request ends with %d:\n%s\n%s", status, junit, &p.log)
 		}
-		if status, junit := p.gitLabJob("capsize-nightly"); status != 1 || !lostWrite.MatchString(junit) {
-			t.Errorf("the nightly job ends with %d and this report:\n%s\n%s", status, junit, &p.log)
-		}
+		t.Run("the night", func(t *testing.T) {
+			testenv.Nightly(t)
+			if status, junit := p.gitLabJob("capsize-nightly"); status != 1 || !lostWrite.MatchString(junit) {
+				t.Errorf("the nightly job ends with %d and this report:\n%s\n%s", status, junit, &p.log)
+			}
+		})
 	})
 }
 
