@@ -417,6 +417,27 @@ func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
 	}
 }
 
+func TestAProcessIsRestartedIfItsAgentDoesNotSayWhetherItHasKilledIt(t *testing.T) {
+	testenv.Slow(t)
+	needDisks(t)
+	f := newFixture(t, 1, keepData, func(c *testCluster) { c.idle = map[string]bool{"n1": true} })
+	n := f.nemesis(Step{Fault: "kill-at", Target: "n1", Duration: short})
+	before := f.pid("n1")
+	var fault killAtWrite
+	planned := Planned{ID: 1, Nodes: []string{"n1"}, Params: fault.About().WithDefaults(nil)}
+	impatient, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := fault.Inject(impatient, n.injector, planned); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("the injection ends with %v, want no answer", err)
+	}
+	if _, err := fault.Heal(t.Context(), n.injector, planned); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.serves(t.Context(), "n1"); err != nil || f.pid("n1") == before {
+		t.Errorf("n1 was not restarted, or does not serve: %v", err)
+	}
+}
+
 func TestDamagedFilesAreFoundAndGivenBackToWhomCannotRunWithThem(t *testing.T) {
 	testenv.Slow(t)
 	for _, covered := range []bool{false, true} {

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"time"
@@ -75,6 +76,12 @@ func (killAtWrite) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 			return "", fmt.Errorf("%s is paused, so its process writes nothing", node)
 		}
 		reply, err := i.killAt(ctx, node, p)
+		if errors.Is(err, context.DeadlineExceeded) {
+			// The agent may still be killing the process, which takes seconds if the kernel has pages of a mapped file to
+			// write to the stopped disk. Healing must restart the process then, or its system would be blamed.
+			process.MarkEnded(p.ID, true)
+			return "", err
+		}
 		if err != nil {
 			if runs, unknown := i.processes.Runs(ctx, node); !runs {
 				process.MarkEnded(p.ID, unknown != nil)
