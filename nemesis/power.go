@@ -77,8 +77,8 @@ func (killAtWrite) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 		}
 		reply, err := i.killAt(ctx, node, p)
 		if errors.Is(err, context.DeadlineExceeded) {
-			// The agent may still be killing the process, which takes seconds if the kernel has pages of a mapped file to
-			// write to the stopped disk. Healing must restart the process then, or its system would be blamed.
+			// The agent may still be killing the process, because some end only when their stopped disk continues.
+			// Healing must restart the process then, or its system would be blamed.
 			process.MarkEnded(p.ID, true)
 			return "", err
 		}
