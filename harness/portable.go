@@ -3,7 +3,6 @@ package harness
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
@@ -144,7 +144,7 @@ var installedCommits sync.Map
 
 // commitOf returns the commit of the Git repository with a directory; "" if there is none, or if ctx ends first.
 func commitOf(ctx context.Context, dir string) string {
-	describe := exec.CommandContext(ctx, "git", "-C", dir, "describe", "--always", "--abbrev=12", "--exclude=*",
+	describe := git.Client{Dir: dir}.Command(ctx, "describe", "--always", "--abbrev=12", "--exclude=*",
 		"--dirty= with changes")
 	describe.Cancel = func() error { return describe.Process.Signal(os.Interrupt) } // a kill would leave index.lock
 	describe.WaitDelay = gitTimeout

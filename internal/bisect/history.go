@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
@@ -30,8 +31,8 @@ type history struct {
 
 // readHistory reads the commits between two revisions from a repository.
 func readHistory(ctx context.Context, repository, good, bad string) (h *history, err error) {
-	in := git{dir: repository}
-	shallow, err := in.run(ctx, "rev-parse", "--is-shallow-repository")
+	in := git.Client{Dir: repository}
+	shallow, err := in.Run(ctx, "rev-parse", "--is-shallow-repository")
 	if err != nil {
 		return nil, fmt.Errorf("read the repository %s: %w", repository, err)
 	}
@@ -43,15 +44,15 @@ func readHistory(ctx context.Context, repository, good, bad string) (h *history,
 		return refuse("%s has no %s: %s", repository, what, advice)
 	}
 	h = &history{parents: make(map[string][]string), commits: make(map[string]Commit)}
-	h.named, err = in.commit(ctx, good)
+	h.named, err = in.Commit(ctx, good)
 	if err != nil {
 		return nil, lacks(fmt.Sprintf("commit %q", good), "fetch it, or name another good commit")
 	}
-	h.bad, err = in.commit(ctx, bad)
+	h.bad, err = in.Commit(ctx, bad)
 	if err != nil {
 		return nil, lacks(fmt.Sprintf("commit %q", bad), "fetch it, or name another one with --bad")
 	}
-	h.good, err = in.run(ctx, "merge-base", h.named, h.bad)
+	h.good, err = in.Run(ctx, "merge-base", h.named, h.bad)
 	if err != nil {
 		return nil, lacks("common ancestor of "+short(h.named)+" and "+short(h.bad), "name another good commit")
 	}
@@ -59,7 +60,7 @@ func readHistory(ctx context.Context, repository, good, bad string) (h *history,
 		return nil, refuse("the good commit %s already contains the bad commit %s: name an older one, or commit the "+
 			"changes that the run has tested and name that commit with --bad", short(h.named), short(h.bad))
 	}
-	list, err := in.run(ctx, "rev-list", "--topo-order", "--boundary", "--format=%m%x00%H%x00%P%x00%s", h.bad, "^"+h.good)
+	list, err := in.Run(ctx, "rev-list", "--topo-order", "--boundary", "--format=%m%x00%H%x00%P%x00%s", h.bad, "^"+h.good)
 	if err != nil {
 		return nil, fmt.Errorf("list the commits: %w", err)
 	}

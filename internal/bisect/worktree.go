@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
@@ -70,21 +71,21 @@ func (w *workTree) checkOut(ctx context.Context, source, commit string) error {
 		}
 	}
 	// The user's repository writes the files, because only it has the filters, and can fetch what a partial clone lacks.
-	writer := git{dir: source, env: []string{"GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + filepath.Join(gitDir, "index")}}
-	_, err := writer.run(ctx, "-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", "core.fsmonitor=",
+	writer := git.Client{Dir: source, Env: []string{"GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + filepath.Join(gitDir, "index")}}
+	_, err := writer.Run(ctx, "-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", "core.fsmonitor=",
 		"read-tree", "--reset", "-u", "--no-recurse-submodules", commit)
 	if err != nil {
 		return err
 	}
-	own := git{dir: dir, env: []string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + dir}}
-	if _, err := own.run(ctx, "update-ref", "--no-deref", "HEAD", commit); err != nil {
+	own := git.Client{Dir: dir, Env: []string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + dir}}
+	if _, err := own.Run(ctx, "update-ref", "--no-deref", "HEAD", commit); err != nil {
 		return err
 	}
 	// The results of the last build are removed, because a build that wrongly reused them would test another commit.
-	if _, err := own.run(ctx, "clean", "-ffdxq"); err != nil {
+	if _, err := own.Run(ctx, "clean", "-ffdxq"); err != nil {
 		return err
 	}
-	entries, err := own.run(ctx, "ls-files", "-z", "--stage")
+	entries, err := own.Run(ctx, "ls-files", "-z", "--stage")
 	if err != nil {
 		return err
 	}
@@ -162,14 +163,14 @@ func (w *workTree) note(text string) {
 // shareRepository creates a repository in dir with the objects and the tags of source, because builds often ask Git for
 // a version. git clone --shared would refuse to share a shallow or partial clone.
 func shareRepository(ctx context.Context, source, dir string) error {
-	from := git{dir: source}
-	answer, err := from.run(ctx, "rev-parse", "--show-object-format", "--git-common-dir")
+	from := git.Client{Dir: source}
+	answer, err := from.Run(ctx, "rev-parse", "--show-object-format", "--git-common-dir")
 	if err != nil {
 		return err
 	}
 	format, common, _ := strings.Cut(answer, "\n")
 	common = workcopy.Locate(source, common)
-	if _, err := from.run(ctx, "init", "--quiet", "--template=", "--object-format="+format, dir); err != nil {
+	if _, err := from.Run(ctx, "init", "--quiet", "--template=", "--object-format="+format, dir); err != nil {
 		return err
 	}
 	gitDir := filepath.Join(dir, ".git")
@@ -183,10 +184,10 @@ func shareRepository(ctx context.Context, source, dir string) error {
 			return err
 		}
 	}
-	tags, err := from.run(ctx, "for-each-ref", "--format=create %(refname) %(objectname)", "refs/tags")
+	tags, err := from.Run(ctx, "for-each-ref", "--format=create %(refname) %(objectname)", "refs/tags")
 	if err != nil || tags == "" {
 		return err
 	}
-	_, err = git{dir: dir, input: tags + "\n"}.run(ctx, "update-ref", "--stdin")
+	_, err = git.Client{Dir: dir, Input: tags + "\n"}.Run(ctx, "update-ref", "--stdin")
 	return err
 }

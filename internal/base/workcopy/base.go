@@ -2,7 +2,6 @@ package workcopy
 
 import (
 	"context"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -18,9 +17,8 @@ func (s State) Base(ctx context.Context, like string) string {
 	if !filepath.IsAbs(s.Checkout) || !isOwn {
 		return ""
 	}
-	describe := exec.CommandContext(ctx, "git", "-C", s.Checkout, "describe", "--tags", "--abbrev=0", "--match", "v[0-9]*")
-	out, _ := describe.Output() // it prints nothing without a tag, as in a shallow clone
-	tag := strings.TrimSpace(string(out))
+	// A shallow clone may have no tag.
+	tag := repository{ctx, s.Checkout}.answer("describe", "--tags", "--abbrev=0", "--match", "v[0-9]*")
 	if like != "" && semver.Major(tag) != semver.Major(like) {
 		return ""
 	}

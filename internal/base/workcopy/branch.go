@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/git"
 )
 
 // Start is the commit at which the changes in a checkout begin.
@@ -149,8 +150,7 @@ func (r repository) output(args ...string) (string, error) {
 }
 
 func (r repository) command(args ...string) *exec.Cmd {
-	// A lock on the index would disturb the user's own commands, and remain after a kill.
-	return exec.CommandContext(r.ctx, "git", slices.Concat([]string{"--no-optional-locks", "-C", r.dir}, args)...)
+	return git.Client{Dir: r.dir}.Command(r.ctx, args...)
 }
 
 // GoFilesBefore returns the Go files of a checkout that may differ from a commit, each with its text in that commit.

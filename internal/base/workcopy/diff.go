@@ -35,7 +35,7 @@ func Diff(ctx context.Context, before, after []string) (map[int][]Hunk, error) {
 	}
 	command := repository{ctx, dir}.command("diff", "--no-index", "--find-renames", "--unified=0", "--no-prefix",
 		"--inter-hunk-context=0", "--no-color", "--no-ext-diff", "--no-textconv", "--text", "--histogram", "old", "new")
-	command.Env = append(os.Environ(), "GIT_DIFF_OPTS=")
+	command.Env = append(command.Env, "GIT_DIFF_OPTS=")
 	patch, err := command.Output()
 	differs := command.ProcessState.ExitCode() == 1 && len(patch) > 0
 	if err != nil && !differs {

@@ -56,7 +56,7 @@ func TestTheStateCoversADirectoryThatReplacesADependency(t *testing.T) {
 	dir := filepath.Join(root, "raft")
 	fork := filepath.Join(newRepository(t), "raft")
 	write(t, dir, "go.mod", fmt.Sprintf("%sreplace x.org/log => %q\n", requiresLog, fork))
-	git(t, root, "commit", "--quiet", "--all", "--message=replace")
+	runGit(t, root, "commit", "--quiet", "--all", "--message=replace")
 	before := read(t, dir, false)
 	if before.Modified || !strings.Contains(before.String(), "x.org/log from "+fork+" at ") {
 		t.Errorf("with a committed fork: %#v", before)

@@ -19,7 +19,7 @@ func write(t *testing.T, dir, name, text string) {
 	}
 }
 
-func git(t *testing.T, dir string, args ...string) string {
+func runGit(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	identity := []string{"-C", dir, "-c", "user.name=test", "-c", "user.email=test@example.org"}
 	out, err := exec.CommandContext(t.Context(), "git", append(identity, args...)...).CombinedOutput()
@@ -36,9 +36,9 @@ func newRepository(t *testing.T) string {
 	write(t, root, "raft/go.mod", "module example.org/raft\n")
 	write(t, root, "raft/raft.go", "package raft\n")
 	write(t, root, "README", "")
-	git(t, root, "init", "--quiet")
-	git(t, root, "add", ".")
-	git(t, root, "commit", "--quiet", "--message=first")
+	runGit(t, root, "init", "--quiet")
+	runGit(t, root, "add", ".")
+	runGit(t, root, "commit", "--quiet", "--message=first")
 	return root
 }
 
@@ -59,7 +59,7 @@ func TestOnlyChangesOfTrackedFilesAndNewSourceModifyAWorkingCopy(t *testing.T) {
 		root := newRepository(t)
 		write(t, root, file, "package changed\n")
 		state := read(t, filepath.Join(root, "raft"), false)
-		if state.Modified != modified || state.Commit != git(t, root, "rev-parse", "HEAD") || state.Checkout != root ||
+		if state.Modified != modified || state.Commit != runGit(t, root, "rev-parse", "HEAD") || state.Checkout != root ||
 			strings.HasSuffix(state.String(), " with changes") != modified {
 			t.Errorf("%s: %+v", file, state)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/announce"
+	"github.com/capsize-raft/capsize/internal/base/git"
 )
 
 // DirPrefix is the prefix of build directories.
@@ -87,7 +88,8 @@ func Revision(ctx context.Context, name, revision string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	commit, err := git(ctx, root, "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
+	checkout := git.Client{Dir: root}
+	commit, err := checkout.Commit(ctx, revision)
 	if err != nil {
 		return "", fmt.Errorf("find the git revision %s: %w", revision, err)
 	}
@@ -105,23 +107,14 @@ func Revision(ctx context.Context, name, revision string) (string, error) {
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	source := filepath.Join(work.Path, "source")
-	if _, err := git(ctx, root, "clone", "--quiet", "--shared", "--no-checkout", root, source); err != nil {
+	if _, err := checkout.Run(ctx, "clone", "--quiet", "--shared", "--no-checkout", root, source); err != nil {
 		return "", err
 	}
-	if _, err := git(ctx, source, "checkout", "--quiet", "--detach", commit); err != nil {
+	clone := git.Client{Dir: source}
+	if _, err := clone.Run(ctx, "checkout", "--quiet", "--detach", commit); err != nil {
 		return "", err
 	}
 	return Command(ctx, source, name, program)
-}
-
-// git returns the output of a git command.
-func git(ctx context.Context, dir string, args ...string) (string, error) {
-	command := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
-	out, err := command.Output()
-	if failed := (*exec.ExitError)(nil); errors.As(err, &failed) {
-		err = fmt.Errorf("git %s: %w: %s", args[0], err, strings.TrimSpace(string(failed.Stderr)))
-	}
-	return strings.TrimSpace(string(out)), err
 }
 
 // InstalledVariable is set in a process whose parent has run the install commands of the system files, such as a worker
