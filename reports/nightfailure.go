@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 // NightFailure is a bug that a test of a nightly run has found, in this night or in an earlier one. Each night passes
@@ -69,7 +70,12 @@ type Symptom struct {
 
 // Symptom returns the way in which the failure of a search has shown.
 func (f Failure) Symptom() Symptom {
-	return Symptom{Kind: f.Kind, Exit: f.Cause, Mechanism: f.Mechanism}
+	symptom := Symptom{Kind: f.Kind, Mechanism: f.Mechanism}
+	// A test with a wrong answer can also have the crash of another bug, which says nothing about that answer.
+	if known.IsCrash(f.Kind) {
+		symptom.Exit = f.Cause
+	}
+	return symptom
 }
 
 // resembles reports whether two symptoms may be of one bug. The mechanism decides if both have one.

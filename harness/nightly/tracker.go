@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -25,7 +26,7 @@ type tracker struct {
 	// isBisected has the failures that this night has bisected.
 	isBisected map[*reports.NightFailure]bool
 	// echoes has, for a new failure, an earlier one that some of its variants have shown, and relatives an earlier one
-	// with its kind or its hint.
+	// with its kind, another form of that kind, or its hint.
 	echoes, relatives map[*reports.NightFailure]*reports.NightFailure
 }
 
@@ -141,6 +142,7 @@ func (k *tracker) match(found *reports.NightFailure) *reports.NightFailure {
 	isRelative := func(f *reports.NightFailure) bool {
 		return f.WasSeen() && (sharesKind(f, found) || f.LookAt != "" && f.LookAt == found.LookAt)
 	}
+	isOtherForm := func(f *reports.NightFailure) bool { return f.WasSeen() && missesWrite(f) && missesWrite(found) }
 	if i := slices.IndexFunc(k.record.Failures, isRelative); i >= 0 {
 		relative := k.record.Failures[i]
 		if relative.IsFresh() {
@@ -148,6 +150,8 @@ func (k *tracker) match(found *reports.NightFailure) *reports.NightFailure {
 			return nil
 		}
 		k.relatives[found] = relative
+	} else if i := slices.IndexFunc(k.record.Failures, isOtherForm); i >= 0 {
+		k.relatives[found] = k.record.Failures[i]
 	}
 	found.State = reports.FailureNew
 	if k.record.Uncompared != "" {
@@ -169,6 +173,13 @@ func sharesKind(f, found *reports.NightFailure) bool {
 	})
 }
 
+// missesWrite reports whether a failure has shown as an answer without an acknowledged write. Whether that is a lost
+// write or only a stale read often depends on the reads that follow.
+func missesWrite(f *reports.NightFailure) bool {
+	kinds := []string{"lost-write", "stale-read", known.StaleUpdate}
+	return slices.ContainsFunc(f.Symptoms, func(s reports.Symptom) bool { return slices.Contains(kinds, s.Kind) })
+}
+
 // joinRelatives makes each new failure with a relative a symptom of that, unless it has a commit of its own. One bug
 // often gets several likely causes, so only a commit shows that there are two.
 func (k *tracker) joinRelatives() {
@@ -186,8 +197,8 @@ func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.
 	f.Failed = r.failed
 	var sibling *reports.NightFailure
 	for _, other := range r.others {
-		i := slices.IndexFunc(k.record.Failures, func(known *reports.NightFailure) bool {
-			return known != f && known.IsOpen() && known.Resembles(other.NightFailure)
+		i := slices.IndexFunc(k.record.Failures, func(listed *reports.NightFailure) bool {
+			return listed != f && listed.IsOpen() && listed.Resembles(other.NightFailure)
 		})
 		switch {
 		case i < 0:

@@ -438,6 +438,20 @@ func TestAnotherCauseOfAnOldKindIsNewOnlyWithACommitOfItsOwn(t *testing.T) {
 	})
 }
 
+func TestAStaleReadBesideALostWriteIsNewOnlyWithACommitOfItsOwn(t *testing.T) {
+	withOneFailure(t, "without commits", func(b *buggy, _ string) {
+		b.newestSuspect = b.commit()
+		b.bugs["lost-write"] = b.newestSuspect
+		b.bugs["stale-read"] = b.newestSuspect
+		b.night("2 failures: 1 new, 1 still there.")
+	})
+	withOneFailure(t, "with two commits", func(b *buggy, _ string) {
+		b.bugs["lost-write"] = b.commit()
+		b.bugs["stale-read"] = b.commit()
+		b.night("3 failures: 2 new, 1 still there.")
+	})
+}
+
 func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 	withOneFailure(t, "single run", func(b *buggy, _ string) {
 		order := b.orders[len(b.orders)-2]

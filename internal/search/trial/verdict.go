@@ -73,10 +73,13 @@ func (o *Outcome) IsSuspect(violation *checkers.Result) bool {
 	return violation != nil && violation.Timed && o.WasOverloaded
 }
 
-// FailsLike reports whether a test has a violation of the same kind and cause as another one.
+// FailsLike reports whether a test has a violation of the same kind as another one. A crash must also have the same
+// reason. For other kinds an exit does not matter, because it may be due to another bug.
 func (o *Outcome) FailsLike(other *harness.Judgement) bool {
-	return o.Violation(nil) != nil && o.Judgement.Kind == other.Kind &&
-		tally.ExitCause(o.Judgement.Results) == tally.ExitCause(other.Results)
+	if o.Violation(nil) == nil || o.Judgement.Kind != other.Kind {
+		return false
+	}
+	return !known.IsCrash(other.Kind) || tally.ExitCause(o.Judgement.Results) == tally.ExitCause(other.Results)
 }
 
 // ViolationTime returns the time of the first violation of a test, or the latest possible one if that is unknown.
