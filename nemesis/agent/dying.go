@@ -54,6 +54,7 @@ const reportLines = 3
 // If they are the end of the report of a signal handler, it returns the lines before that report and its first ones
 // instead. The program has logged its reason before it aborted, and words such as "error" in the report would hide it.
 func lastLines(lines []string) []string {
+	lines = crashes.WithoutCleanup(lines)
 	last := max(0, len(lines)-tailLines)
 	if slices.ContainsFunc(lines[last:], crashes.EndsDump) { // a process may survive the report of its child
 		report := crashes.DumpStart(lines)

@@ -45,3 +45,22 @@ func TestTheTailOfALongCrashReportHasTheReasonBeforeIt(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTailOfPythonEndsWithTheExceptionThatEndedIt(t *testing.T) {
+	const (
+		traceback = "Traceback (most recent call last):\n  File \"raft.py\", line 7, in send\n"
+		first     = "ValueError: no JSON"
+		later     = "KeyError: 3"
+		cleanup   = "\nException ignored in: <coroutine object serve>\n" + traceback + "RuntimeError: Event loop is closed" +
+			"\nTask was destroyed but it is pending!\ntask: <Task pending>"
+	)
+	for log, want := range map[string]string{
+		traceback + first + strings.Repeat(cleanup, 5):         first,
+		traceback + first + cleanup + "\n" + traceback + later: later,
+		"serving" + cleanup: "task: <Task pending>",
+	} {
+		if lines := lastLines(strings.Split(log, "\n")); lines[len(lines)-1] != want {
+			t.Errorf("the tail %q does not end with %q", lines, want)
+		}
+	}
+}

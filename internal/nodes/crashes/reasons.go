@@ -130,6 +130,22 @@ func GoCrashStart(lines []string) int {
 	return at
 }
 
+// pythonCleanup matches what Python prints while it destroys its objects, up to the end of the output.
+var pythonCleanup = lazy.Compile(`(\n(Exception ignored .*(\nTraceback .*)?(\n .*)*\n\S.*` +
+	`|Task was destroyed but it is pending!\ntask: .*))+\z`)
+
+// WithoutCleanup removes the errors that Python prints after an uncaught exception has ended a program. They are its
+// consequences, and often so many that they would displace it from the last lines.
+func WithoutCleanup(lines []string) []string {
+	text := strings.Join(lines, "\n")
+	cleanup := pythonCleanup.FindString(text)
+	rest := lines[:len(lines)-strings.Count(cleanup, "\n")]
+	if cleanup == "" || !exception.MatchString(Plain(rest[len(rest)-1])) {
+		return lines
+	}
+	return rest
+}
+
 // A handler of fatal signals prints a long dump of stacks, registers and statistics. These patterns match its first
 // line and one of its last, in Redis and its forks and in the logging libraries of Google.
 var (
