@@ -27,7 +27,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		},
 		"a start restores a faulty snapshot": {
 			onAllNodes + "300 taken n2; 400 kill n2 500; 900 leads n2 2" + missedByN2,
-			"Lost write on n2", "n2 takes a snapshot", "how a start combines",
+			"Lost write on n2", "n2 writes a snapshot", "how a start combines",
 		},
 		"a voter has appended behind a torn record": {
 			"50 torn n3 60; " + committed + "300 kill n3 400; 500 isolate n1; 900 leads n2 2" + missedByN2,
@@ -47,7 +47,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		},
 		"a crash of a new member": {
 			"100 remove n2 500; 600 exits n2 fatal: unknown member",
-			"Unexpected exit on n2", "n2 is added again", "",
+			"Unexpected exit on n2", "n2 is being added again", "",
 		},
 		"a crash of a sender": {
 			"500 sent n1; 600 exits n1 fatal: the snapshot is gone",

@@ -176,13 +176,14 @@ func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 		outages.Rows = append(outages.Rows, []string{clock(o.From), clock(o.To), strings.Join(o.Faults, "; ")})
 	}
 	recoveries := checkers.Table{
-		Title:   "Recovery after each fault",
-		Text:    "Time until an operation succeeded that was sent after the fault took effect, or after it was healed.",
+		Title: "Recovery after each fault",
+		Text: "Time until an operation of the workload succeeded that was sent after the fault took effect, or after it " +
+			"was healed. The final reads do not count.",
 		Columns: []string{"#", "fault", "took effect", "recovered after", "healed", "recovered after"},
 	}
 	after := func(d time.Duration) string {
 		if d < 0 {
-			return "never"
+			return "not before the workload ended"
 		}
 		return duration(d)
 	}

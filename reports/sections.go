@@ -81,7 +81,7 @@ func (d *pageData) ResultsThat(passed bool) []checkers.Result {
 func planned(plan []Field) string {
 	var parts []string
 	for _, part := range []struct{ key, before, after string }{
-		{"workload", "", ""}, {"concurrency", "", " clients"}, {"time-limit", "", ""}, {"nemesis", "faults ", ""},
+		{"workload", "", ""}, {"concurrency", "", " clients"}, {"time-limit", "", ""}, {"nemesis", "random faults ", ""},
 		{"schedule", "schedule ", ""},
 	} {
 		at := slices.IndexFunc(plan, func(f Field) bool { return f.Key == part.key })

@@ -219,15 +219,15 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"it truncates a log that only grows": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
-			evidence.EntryRemoved, "no conflicting entries", "although it has stored it",
+			evidence.EntryRemoved, "no conflicting entries", "although its files contain it",
 		},
 		"a follower commits its tail": {
 			tailOfN2 + "600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2, evidence.NotApplied,
-			"uncommitted writes of term 2 instead.", "although it has stored it",
+			"uncommitted writes of term 2 instead.", "although its files contain it",
 		},
 		"a leader has committed its tail": {
 			tailOfN2 + "40 isolate n1; 200 leads n2 3; 250 isolate n2; 600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2,
-			evidence.OldEntryCounted, "when it led again in term 3", "although it has stored it",
+			evidence.OldEntryCounted, "when it led again in term 3", "although its files contain it",
 		},
 	} {
 		r := execute(t, c.statements)

@@ -84,11 +84,15 @@ func (t *terminal) otherFindings(r *Run) {
 	slices.SortStableFunc(others, func(a, b checkers.Result) int { return cmp.Compare(seen(&a), seen(&b)) })
 	others, rest := others[:min(len(others), maxSentences)], others[min(len(others), maxSentences):]
 	for _, result := range others {
-		label := "also"
+		label, summary := "also", r.summaryOf(result)
 		if at := seen(r.deciding()); at != histories.Forever && seen(&result) < at {
 			label = "earlier"
+			// The summary of Raft's invariants begins with the lowest number, whose violation may have come later.
+			if _, ofInvariants := result.Evidence.(*checkers.InvariantsEvidence); ofInvariants {
+				summary = r.firstFinding(&result).Text
+			}
 		}
-		t.sentences(label, oneLine(result.Checker+": "+r.summaryOf(result)))
+		t.sentences(label, oneLine(result.Checker+": "+summary))
 	}
 	if len(rest) > 0 {
 		t.item("also", lists.Join(rest, ", ", func(result checkers.Result) string { return oneLine(result.Checker) }))

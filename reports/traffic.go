@@ -27,6 +27,8 @@ type trafficRow struct {
 const (
 	trafficRows   = 50
 	trafficPeriod = 5 * time.Second
+	// The receipt of the message that has caused a violation can be recorded just after that violation.
+	receiptDelay = time.Millisecond
 )
 
 // peerTraffic returns the messages before the violation of the run; nil if it has none.
@@ -36,7 +38,7 @@ func (f *nodeFiles) peerTraffic() *trafficView {
 	}
 	view := &trafficView{Until: f.run.Cause().Began, File: peerlog.File}
 	for _, m := range f.messages {
-		if view.Until-trafficPeriod <= m.At && m.At <= view.Until {
+		if view.Until-trafficPeriod <= m.At && m.At <= view.Until+receiptDelay {
 			view.add(m)
 		}
 	}

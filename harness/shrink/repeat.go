@@ -85,7 +85,11 @@ func (s *search) failsWithin(ctx context.Context, c Case, wanted int) (bool, err
 		s.result.Runs = runs + 1
 		s.result.Report = harness.Directory(report.Dir).Report()
 		s.result.Command = report.Command
-		_, _ = fmt.Fprintf(s.progress, "fails in run %d: %s\n", runs+1, c) // progress is for people alone
+		size := c.String()
+		if s.script != nil {
+			size = "the moves of a script, further " + size
+		}
+		_, _ = fmt.Fprintf(s.progress, "fails in run %d: %s\n", runs+1, size) // progress is for people alone
 		return true, nil
 	}
 	return false, nil

@@ -68,7 +68,10 @@ func Describe(e invariants.Event) string {
 	case invariants.StepDown:
 		return fmt.Sprintf("steps down in term %d", e.Term)
 	case invariants.Persist:
-		return fmt.Sprintf("persisted: term %d, vote for %s, log up to %d", e.Term, cmp.Or(e.Vote, "nobody"), e.UpTo)
+		if e.Vote == "" { // The node may have a vote that its trace reports in another event.
+			return fmt.Sprintf("persisted: term %d, log up to %d", e.Term, e.UpTo)
+		}
+		return fmt.Sprintf("persisted: term %d, vote for %s, log up to %d", e.Term, e.Vote, e.UpTo)
 	}
 	return ofEntries(e, fmt.Sprint(about(e)))
 }

@@ -29,8 +29,8 @@ func TestWhatOperationsMakeIsToldTogetherAndAnElectionInFull(t *testing.T) {
 	const hash = `"h":"0000000000000001"`
 	text := trace(`"ev":"append","i":7,"t":2,`+hash, `"ev":"append","i":8,"t":2,`+hash, `"ev":"progress","t":2,"peer":"n2#2","match":6,"next":7`, `"ev":"commit","i":7,"role":"leader","t":2`,
 		`"ev":"term","t":3`, `"ev":"persist","uptoIdx":8,"uptoTerm":2,"t":3,"vote":"","commit":7`, `"ev":"voteSend","t":3,"to":"n2#2","granted":true`, `"ev":"persist","uptoIdx":9,"uptoTerm":3,"t":3`, `"ev":"novelty"`) + "no event\n"
-	want := []string{"1 appends 7–8, term 2; commits 7 as leader, term 2", "5 enters term 3", "6 persisted: term 3, vote for nobody, log up to 8", "7 votes for n2 in term 3",
-		"8 persisted: term 3, vote for nobody, log up to 9", "10 no event"}
+	want := []string{"1 appends 7–8, term 2; commits 7 as leader, term 2", "5 enters term 3", "6 persisted: term 3, log up to 8", "7 votes for n2 in term 3",
+		"8 persisted: term 3, log up to 9", "10 no event"}
 	if got := says(Summarize(open(t, text).Around(0, 20_000_000).Lines)); !slices.Equal(got, want) {
 		t.Errorf("told is %q\nwant %q", got, want)
 	}

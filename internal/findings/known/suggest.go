@@ -135,7 +135,7 @@ func (l List) Proposal(instruction string, listed List) string {
 			continue
 		}
 		items += "\n  - " + entry.String()
-		if entry.Match == "" || entry.Kind == Outage {
+		if entry.Match == "" || entry.Kind == Outage || slices.Contains(outageKinds, entry.Kind) {
 			caution = "\n# An entry also hides other bugs of its kind. If this bug logs a line of its own, add log: PATTERN."
 		}
 	}

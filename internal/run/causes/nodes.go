@@ -44,10 +44,12 @@ func (r *Run) logsAgree() bool {
 // differentStates returns a cause if nodes that have applied the same number of changes differ. It gives no advice,
 // because after an election a bug in any layer can have given them different entries.
 func (r *Run) differentStates() Cause {
-	f, found := r.find(func(f checkers.Finding) bool { return f.Difference != nil })
-	if !found {
+	differing := lists.Filter(r.findings, func(f checkers.Finding) bool { return f.Difference != nil })
+	if len(differing) == 0 {
 		return Cause{}
 	}
+	// The comparison with the most nodes shows best which of them is the odd one.
+	f := slices.MaxFunc(differing, func(a, b checkers.Finding) int { return len(a.Nodes) - len(b.Nodes) })
 	var groups []string
 	for _, nodes := range f.Difference.Held {
 		groups = append(groups, strings.Join(nodes, " "))

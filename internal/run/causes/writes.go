@@ -117,8 +117,8 @@ func (r *Run) unsynced() Cause {
 	}
 	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
 	c := Cause{
-		Text: fmt.Sprintf("an fsync is missing: a write that was acknowledged before the power failure of %s at %s is gone "+
-			"after it.", strings.Join(nodes, " "), checkers.Clock(failures[0].TookEffect)),
+		Text: fmt.Sprintf("a write that was acknowledged before the power failure of %s at %s is gone after it, as if "+
+			"an fsync were missing.", strings.Join(nodes, " "), checkers.Clock(failures[0].TookEffect)),
 		Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect,
 	}
 	if len(nodes) == 1 {

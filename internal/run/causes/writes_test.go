@@ -71,7 +71,7 @@ func TestAMissingFsyncIsSuggestedIfAWriteVanishesInAPowerFailure(t *testing.T) {
 		"the traces know more":      {with(missed(failure), termFell(7, "n1")), ""},
 	} {
 		got := c.run.Likely()
-		if strings.HasPrefix(got.Text, "an fsync is missing") != (c.sure != "") || !strings.HasPrefix(got.Certainty, c.sure) {
+		if strings.Contains(got.Text, "fsync were missing") != (c.sure != "") || !strings.HasPrefix(got.Certainty, c.sure) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

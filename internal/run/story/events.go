@@ -72,7 +72,7 @@ func (w *write) events(f Failure) (events []event) {
 		missing = "answers a " + w.Missed.F + " with the deleted value"
 	}
 	if hasIt {
-		missing += ", although it has stored it"
+		missing += ", although its files contain it"
 	}
 	return append(events, c.answerEvent(w.Missed, missing, true))
 }
@@ -146,8 +146,8 @@ func (w *write) showing(name string) string {
 }
 
 // ending returns the last events of a failure that is not about one write. A run without a script has them only for a
-// stall, two leaders, a failure of a known node, or one with shared events, because nothing selects the faults that
-// matter to another one.
+// stall, two leaders, different states, a failure of a known node, or one with shared events, because nothing selects
+// the faults that matter to another one.
 func (c *teller) ending(f Failure) []event {
 	last := event{at: min(f.At, c.End()), text: f.Title, importance: essential, isWrong: true}
 	if f.Node != "" {
@@ -164,6 +164,11 @@ func (c *teller) ending(f Failure) []event {
 		}
 		last.nodes = found.Stall.Nodes
 		return append(c.tails(last.nodes, found.From), last)
+	case found.Difference != nil:
+		// Nothing shows when the states began to differ, but entries that had to be replaced are the usual occasion.
+		if tails := c.tails(found.Nodes, last.at); len(tails) > 0 {
+			return append(tails, last)
+		}
 	case found.Leaders != nil:
 		if leaders := c.LeadersOf(found.Leaders.Term); len(leaders) > 1 {
 			return []event{electionEvent(leaders[0], essential), secondElection(leaders[1])}
@@ -321,7 +326,9 @@ func (w *write) aboutElection(e event, election timeline.Election, m evidence.Me
 // aboutFault adds to the event of a fault which nodes have lost the write at it.
 func (w *write) aboutFault(e event, m evidence.Mechanism) event {
 	losses := lists.Filter(w.Losses(), func(loss timeline.Copy) bool { return loss.Crash != nil && loss.Crash.At == e.at })
-	if len(losses) == 0 {
+	// Another fault, such as a partition, can begin at the moment of the crash.
+	losses = lists.Filter(losses, func(loss timeline.Copy) bool { return slices.Contains(e.nodes, loss.Node) })
+	if len(losses) == 0 || e.text == "" {
 		return e
 	}
 	e.text += ", and the write disappears from " + lists.And(timeline.NodesOf(losses))

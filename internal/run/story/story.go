@@ -173,6 +173,7 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 	links := c.describeLinks(nil)
 	for i, e := range events {
 		step := Step{At: e.at, Text: e.sentences(), IsWrong: e.isWrong, IsShared: e.isShared, Cut: c.CutAt(e.at)}
+		step.Text = c.describeReturns(e, events[:i]) + step.Text
 		if now := c.describeLinks(step.Cut); now != links {
 			links = now
 			step.Text = c.describeLinksAt(e.at) + ". " + step.Text
@@ -192,6 +193,27 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 		steps = append(steps, step)
 	}
 	return steps
+}
+
+// describeReturns says which nodes of an event run again, after the last of the earlier events about them has left them
+// paused or down. Otherwise a stopped node would seem to act. Each sentence ends with a space.
+func (c *teller) describeReturns(e event, earlier []event) (text string) {
+	for _, node := range e.nodes {
+		told := lists.Filter(earlier, func(other event) bool { return slices.Contains(other.nodes, node) })
+		if len(told) == 0 {
+			continue
+		}
+		stop := c.StopAt(node, told[len(told)-1].at)
+		switch {
+		case stop == nil, stop == c.StopAt(node, e.at), stop == e.fault:
+			// The node has not stopped, is still stopped, or the event is its restart.
+		case c.Effects.Of(stop.Kind).Process == histories.ProcessPaused:
+			text += "The pause of " + node + " has ended. "
+		default:
+			text += node + " has restarted. "
+		}
+	}
+	return text
 }
 
 // nodeAt returns the role of a node at an event whose effect was seen at a time. A voter has that of the next poll,

@@ -1,12 +1,14 @@
 package story
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -75,10 +77,49 @@ func TestAStoryKeepsTheRestartAndTheChangeOfTheNodeThatFails(t *testing.T) {
 		steps := Tell(line, Failure{Title: node + " crashes", Node: node, At: end}).Steps
 		return lists.Join(steps, "\n", func(step Step) string { return step.Text })
 	}
-	if text := about("n2"); !strings.Contains(text, "n2 restarts") || !strings.Contains(text, "n2 is promoted") {
+	if text := about("n2"); !strings.Contains(text, "n2 restarts") || !strings.Contains(text, "n2 is being promoted") {
 		t.Errorf("the story about n2 lacks its restart or its promotion:\n%s", text)
 	}
 	if text := about("n3"); strings.Contains(text, "n2 restarts") {
 		t.Errorf("the story about n3 has the restart of n2:\n%s", text)
+	}
+}
+
+func TestAStorySaysThatANodeRunsAgainBeforeItActs(t *testing.T) {
+	history := slices.Concat(faultEvents(tick, "pause", "n1"), faultEvents(3*tick, "kill", "n2"))
+	line := timeline.New(append(history, faultEvents(end, "kill", "n5")...), five, schedule.FaultEffects(), nil)
+	stops := []event{
+		{at: tick, text: "A pause stops n1", nodes: []string{"n1"}},
+		{at: 3 * tick, text: "A crash ends n2", nodes: []string{"n2"}},
+	}
+	for want, next := range map[string]event{
+		"The pause of n1 has ended. n1 answers.": {at: 5 * tick, text: "n1 answers", nodes: []string{"n1"}},
+		"n2 has restarted. n2 answers.":          {at: 5 * tick, text: "n2 answers", nodes: []string{"n2"}},
+
+		"n3 answers.":    {at: 5 * tick, text: "n3 answers", nodes: []string{"n3"}},
+		"n2 is removed.": {at: 3*tick + 1, text: "n2 is removed", nodes: []string{"n2"}},
+		"n2 restarts.":   {at: 5 * tick, text: "n2 restarts", nodes: []string{"n2"}, fault: &line.Faults[1]},
+	} {
+		if got := (&teller{line}).steps(append(stops, next), nil)[2].Text; got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
+	for key, want := range map[string]string{
+		evidence.ScriptConfirmed:  "The script causes a crash after a snapshot",
+		evidence.ScriptUnobserved: "The script tries to cause a crash after a snapshot",
+	} {
+		move := func(key, text string) histories.Event {
+			return histories.Event{Time: tick, Process: histories.Observer, F: evidence.ScriptEvent, Key: key, Error: text}
+		}
+		history := []histories.Event{
+			move(key, "n1 has a snapshot"), move(evidence.ScriptInterrupts, "the script causes a crash after a snapshot"),
+		}
+		line := timeline.New(history, five, schedule.FaultEffects(), nil)
+		if got := (&teller{line}).interruption(end)[0].text; got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
 	}
 }

@@ -19,7 +19,8 @@ type Change struct {
 	// It happened between After and At. They differ only for what a poll has seen.
 	After, At time.Duration
 	Fault     *Fault // that caused it; nil for a snapshot
-	// Evidence is a sentence that says what shows a snapshot. It may quote the node.
+	// Evidence is a sentence that says what shows a snapshot, or when a change of a member was confirmed. It may quote the
+	// node.
 	Evidence string
 
 	deed deed
@@ -51,13 +52,14 @@ func (c Change) Does() string { return c.Node + " " + c.deed.does }
 // Did returns the predicate of a sentence about the node in the past tense.
 func (c Change) Did() string { return c.deed.did }
 
+// A change of a member has the time of its request, when it has only begun.
 var (
 	restarts = deed{"restarts", "restarted"}
-	added    = deed{"is added", "was added"}
-	rejoins  = deed{"is added again, without data", "was added again"}
-	removed  = deed{"is removed", "was removed"}
-	promoted = deed{"is promoted to a voter", "was promoted"}
-	demoted  = deed{"is demoted to a learner", "was demoted"}
+	added    = deed{"is being added", "was added"}
+	rejoins  = deed{"is being added again, without data", "was added again"}
+	removed  = deed{"is being removed", "was removed"}
+	promoted = deed{"is being promoted to a voter", "was promoted"}
+	demoted  = deed{"is being demoted to a learner", "was demoted"}
 
 	restartsEmpty = deed{"restarts with an empty disk", "restarted with an empty disk"}
 
@@ -70,11 +72,11 @@ var (
 // memberDeeds says what each fault of the members does when it is injected, and when it is healed.
 var memberDeeds = map[string][2]deed{
 	"remove":         {removed, rejoins},
-	"remove-running": {{"is removed, and keeps running", removed.did}, rejoins},
+	"remove-running": {{"is being removed, and keeps running", removed.did}, rejoins},
 	"add":            {added, removed},
 	"demote":         {demoted, promoted},
 	"promote":        {promoted, demoted},
-	"replace":        {{"is replaced by a new member of the same name", "was replaced"}},
+	"replace":        {{"is being replaced by a new member of the same name", "was replaced"}},
 	"churn":          {churnBegins},
 }
 
@@ -101,6 +103,9 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		switch {
 		case f.HasEffect:
 			add(MemberChange, f.Inject, deeds[0])
+			if f.TookEffect-f.Inject > PollDelay {
+				changes[0].Evidence = "That change was confirmed only at " + checkers.Clock(f.TookEffect) + "."
+			}
 		case f.Course.Began(): // the request may have been enough for a bug
 			add(MemberChange, f.Inject, requested(f.Kind))
 		}

@@ -12,9 +12,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
+// A node is not said to take a snapshot, because some libraries log the same line when they store that of the leader.
 var snapshotDeeds = map[ChangeKind]deed{
 	Installation:   {"installs a snapshot", "installed a snapshot"},
-	OwnSnapshot:    {"takes a snapshot", "took a snapshot"},
+	OwnSnapshot:    {"writes a snapshot", "wrote a snapshot"},
 	SentSnapshot:   {"sends a snapshot", "sent a snapshot"},
 	FailedSnapshot: {"reports an error with a snapshot", "reported an error with a snapshot"},
 }
