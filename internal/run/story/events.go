@@ -165,10 +165,8 @@ func (c *teller) ending(f Failure) []event {
 		last.nodes = found.Stall.Nodes
 		return append(c.tails(last.nodes, found.From), last)
 	case found.Difference != nil:
-		// Nothing shows when the states began to differ, but entries that had to be replaced are the usual occasion.
-		if tails := c.tails(found.Nodes, last.at); len(tails) > 0 {
-			return append(tails, last)
-		}
+		// Nothing shows when the states began to differ, so the story has the recent elections and faults.
+		return append(c.tails(found.Nodes, last.at), last)
 	case found.Leaders != nil:
 		if leaders := c.LeadersOf(found.Leaders.Term); len(leaders) > 1 {
 			return []event{electionEvent(leaders[0], essential), secondElection(leaders[1])}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -121,5 +122,18 @@ func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
 		if got := (&teller{line}).interruption(end)[0].text; got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
+	}
+}
+
+func TestDifferentStatesHaveAStoryAlthoughNoNodeIsBlamed(t *testing.T) {
+	history := slices.Concat(faultEvents(50*tick, "pause", "n1"), faultEvents(end, "kill", "n5"))
+	line := timeline.New(history, five, schedule.FaultEffects(), nil)
+	failure := Failure{Title: "Diverged state", At: end - tick}
+	if steps := Tell(line, failure).Steps; len(steps) > 0 {
+		t.Errorf("a failure without evidence has the story %v", steps)
+	}
+	failure.Finding.Difference = new(checkers.Difference)
+	if steps := Tell(line, failure).Steps; len(steps) != 2 || steps[0].Text != "A pause stops n1." {
+		t.Errorf("different states have the story %v", steps)
 	}
 }
