@@ -49,6 +49,14 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 			"100 remove n2 500; 600 exits n2 fatal: unknown member",
 			"Unexpected exit on n2", "n2 is being added again", "",
 		},
+		"a start rejects an intact snapshot": {
+			"400 kill n2 500; 600 exits n2 fatal: restore the snapshot: a session is newer than the store",
+			"Unexpected exit on n2", "", "how a start restores it",
+		},
+		"a start rejects its log": {
+			"400 kill n2 500; 600 exits n2 fatal: replay the log: corrupt record",
+			"Unexpected exit on n2", "", "what a node writes before it answers",
+		},
 		"a crash of a sender": {
 			"500 sent n1; 600 exits n1 fatal: the snapshot is gone",
 			"Unexpected exit on n1", "n1 sends a snapshot", "",

@@ -28,7 +28,17 @@ func (r *Run) differentStatesOfOneLog() Cause {
 	if c.Text == "" || !r.logsAgree() {
 		return Cause{}
 	}
+	if slices.ContainsFunc(r.Nodes, r.hasInstalledSnapshot) {
+		return c.in(part("whether applying an entry is deterministic, and whether a snapshot restores the same state",
+			stateMachine, snapshot))
+	}
 	return c.in(part("whether applying an entry is deterministic", stateMachine))
+}
+
+func (r *Run) hasInstalledSnapshot(node string) bool {
+	return slices.ContainsFunc(r.Timeline.ChangesOf(node, histories.Forever), func(c timeline.Change) bool {
+		return c.Kind == timeline.Installation
+	})
 }
 
 // logsAgree reports whether the nodes must have the same entries, because their traces say so, or because all entries

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -104,7 +105,20 @@ func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault
 	if c.LookAt != "" || c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
 		return c
 	}
+	if c.Origin.Kind == timeline.Restart && c.Origin.Damage == nil && !stop.Damages() && namesSnapshot(end) {
+		// No fault has changed the files, so the node rejects the snapshot as it has written it.
+		return c.in(part("what a snapshot contains, and how a start restores it", snapshot, stateMachine))
+	}
 	return c.in(placeAfter(c.Origin, c, symptom{kind: crash}))
+}
+
+// namesSnapshot reports whether the reason of an exit is about a snapshot.
+func namesSnapshot(end checkers.ProcessEnd) bool {
+	reason := end.Text
+	if end.Exit != nil {
+		reason, _ = checkers.CauseOf(end.Exit.Tail)
+	}
+	return loglines.SnapshotLine(reason).HasWord()
 }
 
 // failsOnItsFiles reports whether more than its time connects an exit with a restart. That is so if the output speaks

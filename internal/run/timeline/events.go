@@ -200,9 +200,9 @@ func (t *Timeline) eventsOfElections() (events []Event) {
 // sentence names a stage of that procedure, so it only tells of a try if the script has not observed the stage.
 func LastInterruption(t *Timeline, until time.Duration) (last evidence.Move, found bool) {
 	for _, attempt := range evidence.Attempts(t.history) {
-		isObserved := attempt.Has(evidence.ScriptConfirmed) && !attempt.Has(evidence.ScriptUnobserved, evidence.ScriptRefuted)
+		isInDoubt := attempt.Has(evidence.ScriptUnobserved, evidence.ScriptRefuted)
 		for _, move := range attempt.With(evidence.ScriptInterrupts) {
-			if !isObserved {
+			if isInDoubt {
 				move.Text = strings.Replace(move.Text, "the script causes", "the script tries to cause", 1)
 			}
 			if move.At <= until {
