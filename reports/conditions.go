@@ -58,6 +58,9 @@ func (r *Run) setupProblems() (problems []string) {
 // testedRule says which script was running, and for which rule of Raft. A script can meet any bug on its way, so this
 // does not claim that the rule is violated.
 func (r *Run) testedRule() []Field {
+	if r.firstFinding(r.deciding()).Seen < 0 { // The script begins with the clients, at the time 0.
+		return nil
+	}
 	for _, result := range r.Results {
 		table, isTable := result.Evidence.(*checkers.Table)
 		if isTable && result.Checker == "script" && table.Text != "" {

@@ -37,6 +37,9 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 	if isOfTimeline {
 		before = fmt.Sprintf("%s %s at %s.", e.Node, e.Did, checkers.Clock(e.At))
 		c.Origin = r.originAt(e)
+		if c.Origin != nil && c.Origin.Kind == timeline.MemberChange {
+			before = c.Origin.Describe()
+		}
 	}
 	if s.kind == crash && !isFinding { // a report has its output above the cause
 		c.Text = ""

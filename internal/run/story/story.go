@@ -205,12 +205,12 @@ func (c *teller) describeReturns(e event, earlier []event) (text string) {
 		}
 		stop := c.StopAt(node, told[len(told)-1].at)
 		switch {
-		case stop == nil, stop == c.StopAt(node, e.at), stop == e.fault:
+		case stop == nil, !stop.HasHeal, stop == c.StopAt(node, e.at), stop == e.fault:
 			// The node has not stopped, is still stopped, or the event is its restart.
 		case c.Effects.Of(stop.Kind).Process == histories.ProcessPaused:
-			text += "The pause of " + node + " has ended. "
+			text += node + " resumed at " + checkers.Clock(stop.Heal) + ". "
 		default:
-			text += node + " has restarted. "
+			text += node + " restarted at " + checkers.Clock(stop.Heal) + ". "
 		}
 	}
 	return text
@@ -228,6 +228,9 @@ func (c *teller) nodeAt(name string, at, seen time.Duration) Node {
 		status = later
 	}
 	node := Node{Name: name, Role: c.RoleOf(name, status, seen), Term: status.Term}
+	if last := c.ReportsUntil(seen)[name]; last.Restarted && last.Role == status.Role && last.Term == status.Term {
+		node.Role = "" // The status is from before a crash.
+	}
 	for i := range c.Faults {
 		f := &c.Faults[i]
 		if !f.IsActive(at) || !slices.Contains(f.Nodes, name) {

@@ -94,8 +94,8 @@ func TestAStorySaysThatANodeRunsAgainBeforeItActs(t *testing.T) {
 		{at: 3 * tick, text: "A crash ends n2", nodes: []string{"n2"}},
 	}
 	for want, next := range map[string]event{
-		"The pause of n1 has ended. n1 answers.": {at: 5 * tick, text: "n1 answers", nodes: []string{"n1"}},
-		"n2 has restarted. n2 answers.":          {at: 5 * tick, text: "n2 answers", nodes: []string{"n2"}},
+		"n1 resumed at 0.100 s. n1 answers.":   {at: 5 * tick, text: "n1 answers", nodes: []string{"n1"}},
+		"n2 restarted at 0.200 s. n2 answers.": {at: 5 * tick, text: "n2 answers", nodes: []string{"n2"}},
 
 		"n3 answers.":    {at: 5 * tick, text: "n3 answers", nodes: []string{"n3"}},
 		"n2 is removed.": {at: 3*tick + 1, text: "n2 is removed", nodes: []string{"n2"}},

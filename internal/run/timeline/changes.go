@@ -19,8 +19,7 @@ type Change struct {
 	// It happened between After and At. They differ only for what a poll has seen.
 	After, At time.Duration
 	Fault     *Fault // that caused it; nil for a snapshot
-	// Evidence is a sentence that says what shows a snapshot, or when a change of a member was confirmed. It may quote the
-	// node.
+	// Evidence is a sentence that says what shows a snapshot. It may quote the node.
 	Evidence string
 
 	deed deed
@@ -51,6 +50,14 @@ func (c Change) Does() string { return c.Node + " " + c.deed.does }
 
 // Did returns the predicate of a sentence about the node in the past tense.
 func (c Change) Did() string { return c.deed.did }
+
+// DidAt is like [Change.Did], but adds the time. A change of a member can take effect long after its request.
+func (c Change) DidAt() string {
+	if c.Kind == MemberChange && c.Fault.HasEffect {
+		return c.Did() + " following a request at " + checkers.Clock(c.At)
+	}
+	return c.Did() + " at " + checkers.Clock(c.At)
+}
 
 // A change of a member has the time of its request, when it has only begun.
 var (
@@ -103,9 +110,6 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		switch {
 		case f.HasEffect:
 			add(MemberChange, f.Inject, deeds[0])
-			if f.TookEffect-f.Inject > PollDelay {
-				changes[0].Evidence = "That change was confirmed only at " + checkers.Clock(f.TookEffect) + "."
-			}
 		case f.Course.Began(): // the request may have been enough for a bug
 			add(MemberChange, f.Inject, requested(f.Kind))
 		}
@@ -228,7 +232,7 @@ func (o *Origin) Changes() (changes []Change) {
 
 // Describe returns the origin in sentences.
 func (o *Origin) Describe() string {
-	parts := lists.Map(o.Changes(), func(c Change) string { return c.Did() + " at " + checkers.Clock(c.At) })
+	parts := lists.Map(o.Changes(), Change.DidAt)
 	text := o.Node + " " + lists.And(parts) + "."
 	for _, c := range o.Changes() {
 		text = strings.TrimSpace(text + " " + c.Evidence)
