@@ -14,6 +14,7 @@ import (
 
 // slowGit holds a lock in the repository until it is interrupted, unless the repository has the file "small".
 const slowGit = `#!/bin/sh
+while [ "$1" != -C ]; do shift || exit; done
 cd "$2" || exit
 [ -e small ] && { echo 0123456789ab; exit; }
 trap 'rm index.lock; exit 130' INT

@@ -71,7 +71,8 @@ func (w *workTree) checkOut(ctx context.Context, source, commit string) error {
 		}
 	}
 	// The user's repository writes the files, because only it has the filters, and can fetch what a partial clone lacks.
-	writer := git.Client{Dir: source, Env: []string{"GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + filepath.Join(gitDir, "index")}}
+	index := filepath.Join(gitDir, "index")
+	writer := git.Client{Dir: source, Env: []string{"GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + index}}
 	_, err := writer.Run(ctx, "-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", "core.fsmonitor=",
 		"read-tree", "--reset", "-u", "--no-recurse-submodules", commit)
 	if err != nil {
