@@ -21,7 +21,10 @@ import (
 )
 
 // slowestPages begin first, so that none of them runs alone at the end.
-var slowestPages = []string{"docs/mutants.md", "docs/reproduce.md", "docs/virtual-time.md", "docs/raftnode.md", "README.md"}
+var slowestPages = []string{
+	"docs/compare.md", "docs/application.md", "docs/library.md", "docs/mutants.md", "docs/reproduce.md",
+	"docs/virtual-time.md", "docs/raftnode.md", "README.md",
+}
 
 // TestCommandsOfTheDocsWork runs the fenced sh blocks of each page in order, as one shell session in a copy of the
 // repository. A comment behind a command changes what is expected of it:
