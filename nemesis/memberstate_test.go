@@ -184,9 +184,19 @@ func TestStepsOfALaneFollowOneAnother(t *testing.T) {
 	f.recorded.events = nil
 	first.Duration = time.Hour
 	n = f.nemesis(first, inLane("n2", 1))
-	ctx, cancel := context.WithTimeout(t.Context(), 4*short)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if err := n.Run(ctx); err != nil {
+	n.config.Leader = func(ctx context.Context) (string, bool) {
+		if ctx.Err() != nil { // The scheduler is stopped late, as on a busy machine.
+			eventually(t, "the first step is healed", func() bool { return len(n.Active()) == 0 })
+		}
+		return "n1", true
+	}
+	over := make(chan error, 1)
+	go func() { over <- n.Run(ctx) }()
+	eventually(t, "n1 is paused", func() bool { return slices.Contains(f.recorded.phases(1), histories.TookEffect) })
+	cancel()
+	if err := <-over; err != nil {
 		t.Fatal(err)
 	}
 	expectPhases(t, f.recorded, 2, histories.Missed)

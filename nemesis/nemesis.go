@@ -188,7 +188,12 @@ func (n *Nemesis) runStep(ctx context.Context, s *liveStep, planned Planned) {
 		}
 		n.failed(planned, err)
 	}
-	n.update(func(now time.Duration) { n.scheduler.Heal(now, &s.Step) })
+	n.update(func(now time.Duration) {
+		if n.run.Err() != nil { // This goroutine can notice the end of the run before the scheduler is stopped.
+			s.Cause = scheduler.ErrEnded
+		}
+		n.scheduler.Heal(now, &s.Step)
+	})
 	// A part of a fault that has failed may be active too. The log has any error, and HealAll tries again.
 	_ = n.heal(context.WithoutCancel(ctx), planned, lines)
 }

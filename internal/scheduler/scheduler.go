@@ -149,7 +149,8 @@ func (c *Scheduler) Event(p schedule.Planned, phase histories.Phase, err error) 
 	event.Fault.Late = errors.Is(err, ErrEnded)
 	unhealed := c.nemesis.Unhealed()
 	for _, other := range c.steps {
-		overlaps := other.injected && (other.overAt >= c.steps[p.ID-1].triedAt || isAmong(other, unhealed))
+		hasLasted := other.overAt >= c.steps[p.ID-1].triedAt || errors.Is(other.Cause, ErrEnded)
+		overlaps := other.injected && (hasLasted || isAmong(other, unhealed))
 		if other.ID != p.ID && overlaps {
 			event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.ID))
 		}
