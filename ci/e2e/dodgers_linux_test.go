@@ -85,7 +85,7 @@ func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
 		"nothing but reads": {script: directly, bug: "read-only", steps: pauseAndKill, verdict: "unknown", says: "only reads"},
 		"nothing but reads after a restart": {
 			script: directly, bug: "read-only-after-restart", steps: "[{at: 1s, duration: 500ms, fault: kill, target: n1}]",
-			verdict: "unknown", says: "only reads",
+			verdict: "invalid", says: "a key accepts no write after healing",
 		},
 		"no fsync": {script: inData, bug: "no-fsync", keys: dataKey, steps: powerFailure, verdict: "invalid", says: "not linearizable"},
 		"no fsync in another directory than data": {
