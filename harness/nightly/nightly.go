@@ -318,9 +318,8 @@ func (j *job) finish(i int, r result) error {
 	t.Search = r.search
 	t.OtherSearch = r.otherSearch
 	t.Tested = r.tested
-	j.record.Status = int(statusOf(j.record, false))
 	if err := reports.WriteNightLine(j.Out, j.record, t); err != nil {
-		return fmt.Errorf("print the result of %s: %w", t.Title(), err)
+		return errors.Join(fmt.Errorf("print the result of %s: %w", t.Title(), err), j.save())
 	}
 	if j.Progress != nil {
 		j.Progress(j.record)

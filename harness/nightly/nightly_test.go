@@ -342,6 +342,25 @@ func (w *world) killed() *reports.NightRun {
 	return run
 }
 
+func TestTheSummaryOfANightIsNotValidBeforeItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, always("valid"))
+		path := filepath.Join(w.runs, nightsDir, "20000101T000000Z", "summary.md")
+		wantSign := func(sign string) {
+			if summary, err := os.ReadFile(path); !bytes.HasPrefix(summary, []byte("## "+sign)) {
+				t.Errorf("the summary is %q (%v), want the sign %s", summary, err, sign)
+			}
+		}
+		w.night(t.Context(), many, func(o *Options) {
+			o.Run = func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+				wantSign("?")
+				return w.run(ctx, plan)
+			}
+		})
+		wantSign("✓")
+	})
+}
+
 func TestAViolationFoundAfterAKillIsNotLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(_ harness.Plan, nth int) string {

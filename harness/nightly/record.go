@@ -81,7 +81,12 @@ func writeRecord(dir string, r *reports.Night) error {
 	return rundir.WriteJSON(filepath.Join(dir, recordFile), r)
 }
 
+// save writes all files. Until the night has ended, they have the status of an interrupted one, because they are its
+// result if the checker is killed.
 func (j *job) save() error {
+	if j.record.Ended.IsZero() {
+		j.record.Status = int(statusOf(j.record, true))
+	}
 	j.record.Spent = j.before + time.Since(j.started)
 	return write(j.dir, j.record)
 }

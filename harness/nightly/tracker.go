@@ -62,7 +62,6 @@ func (k *tracker) save() {
 	defer j.mu.Unlock()
 	j.record.Tests[k.index].Failures = copyFailures(k.record.Failures)
 	j.record.Tests[k.index].Rotation = k.record.Rotation
-	j.record.Status = int(statusOf(j.record, false))
 	_ = j.save() // saved again after the test, which reports an error
 }
 
