@@ -126,3 +126,21 @@ func TestTheReasonOfAnExitIsNotTheConsequenceOfAnEarlierError(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorOfTheOperatingSystemIsTheReasonOfAnExitUnlessItWasSurvived(t *testing.T) {
+	const (
+		unreachable = "node 4 cannot be reached: the peer closed the connection"
+		noFiles     = "write to disk: open log/2.wal: too many open files"
+		retried     = "accept: too many open files; retrying in 5ms"
+		invalid     = "invalid configuration"
+	)
+	for want, lines := range map[string][]string{
+		noFiles:     {unreachable, noFiles},
+		unreachable: {unreachable, retried},
+		invalid:     {noFiles, invalid},
+	} {
+		if got, _ := Reason(lines); got != want {
+			t.Errorf("the reason in %q is %s, want %s", lines, got, want)
+		}
+	}
+}

@@ -17,6 +17,11 @@ func Reason(lines []string) (reason string, isCrash bool) {
 	if at < 0 {
 		return "", false
 	}
+	// An error of the operating system, such as "too many open files", may have none of the usual words of an error.
+	isSystemError := func(line string) bool { return faultspec.NamesInjectedError(line) && !survived.MatchString(line) }
+	if !isCrash {
+		at = max(at, lastIndex(lines, isSystemError))
+	}
 	return Headline(lines[firstError(lines, at, isCrash):]), isCrash
 }
 
