@@ -69,7 +69,8 @@ const halves = "steps: [{at: 3s, duration: 4s, fault: partition, target: all, pa
 
 func TestThePlansOfASearchIgnoreTheIndexesThatItHasRefuted(t *testing.T) {
 	testenv.Nightly(t)
-	for refresh, isRefuted := range map[string]bool{"300ms": false, "5s": true} {
+	// A node reports current indexes until its first sample, which must therefore fall into the calibration.
+	for refresh, isRefuted := range map[string]bool{"300ms": false, "2s": true} {
 		search, status := simulateHabits(t, checkoutOfTest(t), readRepository(t, "ci/habits/habits.yaml"), halves,
 			"--nodes=3", "--settings=sample-role=false,refresh="+refresh)
 		plan, err := os.ReadFile(filepath.Join(search.runDir(t), "plan.yaml"))
