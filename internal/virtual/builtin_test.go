@@ -54,7 +54,7 @@ func runTwice(t *testing.T, plan harness.Plan) {
 }
 
 func TestAReleaseOfABuiltInLibraryRepeatsItsSeed(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	plan := builtInPlan(t, "hashicorp-raft")
 	plan.SystemVersion = "v1.7.3"
 	runTwice(t, plan)
@@ -144,7 +144,7 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 }
 
 func TestALibraryFormsOneClusterAfterFaultsOfItsFirstStart(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	faults, err := schedule.Parse([]byte(`steps:
   - {at: 0s, duration: 5s, during-start: true, fault: late-start, target: n1}
   - {at: 0s, duration: 9s, during-start: true, fault: partition, target: n2, params: {kind: isolate}}

@@ -84,7 +84,7 @@ func panics() {
 `
 
 func TestASearchNamesExactlyTheChangedLinesThatDidNotRun(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	root := t.TempDir()
 	module := filepath.Join(root, "store")
 	if err := os.CopyFS(module, os.DirFS(filepath.Dir(example))); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 func TestTheFaultsOfProcessesAndDisksReachTheProgram(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	for _, c := range []struct {
 		then, fault string
 		params      schedule.Params
@@ -46,7 +46,7 @@ func TestTheFaultsOfProcessesAndDisksReachTheProgram(t *testing.T) {
 }
 
 func TestALimitedProcessorLetsOneGoroutineOvertakeAnother(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	if status, text := probe(t, 1, "race"); status != harness.StatusValid {
 		t.Errorf("without a limit: %s\n%s", status, text)
 	}
@@ -60,7 +60,7 @@ func TestALimitedProcessorLetsOneGoroutineOvertakeAnother(t *testing.T) {
 }
 
 func TestDelayedGoroutinesFallBehindTheOthers(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	if status, text := probe(t, 1, "backlog"); status != harness.StatusValid {
 		t.Errorf("without delays: %s\n%s", status, text)
 	}
@@ -77,7 +77,7 @@ func TestDelayedGoroutinesFallBehindTheOthers(t *testing.T) {
 }
 
 func TestAClusterSurvivesHeldMessagesAndNewAddresses(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	text, err := os.ReadFile(example)
 	if err != nil {
 		t.Fatal(err)

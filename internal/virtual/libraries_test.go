@@ -101,13 +101,13 @@ func TestALibraryIsObservedWithoutAKey(t *testing.T) {
 			"\treturn l.file.Sync()", "\tif len(m.Entries) > 0 && indexOf(m.Entries[0]) > 9 {\n\t\treturn nil\n\t}\n\treturn l.file.Sync()",
 		}, "I12, durability"},
 		"votes in memory": {"hashicorp", "main.go", []string{
-			"StableStore: logs", "StableStore: raft.NewInmemStore()",
+			"state, entries, logs,", "state, entries, raft.NewInmemStore(),",
 		}, "I5, term never falls"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, summary := invariantsAfterRestarts(t, silentStore(t, c.system, c.file, c.pairs...))
 			switch {
-			case c.want == "" && (status != harness.StatusValid || !strings.Contains(summary, "satisfy 9 of")):
+			case c.want == "" && (status != harness.StatusValid || !strings.Contains(summary, "satisfy 14 of")):
 				t.Errorf("%s: %s", status, summary)
 			case c.want != "" && (status != harness.StatusInvalid || !strings.Contains(summary, c.want)):
 				t.Errorf("%s: %s, want %s", status, summary, c.want)

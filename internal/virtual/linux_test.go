@@ -85,7 +85,7 @@ func answersOfTheSimulation(t *testing.T) []string {
 }
 
 func TestTheSimulatedKernelAnswersAsLinuxDoes(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	want := answersOfLinux(t)
 	got := answersOfTheSimulation(t)
 	differences := 0

@@ -51,7 +51,7 @@ var trackerBugs = []string{
 }
 
 func TestTheStateMachinesOnHashicorpRaftAreCompared(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../../docs/examples/application")); err != nil {
 		t.Fatal(err)
@@ -96,7 +96,8 @@ func TestTheStateMachinesOnDragonboatAreCompared(t *testing.T) {
 		t.Errorf("%s: %s", status, recorded)
 	}
 	plan.NodeEnv = []string{"BUG=restore"}
-	if status, recorded := withRestart(t, plan); !strings.Contains(recorded, "diverged: machine.RecoverFromSnapshot, ") {
+	const want = "restore-differs: machine.RecoverFromSnapshot, "
+	if status, recorded := withRestart(t, plan); !strings.Contains(recorded, want) {
 		t.Errorf("with a restore that loads nothing: %s: %s", status, recorded)
 	}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 func TestEveryChangeOfTheMembersTakesEffectAndRepeats(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	const s = time.Second
 	steps := []schedule.Step{
 		{At: 1 * s, Duration: 3 * s, Fault: "remove", Target: "n2"},

@@ -74,7 +74,7 @@ func probe(t *testing.T, nodes int, then string, steps ...schedule.Step) (harnes
 }
 
 func TestEveryProcessBeginsAsARealOneWould(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	step := func(at time.Duration, fault string) schedule.Step {
 		return schedule.Step{At: at * time.Second / 2, Duration: time.Second / 4, Fault: fault, Target: "n1"}
 	}
@@ -93,7 +93,7 @@ func TestEveryProcessBeginsAsARealOneWould(t *testing.T) {
 }
 
 func TestARefusalAtEveryStartDoesNotExcuseAnExitAfterARestart(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	kill := schedule.Step{At: time.Second / 10, Duration: time.Second / 10, Fault: "kill", Target: "n1"}
 	if status, text := probe(t, 1, "survived at the start", kill); status != harness.StatusInvalid {
 		t.Errorf("%s: %s", status, text)
@@ -101,7 +101,7 @@ func TestARefusalAtEveryStartDoesNotExcuseAnExitAfterARestart(t *testing.T) {
 }
 
 func TestANodeIsRestartedAfterAKnownExitWhileTheClusterStarts(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	described, err := os.ReadFile("testdata/probe/probe.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +125,7 @@ func TestANodeIsRestartedAfterAKnownExitWhileTheClusterStarts(t *testing.T) {
 }
 
 func TestTheStackOfAPanicEndsWithTheMainOfTheProgram(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	kill := schedule.Step{At: time.Second / 10, Duration: time.Second / 10, Fault: "kill", Target: "n1"}
 	_, text := probe(t, 1, "panic at a restart", kill)
 	if !regexp.MustCompile(`(?m)^main\.main\(\)\n\t.*probe/main\.go:.*\n(\n|\z)`).MatchString(text) {
@@ -134,7 +134,7 @@ func TestTheStackOfAPanicEndsWithTheMainOfTheProgram(t *testing.T) {
 }
 
 func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	for then, want := range map[string]struct {
 		status harness.Status
 		texts  []string
@@ -193,7 +193,7 @@ func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 }
 
 func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	repeats(t, virtualPlan(t, example), 2)
 }
 
@@ -203,7 +203,7 @@ func TestTwentySeedsOfTheReferenceNodeRepeat(t *testing.T) {
 }
 
 func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	plan := virtualPlan(t, example)
 	plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = 3, 50, 30*time.Second, 10
 	plan.Nemesis, plan.RecoveryLimit = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Minute
@@ -232,7 +232,7 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 }
 
 func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	plan := virtualPlan(t, "testdata/probe/probe.yaml")
 	plan.Nodes, plan.Nemesis, plan.Settings = 1, []string{"none"}, []string{"then=address"}
 	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 5})
@@ -247,7 +247,7 @@ func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
 
 // Most public Rafts have no status, and some followers answer with an error that has other meanings too.
 func TestTheLeaderIsFoundWithoutAStatus(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	text, err := os.ReadFile(example)
 	dir, absErr := filepath.Abs(filepath.Dir(example))
 	if err = errors.Join(err, absErr); err != nil {
@@ -278,7 +278,7 @@ func TestTheLeaderIsFoundWithoutAStatus(t *testing.T) {
 		for _, e := range report.History {
 			if e.Fault != nil && e.Fault.Phase == histories.TookEffect && e.Fault.Leader != "" {
 				leaders = append(leaders, e.Fault.Leader)
-			} else if e.F == histories.Probed {
+			} else if e.F == histories.Probed && (e.Key == histories.WriteHealed || e.Key == histories.WriteStopped) {
 				probes++
 			}
 		}

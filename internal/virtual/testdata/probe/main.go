@@ -2,6 +2,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -166,7 +167,11 @@ func serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	file, err := os.Create("next")
-	want(err, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
 	_, _ = io.Copy(file, r.Body)
-	want(fmt.Sprint(file.Sync(), os.Rename("next", name), file.Sync(), file.Close()), "<nil> <nil> <nil> <nil>")
+	if err := errors.Join(file.Sync(), os.Rename("next", name), file.Sync(), file.Close()); err != nil {
+		log.Fatal(err)
+	}
 }
