@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/run/conventions"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -109,7 +108,7 @@ func (r *run) saveLogs(ctx context.Context, d *deploy.Deployment, runs string) s
 	isSaved := false
 	for _, node := range d.Cluster.Nodes() {
 		var log strings.Builder
-		d.LogReader(node)(ctx, func(line string) { log.WriteString(secrets.Hide(line) + "\n") })
+		d.LogReader(node)(ctx, func(line string) { log.WriteString(mask.Text(line) + "\n") })
 		if log.Len() == 0 {
 			continue
 		}

@@ -160,10 +160,14 @@ func TestConformTriesEmergencies(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if restore := findings[len(findings)-2]; restore.Guarantee != "restore" || restore.Outcome != want {
+			byGuarantee := make(map[string]conform.Finding)
+			for _, f := range findings {
+				byGuarantee[f.Guarantee] = f
+			}
+			if restore := byGuarantee["restore"]; restore.Outcome != want {
 				t.Errorf("%+v", restore)
 			}
-			if rebuild := findings[len(findings)-1]; bug == "none" && rebuild.Outcome != want {
+			if rebuild := byGuarantee["rebuild"]; bug == "none" && rebuild.Outcome != want {
 				t.Errorf("%+v", rebuild)
 			}
 		})
