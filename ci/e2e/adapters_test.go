@@ -46,7 +46,7 @@ func TestConformChecksAdapters(t *testing.T) {
 }
 
 func TestSystemsAreComparedUnderTheSameFaults(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	t.Parallel()
 	needProgram(t, python)
 	c := newChecker(t, "compare", "raftnode", "example="+lines(t), "--nodes=3", "--time-limit=10s", "--rate=100",

@@ -141,7 +141,7 @@ func TestExploreFindsNothingInTheReferenceNode(t *testing.T) {
 }
 
 func TestANightlyMatrixCanExplore(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	c := newChecker(t, "nightly", "matrix.yaml", "--budget", "15s") // it leaves no time for variants
 	matrix := "tests: [{systems: [maelstrom], explore: 12s, plan: {rate: 100, node-binary: " + absolute(t, unreplicated) + "}}]"
 	if err := os.WriteFile(filepath.Join(c.Dir, "matrix.yaml"), []byte(matrix), 0o644); err != nil {
