@@ -17,12 +17,17 @@ func Reason(lines []string) (reason string, isCrash bool) {
 	if at < 0 {
 		return "", false
 	}
-	// An error of the operating system, such as "too many open files", may have none of the usual words of an error.
-	isSystemError := func(line string) bool { return faultspec.NamesInjectedError(line) && !survived.MatchString(line) }
 	if !isCrash {
 		at = max(at, lastIndex(lines, isSystemError))
 	}
 	return Headline(lines[firstError(lines, at, isCrash):]), isCrash
+}
+
+// isSystemError reports whether a line names an error of the operating system that the program has not survived. Such
+// an error, like "too many open files", may have none of the words that [isTrouble] knows. It only selects the line to
+// quote, because in [isTrouble] it would also change which exits a fault excuses.
+func isSystemError(line string) bool {
+	return faultspec.NamesInjectedError(line) && !survived.MatchString(line)
 }
 
 // consequence matches an error that a part of a program reports because another part has begun to shut it down.
