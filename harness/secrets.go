@@ -35,7 +35,7 @@ func (p *resolvedPlan) resolveSecrets() error {
 
 // learnObviousSecrets keeps the secrets that the plan and its system file have in clear text out of all results.
 func (p *Plan) learnObviousSecrets() {
-	flags, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs}) // only strings
+	flags, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs, p.Settings}) // only strings
 	mask.Learn(string(flags))
 	if text, err := yamlfile.Read(p.SystemFile); err == nil { // not every plan has one
 		mask.Learn(string(text))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -29,5 +30,14 @@ func TestExecutableTextLosesItsSecretsButAProgramStaysWhole(t *testing.T) {
 		if text, _ := os.ReadFile(path); err != nil || strings.Contains(string(text), value) != stays {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestAnObviousSecretInASettingIsMaskedWhereverItAppears(t *testing.T) {
+	plan := Plan{Settings: []string{"password=value-of-a-secret-setting", "mode=value-of-an-ordinary-setting"}}
+	plan.learnObviousSecrets()
+	masked := mask.Text("the node printed value-of-a-secret-setting and value-of-an-ordinary-setting")
+	if strings.Contains(masked, "secret-setting") || !strings.Contains(masked, "ordinary-setting") {
+		t.Errorf("want only the password masked: %s", masked)
 	}
 }
