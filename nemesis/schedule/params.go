@@ -94,7 +94,7 @@ func (p Param) Values() string {
 	case Count:
 		return between("a whole number")
 	case Size:
-		return between("a number of bytes, such as 64KiB,")
+		return between("a number of bytes")
 	default:
 		return "any text"
 	}
