@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/systems"
 	leaders "github.com/capsize-raft/capsize/systems/internal/members"
 )
@@ -246,7 +247,8 @@ func (m membership) leaders() leaders.System {
 	}
 }
 
-// statusByAnyMeans asks a node for its status, also if that takes a command or the client program.
+// statusByAnyMeans asks a node for its status, also if that takes a command or the client program. The start
+// of that program does not count towards the timeout.
 func (s *System) statusByAnyMeans(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error) {
 	spec := s.spec.Status
 	if spec.Method != "" {
@@ -256,7 +258,7 @@ func (s *System) statusByAnyMeans(ctx context.Context, c clusters.Cluster, node 
 	if s.spec.Members != nil {
 		limit = max(limit, s.spec.Members.Timeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := new(startup.Meter).WithLimit(ctx, limit)
 	defer cancel()
 	if spec.Program {
 		program := s.newProgram(c, node)

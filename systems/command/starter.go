@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -211,7 +212,7 @@ func (t *trying) others(client byName, queue Queue) {
 
 // reports tries the requests for the role and the state of the node.
 func (t *trying) reports(s *System, c clusters.Cluster) {
-	ctx, cancel := context.WithTimeout(t.ctx, trialLimit)
+	ctx, cancel := new(startup.Meter).WithLimit(t.ctx, trialLimit)
 	defer cancel()
 	if spec := s.spec.Status; spec != nil && spec.Method != "" {
 		answers, err := s.askGroups(ctx, c, "node", &spec.call, spec.PerGroup)

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -20,9 +21,10 @@ read -r line
 echo '{"id":1,"type":"fail","error":"still loading"}'
 `
 
-func TestTheStartOfAProgramIsNotTakenForANodeThatIsNotReady(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "client.sh"), []byte(heldProgram), 0o600); err != nil {
+// systemWithProgram returns a system in dir whose client is a shell script, and whose file has a further key.
+func systemWithProgram(t *testing.T, dir, script, key string) *System {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(dir, "client.sh"), []byte(script), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	spec, err := Parse("x.yaml", []byte(`
@@ -30,8 +32,7 @@ name: x
 ports: {client: {number: 1}}
 start: [node]
 client: {program: [sh, client.sh]}
-ready: {program: true}
-`), dir)
+`+key), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +40,26 @@ ready: {program: true}
 	if err != nil {
 		t.Fatal(err)
 	}
-	ready := system.(*System).readyAt(pair{}, "n1")
+	return system.(*System)
+}
+
+func TestASlowStartOfAProgramDoesNotUseUpTheTimeoutOfItsStatus(t *testing.T) {
+	t.Parallel()
+	slowProgram := fmt.Sprintf(`
+sleep %.1f
+echo ready
+read -r line
+echo '{"id":1,"type":"ok","role":"leader","term":7}'
+`, (programLimit + 500*time.Millisecond).Seconds())
+	system := systemWithProgram(t, t.TempDir(), slowProgram, "status: {program: true}")
+	if status, err := system.statusByAnyMeans(t.Context(), pair{}, "n1"); err != nil || status.Term != 7 {
+		t.Errorf("%+v, %v", status, err)
+	}
+}
+
+func TestTheStartOfAProgramIsNotTakenForANodeThatIsNotReady(t *testing.T) {
+	dir := t.TempDir()
+	ready := systemWithProgram(t, dir, heldProgram, "ready: {program: true}").readyAt(pair{}, "n1")
 	proctest.Eventually(t, "a request fails because of the start", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
