@@ -13,7 +13,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -102,16 +101,17 @@ func portable(text []byte) (_ []byte, needs []string) {
 	return changed, needs
 }
 
-// published matches a [Version] that Go can fetch: a tag or a commit, without changes.
-var published = lazy.Compile(`^(v\d[\w.-]*|[0-9a-f]{12})( \([0-9a-f]+\))?$`)
+// unchangedVersion matches a [Version] that Git can check out: a tag or a commit, without changes.
+var unchangedVersion = lazy.Compile(`^(v\d[\w.-]*|[0-9a-f]{12})( \([0-9a-f]+\))?$`)
 
-// installCommand returns the command that installs a version of Capsize; "" if none does.
+// installCommand returns the command that builds a version of Capsize in a clone, or "" if there is none. It names no
+// address, because Capsize is not published and a stranger could register the path of its module.
 func installCommand(version string) string {
-	match := published.FindStringSubmatch(version)
+	match := unchangedVersion.FindStringSubmatch(version)
 	if match == nil {
 		return ""
 	}
-	return "CGO_ENABLED=0 go install " + self.Module + "/cmd/checker@" + match[1]
+	return "git checkout " + match[1] + " && CGO_ENABLED=0 go install ./cmd/checker"
 }
 
 // recordCommit records the commit of a system file's directory, unless the job of CI has named one.

@@ -41,7 +41,8 @@ func TestOnlyAVersionWithoutChangesCanBeInstalled(t *testing.T) {
 		"v1.2.0": "v1.2.0", "v1.2.0 (78f329ab89c2)": "v1.2.0", "78f329ab89c2": "78f329ab89c2",
 		"78f329ab89c2 with changes": "", "v1.2.0 (78f329ab89c2 with changes)": "", "(devel)": "", "v1; ls": "",
 	} {
-		if _, got, _ := strings.Cut(installCommand(version), "@"); got != want {
+		got, _, _ := strings.Cut(strings.TrimPrefix(installCommand(version), "git checkout "), " ")
+		if got != want {
 			t.Errorf("%s: %q, want %q", version, got, want)
 		}
 	}

@@ -29,7 +29,7 @@ type Run struct {
 	Inputs    []Field  // files that repeat the run on another machine: name and content
 	Elsewhere string   // the command for that, in their directory
 	Needs     []string // what that machine needs besides
-	Install   string   // the command that installs the release of Capsize that made the run; empty: unknown
+	Install   string   // the command that builds, in a clone, the Capsize that made the run; empty: unknown
 	Virtual   bool     // the run was simulated, and has no wall clock
 	Past      Past
 	System    string
