@@ -132,6 +132,15 @@ func (f *NightFailure) isBugOf(first *NightFailure) bool {
 	return f.Resembles(first)
 }
 
+// changedTitle returns the title of the run in which this night has seen an old failure again, unless it is the title
+// of the failure. One bug can fail in several ways, and the summary links to that run.
+func (f *NightFailure) changedTitle() string {
+	if f.State != FailureRemains || f.Run == nil || f.Run.Title == f.Title {
+		return ""
+	}
+	return f.Run.Title
+}
+
 // history says since when the failure is known, and what its state rests on.
 func (f *NightFailure) history() string {
 	parts := []string{"first seen on " + dateAndCommit(f.Since, f.SinceCommit)}
@@ -264,6 +273,9 @@ func (g group) What() string {
 func (g group) fields(runs string) []Field {
 	fields := g.causeAndCommit()
 	if g.Failure != nil {
+		if title := g.Failure.changedTitle(); title != "" {
+			fields = append(fields, Field{"tonight", title})
+		}
 		fields = append(fields, Field{"history", g.Failure.history()})
 	}
 	if g.Failure == nil || g.Failure.IsFresh() && g.First.Search == "" {

@@ -1,6 +1,7 @@
 package nightly
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -137,7 +139,7 @@ func (k *tracker) resultOfSearches(searches []*reports.Exploration) (r result) {
 		verdict := all.Verdict()
 		r.outcome, r.why = reports.Outcome(verdict.Status.String()), verdict.Reason
 	}
-	r.tested = describeTested(searches)
+	r.tested = describeTested(searches) + describeAccepted(searches)
 	for _, found := range searches {
 		dir := rundir.SearchesName + "/" + filepath.Base(found.Dir)
 		if found == main {
@@ -201,4 +203,21 @@ func describeTested(searches []*reports.Exploration) string {
 		text += ", which tried " + lists.And(tried)
 	}
 	return text
+}
+
+// describeAccepted returns a clause that says which known findings the searches have met, and in how many tests. It is
+// empty if they have met none.
+func describeAccepted(searches []*reports.Exploration) string {
+	testsByEntry := make(map[string]int)
+	for _, e := range searches {
+		for _, met := range known.Occurred(e.Known) {
+			testsByEntry[cmp.Or(met.Name, entryOf(met))] += met.Count
+		}
+	}
+	if len(testsByEntry) == 0 {
+		return ""
+	}
+	return "; known findings: " + lists.Join(slices.Sorted(maps.Keys(testsByEntry)), ", ", func(entry string) string {
+		return entry + " in " + reports.Plural(testsByEntry[entry], "test")
+	})
 }

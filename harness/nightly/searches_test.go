@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -72,4 +73,18 @@ func TestASearchIsRemovedWithItsNightlyRun(t *testing.T) {
 			t.Errorf("only the first of %q must be gone", searches)
 		}
 	})
+}
+
+func TestTheSummaryCountsEachKnownFindingThatOccurred(t *testing.T) {
+	stale := known.Count{Entry: known.Entry{Kind: "stale-read"}, Count: 2}
+	named := known.Count{Entry: known.Entry{Kind: "crash", Match: "panic", Name: "ticket 123"}, Count: 1}
+	absent := known.Count{Entry: known.Entry{Kind: "lost-write"}}
+	searches := []*reports.Exploration{{Known: []known.Count{stale, absent}}, {Known: []known.Count{stale, named}}}
+	want := "; known findings: ticket 123 in 1 test, {kind: stale-read} in 4 tests"
+	if got := describeAccepted(searches); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := describeAccepted([]*reports.Exploration{{Known: []known.Count{absent}}}); got != "" {
+		t.Errorf("without an occurrence: %q", got)
+	}
 }

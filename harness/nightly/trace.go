@@ -81,7 +81,7 @@ func (k *tracker) bisect(ctx context.Context, f *reports.NightFailure, budget ti
 			f.State = reports.FailureNew
 		}
 	case f.Bisections < maxBisections:
-		f.Origin = describeBisection(result) + "; the next night bisects again"
+		f.Origin = fmt.Sprintf("%s; the next night bisects again since %.12s", describeBisection(result), f.Good)
 		f.Bad = ""
 		if len(result.Commits) > 0 {
 			f.Bad = result.Commits[0].Hash

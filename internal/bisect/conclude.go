@@ -19,7 +19,8 @@ func (s *search) notReproduced(ctx context.Context) *Result {
 	bad := s.tallyOf(s.history.bad)
 	text := fmt.Sprintf("the bad commit %s %s, so there is nothing to bisect", short(s.history.bad), bad)
 	if ctx.Err() != nil {
-		text = fmt.Sprintf("%s before the bad commit %s had failed", whyEnded(ctx), short(s.history.bad))
+		text = fmt.Sprintf("%s before a variant had repeated the failure at %s, so no commit is suspected yet",
+			whyEnded(ctx), short(s.history.bad))
 	}
 	result := &Result{Outcome: NotReproduced, Evidence: text}
 	if bad.inconclusive > 0 && bad.skipped == "" {
