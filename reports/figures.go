@@ -37,13 +37,13 @@ func hasGroups(e *checkers.LeadersEvidence) bool {
 
 // leadersOfTerms names the leaders of the first terms.
 func leadersOfTerms(e *checkers.LeadersEvidence) string {
-	const maxShown = 8
+	const maxShown = 20 // A run of 30 seconds rarely has more terms.
 	shown := e.Terms[:min(len(e.Terms), maxShown)]
 	text := lists.Join(shown, ", ", func(l checkers.Leadership) string {
 		return fmt.Sprintf("%s in term %d", l.Node, l.Term)
 	})
 	if more := len(e.Terms) - len(shown); more > 0 {
-		text += fmt.Sprintf(", and %d more", more)
+		text += fmt.Sprintf(", and %d more in the report", more)
 	}
 	return text
 }

@@ -31,7 +31,7 @@ func (p Past) since() string {
 	case p.Invalid > 1:
 		return "invalid since " + p.Since.UTC().Format(dayAndTime) + ", " + plural(p.Invalid, "run") + " in a row"
 	case p.LastValid != nil:
-		return "invalid since this run"
+		return "invalid now, but was valid before"
 	}
 	return ""
 }
