@@ -36,7 +36,7 @@ other than HTTP and gRPC. You only have to add the calls of your own library.
 
 With --ci, also create a workflow in the root of your git repository. It builds
 Capsize from --repository, runs checker rules and checker regress for each pull
-request, and runs checker explore every night.
+request, and runs checker nightly --search every night.
 
 In the repository of a built-in system, such as hashicorp-raft, pass its name to
 --system. Only the workflow is then created, and it tests the checkout. If the

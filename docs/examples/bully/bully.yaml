@@ -22,6 +22,7 @@ client:
       - {status: 200, means: ok, value: body}
       - {status: 404, means: not-found}
       - {status: 503, means: fail}
+      - {status: 504, means: unknown} # the leader has not answered a forwarded request
   put:
     method: PUT
     path: /kv/{{path .Key}}
@@ -29,6 +30,7 @@ client:
     answers:
       - {status: 200, means: ok}
       - {status: 503, means: fail}
+      - {status: 504, means: unknown}
   cas:
     method: POST
     path: /kv/{{path .Key}}
@@ -38,6 +40,7 @@ client:
       - {status: 409, match: "^$", means: refused}
       - {status: 409, means: refused, value: body}
       - {status: 503, means: fail}
+      - {status: 504, means: unknown}
 stop:
   signal: INT
 status: # a command on the node; a request would work here too
