@@ -13,6 +13,7 @@ hashicorp-raft-695: # a leader appends in the term of a candidate
   file: raft.go
   old: "requestVote with a newer term\")\n\t\tr.setState(Follower)"
   new: "requestVote with a newer term\")\n\t\tif r.getState() != Leader { r.setState(Follower) }"
+  nemesis: transfer,partition,pause,packet # a leader accepts a request for its vote only during a transfer
 hashicorp-raft-696: # a transfer ends only while its node leads
   file: raft.go
   old: defer r.setLeadershipTransferInProgress(false)

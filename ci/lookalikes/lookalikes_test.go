@@ -28,10 +28,11 @@ var (
 	budget  = flag.String("budget", "5m", "of each search")
 )
 
-// lookalike is a new bug, with the settings that its search needs.
+// lookalike is a new bug, with the settings and the faults that its search needs.
 type lookalike struct {
 	libraryedit.Edit `yaml:",inline"`
 	Settings         string
+	Nemesis          string
 }
 
 func TestANewBugThatLooksLikeAnOpenOneIsInvalid(t *testing.T) {
@@ -53,7 +54,11 @@ func TestANewBugThatLooksLikeAnOpenOneIsInvalid(t *testing.T) {
 				continue
 			}
 			t.Run(cause, func(t *testing.T) {
-				search(t, 1, "--system", l.Name, "--system-version", bug.plant(t, l), "--settings", bug.Settings)
+				flags := []string{"--system", l.Name, "--system-version", bug.plant(t, l), "--settings", bug.Settings}
+				if bug.Nemesis != "" {
+					flags = append(flags, "--nemesis", bug.Nemesis)
+				}
+				search(t, 1, flags...)
 			})
 		}
 	}
