@@ -24,8 +24,8 @@ const (
 	tick = 100 * time.Millisecond
 	// answerLimit is the time for a command to be executed.
 	answerLimit = 3 * time.Second
-	// readRetry is the interval at which a read requests the commit index again: the library drops such a
-	// request if no leader is known or the leader changes.
+	// readRetry is the time after which a read first requests the commit index again, because the library drops such
+	// a request if no leader is known or the leader changes.
 	readRetry = 500 * time.Millisecond
 )
 
@@ -454,8 +454,10 @@ func (n *node) await(ctx context.Context, propose func(number []byte) error) (st
 	}
 }
 
-// read has no effects, so it may retry, and its errors are definite.
+// read has no effects, so it may retry, and its errors are definite. A retry abandons the previous request, so it waits
+// twice as long. Otherwise no read would succeed on links whose round trip exceeds readRetry.
 func (n *node) read(ctx context.Context, key string) (store.Result, error) {
+	wait := readRetry
 	for {
 		number, answer := n.pending.add()
 		err := n.raft.call(ctx, func(raw library) error {
@@ -470,13 +472,14 @@ func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 		if n.habits.repeatReads {
 			go n.repeatRead(ctx, number)
 		}
-		again := time.NewTimer(readRetry)
+		again := time.NewTimer(wait)
 		select {
 		case _, ok := <-answer:
 			if ok {
 				return n.store.Get(key), nil
 			}
 		case <-again.C:
+			wait *= 2
 		case <-ctx.Done():
 		}
 		again.Stop()
