@@ -25,7 +25,7 @@ import (
 const (
 	// goal is the speed that the simulator should reach one day.
 	goal = 70
-	// leastSpeed is about two thirds of the figure in docs/measurements.md, because machines differ.
+	// leastSpeed is well below the figure in docs/measurements.md, because machines differ.
 	leastSpeed = 30
 )
 
