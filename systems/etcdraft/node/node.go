@@ -24,8 +24,8 @@ const (
 	tick = 100 * time.Millisecond
 	// answerLimit is the time for a command to be executed.
 	answerLimit = 3 * time.Second
-	// readRetry is the time after which a read first requests the commit index again, because the library drops such
-	// a request if no leader is known or the leader changes.
+	// readRetry is how long a read waits for the commit index before its first retry. Retries are needed because the
+	// library drops the request if no leader is known or the leader changes.
 	readRetry = 500 * time.Millisecond
 )
 
@@ -454,8 +454,8 @@ func (n *node) await(ctx context.Context, propose func(number []byte) error) (st
 	}
 }
 
-// read has no effects, so it may retry, and its errors are definite. A retry abandons the previous request, so it waits
-// twice as long. Otherwise no read would succeed on links whose round trip exceeds readRetry.
+// read has no effects, so it may retry, and its errors are definite. A retry abandons the previous request, so a fixed
+// timeout would let no read succeed on links with a longer round trip. The timeout therefore doubles when it expires.
 func (n *node) read(ctx context.Context, key string) (store.Result, error) {
 	wait := readRetry
 	for {
