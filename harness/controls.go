@@ -20,6 +20,9 @@ const (
 	controlTimeLimit = time.Second
 	// maxSameRun bounds a control that repeats the workload of its test.
 	maxSameRun = 10 * time.Second
+	// minSameRunNodes is the size of the smallest cluster for such a control. It looks for fields that differ between
+	// nodes, which a single node cannot show.
+	minSameRunNodes = 3
 )
 
 // runControl runs a plan without its faults, and removes the directory of that run.
@@ -75,6 +78,7 @@ func (o RunOptions) controlGuesses(ctx context.Context, plan Plan, test RunResul
 	if len(ofPairs) < len(asked) {
 		same := plan
 		same.TimeLimit = min(plan.TimeLimit, maxSameRun)
+		same.Nodes = max(plan.Nodes, minSameRunNodes)
 		answer(RunOptions{OmitFailovers: true}, same)
 	}
 	if len(ofPairs) > 0 {
