@@ -282,31 +282,45 @@ func (m *Machine) sample() {
 		return
 	}
 	r := m.recording
-	var repeats, pauses bool
+	var repeats, isFirstRepeat bool
 	r.locked(func() {
 		first, isKnown := r.firstStates[position{m.group, m.index}]
 		if !isKnown {
 			r.firstStates[position{m.group, m.index}] = state
 		}
 		repeats = r.repeats < maxRepeats && (r.needsRepeat || isKnown && !bytes.Equal(first, state))
-		pauses = r.repeats == 0
+		isFirstRepeat = r.repeats == 0
 	})
 	m.add(record{kind: sampled, index: m.index, data: state})
 	if !repeats {
 		return
 	}
-	if pauses {
+	attempts := 1
+	if isFirstRepeat {
+		// This may remain the only repeat, as with a single node, and Go often lists a small map in the same order twice.
+		attempts = minReproductions
 		time.Sleep(repeatPause)
 	}
-	// In virtual time a map keeps its order until the goroutine waits, so that order would seem to be part of the state.
-	time.Sleep(time.Nanosecond)
-	if again := m.state(); again != nil {
+	if again := m.stateUnlike(state, attempts); again != nil {
 		m.add(record{kind: repeated, index: m.index, data: state, later: again})
 		r.locked(func() {
 			r.repeats++
 			r.needsRepeat = false
 		})
 	}
+}
+
+// stateUnlike takes snapshots until one differs from first or the attempts are used up, and returns the last one.
+func (m *Machine) stateUnlike(first []byte, attempts int) (again []byte) {
+	for range attempts {
+		// In virtual time a map keeps its order until the goroutine waits, so the order would seem to be part of the state.
+		time.Sleep(time.Nanosecond)
+		again = m.state()
+		if !bytes.Equal(again, first) {
+			break
+		}
+	}
+	return again
 }
 
 // state returns a snapshot of the application; nil if there can be none now.

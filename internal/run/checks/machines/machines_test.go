@@ -230,6 +230,41 @@ func TestEveryOtherDifferenceShowsItsFieldsOrItsBytes(t *testing.T) {
 	}
 }
 
+func TestAnotherOrderAfterARestoreIsAWarningOnlyIfSnapshotsKeepTheirOrder(t *testing.T) {
+	for _, varies := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			// Most snapshots of a small map have the same order.
+			snapshots := 0
+			save := func(to io.Writer) error {
+				snapshots++
+				order := "blue red"
+				if varies && snapshots%8 == 0 {
+					order = "red blue"
+				}
+				_, err := io.WriteString(to, unknownFormat+order)
+				return err
+			}
+			load := func(from io.Reader) error {
+				_, err := io.ReadAll(from)
+				return err
+			}
+			recording := Begin(10, func() bool { return true })
+			machine := recording.start(&Machine{node: "n1", group: 1, save: save})
+			if err := machine.Restore(strings.NewReader(unknownFormat+"red blue"), load); err != nil {
+				t.Fatal(err)
+			}
+			for index := range uint64(sampleEvery) {
+				machine.WillApply(index+1, nil)
+				machine.Applied(nil)
+			}
+			observed := observations{all: recording.Compare(time.Time{}, nil, func() {})}
+			if warns := observed.find(evidence.RestoreDiffers) != nil; warns == varies {
+				t.Errorf("the order varies: %t, but the observations are %+v", varies, observed.all)
+			}
+		})
+	}
+}
+
 func TestALocalFieldIsIgnoredAndHidesNoOther(t *testing.T) {
 	if got, text := judged(t, "random gob", "COUNT"); got != "valid" {
 		t.Errorf("%s:\n%s", got, text)
