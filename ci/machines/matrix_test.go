@@ -43,10 +43,12 @@ var habits = []string{
 	"dragonboat+result-time+saves-time+saves-reads+batches+saves-batches+cache+saves-cache+gob+zlib",
 }
 
+// These are the exit statuses of a search. A bug that only causes a warning may leave it valid or unknown.
 const (
-	warning   = 0
+	valid     = 0
 	violation = 1
 	unknown   = 2
+	warning   = -1
 )
 
 var bugs = []struct {
@@ -66,7 +68,7 @@ var bugs = []struct {
 	{"bug-order+no-reads", violation, "the order of Book.Waiting"},
 	{"bug-keeps-old-data+no-results+no-reads", warning, "after machine.Restore"},
 	{"bug-keeps-old-data+no-results", violation, "Restore"},
-	{"bug-omits-table+no-reads", warning, "Notes"},
+	{"bug-omits-table+no-reads", valid, "no snapshot of a test had data in Notes"}, // all snapshots agree
 	{"bug-omits-table", violation, "note was|change note|Lost write"},
 	{"bug-live-snapshot+no-reads", violation, "must copy the state"},
 	{"disk+bug-applies-again+no-reads", violation, "Edition is"},
@@ -78,41 +80,80 @@ var bugs = []struct {
 	{"dragonboat+disk+bug-clock+no-reads", violation, "Added is"},
 }
 
+// localFields states in a system file which fields the habits let differ between the nodes.
+const localFields = "local-fields: [Local, Err, Node, Finished, WasCached, Loans, BatchSize, Keys]\n"
+
 func TestNoHabitIsAccused(t *testing.T) {
 	for _, traits := range habits {
-		t.Run(traits, func(t *testing.T) { search(t, traits, *tests, 0, "VALID") })
+		t.Run(traits, func(t *testing.T) {
+			found := search(t, traits, "", *tests)
+			// In some tests a field, such as the size of a batch, differs only after a fault. Capsize then cannot tell it
+			// from a bug, and the line that it asks for must be enough.
+			if found.isUnknown("add it to `local-fields`") {
+				t.Log("UNKNOWN without local-fields")
+				found = search(t, traits, localFields, *tests)
+			}
+			found.require(t, valid, "VALID")
+		})
 	}
 }
 
 func TestEachBugIsAViolationOrAWarningThatNamesIt(t *testing.T) {
-	testsByStatus := map[int]int{warning: 30, violation: 60}
+	testsByStatus := map[int]int{valid: 30, warning: 30, violation: 60}
 	for _, bug := range bugs {
-		t.Run(bug.traits, func(t *testing.T) { search(t, bug.traits, testsByStatus[bug.status], bug.status, bug.says) })
+		t.Run(bug.traits, func(t *testing.T) {
+			search(t, bug.traits, "", testsByStatus[bug.status]).require(t, bug.status, bug.says)
+		})
 	}
 }
 
-func search(t *testing.T, traits string, tests, status int, says string) {
+// result is the end of a search.
+type result struct {
+	status int
+	output string
+}
+
+// search simulates the shelf with some traits, and with further lines in its system file.
+func search(t *testing.T, traits, lines string, tests int) result {
 	t.Helper()
 	checkTraits(t, traits)
 	if *checker == "" {
-		return
+		t.Skip("very slow: the nightly job runs this search with -checker")
 	}
 	args := []string{
-		"simulate", "--system", systemFile(t, traits), "--settings=traits=" + traits, fmt.Sprint("--seeds=", tests),
+		"simulate", "--system", systemFile(t, traits, lines), "--settings=traits=" + traits, fmt.Sprint("--seeds=", tests),
 		"--known=shipped", "--shrink=0", "--runs", filepath.Join("..", "..", "runs", "machines", traits),
 	}
 	command := exec.CommandContext(t.Context(), *checker, append(args, strings.Fields(*flags)...)...)
 	output, err := command.CombinedOutput()
-	oneLine := strings.Join(strings.Fields(string(output)), " ")
+	if command.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return result{command.ProcessState.ExitCode(), string(output)}
+}
+
+// says reports whether the output matches a pattern, wherever its lines were broken.
+func (r result) says(pattern string) bool {
+	return regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(r.output), " "))
+}
+
+func (r result) isUnknown(reason string) bool { return r.status == unknown && r.says(reason) }
+
+func (r result) require(t *testing.T, status int, pattern string) {
+	t.Helper()
 	// Capsize cannot tell a late request, or a late expiry, from a bug that shows only once.
-	if status == 0 && command.ProcessState.ExitCode() == unknown && strings.Contains(oneLine, "so a late request") {
+	if status == valid && r.isUnknown("so a late request") {
 		t.Log("UNKNOWN, because an answer has changed once")
 		return
 	}
-	if command.ProcessState.ExitCode() != status || !regexp.MustCompile(says).MatchString(oneLine) {
-		t.Fatalf("%v, want the exit status %d and %q:\n%s", err, status, says, output)
+	hasStatus := r.status == status
+	if status == warning {
+		hasStatus = r.isUnknown("A test may have a violation") || r.status == valid && r.says("VALID .*set aside")
 	}
-	t.Logf("%s", regexp.MustCompile(`(?m)^(IN)?VALID.*`).Find(output))
+	if !hasStatus || !r.says(pattern) {
+		t.Fatalf("the exit status is %d, want %d and %q:\n%s", r.status, status, pattern, r.output)
+	}
+	t.Logf("%s", regexp.MustCompile(`(?m)^(VALID|INVALID|UNKNOWN).*`).FindString(r.output))
 }
 
 // checkTraits rejects a misspelt habit, which would pass without testing anything.
@@ -129,7 +170,7 @@ func checkTraits(t *testing.T, traits string) {
 	}
 }
 
-func systemFile(t *testing.T, traits string) string {
+func systemFile(t *testing.T, traits, lines string) string {
 	t.Helper()
 	text := read(t, "shelf.yaml")
 	if strings.Contains(traits, "dragonboat") {
@@ -144,7 +185,7 @@ func systemFile(t *testing.T, traits string) string {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "shelf.yaml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, "%sdirectory: %q\n", text, dir), 0o600); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, "%s%sdirectory: %q\n", text, lines, dir), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return file
