@@ -121,7 +121,11 @@ func (c phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 
 // Observe passes on only the events of clients, because the nemesis gets the others from the trace when they happen.
 func (c phasesCluster) Observe(e schedule.Event) {
-	if c.awaited.updates && e.State == schedule.Acknowledged {
+	if e.State != schedule.Acknowledged {
+		return
+	}
+	c.lastServed = c.now
+	if c.awaited.updates {
 		c.trigger(e)
 	}
 }

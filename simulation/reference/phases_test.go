@@ -110,3 +110,24 @@ func TestASlowDiskLeavesTimeForElectionsAfterHealing(t *testing.T) {
 		t.Errorf("the syncs take %s and %s with an election timeout of %s", slow.sync, fast.sync, election)
 	}
 }
+
+func TestASlowDiskBecomesFasterOnlyInALongOutage(t *testing.T) {
+	c := newCluster(optionsFor(1, registers(t, register.Usual), time.Second))
+	defer c.stop()
+	election := time.Duration(c.conditions.election) * tick
+	slow := c.hosts[0]
+	slow.sync = election
+	c.now = time.Hour
+	phasesCluster{c}.Observe(schedule.Event{State: schedule.Acknowledged})
+
+	c.now += c.options.RecoveryLimit / 4
+	slow.syncTime()
+	if slow.sync != election {
+		t.Errorf("after a short outage a sync takes %s, want %s", slow.sync, election)
+	}
+	c.now += c.options.RecoveryLimit / 2
+	slow.syncTime()
+	if slow.sync > election/8 {
+		t.Errorf("after a long outage a sync takes %s, with an election timeout of %s", slow.sync, election)
+	}
+}

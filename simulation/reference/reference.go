@@ -52,6 +52,7 @@ type cluster struct {
 	calm       time.Duration // the end of the disturbances before the start of the clients
 	clientsEnd time.Duration // the latest end of the clients, after which the schedule does not continue
 	roughUntil time.Duration // the end of the disturbances of the conditions, which no fault explains
+	lastServed time.Duration // when a client last got an acknowledgement
 	timeline   timeline
 	hosts      []*host
 	first      []replica.Member

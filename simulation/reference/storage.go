@@ -72,7 +72,19 @@ func (p *process) finishWrites() {
 }
 
 // syncTime returns how long the next sync takes.
-func (h *host) syncTime() time.Duration { return min(h.cluster.around(h.sync), maxSync) }
+func (h *host) syncTime() time.Duration {
+	if h.cluster.isInLongOutage() {
+		h.cluster.limitSyncTimes()
+	}
+	return min(h.cluster.around(h.sync), maxSync)
+}
+
+// isInLongOutage reports whether half of the time has passed in which a connected quorum must serve. A slow disk must
+// not be the reason why it misses that limit. Scripts are exempt, because they set the speeds of the disks themselves.
+func (c *cluster) isInLongOutage() bool {
+	isScripted := c.options.Schedule.Script != nil || c.walking
+	return !isScripted && c.now-c.lastServed > c.options.RecoveryLimit/2
+}
 
 // limitSyncTimes makes every disk fast enough for elections. Raft promises progress only if a round trip, which
 // includes a sync, takes far less than the election timeout (Raft paper 5.6).
