@@ -79,8 +79,9 @@ func (h *host) syncTime() time.Duration {
 	return min(h.cluster.around(h.sync), maxSync)
 }
 
-// isInLongOutage reports whether half of the time has passed in which a connected quorum must serve. A slow disk must
-// not be the reason why it misses that limit. Scripts are exempt, because they set the speeds of the disks themselves.
+// isInLongOutage reports whether no update has succeeded for half of the recovery limit. A connected quorum must serve
+// within that limit, and must not miss it only because of a slow disk. The result is false during a script or a random
+// walk, because those control the disks themselves.
 func (c *cluster) isInLongOutage() bool {
 	isScripted := c.options.Schedule.Script != nil || c.walking
 	return !isScripted && c.now-c.lastServed > c.options.RecoveryLimit/2
