@@ -3,6 +3,7 @@ package linearizability
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 
@@ -67,6 +68,9 @@ func (c *Checker) decideByResults(b *budget, operations []histories.Operation) d
 	case Register:
 		if ops, at, ok := translate(operations, registerOp); ok {
 			return decideRegister(b, ops, at)
+		}
+		if at := slices.IndexFunc(operations, refusesExpected); at >= 0 {
+			return decision{outcome: search.Illegal, method: ByValues, core: []int{at}}
 		}
 	case Mutex:
 		if ops, at, ok := asMutex(operations); ok {

@@ -25,6 +25,9 @@ type registerViolation struct {
 }
 
 func (v *registerViolation) text() string {
+	if at := slices.IndexFunc(v.core, refusesExpected); at >= 0 {
+		return refusedExpectedText(v.core[at])
+	}
 	patterns := []func() string{v.neverWritten, v.twoSwaps, v.wrongOrder}
 	if hasDeletes(v.core) {
 		patterns[2] = v.acrossDelete // the register may be empty more than once
@@ -39,6 +42,12 @@ func (v *registerViolation) text() string {
 	}
 	parts := lists.Join(v.core, "; ", describe)
 	return fmt.Sprintf("these %d operations have no linearization: %s", len(v.core), parts)
+}
+
+// refusedExpectedText explains a swap that [refusesExpected].
+func refusedExpectedText(op histories.Operation) string {
+	return fmt.Sprintf("compare-and-swap at %s by process %s was refused although it found the expected value %s",
+		checkers.Clock(op.Call), formatProcess(op), formatValue(op.Output))
 }
 
 // valuesRepeat reports whether a value was written more than once. Deletes do not count.

@@ -153,38 +153,39 @@ type registerJudge struct {
 
 func (r *registerJudge) event(e *histories.Event, op *liveOperation) (broken, gaveUp string) {
 	if e.Type != histories.Invoke {
+		if e.Refused && e.F == "cas" && e.Value.Equal(histories.Int(op.expected)) {
+			return r.explain(e, &registers.Alarm{Reason: registers.RefusedCurrent}), ""
+		}
 		if alarm := r.end(e, op.handle); alarm != nil {
 			return r.explain(e, alarm), ""
 		}
 		return "", ""
 	}
-	handle, ok := r.begin(e)
+	request, ok := registerRequest(e.F, e.Value)
 	if !ok {
 		return "", fmt.Sprintf("%s of %s is not an operation of a register", e.F, e.Value)
 	}
-	op.handle = handle
+	op.handle = r.begin(e, request)
+	op.expected = request.Expected
 	if value, twice := r.stream.Ambiguous(); twice {
 		return "", fmt.Sprintf("the value %d was written twice", value)
 	}
 	return "", ""
 }
 
-func (r *registerJudge) begin(e *histories.Event) (registers.Handle, bool) {
-	request, ok := registerRequest(e.F, e.Value)
+func (r *registerJudge) begin(e *histories.Event, request registers.Op) registers.Handle {
 	switch {
-	case !ok:
-		return registers.NoHandle, false
 	case e.F == "delete":
 		r.deletes++
-		return r.stream.Write(registers.Nothing + r.deletes), true
+		return r.stream.Write(registers.Nothing + r.deletes)
 	case request.Kind == registers.Write:
-		return r.stream.Write(request.Value), true
+		return r.stream.Write(request.Value)
 	case request.Kind == registers.Swap:
-		return r.stream.Swap(request.Expected, request.Value), true
+		return r.stream.Swap(request.Expected, request.Value)
 	case e.Stale:
-		return r.stream.StaleRead(), true
+		return r.stream.StaleRead()
 	}
-	return r.stream.Read(), true
+	return r.stream.Read()
 }
 
 func (r *registerJudge) end(e *histories.Event, handle registers.Handle) *registers.Alarm {

@@ -99,10 +99,11 @@ func (k *knownKeys) evict() bool {
 
 // liveOperation is an open operation, identified by its process.
 type liveOperation struct {
-	process int
-	key     *liveKey         // nil: the slot is free
-	handle  registers.Handle // of a registerJudge
-	pending *pending         // of a modelJudge
+	process  int
+	key      *liveKey         // nil: the slot is free
+	handle   registers.Handle // of a registerJudge
+	expected int64            // by a swap of a registerJudge
+	pending  *pending         // of a modelJudge
 
 	floor   int64 // the key's highest revision when the operation started
 	stale   bool  // its revision may be old

@@ -24,7 +24,8 @@ func registerRequest(f string, argument histories.Value) (o registers.Op, ok boo
 	return o, ok
 }
 
-// registerOp decodes a register operation with its result.
+// registerOp decodes a register operation with its result. It is not ok for a swap that [refusesExpected], which would
+// pass for a read.
 func registerOp(op *histories.Operation) (o registers.Op, ok bool) {
 	o, ok = registerRequest(op.F, op.Input)
 	o.Call, o.Return = interval(*op)
@@ -35,6 +36,7 @@ func registerOp(op *histories.Operation) (o registers.Op, ok bool) {
 	case o.Kind == registers.Swap && op.Refused:
 		if found, reported := registerValue(op.Output); reported {
 			o.Kind, o.Value = registers.Read, found
+			ok = found != o.Expected
 		} else {
 			o.Kind = registers.Refused
 		}
@@ -81,4 +83,15 @@ func observedValue(op histories.Operation) (value int64, ok bool) {
 func foundUnreported(op histories.Operation) bool {
 	_, reported := registerValue(op.Output)
 	return op.Refused && !reported
+}
+
+// refusesExpected reports whether a compare-and-swap was refused although it found the value that it expected. Such an
+// answer contradicts itself, so no model of consistency allows it.
+func refusesExpected(op histories.Operation) bool {
+	if !op.Refused || op.F != "cas" {
+		return false
+	}
+	request, ok := registerRequest(op.F, op.Input)
+	found, reported := op.Output.Int()
+	return ok && reported && found == request.Expected
 }

@@ -71,9 +71,11 @@ func (c *Checker) judgeWeaker(
 			b, oneKey, allKeys = asked, oneKeyEffort, allKeysEffort
 		}
 		all := worstOf(open, func(k *key) standing {
-			switch {
+			switch at := slices.IndexFunc(k.operations, refusesExpected); {
 			case strange[k] != "":
 				return standing{why: strange[k]}
+			case at >= 0:
+				return standingOf(k.operations[at:at+1], refusedExpectedText(k.operations[at]))
 			case model == consistency.Sequential:
 				return c.sequential(b, oneKey, k)
 			case model == consistency.Eventual:

@@ -11,8 +11,8 @@ import (
 )
 
 // Register is the model of a register: a read returns the last written value, a compare-and-swap
-// succeeds only if it finds the expected value, and a delete leaves no value. An indeterminate operation may have no
-// effect.
+// succeeds if and only if it finds the expected value, and a delete leaves no value. An indeterminate operation may
+// have no effect.
 func Register() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return register{} },
@@ -82,13 +82,16 @@ func stepRegister(s register, op histories.Operation) (bool, register) {
 
 // refused reports whether a compare-and-swap is refused in a state with the reported result.
 func refused(s register, found histories.Value, expected int64) bool {
+	if s == (register{true, expected}) {
+		return false
+	}
 	if value, reported := found.Int(); reported {
 		return s == register{true, value}
 	}
 	if found.IsNil() {
 		return !s.written
 	}
-	return s != register{true, expected} // the value was not reported
+	return true // the value was not reported
 }
 
 // describeRegister formats an operation for pictures.

@@ -38,7 +38,7 @@ type Kind uint8
 
 const (
 	// Read returned Value. An indeterminate read proves nothing and is ignored. A refused swap that
-	// reports what it found is a Read, too.
+	// reports another value than the expected one is a Read, too.
 	Read Kind = iota
 	// Write wrote Value.
 	Write
