@@ -1,0 +1,61 @@
+# A regression test for checker regress. It found: Stale read on n1
+# capsize-version: (devel), build 6ade5831
+name: ""
+seed: 1947578655
+time-limit: 527ms
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../store.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=vote-by-term-only
+    - sync=true
+agent-binary: ""
+ready-limit: 33s
+workload: register
+concurrency: 1
+rate: 28
+load: steady
+keys: 4
+ops-per-key: 120
+op-timeout: 133ms
+consistency: ""
+key-distribution: ""
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 1.593s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 33s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 10s
+check-memory: 2GiB
+require-complete: false
