@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"encoding"
 	"errors"
@@ -349,8 +348,9 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper) (string, error) {
 	if err != nil {
 		return "", harness.InvalidValue("--config", path, "a readable YAML file: "+err.Error())
 	}
-	raw, err := oneDocument(data)
-	if err != nil {
+	var raw map[string]any
+	err = yamlfile.Decode(data, &raw)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return "", harness.InvalidValue("--config", path, "a YAML file with a value for each key: "+err.Error())
 	}
 	for key := range raw {
@@ -362,23 +362,6 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper) (string, error) {
 		return "", fmt.Errorf("read %s: %w", path, err)
 	}
 	return path, nil
-}
-
-// oneDocument decodes a YAML file with a single document.
-func oneDocument(data []byte) (map[string]any, error) {
-	var document, second map[string]any
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	if err := yamlfile.Decode(decoder, &document); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	err := decoder.Decode(&second)
-	if errors.Is(err, io.EOF) {
-		return document, nil
-	}
-	if err != nil || len(second) > 0 {
-		return nil, errors.New("the file has a second document after \"---\"")
-	}
-	return document, nil
 }
 
 // checkEnvironment rejects unknown variables that begin with CAPSIZE_, so that a typing mistake

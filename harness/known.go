@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -104,7 +104,7 @@ func (p *Plan) ReadKnownFiles(dir string) error {
 		if err != nil {
 			return InvalidValue("known", item, shippedFindings+", or a YAML file with a list of entries: "+err.Error())
 		}
-		entries, err := parseKnown(text)
+		entries, err := parseKnown(item, text)
 		if err != nil {
 			return &UsageError{"known", item, err.Error()}
 		}
@@ -114,25 +114,55 @@ func (p *Plan) ReadKnownFiles(dir string) error {
 	return nil
 }
 
-// parseKnown reads a list of entries, which may be under the key known, as a verdict suggests them.
-func parseKnown(text []byte) (known.List, error) {
-	var file struct {
-		Known []command.Known `yaml:"known"`
+// parseKnown reads a list of entries, which may be under the key known, as a verdict suggests them. name says in a
+// warning where the text comes from.
+func parseKnown(name string, text []byte) (known.List, error) {
+	var file knownFile
+	if err := yamlfile.DecodeFirst(name, text, &file); err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
 	}
-	var into any = &file.Known
-	if yaml.Unmarshal(text, new(map[string]any)) == nil {
-		into = &file
+	if file.written == nil {
+		return nil, nil
 	}
-	if err := yamlfile.Decode(yaml.NewDecoder(bytes.NewReader(text)), into); err != nil && !errors.Is(err, io.EOF) {
-		return nil, mistakes.InYAML(err, reflect.TypeOf(into).Elem())
-	}
-	entries := entriesOf(file.Known)
+	entries := entriesOf(file.entries)
 	for _, entry := range entries {
 		if err := entry.Validate(); err != nil {
 			return nil, fmt.Errorf("%s: %w", entry, err)
 		}
 	}
+	entries, warnings := entries.WithoutEmptyConditions(file.written)
+	for _, warning := range warnings {
+		announce.Warning("%s: %s", name, warning)
+	}
 	return entries, nil
+}
+
+// knownFile is a list of entries as it is decoded, and as it was written.
+type knownFile struct {
+	entries []command.Known
+	written *yaml.Node
+}
+
+// UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
+func (f *knownFile) UnmarshalYAML(decode func(any) error) error {
+	var root yamlfile.Root
+	if err := decode(&root); err != nil {
+		return err
+	}
+	var file struct {
+		Known []command.Known `yaml:"known"`
+	}
+	var into any = &file.Known
+	f.written = root.Node
+	if root.Kind == yaml.MappingNode {
+		into = &file
+		f.written = yamlfile.ValueOf(root.Node, "known")
+	}
+	if err := decode(into); err != nil {
+		return mistakes.InYAML(err, reflect.TypeOf(into).Elem())
+	}
+	f.entries = file.Known
+	return nil
 }
 
 func entriesOf(written []command.Known) known.List {
@@ -160,7 +190,7 @@ func (p *Plan) entriesOfItem(item string) (known.List, error) {
 	if item == shippedFindings {
 		return p.shippedEntries(), nil
 	}
-	entries, err := parseKnown([]byte("[" + item + "]"))
+	entries, err := parseKnown(item, []byte("["+item+"]"))
 	for _, entry := range entries {
 		entries = append(entries, shipped.Successors(p.System, entry)...)
 	}

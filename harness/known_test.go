@@ -1,10 +1,14 @@
 package harness
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/announce"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 )
 
@@ -66,5 +70,46 @@ func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
 	plan.NodeBinary = "node"
 	if got := drawn(plan); got != "" {
 		t.Errorf("drawn for a program that may lack the flags: %s", got)
+	}
+}
+
+func TestAnEntryWithAnEmptyConditionMatchesNothingAndGetsAWarning(t *testing.T) {
+	const other = "{kind: lost-write, note: }"
+	t.Cleanup(func() { announce.WarnTo(os.Stderr) })
+	for condition, isEmpty := range map[string]bool{
+		"log: #124 from the cache": true, "match: ''": true, "rule: ~": true, "fault: null": true, "cause:": true,
+		"log: '#124 from the cache'": false, "name:": false,
+	} {
+		list := "\n  -\n  - kind: stale-read\n    " + condition + "\n  - " + other + "\n"
+		system := "name: store\nports: {client: {number: 1}}\nstart: [store]\nclient: {program: [cat]}\n"
+		for place, text := range map[string]string{"list": list, "plan": "known:" + list, "system": system + "known:" + list} {
+			var warnings strings.Builder
+			announce.WarnTo(&warnings)
+			path := filepath.Join(t.TempDir(), "file.yaml")
+			err := os.WriteFile(path, []byte(strings.Replace(text, "known:\n  -\n", "known:\n", 1)), 0o600)
+			plan := DefaultPlan()
+			switch place {
+			case "list":
+				plan.Known = KnownFindings{path}
+			case "plan":
+				plan, err = LoadPlan(path)
+			case "system":
+				plan.System = "command"
+				plan.SystemFile = path
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			resolved, err := plan.resolve()
+			if err != nil {
+				t.Fatalf("%s in a %s: %v", condition, place, err)
+			}
+			entries := resolved.knownFindings()
+			said := warnings.String() + strings.Join(plan.Warnings(), "\n")
+			hasEntry := slices.ContainsFunc(entries, func(e known.Entry) bool { return e.Kind == "stale-read" })
+			if hasEntry == isEmpty || strings.Contains(said, "matches nothing") != isEmpty || !entries.Has("lost-write", "") {
+				t.Errorf("%s in a %s gives %v, with the warnings %q", condition, place, entries, said)
+			}
+		}
 	}
 }

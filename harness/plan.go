@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/load"
@@ -230,8 +228,7 @@ func LoadPlan(path string) (Plan, error) {
 		return Plan{}, fmt.Errorf("read plan: %w", err)
 	}
 	plan := DefaultPlan()
-	dec := yaml.NewDecoder(strings.NewReader(string(data)))
-	if err := yamlfile.Decode(dec, &plan); err != nil {
+	if err := yamlfile.DecodeFirst(path, data, &plan); err != nil {
 		return Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Plan]()))
 	}
 	if rundir.PredatesRequiredFaults(path) {

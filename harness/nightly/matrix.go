@@ -12,6 +12,7 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
+	"io"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -128,17 +129,14 @@ func newMatrix(file string) *Matrix {
 // Parse parses the file of a matrix.
 func Parse(file string, data []byte) (*Matrix, error) {
 	m := newMatrix(file)
-	var document yaml.Node
-	if err := yaml.Unmarshal(data, &document); err != nil {
+	var document yamlfile.Root
+	if err := yamlfile.DecodeFirst(file, data, &document); err != nil && !errors.Is(err, io.EOF) {
 		return nil, m.syntaxError(err)
 	}
-	if len(document.Content) == 0 {
+	if document.Node == nil {
 		return nil, m.syntaxError(errors.New("the file is empty; docs/nightly.md describes it"))
 	}
-	if err := yamlfile.Expand(document.Content[0]); err != nil {
-		return nil, m.syntaxError(err)
-	}
-	if err := m.checkKeys("matrix", document.Content[0], reflect.TypeFor[Matrix]()); err != nil {
+	if err := m.checkKeys("matrix", document.Node, reflect.TypeFor[Matrix]()); err != nil {
 		return nil, err
 	}
 	if err := document.Decode(m); err != nil {

@@ -20,8 +20,6 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/internal/corpus"
@@ -81,8 +79,7 @@ func read(path string) (Case, error) {
 // parse parses the file of a case. The path of its schedule is relative to dir.
 func parse(name, dir string, data []byte) (Case, error) {
 	c := Case{Name: name, Plan: harness.DefaultPlan()}
-	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
-	if err := yamlfile.Decode(decoder, &c); err != nil {
+	if err := yamlfile.DecodeFirst("the regression "+name, data, &c); err != nil {
 		return c, mistakes.InYAML(err, reflect.TypeFor[Case]())
 	}
 	if c.About == "" || c.Link == "" || len(c.By) == 0 || c.Budget <= 0 {

@@ -4,7 +4,6 @@
 package reading
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +11,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -126,7 +123,7 @@ func ParseMapping(r io.Reader) (m Mapping, err error) {
 	if err != nil {
 		return m, err
 	}
-	err = yamlfile.Decode(yaml.NewDecoder(bytes.NewReader(text)), &m)
+	err = yamlfile.DecodeFirst("the mapping", text, &m)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w",
 			mistakes.InYAML(err, reflect.TypeFor[Mapping]()))

@@ -113,12 +113,8 @@ func Load(path string) (Schedule, error) {
 // Parse reads a schedule from YAML. Durations have a unit, as in 2.5s. An unknown key is an error.
 func Parse(data []byte) (Schedule, error) {
 	var s Schedule
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	if err := yamlfile.Decode(decoder, &s); err != nil && !errors.Is(err, io.EOF) {
+	if err := yamlfile.Decode(data, &s); err != nil && !errors.Is(err, io.EOF) {
 		return Schedule{}, mistakes.InYAML(err, reflect.TypeFor[Schedule]())
-	}
-	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
-		return Schedule{}, errors.New("the file has more than one document")
 	}
 	return s, nil
 }

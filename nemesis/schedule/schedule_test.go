@@ -38,7 +38,7 @@ func TestAScheduleThatIsNotUnderstoodIsRefused(t *testing.T) {
 		"steps: [{when: 5s}]":     `"5s", want keys with values: log, state, trace`,
 		"stepps: []":              `unknown key "stepps"; did you mean "steps"?`,
 		"steps: [{at: 5s":         "yaml",
-		"steps: []\n---\nseed: 1": "more than one document",
+		"steps: []\n---\nseed: 1": "line 3 begins a second document",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

@@ -31,11 +31,26 @@ type Known struct {
 	Cause string `yaml:"cause,omitempty"`
 }
 
+// checkKnown validates the entries, and removes those with an empty condition.
 func (s *Spec) checkKnown() error {
 	for i, entry := range s.Known {
 		if err := known.Entry(entry).Validate(); err != nil {
 			return fmt.Errorf("known[%d].%w", i, err)
 		}
+	}
+	if s.root != nil {
+		var written known.List
+		for _, entry := range s.Known {
+			written = append(written, known.Entry(entry))
+		}
+		kept, warnings := written.WithoutEmptyConditions(yamlfile.ValueOf(s.root, "known"))
+		s.Known = nil
+		for _, entry := range kept {
+			s.Known = append(s.Known, Known(entry))
+		}
+		s.ignoredKnown = warnings
+	}
+	for i, entry := range s.Known {
 		isSame := func(other Known) bool { return known.Entry(other).String() == known.Entry(entry).String() }
 		if first := slices.IndexFunc(s.Known, isSame); first < i {
 			return fmt.Errorf("known[%d]: it repeats known[%d]", i, first)
@@ -44,7 +59,7 @@ func (s *Spec) checkKnown() error {
 	return nil
 }
 
-// warningsOfKnown names the empty entries of the list known, which the decoder drops silently.
+// warningsOfKnown names the entries of the list known that are empty, or that have an empty condition.
 func (s *Spec) warningsOfKnown() (warnings []string) {
 	if s.root == nil {
 		return nil
@@ -53,6 +68,9 @@ func (s *Spec) warningsOfKnown() (warnings []string) {
 		if entry.ShortTag() == "!!null" {
 			warnings = append(warnings, fmt.Sprintf("known[%d]: the entry is empty, so it has no effect", i))
 		}
+	}
+	for _, warning := range s.ignoredKnown {
+		warnings = append(warnings, "known: "+warning)
 	}
 	return warnings
 }

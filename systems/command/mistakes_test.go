@@ -21,7 +21,7 @@ func TestMistakesThatWouldWeakenATestAreRejected(t *testing.T) {
 	for file, want := range map[string]string{
 		oneSetting:                   "",
 		"---\n" + oneSetting + "---": "",
-		oneSetting + "---\nleader-line: 'term (\\d+)'":                           "line 9 begins a second YAML document",
+		oneSetting + "---\nleader-line: 'term (\\d+)'":                           "line 9 begins a second document",
 		requestsFile + "vary: {tick: [1], snapshot: [1, 2]}":                     "",
 		oneSetting + "expected-errors: 'timeout|'":                               "matches every error",
 		oneSetting + "expected-errors: '(timeout)?'":                             "matches every error",

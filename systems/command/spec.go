@@ -11,7 +11,6 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -173,6 +172,8 @@ type Spec struct {
 
 	origin *Origin    // of the copies of this file; nil if it was not read from one
 	root   *yaml.Node // has the lines of the keys
+	// ignoredKnown describes the entries that were removed from Known, because they have an empty condition.
+	ignoredKnown []string
 
 	leaderLine, roleLine, voteLine, applyLine *regexp.Regexp
 
@@ -404,16 +405,9 @@ func Load(path string) (*Spec, error) {
 // names another one.
 func Parse(path string, data []byte, directory string) (*Spec, error) {
 	s := new(Spec)
-	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
-	if err := yamlfile.Decode(decoder, &document{s}); err != nil {
+	if err := yamlfile.Decode(data, &document{s}); err != nil {
 		explained := cmp.Or(mistakes.UnquotedTemplate(data), mistakes.InYAML(err, reflect.TypeFor[Spec]()))
 		return nil, fmt.Errorf("%s: %w", path, explained)
-	}
-	for next := new(yaml.Node); decoder.Decode(next) == nil; {
-		if content := next.Content[0]; content.Tag != "!!null" {
-			return nil, fmt.Errorf("%s: line %d begins a second YAML document, which would be ignored: remove the --- "+
-				"before it", path, content.Line)
-		}
 	}
 	var err error
 	for _, compile := range []func() error{

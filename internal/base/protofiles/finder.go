@@ -2,6 +2,7 @@ package protofiles
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -110,8 +111,12 @@ func modulesOf(path string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Unlike yamlfile.Decode, this allows the many other keys of buf.
-	if err := yaml.Unmarshal(text, &workspace); err != nil {
+	root := yamlfile.Root{Node: new(yaml.Node)}
+	if err := yamlfile.DecodeFirst(path, text, &root); err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	// A node is decoded without a check of its keys, of which buf has many more.
+	if err := root.Decode(&workspace); err != nil {
 		return nil, err
 	}
 	for _, module := range workspace.Modules {

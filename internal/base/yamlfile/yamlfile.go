@@ -1,7 +1,7 @@
 // Package yamlfile reads the YAML files of users, such as plans, system files, schedules and matrices, so that the same
 // limits and conventions apply to all of them.
 //
-// [Read] returns the text of a file, and [Decode] decodes a document of it. Top-level keys that begin with "x-" are
+// [Read] returns the text of a file, and [Decode] decodes its document. Top-level keys that begin with "x-" are
 // ignored, as in Compose, so they can hold anchors.
 package yamlfile
 
@@ -63,26 +63,6 @@ func ReadAll(r io.Reader) ([]byte, error) {
 		return nil, err
 	}
 	return text, nil
-}
-
-// Decode decodes the next document after [Expand]. A key that the target does not have is an error.
-func Decode(decoder *yaml.Decoder, target any) error {
-	decoder.KnownFields(true)
-	return decoder.Decode(&document{target})
-}
-
-type document struct{ target any }
-
-// UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
-func (d document) UnmarshalYAML(decode func(any) error) error {
-	var root Root
-	if err := decode(&root); err != nil {
-		return err
-	}
-	if err := Expand(root.Node); err != nil {
-		return err
-	}
-	return decode(d.target)
 }
 
 // Root refers to the decoder's own tree, so that a change of it is decoded with the lines of the file.

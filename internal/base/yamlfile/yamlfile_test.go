@@ -53,7 +53,7 @@ type sample struct {
 }
 
 func decoded(text string) (s sample, err error) {
-	err = Decode(yaml.NewDecoder(strings.NewReader(text)), &s)
+	err = Decode([]byte(text), &s)
 	return s, err
 }
 
