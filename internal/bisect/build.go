@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -36,6 +37,10 @@ type builder struct {
 	builds int
 	// systemFile is the file of the last build, if the system has one.
 	systemFile string
+	// redirections keep the builds out of the user's build directories. isSettled is true once a build has shown whether
+	// the install command works with them.
+	redirections []redirection
+	isSettled    bool
 }
 
 // ownFile returns the system file of the commit in the work tree, or "" if it has none that differs from the run's.
@@ -63,8 +68,52 @@ func (b *builder) choices() []fileChoice {
 	return choices
 }
 
-// build builds the commit in the work tree.
-func (b *builder) build(ctx context.Context, choice fileChoice) (err error) {
+// build builds the commit in the work tree. If the first build works only with the user's build directories, all
+// commits share them.
+func (b *builder) build(ctx context.Context, choice fileChoice) error {
+	file := b.failure.file
+	if b.isSettled || file == nil || len(file.Install) == 0 {
+		return b.buildOnce(ctx, choice)
+	}
+	dir := b.toTree.apply(file.Directory)
+	b.redirections = sharedCargoDirs(ctx, b.tree, dir)
+	err := b.buildOnce(ctx, choice)
+	if len(b.redirections) > 0 && (err != nil || b.bypassesRedirections(dir)) {
+		shared := b.redirections[0].from
+		b.redirections = nil
+		err = b.buildOnce(ctx, choice)
+		if err == nil {
+			b.tree.note("the install command needs the build directory " + shared + ", which now has the results of other " +
+				"commits: Capsize notices that, but run cargo clean before a build of your own")
+		}
+	}
+	b.isSettled = err == nil
+	return err
+}
+
+// bypassesRedirections reports whether a file for the nodes has come from a shared build directory.
+func (b *builder) bypassesRedirections(dir string) bool {
+	for _, file := range b.failure.file.Files {
+		path := file.From
+		for _, m := range b.moves() {
+			path = m.apply(path)
+		}
+		for _, r := range b.redirections {
+			if r.isBypassedBy(workcopy.Locate(dir, path)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// moves returns the replacements of the paths in a system file. A build directory may lie within the checkout, so the
+// redirections come first.
+func (b *builder) moves() []move {
+	return append(lists.Map(b.redirections, func(r redirection) move { return r.move }), b.toTree)
+}
+
+func (b *builder) buildOnce(ctx context.Context, choice fileChoice) (err error) {
 	if b.failure.file != nil {
 		b.systemFile, err = b.writeSystemFile(choice)
 		if err != nil {
@@ -118,5 +167,7 @@ func (b *builder) writeSystemFile(choice fileChoice) (string, error) {
 	path := filepath.Join(dir, name)
 	// A copy whose original is missing would be taken for that of another machine, and would test the user's checkout.
 	// So the new file becomes its own original.
-	return path, writeMoved(path, text, move{file.CopyOf.File, path}, b.toTree)
+	moves := append([]move{{file.CopyOf.File, path}}, b.moves()...)
+	variables := lists.Map(b.redirections, func(r redirection) string { return r.variable + "=" + r.to })
+	return path, writeMoved(path, text, moves, variables)
 }

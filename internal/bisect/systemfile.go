@@ -1,6 +1,7 @@
 package bisect
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -21,6 +23,8 @@ type systemFile struct {
 
 	Directory string
 	CopyOf    command.Origin `yaml:"copy-of"`
+	Install   []string
+	Files     []struct{ From string }
 	Protos    []string
 	Client    struct{ Program []string }
 }
@@ -57,16 +61,24 @@ func (m move) applyToYAML(node *yaml.Node) {
 	}
 }
 
-// writeMoved writes the text of a system file to path, with its absolute paths moved.
-func writeMoved(path string, text []byte, moves ...move) error {
-	var document yaml.Node
-	if err := yaml.Unmarshal(text, &document); err != nil {
+// writeMoved writes the text of a system file to path, with its absolute paths moved. Its install command gets some
+// environment variables, each of which has the form NAME=VALUE.
+func writeMoved(path string, text []byte, moves []move, variables []string) error {
+	var document yamlfile.Root
+	if err := yamlfile.Decode(text, &document); err != nil {
 		return err
 	}
-	for _, m := range moves {
-		m.applyToYAML(&document)
+	if document.Node == nil {
+		return errors.New("the system file is empty")
 	}
-	moved, err := yaml.Marshal(&document)
+	for _, m := range moves {
+		m.applyToYAML(document.Node)
+	}
+	if install := yamlfile.ValueOf(document.Node, "install"); len(variables) > 0 && len(install.Content) > 0 {
+		toNode := func(word string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: word} }
+		install.Content = slices.Concat([]*yaml.Node{toNode("env")}, lists.Map(variables, toNode), install.Content)
+	}
+	moved, err := yaml.Marshal(document.Node)
 	if err != nil {
 		return err
 	}
