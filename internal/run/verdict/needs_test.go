@@ -42,7 +42,8 @@ func TestTheDocsHaveTheTableOfNeeds(t *testing.T) {
 //	r w  a read or write succeeds     R W  it fails             f  a final read succeeds
 //	4 5  a read gets 404 or 503       < >  a write begins, ends p  the write after healing succeeds
 //	( )  a fault begins, ends         o    a write on n2 succeeds    c  a compare-and-swap times out
-//	2    a read gets 200 without a rule
+//	2    a read gets 200 without a rule                         N  a write gets the answer of a follower
+//	l e  n2 serves a read that n1 has redirected, or has answered with an error
 func spelled(letters string) (events []histories.Event) {
 	add := func(e histories.Event) {
 		e.Index = len(events)
@@ -56,6 +57,9 @@ func spelled(letters string) (events []histories.Event) {
 		'4': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 404},
 		'2': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 200},
 		'c': {F: "cas", Node: "n1", Type: histories.Info, Error: "timeout"},
+		'N': {F: "write", Node: "n1", Type: histories.Fail, Error: new(histories.NotLeader).Error()},
+		'l': {F: "read", Node: "n1", Type: histories.OK, Earlier: &[]histories.Attempt{{Node: "n1", Kind: histories.AttemptNotLeader}}},
+		'e': {F: "read", Node: "n1", Type: histories.OK, Earlier: &[]histories.Attempt{{Node: "n1", Kind: histories.AttemptError}}},
 		'5': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 503},
 	}
 	phases := map[rune][]histories.Phase{'(': {histories.Inject, histories.TookEffect}, ')': {histories.Heal, histories.Healed}}
@@ -93,6 +97,11 @@ func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
 		"a late fault and no write":           {"wr(W)f", "after-fault", ""},
 		"a workload without updates":          {"r(R)rf", "", ""},
 		"a node stays read-only":              {"w()" + many("rWo") + "f", "recovery", ""},
+		"a follower refuses updates":          {"w()" + many("rNo") + "f", "", ""},
+		"a follower redirects everything":     {"w()" + many("lNo") + "f", "", ""},
+		"a follower has only errors":          {"w()" + many("eWo") + "f", "", ""},
+		"a node redirects only reads":         {"w()" + many("lWo") + "f", "recovery", ""},
+		"a follower also fails updates":       {"w()" + many("rNWo") + "f", "recovery", ""},
 		"a node is read-only for a while":     {"w()" + many("rWo") + "wf", "", ""},
 		"no swap gets an answer":              {many("wc") + "f", "", "no compare-and-swap got an answer"},
 		"a stray result without a rule":       {"w2rf", "answer-rules", "1 with the status 200"},

@@ -72,7 +72,8 @@ func (t *trial) failingFollowers() []aside.Observation {
 const minFailedUpdates = 10
 
 // readOnlyNode describes a node whose clients can read since the last fault, but have had no update accepted, although
-// they had before.
+// they had before. A node that says that it does not lead is a healthy follower, although a script, whose client does
+// not follow redirects, may send it many updates.
 func (t *trial) readOnlyNode() string {
 	type record struct {
 		wrote  bool // at any time
@@ -98,11 +99,12 @@ func (t *trial) readOnlyNode() string {
 		switch update := histories.IsUpdate(invoke.F, invoke.Value); {
 		case update && (e.Type == histories.OK || e.Refused):
 			r = record{wrote: true}
+		case update && histories.SaysNotLeader(e.Error):
 		case update && r.reads:
 			r.failed++
 			r.since = cmp.Or(r.since, e.Time)
 			r.last = e
-		case e.Type == histories.OK && e.F == "read":
+		case e.Type == histories.OK && e.F == "read" && !failedAt(e, invoke.Node):
 			r.reads = true
 		}
 		records[invoke.Node] = r
@@ -114,4 +116,11 @@ func (t *trial) readOnlyNode() string {
 		}
 	}
 	return ""
+}
+
+// failedAt reports whether a node has answered an operation with an error, before the client sent it to another node.
+func failedAt(completion *histories.Event, node string) bool {
+	return slices.ContainsFunc(completion.EarlierAttempts(), func(a histories.Attempt) bool {
+		return a.Node == node && a.Kind == histories.AttemptError
+	})
 }
