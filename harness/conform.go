@@ -152,7 +152,8 @@ func (r *run) conform(
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described, Deletes: r.plan.canDelete(), Groups: r.plan.system.groups, Storage: storage, Try: d.Try,
 		Described: r.plan.hasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
-		Log: func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
+		Swapless: r.plan.isSwapless(),
+		Log:      func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.Controller.Block(ctx, pairs)
 			return err

@@ -29,7 +29,7 @@ func (p *resolvedPlan) loadOptions() load.Options {
 	queues := p.system.file.Queues()
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
-		Swapless: p.hasSystemFile() && !p.system.file.Swaps(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
+		Swapless: p.isSwapless(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
 		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
 		Requests: p.system.file.OwnRequests(), Lock: p.system.file.Locks(),
 	}
@@ -126,3 +126,6 @@ func (p *resolvedPlan) fitting(fits func(workloads.Workload) bool) (found []work
 
 // Workloads returns the values of Plan.Workload.
 func Workloads() []string { return workloadsByName.names() }
+
+// isSwapless reports whether the system file rules out compare-and-swaps.
+func (p *resolvedPlan) isSwapless() bool { return p.hasSystemFile() && !p.system.file.Swaps() }

@@ -43,6 +43,9 @@ func (b *bench) test(ctx context.Context, g guarantee, earlier []Finding) (Outco
 	if g.name == readsGuarantee && b.Model != "" {
 		return result(Untested, "the system promises only %s consistency", b.Model)
 	}
+	if b.Swapless && slices.Contains(ofSwaps, g.name) {
+		return result(Untested, "the system file has neither `cas` nor `swaps: true`")
+	}
 	outcome, seen := g.test(ctx, b)
 	if outcome != Broken {
 		return outcome, seen

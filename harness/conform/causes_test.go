@@ -45,3 +45,15 @@ func TestAnErrorOfAFollowerSuggestsItsRule(t *testing.T) {
 		t.Errorf("a single node or a timeout gets the advice %q", advice)
 	}
 }
+
+func TestASystemWithoutSwapsIsSentNone(t *testing.T) {
+	for _, name := range ofSwaps {
+		for swapless, want := range map[bool]Outcome{true: Untested, false: Kept} {
+			g := guarantee{name: name, test: func(context.Context, *bench) (Outcome, string) { return Kept, "" }}
+			b := &bench{Target: Target{Swapless: swapless}}
+			if outcome, seen := b.test(t.Context(), g, nil); outcome != want {
+				t.Errorf("%s is %s, want %s: %s", name, outcome, want, seen)
+			}
+		}
+	}
+}

@@ -43,6 +43,8 @@ type Target struct {
 	Workloads []workloads.Workload
 	// Deletes is true if the clients delete keys.
 	Deletes bool
+	// Swapless is true if the clients must send no compare-and-swap.
+	Swapless bool
 	// Model is the consistency model of the reads, if the system promises less than linearizability.
 	Model consistency.Model
 	// Groups are the Raft groups that the adapter declares.
@@ -106,6 +108,9 @@ var withoutFaults = []guarantee{
 
 // ofRegisters are the guarantees that a system without registers does not have.
 var ofRegisters = []string{"compare-and-swap", "revisions"}
+
+// ofSwaps are the guarantees whose tests send a compare-and-swap.
+var ofSwaps = []string{"compare-and-swap", "swap-is-atomic"}
 
 var withFaults = []guarantee{
 	{"time-out-is-unknown", "an operation returns at its deadline, and a write is then indeterminate", timeoutIsUnknown},
