@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
@@ -36,15 +35,6 @@ type OwnRequest struct {
 	about     requests.Request
 	step      SequenceStep // with the default rules
 	usesGroup bool
-}
-
-// Retention says which values of a change an application keeps at least. If both fields are set, it keeps a value only
-// while both conditions hold.
-type Retention struct {
-	// Count promises that a value stays until so many further changes have been sent, of any name.
-	Count int `yaml:"count,omitempty"`
-	// Time promises that a value stays for so long after its change was sent.
-	Time time.Duration `yaml:"time,omitempty"`
 }
 
 // ownView is the data of the templates of an [OwnRequest].
@@ -139,22 +129,6 @@ func (r *OwnRequest) compile(spec *Spec) error {
 		return err
 	}
 	return r.compileRetention(where + ".retention")
-}
-
-func (r *OwnRequest) compileRetention(where string) error {
-	switch kept := r.Retention; {
-	case kept == nil:
-		return nil
-	case r.about.IsRead:
-		return fmt.Errorf("%s: only a change has this key", where)
-	case !r.about.MayBeShown():
-		return fmt.Errorf("%s: the change must send .Value and must not have `shown-by: none`, because no read shows its "+
-			"values otherwise", where)
-	case kept.Count < 0 || kept.Time < 0 || *kept == Retention{}:
-		return fmt.Errorf("%s: want a positive count, a positive time or both, as in {count: 100, time: 30s}", where)
-	}
-	r.about.Retention = requests.Retention(*r.Retention)
-	return nil
 }
 
 // compilePromises validates the keys shown-by and fresh.

@@ -38,6 +38,7 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 	if err := d.spec.takeKeepOfAcquire(root.Node); err != nil {
 		return err
 	}
+	replaceDays(root.Node)
 	d.spec.root = root.Node
 	return decode(d.spec)
 }

@@ -52,7 +52,7 @@ func (s *Spec) Warnings() []string {
 	for _, t := range templates {
 		texts = append(texts, t.text)
 	}
-	warnings := slices.Concat(s.warningsOfSequences(), s.warningsOfKnown(), s.warningsOfGRPC())
+	warnings := slices.Concat(s.warningsOfSequences(), s.warningsOfKnown(), s.warningsOfGRPC(), s.warningsOfRetention())
 	if s.CreatesData != nil && s.Data == "" {
 		warnings = append(warnings, "creates-data: it has no effect, because the file has no key data")
 	}
