@@ -239,9 +239,8 @@ var table = []row{
 		"An [answer of an application](application.md#how-the-answers-are-"+
 			"compared) changed in a failover, but not when that was repeated."),
 	doubtRow(doubts.PossibleExpiry, onlySafety,
-		"add `shown-by` to the change",
-		"The [value of a change](application.md#lost-changes) without "+
-			"`shown-by` is missing after a clock fault."),
+		"run the test without the clock fault",
+		"The [value of a change](application.md#lost-changes) that may expire is missing after a clock fault."),
 	doubtRow(doubts.FullApplication, onlyLiveness,
 		"give that answer a rule with `means: refused`",
 		"A quorum has stored no new value, but neither does the healed "+

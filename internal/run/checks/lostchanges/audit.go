@@ -45,6 +45,8 @@ type audit struct {
 	missing []*loss
 	// found counts the acknowledged values that were read back.
 	found int
+	// hasDropped is true if values are missing, but all were outside their retention when they were read back.
+	hasDropped bool
 	// hasViolation is true once a register was suspected without a condition.
 	hasViolation bool
 }
@@ -222,8 +224,7 @@ func (a *audit) suspect(s pairs.Suspicion, since time.Duration) {
 	if a.clocksMayExplain(s.Register) {
 		a.Record(histories.Event{
 			F: a.workload.Name(), Key: pairs.MayHaveExpired, Value: s.Value(), Since: a.History.Elapsed(),
-			Error: fmt.Sprintf("a fault had changed a clock, which may have let the value expire; add `shown-by: %s` to "+
-				"the change %s if its values never expire, and otherwise `shown-by: none`", a.pair.Read.Name, a.pair.Change.Name),
+			Error: "a fault had changed a clock, which may have let the value expire" + a.adviceAboutExpiry(),
 		})
 	}
 	a.Record(histories.Event{
@@ -237,4 +238,13 @@ func (a *audit) clocksMayExplain(n pairs.Number) bool {
 	retention := a.pair.Change.Retention
 	neverExpires := retention.Time == 0 && (a.pair.IsNamed() || retention.IsStated())
 	return a.Observer.ClockChanged.Load() && n != a.alone && !neverExpires
+}
+
+// adviceAboutExpiry names the key that would decide a loss after a clock fault. There is none if values do expire.
+func (a *audit) adviceAboutExpiry() string {
+	if a.pair.Change.Retention.IsStated() {
+		return " before the time of its `retention`"
+	}
+	return fmt.Sprintf("; add `shown-by: %s` to the change %s if its values never expire", a.pair.Read.Name,
+		a.pair.Change.Name)
 }

@@ -435,7 +435,7 @@ func (k *control) elect(ctx context.Context) {
 	isElected := false
 	cleaning := k.losingWitnesses(ctx, trials, func() {
 		isElected = len(k.isSaturated) == 0 &&
-			k.underNextLeader(ctx, k.client.server, func([]string) { k.Sleep(ctx, consistency.Convergence) })
+			k.underNextLeader(ctx, k.Failovers, k.client.server, func([]string) { k.Sleep(ctx, consistency.Convergence) })
 	})
 	for _, t := range trials {
 		switch {

@@ -155,6 +155,7 @@ func (c *Check) Run(ctx context.Context) {
 	if len(c.Known) == 0 && slices.ContainsFunc(audits, func(a *audit) bool { return a.hasViolation }) {
 		c.open = nil
 	}
+	c.provokeCleanups(ctx, audits)
 	if ctx.Err() == nil {
 		c.record(pairs.Complete, "the healed cluster showed %d of %s", found,
 			words.Plural(c.Registers.acknowledged(), "acknowledged change"))

@@ -71,26 +71,35 @@ const lost = "invalid .*lost.*the write is the change post"
 
 func TestALostChangeIsAViolation(t *testing.T) {
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"all nodes lose changes":             with(lost, loses),
-		"the change needs earlier ones":      with(lost+".*after create and open", needsOpen, loses),
-		"only a few keys exist":              with(lost, fixedKeys, loses),
-		"values also expire, but later":      with(lost, expiring(time.Minute), loses),
-		"values are also evicted, but later": with(lost, keepingLatest(400), loses),
-		"a missing key is an error":          with(lost, absenceIsError, loses),
-		"followers reject with 200":          with("invalid", followersSay200, loses),
-		"a named pair under a clock fault":   with(lost, named, clockChanges, loses),
-		"a named pair expires":               with(lost, named, expiring(8*time.Second)),
-		"a named pair gets its ID back":      with(lost, named, echoing(`{"id":%q,"exists":%t}`), loses),
-		"a fresh read lags":                  with("invalid .*returned", fresh, lags),
-		"a fresh read of one node freezes":   with("invalid .*n3", fresh, n3Freezes),
-		"a restart loses everything":         with(lost, restarts, failsOver, losesOld),
-		"a loss within the stated count":     with(lost, retaining(requests.Retention{Count: 150}), keepingLatest(150), loses),
-		"fewer values than stated":           with(lost, retaining(requests.Retention{Count: 60}), keepingLatest(50)),
-		"a shorter life than stated":         with(lost, retaining(requests.Retention{Time: 8 * time.Second}), expiring(6*time.Second)),
-		"eviction begins after a fault":      with(lost, restarts, failsOver, afterFault(keepingLatest(100))),
-		"eviction is faster after a fault":   with(lost, restarts, failsOver, keepingLatest(150), afterFault(keepingLatest(50))),
-		"expiry is faster after a fault":     with(lost, restarts, failsOver, expiring(time.Minute), afterFault(expiring(4*time.Second))),
-		"reads freeze after a fault":         with(lost, afterFault(firstPage)),
+		"all nodes lose changes":              with(lost, loses),
+		"the change needs earlier ones":       with(lost+".*after create and open", needsOpen, loses),
+		"only a few keys exist":               with(lost, fixedKeys, loses),
+		"values also expire, but later":       with(lost, expiring(time.Minute), loses),
+		"values are also evicted, but later":  with(lost, keepingLatest(400), loses),
+		"a missing key is an error":           with(lost, absenceIsError, loses),
+		"followers reject with 200":           with("invalid", followersSay200, loses),
+		"a named pair under a clock fault":    with(lost, named, clockChanges, loses),
+		"a named pair expires":                with(lost, named, expiring(8*time.Second)),
+		"a named pair gets its ID back":       with(lost, named, echoing(`{"id":%q,"exists":%t}`), loses),
+		"a fresh read lags":                   with("invalid .*returned", fresh, lags),
+		"a fresh read of one node freezes":    with("invalid .*n3", fresh, n3Freezes),
+		"a restart loses everything":          with(lost, restarts, failsOver, losesOld),
+		"a loss within the stated count":      with(lost, retaining(requests.Retention{Count: 150}), keepingLatest(150), loses),
+		"fewer values than stated":            with(lost, retaining(requests.Retention{Count: 60}), keepingLatest(50)),
+		"a shorter life than stated":          with(lost, retaining(requests.Retention{Time: 8 * time.Second}), expiring(6*time.Second)),
+		"an election keeps fewer than stated": with(lost, restarts, failsOver, retaining(requests.Retention{Count: 40}), pruning),
+		"an election keeps less time than stated": with(lost, restarts, failsOver,
+			retaining(requests.Retention{Time: 4 * time.Second}), pruning),
+		"a sweep is early, and the test is long over": with(lost, retaining(requests.Retention{Time: 4 * time.Second}),
+			hiding(func(c *call, e entry, _ int) bool {
+				return c.now-e.written > 2*time.Second && (e.written < 15*time.Second || e.written > 20*time.Second)
+			}), hooked(func(_ *board, c *call) bool {
+				return c.name == "post" && c.now > 15*time.Second && c.now < 20*time.Second && c.say(409, "", new(histories.Refusal))
+			})),
+		"eviction begins after a fault":    with(lost, restarts, failsOver, afterFault(keepingLatest(100))),
+		"eviction is faster after a fault": with(lost, restarts, failsOver, keepingLatest(150), afterFault(keepingLatest(50))),
+		"expiry is faster after a fault":   with(lost, restarts, failsOver, expiring(time.Minute), afterFault(expiring(4*time.Second))),
+		"reads freeze after a fault":       with(lost, afterFault(firstPage)),
 		"a named pair drops all later changes": with(lost, named, hooked(func(_ *board, c *call) bool {
 			return c.name == "post" && c.now > 15*time.Second && c.say(200, "done", nil)
 		})),
@@ -189,6 +198,8 @@ func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 				return isSlow && c.say(503, "", answers.Error{Text: "busy"})
 			})),
 		"the stated count at elections": with(outside, restarts, failsOver, retaining(requests.Retention{Count: 30}), pruning),
+		"the stated time at elections": with(outside, restarts, failsOver, retaining(requests.Retention{Time: 4 * time.Second}),
+			expiring(4*time.Second)),
 		"a retry publishes values late": with(late, hiding(func(c *call, e entry, _ int) bool {
 			return e.written/time.Second == 15 && c.now < 45*time.Second
 		})),
@@ -201,7 +212,9 @@ func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 func TestAGuessMakesTheRunUnknownAndNamesTheLineThatSettlesIt(t *testing.T) {
 	const oldest = "unknown .*exactly the oldest.*`retention: "
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"a clock fault":                     with("unknown .*changed a clock.*`shown-by: list`", clockChanges, loses),
+		"a clock fault": with("unknown .*changed a clock.*`shown-by: list`", clockChanges, loses),
+		"a clock fault and a stated time": with("unknown .*changed a clock[^;]*before the time of its `retention`", named,
+			clockChanges, retaining(requests.Retention{Time: time.Minute}), loses),
 		"a cleanup at each election":        with(oldest, restarts, failsOver, pruning),
 		"the oldest vanish without restart": with(oldest, failsOver, losesOld),
 		"the old leader cleans up late": with(oldest, restarts, failsOver, losesOld, func(b *board) {
