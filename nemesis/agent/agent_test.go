@@ -266,7 +266,7 @@ func TestAProcessRunsInItsDirectoryAndAppendsToItsLog(t *testing.T) {
 	s.start(s.process("/bin/sh", "-c", "i=0; while [ $i -lt 40 ]; do echo line $i; i=$((i+1)); done; kill -SEGV $$"))
 	e = s.notice()
 	if !strings.HasPrefix(e.Status, "killed by SIGSEGV") || e.Code != -1 || e.Signal != "SIGSEGV" ||
-		len(e.Tail) != tailLines || e.Tail[tailLines-1] != "line 39" {
+		len(e.Tail) != 16 || e.Tail[0] != "[25 lines omitted]" || e.Tail[15] != "line 39" {
 		t.Errorf("notice %+v", e)
 	}
 	log, err := os.ReadFile(filepath.Join(s.dir, "db.log"))

@@ -11,14 +11,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
-	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
@@ -31,8 +28,6 @@ const (
 	maxBorrowed  = 8                // keepers that a session holds until its end
 	effectLimit  = 8 * time.Second  // for a kill, a stop or a continue to take effect
 	termLimit    = 30 * time.Second // for a process to exit after SIGTERM, unless the request has a limit
-	tailLines    = 15
-	maxTailLine  = 500 // bytes
 )
 
 // errGone: the process had already ended.
@@ -613,27 +608,4 @@ func (l *life) describe() string {
 		return text
 	}
 	return fmt.Sprintf("exit status %d", status.ExitStatus())
-}
-
-// tail returns the last lines of a log, not further back than from.
-func tail(path string, from int64) []string {
-	data, err := files.Tail(path, from, maxDump)
-	if err != nil {
-		return []string{"(its log cannot be read: " + err.Error() + ")"}
-	}
-	text := strings.TrimRight(strings.ToValidUTF8(data, "\uFFFD"), "\n")
-	if text == "" {
-		return nil
-	}
-	lines := lastLines(strings.Split(text, "\n"))
-	for i, line := range lines {
-		if len(line) > maxTailLine {
-			cut := maxTailLine
-			for !utf8.RuneStart(line[cut]) {
-				cut--
-			}
-			lines[i] = line[:cut] + "…"
-		}
-	}
-	return lines
 }

@@ -55,27 +55,34 @@ func EachWholeLine(r *Run, ctx context.Context, path string, do func(number int,
 
 // EachLine calls do with the lines of a log, from 1, and truncates long ones.
 func EachLine(ctx context.Context, path string, do func(number int, text string)) error {
+	return EachLineUpTo(ctx, path, crashes.MaxLineBytes, do)
+}
+
+// EachLineUpTo is like [EachLine], and truncates the lines after a given number of bytes.
+func EachLineUpTo(ctx context.Context, path string, maxBytes int, do func(number int, text string)) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = file.Close() }() // The file is only read.
 	lines := bufio.NewReaderSize(file, crashes.MaxLineBytes)
+	var whole []byte
 	for number := 1; ; number++ {
 		line, cut, err := lines.ReadLine()
-		text := strings.ToValidUTF8(string(line), "\uFFFD")
-		for cut && err == nil {
-			_, cut, err = lines.ReadLine()
-		}
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err != nil {
+		whole = append(whole[:0], line...)
+		for cut && err == nil {
+			line, cut, err = lines.ReadLine()
+			whole = append(whole, line[:min(len(line), max(0, maxBytes-len(whole)))]...)
+		}
+		if err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
 		if number%4096 == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		do(number, text)
+		do(number, strings.ToValidUTF8(string(whole), "\uFFFD"))
 	}
 }

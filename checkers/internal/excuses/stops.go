@@ -213,7 +213,11 @@ func endedWithConnection(s *check.Stop) (mayBe, isCertain bool) {
 	if s.Line == nil || s.Line.Number == 0 {
 		return false, false
 	}
-	return crashes.LostConnection(check.Lines(s.Line))
+	first := slices.Index(s.Output, s.Line.Text)
+	if first < 0 {
+		return crashes.LostConnection(check.Lines(s.Line))
+	}
+	return crashes.LostConnection(s.Output[first:])
 }
 
 // breaksConnections reports whether a fault had begun by some time, or a client had given up a request.

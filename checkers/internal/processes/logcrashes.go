@@ -40,10 +40,15 @@ func newLoggedCrashes(x *excuses.Excuser, node string) *loggedCrashes {
 	return c
 }
 
-// finding returns the finding of a line with its time. If it is a crash, it has this number, from 0, among the lines of
-// [EndsProcess].
-func (c *loggedCrashes) finding(line *check.LogLine, previous string, number int) check.Finding {
-	f := check.FindingOfLine(c.run, line, previous)
+// finding returns the finding of a line with its time.
+func (c *loggedCrashes) finding(forbidden *forbiddenLine) check.Finding {
+	line := &forbidden.LogLine
+	number := forbidden.earlierCrashes
+	f := check.FindingOfLine(c.run, line, "")
+	f.Stop.Output = forbidden.output.Lines()
+	if len(f.Stop.Output) > 2+logLinesAfter {
+		f.Stop.Output = crashes.Excerpt(f.Stop.Output)
+	}
 	if f.Class != check.ClassCrash {
 		return f
 	}
@@ -52,8 +57,8 @@ func (c *loggedCrashes) finding(line *check.LogLine, previous string, number int
 	case printed && exit.IsExcusedBy(check.RuleKnown): // The exit has more of the stack, which the entry may need.
 		f.Stop.KnownText = exit.Stop.KnownText
 		f.Stop.RepeatsExit = true
-	// The exit may also have the cause of an exception.
-	case printed && exit.Stop.Cause().Is(crashes.InjectedError):
+	// The exit also has what the process has printed before the line, where Erlang reports the reason.
+	case printed && (exit.Stop.Cause().Is(crashes.InjectedError) || !f.Stop.Cause().IsCertain):
 		f.Stop.Output = exit.Stop.Output
 	}
 	switch {
@@ -89,7 +94,7 @@ func isPrintedIn(tail []string, line *check.LogLine) bool {
 		for _, printed := range tail {
 			start, _, isCut := strings.Cut(crashes.Plain(printed), "…")
 			isShortened := isCut && start != "" && strings.HasPrefix(text, start)
-			if isShortened || start == text {
+			if isShortened || quoted(start) == text {
 				return true
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/excuses"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
@@ -34,6 +35,8 @@ func (*Logs) Name() string { return "logs" }
 const (
 	maxLogLines   = 20
 	logLinesAfter = 5
+	// forbiddenKind is the kind of a line that matches [Logs.Pattern].
+	forbiddenKind = "line forbidden by the plan"
 )
 
 // Check reads the logs. Without logs the result is skipped.
@@ -62,32 +65,32 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	run := found.x.Run
 	logged := newLoggedCrashes(found.x, node)
 	abort := startAborts(run)[node]
-	var last *check.LogLine // It is judged when the lines after it are known.
-	var previous, beforeLast string
+	var last *forbiddenLine // It is judged when the lines after it are known.
+	var previous string
 	var ignored *check.LogLine // Only the first one is listed, because a node may print thousands.
-	crashCount, lastCrash := 0, 0
+	crashCount := 0
 	finish := func() {
 		if last != nil {
-			found.add(logged.finding(last, beforeLast, lastCrash))
+			found.add(logged.finding(last))
 		}
 	}
-	err := check.EachLine(ctx, run.Logs[node], func(number int, text string) {
+	err := check.EachLineUpTo(ctx, run.Logs[node], logfile.MaxSize, func(number int, text string) {
 		found.evidence.Lines++
 		plain := crashes.Plain(text)
 		report := crashes.Match(plain)
-		switch kind := l.wrong(text, report); {
-		case last != nil && isContinuedBy(last, number, report):
-			last.After = append(last.After, plain)
-		case kind == "":
-		case l.ignores(text):
-			ignored = cmp.Or(ignored, &check.LogLine{Node: node, Number: number, Text: plain, Kind: kind})
-		default:
-			finish()
-			last = &check.LogLine{Node: node, Number: number, Text: plain, Kind: kind, Ended: abort.status()}
-			beforeLast = previous
-			lastCrash = crashCount
+		kind := l.wrong(text, report)
+		if kind != "" && l.ignores(text) {
+			ignored = cmp.Or(ignored, &check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind})
+			kind = ""
 		}
-		if report.EndsProcess() {
+		isTaken := last != nil && last.take(number, plain, kind)
+		if kind != "" && !isTaken {
+			finish()
+			line := check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind, Ended: abort.status()}
+			last = newForbiddenLine(line, previous, plain)
+			last.earlierCrashes = crashCount
+		}
+		if report != "" && crashes.EndsProcess(text) {
 			crashCount++
 		}
 		if report != "" {
@@ -99,7 +102,8 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	finish()
 	kind, cause := abort.crash()
 	if last == nil && kind != "" {
-		f := logged.finding(&check.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}, "", 0)
+		line := check.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}
+		f := logged.finding(newForbiddenLine(line, "", cause))
 		f.Stop.Ignored = l.ignores(cause)
 		found.add(f)
 	}
@@ -111,11 +115,57 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	return err
 }
 
-// isContinuedBy reports whether a later line belongs to the same finding, as the next lines of a panic do. A data race
-// is a finding of its own, because the excuse of a panic before it must not cover it.
-func isContinuedBy(l *check.LogLine, number int, report crashes.Report) bool {
-	beginsRace := report == crashes.DataRace && l.Kind != string(crashes.DataRace)
-	return number-l.Number <= logLinesAfter && !beginsRace
+// quoted returns the part of a line that the evidence has.
+func quoted(line string) string {
+	return strings.ToValidUTF8(line[:min(len(line), crashes.MaxLineBytes)], "")
+}
+
+// forbiddenLine is a line that must not be in a log, together with the lines that belong to it.
+type forbiddenLine struct {
+	check.LogLine
+	// output has the line before it, and its whole report. The evidence quotes only the beginning.
+	output crashes.Tail
+	// end is the number of the last line in output.
+	end int
+	// earlierCrashes counts the lines of [EndsProcess] before it.
+	earlierCrashes int
+}
+
+func newForbiddenLine(line check.LogLine, previous, text string) *forbiddenLine {
+	f := &forbiddenLine{LogLine: line, end: line.Number}
+	f.output.Add(previous)
+	f.output.Add(text)
+	return f
+}
+
+// take adds a later line if it belongs to the same finding, as the next lines of a panic do. kind is empty unless that
+// line is forbidden too.
+func (f *forbiddenLine) take(number int, text, kind string) (isTaken bool) {
+	isNear := number-f.Number <= logLinesAfter
+	switch {
+	case number != f.end+1, f.isDistinctFrom(number, text, kind):
+		return false
+	case isNear:
+		f.After = append(f.After, quoted(text))
+	case kind != "" || !crashes.ContinuesReport(text):
+		return false
+	}
+	f.output.Add(text)
+	f.end = number
+	return true
+}
+
+// isDistinctFrom reports whether a later line is a finding of its own however close it is, because the excuse of this
+// one must not cover it. The message and the stack of a crash are none, even if the pattern matches them.
+func (f *forbiddenLine) isDistinctFrom(number int, text, kind string) bool {
+	switch {
+	case kind == "" || kind == f.Kind && kind != forbiddenKind:
+		return false
+	case kind == forbiddenKind:
+		isMessage := number == f.Number+1 && strings.HasSuffix(f.Text, ":")
+		return !isMessage && !crashes.ContinuesReport(text)
+	}
+	return kind == string(crashes.DataRace) || f.Kind == forbiddenKind || f.Kind == string(crashes.DataRace)
 }
 
 func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.MatchString(line) }
@@ -146,7 +196,7 @@ func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
 	case report != "":
 		return string(report)
 	case l.Pattern != nil && l.Pattern.MatchString(line):
-		return "line forbidden by the plan"
+		return forbiddenKind
 	}
 	return ""
 }

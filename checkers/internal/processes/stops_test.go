@@ -32,7 +32,7 @@ func TestTheOutputDecidesWhetherAFailingDiskExplainsAStop(t *testing.T) {
 		rust + "called unwrap on PoisonError { .. }":                            check.Valid,
 		"a: log.c:3: put: Assertion `fsync(fd) == 0' failed.":                   check.Valid,
 		"terminate called after throwing 'E'\n  what():  the write failed":      check.Valid,
-		"OSError: [Errno 5] x\nTraceback:\n    raise Stop\nStopError: bye":      check.Valid,
+		"Error: no entry\n\nCaused by:\n    0: Input/output error (os error 5)": check.Valid,
 		"unexpected fault address 0x1\nfatal error: fault\n[signal SIGBUS: x]":  check.Valid,
 
 		"panic: cannot find entry 12 in storage": check.Unknown,

@@ -61,7 +61,7 @@ func (o output) readAssertions() (cause Cause, found bool) {
 			continue
 		}
 		own := o.readAssertion(statement)
-		isReason := o.isCrash && i <= o.at+1 && i >= o.at || !o.isCrash && i == len(o.lines)-1
+		isReason := o.isCrash && (o.isInChain(i) || i == o.at+1) || !o.isCrash && i == len(o.lines)-1
 		switch {
 		case own.Kind == FailedAssertion && isReason:
 			return own, true
@@ -80,7 +80,7 @@ func (o output) readAssertions() (cause Cause, found bool) {
 func (o output) assertionAt(at int) (statement string, isAssertion bool) {
 	line := o.lines[at]
 	text := o.messageAt(at)
-	isLastWords := o.lastWords != "" && text == o.lastWords
+	isLastWords := o.lastWords != "" && text == o.lastWords || o.isCrash && o.isInChain(at)
 	word := assertionWord.FindStringIndex(text)
 	if word == nil && isLastWords {
 		word = bugWord.FindStringIndex(text)
@@ -92,10 +92,6 @@ func (o output) assertionAt(at int) (statement string, isAssertion bool) {
 	isHarmless := harmlessAssertion.MatchString(text[:word[1]]) || routineLevel.MatchString(text[:word[1]])
 	if !isLastWords && (isQuotedSource || isHarmless) {
 		return "", false
-	}
-	if line == "AssertionError" && at > 0 { // Python quotes the statement in the line before.
-		_, condition, _ := strings.Cut(o.lines[at-1], "assert ")
-		return condition, true
 	}
 	return strings.TrimSpace(preamble.ReplaceAllString(text[word[1]:], "")), true
 }

@@ -13,8 +13,6 @@ var (
 	brokenConnection = lazy.Compile(`(?i)connection ?(reset|refused|aborted|closed)|broken ?pipe|NotConnected`)
 	// disconnected also matches a timeout and an early end of the input, which a lock or a file can have too.
 	disconnected = lazy.Compile(answers.Lost.String() + `|` + brokenConnection.String() + `|UnexpectedEof|TimedOut`)
-	// afterException matches the lines with which a runtime continues the report of an exception.
-	afterException = lazy.Compile(`^(\s|$|\}|Caused by: |Node\.js v)`)
 )
 
 // LostConnection reports whether lines begin with the crash of one thread whose connection may have broken, and whether
@@ -34,7 +32,6 @@ func LostConnection(lines []string) (mayBe, isCertain bool) {
 	if cause.Is(FailedAssertion, ProgramError, WrongState) {
 		return false, false
 	}
-	o := newOutput(lines)
 	for i := 1; i < len(lines); i++ {
 		if Match(lines[i]) != "" && !brokenConnection.MatchString(Headline(lines[i:])) {
 			return true, false // Another thread has crashed right afterwards, perhaps for another reason.
@@ -43,13 +40,6 @@ func LostConnection(lines []string) (mayBe, isCertain bool) {
 	isCause := func(line string) bool {
 		return strings.HasPrefix(line, "Caused by: ") && brokenConnection.MatchString(line)
 	}
-	namesConnection := brokenConnection.MatchString(o.message) || slices.ContainsFunc(o.lines, isCause)
+	namesConnection := brokenConnection.MatchString(Headline(lines)) || slices.ContainsFunc(lines, isCause)
 	return true, namesConnection && cause.Kind != FailedAssertion && cause.Kind != WrongState
-}
-
-// endedOneConnection reports whether lines begin with the exception of a lost connection, after which the program went
-// on. Servers log these all the time.
-func endedOneConnection(lines []string) bool {
-	goesOn := func(line string) bool { return !afterException.MatchString(line) }
-	return disconnected.MatchString(lines[0]) && slices.ContainsFunc(lines[1:], goesOn)
 }

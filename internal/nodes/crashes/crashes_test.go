@@ -42,8 +42,6 @@ func TestEachOutputHasItsCause(t *testing.T) {
 	}
 }
 
-func isDeliberate(c Cause) bool { return c.Is(InjectedError, FailedStorage, Stall, NoMessage) }
-
 func TestNoWordsMakeAnAssertionAboutTheStateADeliberateStop(t *testing.T) {
 	forms := []string{
 		"panic: assertion failed: %", "a: log.c:3: put: Assertion `%' failed.", "AssertionError: %", "invariant violated: %",
@@ -51,7 +49,7 @@ func TestNoWordsMakeAnAssertionAboutTheStateADeliberateStop(t *testing.T) {
 		`Exception in thread "main" java.lang.AssertionError: %`, `{"level":"fatal","msg":"assertion failed: %"}`,
 	}
 	for _, s := range readSamples(t) {
-		if !isDeliberate(s.want) {
+		if !s.want.isDeliberate() {
 			continue
 		}
 		words := strings.TrimSpace(strings.Join(s.lines, " "))
@@ -61,7 +59,7 @@ func TestNoWordsMakeAnAssertionAboutTheStateADeliberateStop(t *testing.T) {
 			for _, lines := range [][]string{
 				failed("applied <= commit: " + words), slices.Concat(s.lines, alone), slices.Concat(alone, s.lines),
 			} {
-				if got := Read(lines, s.signal); isDeliberate(got) {
+				if got := Read(lines, s.signal); got.isDeliberate() {
 					t.Errorf("%q: %v", lines, got)
 				}
 			}
@@ -100,10 +98,13 @@ func FuzzRead(f *testing.F) {
 		if mayBe, isCertain := LostConnection(lines); isCertain && !mayBe {
 			t.Error("a lost connection is certain, but not possible")
 		}
+		if len(Excerpt(lines)) == 0 {
+			t.Error("the excerpt is empty")
+		}
 		if len(FromReason(lines)) == 0 || GoCrashStart(lines) >= len(lines) || DumpStart(lines) >= len(lines) {
 			t.Error("the reason lies outside of the output")
 		}
-		if cause := Read(append(lines, "", "panic: assertion failed: applied <= commit"), signal); isDeliberate(cause) {
+		if cause := Read(append(lines, "", "panic: assertion failed: applied <= commit"), signal); cause.isDeliberate() {
 			t.Errorf("the output excuses a failed assertion as %v", cause)
 		}
 	})

@@ -25,7 +25,9 @@ const (
 	// shortWrite matches the report of a write that took only some of its bytes.
 	shortWrite = `\b(short|partial|incomplete) p?write|\bWriteZero\b|\bwrote (only )?\d+ (of|bytes)`
 	// storageError matches the types and codes with which runtimes and libraries report a failure of the storage.
-	storageError = `IOException|IOError|OSError|\bio error\b|SQLITE_(IOERR|FULL)|disk (is )?full`
+	storageError = `IOException|IOError|OSError|\bio error\b|SQLITE_(IOERR|FULL)|disk (is )?full` +
+		`|ios(_base::|_)failure|\biostream(_category| error| stream error)|\bfilesystem[_ ]error` +
+		`|(SyncFailed|FileSystem)Exception`
 
 	storagePhrase = failedOperation + `|` + operationFailed + `|` + shortWrite + `|` + storageError
 )

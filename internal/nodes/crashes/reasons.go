@@ -5,22 +5,29 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Reason returns the line with the reason of an exit among the last lines of a process, or "" if it printed nothing.
 // isCrash reports whether the reason is a crash or an uncaught exception.
 func Reason(lines []string) (reason string, isCrash bool) {
-	lines = lists.Map(lines, Plain)
-	at, isCrash := reasonIndex(lines)
-	if at < 0 {
-		return "", false
+	t := parse(lines)
+	_, o := t.read("")
+	if o.at < 0 {
+		return strings.TrimSpace(lastLine(t.lines)), false
 	}
-	if !isCrash {
-		at = max(at, lastIndex(lines, isSystemError))
+	at := o.at
+	if !o.isCrash {
+		at = max(at, lastIndex(o.lines, isSystemError))
 	}
-	return Headline(lines[firstError(lines, at, isCrash):]), isCrash
+	return Headline(t.lines[o.messages[firstError(o.lines, at, o.isCrash)].at:]), o.isCrash
+}
+
+func lastLine(lines []string) string {
+	if at := lastIndex(lines, func(line string) bool { return strings.TrimSpace(line) != "" }); at >= 0 {
+		return lines[at]
+	}
+	return ""
 }
 
 // isSystemError reports whether a line names an error of the operating system that the program has not survived. Such
@@ -50,36 +57,47 @@ func firstError(lines []string, at int, isCrash bool) int {
 }
 
 // FromReason returns the last lines of a process from the one that gives the reason of its exit. Earlier lines may be
-// about something that the process has survived. If no line reads like a reason, it returns all of them.
+// about something that the process has survived. If no line reads like a reason, it returns all recent ones.
 func FromReason(lines []string) []string {
-	lines = lists.Map(lines, Plain)
-	at, isCrash := reasonIndex(lines)
-	if isCrash || at >= 0 && isTrouble(lines[at]) {
-		return lines[firstError(lines, at, isCrash):]
+	t := parse(lines)
+	_, o := t.read("")
+	switch {
+	case o.isCrash || o.at >= 0 && isTrouble(o.lines[o.at]):
+		return t.lines[o.messages[firstError(o.lines, o.at, o.isCrash)].at:]
+	case len(t.recent()) < len(t.messages):
+		return t.lines[t.recent()[0].at:]
 	}
-	return lines
+	return t.lines
 }
 
-// reasonIndex is [Reason] for plain lines. It returns the index of the line, or -1.
-func reasonIndex(lines []string) (at int, isCrash bool) {
-	if i := slices.IndexFunc(lines, func(line string) bool { return Match(line) != "" }); i >= 0 {
-		return i, true
+// reasonIndex returns the index of the message with the reason of a stop, or -1 if there are no messages.
+func reasonIndex(messages []message) (at int, isCrash bool) {
+	first := slices.IndexFunc(messages, func(m message) bool { return m.role == crash })
+	last := lastIndex(messages, func(m message) bool { return m.role == thrown })
+	switch {
+	case first >= 0 && (last < 0 || !erlangEnd.MatchString(messages[first].text)):
+		return first, true
+	case last >= 0:
+		return last, true
 	}
-	thrown := lastIndex(lines, exception.MatchString)
-	if thrown >= 0 && !endedOneConnection(lines[thrown:]) {
-		return thrown, true
+	isUsage := func(m message) bool { return strings.HasPrefix(strings.ToLower(m.text), "usage") }
+	if usage := slices.IndexFunc(messages, isUsage); usage > 0 { // The lines after it explain the flags.
+		messages = messages[:usage]
 	}
-	isUsage := func(line string) bool { return strings.HasPrefix(strings.ToLower(line), "usage") }
-	if usage := slices.IndexFunc(lines, isUsage); usage > 0 { // The lines after it explain the flags.
-		lines = lines[:usage]
-	}
-	if i := lastIndex(lines, isTrouble); i > thrown {
+	if i := lastIndex(messages, isTroubling); i >= 0 && !isInHarmlessReport(messages, i) {
 		return i, false
 	}
-	return lastIndex(lines, func(line string) bool { return strings.TrimSpace(line) != "" }), false
+	return len(messages) - 1, false
 }
 
-func lastIndex(lines []string, matches func(string) bool) int {
+func isTroubling(m message) bool { return m.role != heading && m.role != harmless && isTrouble(m.text) }
+
+// isInHarmlessReport reports whether the message at an index is a further line of a harmless exception.
+func isInHarmlessReport(messages []message, at int) bool {
+	return slices.ContainsFunc(messages, func(m message) bool { return m.role == harmless && m.report == messages[at].report })
+}
+
+func lastIndex[T any](lines []T, matches func(T) bool) int {
 	for i, line := range slices.Backward(lines) {
 		if matches(line) {
 			return i
@@ -94,11 +112,14 @@ var stackField = lazy.Compile(`,"stack(trace)?":"([^"\\]|\\.)*"?`)
 // Headline returns the first of some lines, together with the next one if the first is only a heading.
 func Headline(lines []string) string {
 	line := strings.TrimSpace(lines[0])
-	isHeading := strings.HasSuffix(line, ":") || strings.HasSuffix(line, "==") || strings.HasSuffix(line, "**")
-	if isHeading && len(lines) > 1 {
+	if isHeading(line) && len(lines) > 1 {
 		line += " " + strings.TrimSpace(lines[1])
 	}
 	return stackField.ReplaceAllString(line, "")
+}
+
+func isHeading(line string) bool {
+	return strings.HasSuffix(line, ":") || strings.HasSuffix(line, "==") || strings.HasSuffix(line, "**")
 }
 
 var colourCode = lazy.Compile(`\x1b\[[0-9;:]*[mK]`)
@@ -109,23 +130,6 @@ func Plain(line string) string {
 		line = colourCode.ReplaceAllString(line, "")
 	}
 	return strings.TrimSuffix(line, "\r")
-}
-
-var (
-	// stackLine matches a line of a stack trace, and sourceFile a place in the source. Their names are no message.
-	stackLine = lazy.Compile(`^\s+(at |\d+: |#\d|@ |/|File "|\.\.\. |[~^]+$)` +
-		`|^(goroutine \d|stack backtrace|note: |created by )|^\S+\(.*\)$`)
-	sourceFile = lazy.Compile(`\S+\.(c|cc|cpp|h|rs|go|zig):\d+`)
-	// aborted matches what a shell says of a program that has called abort.
-	aborted = lazy.Compile(`^Aborted\b|: line \d+: +\d+ Aborted\b`)
-	// assertMacro matches an assertion that looks like the call of a function in a stack trace of Go.
-	assertMacro = lazy.Compile(`^(?i:assert)\w*\(`)
-)
-
-// isMessage reports whether a line has words of the program.
-func isMessage(line string) bool {
-	isFrame := stackLine.MatchString(line) && !exception.MatchString(line) && !assertMacro.MatchString(line)
-	return line != "" && !isFrame && !aborted.MatchString(line)
 }
 
 // GoCrashStart returns the index of the line with which the crash of a Go program begins, or -1. That is the line
@@ -139,44 +143,3 @@ func GoCrashStart(lines []string) int {
 	}
 	return at
 }
-
-// pythonCleanup matches what Python prints while it destroys its objects, up to the end of the output.
-var pythonCleanup = lazy.Compile(`(\n(Exception ignored .*(\nTraceback .*)?(\n .*)*\n\S.*` +
-	`|Task was destroyed but it is pending!\ntask: .*))+\z`)
-
-// WithoutCleanup removes the errors that Python prints after an uncaught exception has ended a program. They are its
-// consequences, and often so many that they would displace it from the last lines.
-func WithoutCleanup(lines []string) []string {
-	text := strings.Join(lines, "\n")
-	cleanup := pythonCleanup.FindString(text)
-	rest := lines[:len(lines)-strings.Count(cleanup, "\n")]
-	if cleanup == "" || !exception.MatchString(Plain(rest[len(rest)-1])) {
-		return lines
-	}
-	return rest
-}
-
-// A handler of fatal signals prints a long dump of stacks, registers and statistics. These patterns match its first
-// line and one of its last, in Redis and its forks and in the logging libraries of Google.
-var (
-	dumpBegins = lazy.Compile(`^=== \w+ BUG REPORT START|^\*\*\* (Aborted at|Check failure stack trace|SIG\w+ received)`)
-	dumpFrame  = lazy.Compile(`^\s+@\s+0x`)
-	dumpEnds   = lazy.Compile(`^=== \w+ BUG REPORT END|` + dumpFrame.String())
-)
-
-// DumpStart returns the index of the line with which the last dump of a signal handler begins, or -1.
-func DumpStart(lines []string) int {
-	start := -1
-	for i, line := range slices.Backward(lines) {
-		switch {
-		case dumpBegins.MatchString(line):
-			start = i
-		case start >= 0 && !dumpFrame.MatchString(line): // The dump of a failed check may precede the dump of its signal.
-			return start
-		}
-	}
-	return start
-}
-
-// EndsDump reports whether a line is one of the last in the dump of a signal handler.
-func EndsDump(line string) bool { return dumpEnds.MatchString(line) }

@@ -126,25 +126,32 @@ func EndsProcess(line string) bool { return Match(line[:min(len(line), MaxLineBy
 const (
 	javaException       = `^Exception in thread "`
 	pythonOrJSException = `^([A-Za-z]\w*\.)*[A-Z]\w+(Error|Exception)\b(:|$| \[)`
-	erlangException     = `^\*\* Reason for termination|\bCRASH REPORT\b|\{badmatch,`
+	elixirException     = `^\*\* \([\w.]+Error\) `
 )
 
 // These are the errors with which no program stops on purpose.
 const (
 	goProgramError = `runtime error: |nil pointer|nil map|closed channel|interface conversion|concurrent map` +
 		`|index out of (range|bounds)`
-	cProgramError      = `SIG(SEGV|ILL|FPE)|Segmentation fault|double free|Sanitizer: `
-	javaProgramError   = `Null(Pointer|Reference)Exception|OutOfBounds`
-	pythonProgramError = `\b(Attribute|Index|Key|Type|Name|UnboundLocal)Error\b`
-	rustProgramError   = `Option::unwrap|with overflow`
+	cProgramError = `SIG(SEGV|ILL|FPE)|Segmentation fault|double free|Sanitizer: ` +
+		`|std::(out_of_range|bad_(optional_access|variant_access|function_call|cast))`
+	javaProgramError = `Null(Pointer|Reference)Exception|OutOfBounds|StackOverflowError` +
+		`|(ClassCast|Arithmetic|ConcurrentModification|NegativeArraySize)Exception`
+	pythonProgramError = `\b(Attribute|Index|Key|Type|Name|UnboundLocal|ZeroDivision|Recursion)Error\b`
+	rustProgramError   = `Option::unwrap|with overflow|divide by zero|stack overflow`
+	erlangProgramError = `\b(bad(arith|key|map|record|fun|arity)|bad key)\b|evaluating an arithmetic expression`
 )
 
 var (
-	exception    = lazy.Compile(javaException + `|` + pythonOrJSException + `|` + erlangException)
-	programError = lazy.Compile(goProgramError + `|` + cProgramError + `|` + javaProgramError + `|` + pythonProgramError +
-		`|` + rustProgramError)
+	exception = lazy.Compile(javaException + `|` + pythonOrJSException + `|` + elixirException)
+	// namesException matches a line that is an exception if a stack follows it.
+	namesException = lazy.Compile(`(Exception|Error|Throwable)\b|^([a-z]\w*\.)+[A-Z][\w$]*(:|$)`)
+	// pythonException matches the line that ends a traceback.
+	pythonException = lazy.Compile(`^([\w<>]+\.)*(_?[A-Z][a-z]\w*|[A-Z]\w*Error|error|timeout)(:|$|")`)
+	programError    = lazy.Compile(goProgramError + `|` + cProgramError + `|` + javaProgramError + `|` + pythonProgramError +
+		`|` + rustProgramError + `|` + erlangProgramError)
 	// followsPanic matches how a thread of Rust learns that another one has panicked, which is judged by its own line.
-	followsPanic = lazy.Compile(`\b(Poison|Send|Recv|Join)Error\b`)
+	followsPanic = lazy.Compile(`\b(Poison|Send|Recv|Join)Error\b|\bAny \{ \.\. \}`)
 	// ofGoRuntime matches the crashes whose words are those of Go's runtime, and not of the program.
 	ofGoRuntime = lazy.Compile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
 		`|^fatal error: `)

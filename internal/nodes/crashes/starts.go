@@ -48,11 +48,11 @@ var fatalSignals = []string{"SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE", "SIGABRT", 
 // AtStart returns the crash that only the signal or an exception shows, and the line with its reason. The report is ""
 // if there is none, or if the exception is about the setup.
 func AtStart(lines []string, signal string) (report Report, reason string) {
-	reason, _ = Reason(lines)
+	reason, isCrash := Reason(lines)
 	switch {
 	case slices.Contains(fatalSignals, signal):
 		return FatalSignal, reason
-	case exception.MatchString(reason) && !setupError.MatchString(strings.Join(lines, "\n")):
+	case isCrash && Match(reason) == "" && !setupError.MatchString(strings.Join(lines, "\n")):
 		return UncaughtException, reason
 	}
 	return "", ""

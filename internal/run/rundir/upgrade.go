@@ -20,6 +20,9 @@ func (r *Run) upgrade() {
 	for i := range r.History.Events {
 		r.upgradeEvent(&r.History.Events[i])
 	}
+	for node := range r.Logs {
+		r.completeTails(node)
+	}
 	if len(r.Facts.Failures) != len(r.Facts.Problems) {
 		r.Facts.Failures = nil
 		for _, text := range r.Facts.Problems {

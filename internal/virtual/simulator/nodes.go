@@ -47,16 +47,11 @@ type node struct {
 	keyFiles      keyscan.Directory   // in which that process may store keys
 
 	mu       sync.Mutex    // guards the rest
-	tail     []string      // the last lines of the present process
+	tail     crashes.Tail  // the last lines of the present process
 	asked    bool          // the present process was asked to exit
 	restart  *time.Timer   // starts the process after a known finding; nil: it is not waiting for that
 	released chan struct{} // is closed when the clients may send again; nil unless a fault holds them
 }
-
-const (
-	maxTail = 200 // lines in which the cause of an exit is looked for
-	shown   = 20  // lines of an exit in the history
-)
 
 func (n *node) Name() string { return n.name }
 func (n *node) Dir() string  { return n.host.Shown(n.host.Dir()) }
@@ -88,7 +83,7 @@ func (n *node) openLog() (err error) {
 func (n *node) beginLog(process clusters.Process) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.tail = nil
+	n.tail = crashes.Tail{}
 	n.asked = false
 	return n.log.Begin(process)
 }
@@ -96,7 +91,7 @@ func (n *node) beginLog(process clusters.Process) error {
 func (n *node) print(line string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.tail = append(n.tail[max(0, len(n.tail)-maxTail):], n.log.Print(line))
+	n.tail.Add(n.log.Print(line))
 }
 
 func (n *node) wasAskedToStop() bool {
@@ -108,13 +103,10 @@ func (n *node) wasAskedToStop() bool {
 // exit describes the end of the node's process, and returns the line of the log that gives the reason. Of a crash it
 // shows the beginning.
 func (n *node) exit(code int) (exit *histories.Exit, cause string) {
-	tail := lists.Map(n.lastLines(), withoutAddresses)
-	first := crashes.GoCrashStart(tail)
-	if first < 0 {
-		first = max(0, len(tail)-shown)
-	}
+	lines := n.lastLines()
+	tail := lists.Map(crashes.Excerpt(lines[max(0, crashes.GoCrashStart(lines)):]), withoutAddresses)
 	cause, _ = crashes.Reason(tail)
-	return &histories.Exit{Code: code, Tail: tail[first:min(len(tail), first+shown)]}, cause
+	return &histories.Exit{Code: code, Tail: tail}, cause
 }
 
 // heapAddress matches a pointer in a log line.
@@ -128,7 +120,7 @@ func (n *node) lastLines() []string {
 	defer hooks.Leave().Enter()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.Clone(n.tail)
+	return n.tail.Lines()
 }
 
 // closeLog completes the file of the log, and returns what it lacks.
