@@ -250,7 +250,7 @@ type Fault struct {
 type Exit struct {
 	Code   int      `json:"code"`             // the exit status; it has no meaning if Signal is set
 	Signal string   `json:"signal,omitempty"` // that ended the process, such as "SIGSEGV"
-	Tail   []string `json:"tail,omitempty"`   // the last lines of its log, with the beginning of a long crash
+	Tail   []string `json:"tail,omitempty"`   // the last lines of its log, and the earlier ones that have the reason
 	// Excuse names the fault that explains the exit, as far as the harness knew when it recorded the exit, for example
 	// "under step 3 (disk)". Empty: the exit was unexpected. Checkers decide that again from the complete history.
 	Excuse string `json:"excuse,omitempty"`

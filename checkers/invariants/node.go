@@ -38,7 +38,9 @@ type node struct {
 	leadership *leadership // nil: not the leader
 	pending    claim       // a commit whose configuration may be in the next line
 
-	reads map[uint64]openRead
+	// reads and olderReads have the open rounds. hasDiscardedReads is true if there were even older ones.
+	reads, olderReads map[uint64]openRead
+	hasDiscardedReads bool
 }
 
 // confAt is the active configuration from an index on.

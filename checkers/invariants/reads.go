@@ -43,26 +43,35 @@ func (c *Checker) quorumSince(start int64) bool {
 	return false
 }
 
-// maxReads bounds the open rounds of a node. If there are more, all are discarded.
+// maxReads is how many open rounds of a node are kept at least. A node abandons rounds without an event, so older ones
+// are discarded.
 const maxReads = 1 << 13
 
 func (c *Checker) read(n *node, e *Event) {
 	if e.Kind == ReadStart {
 		if n.reads == nil || len(n.reads) >= maxReads {
+			n.hasDiscardedReads = n.hasDiscardedReads || len(n.olderReads) > 0
+			n.olderReads = n.reads
 			n.reads = make(map[uint64]openRead)
 		}
 		n.reads[e.ID] = openRead{started: n.at(e), committed: c.committed}
 		return
 	}
-	r, open := n.reads[e.ID]
+	rounds := n.reads
+	if _, isRecent := rounds[e.ID]; !isRecent {
+		rounds = n.olderReads
+	}
+	r, open := rounds[e.ID]
 	switch {
+	case !open && n.hasDiscardedReads:
+		c.Incomplete(n.name, "it has more open reads than can be checked")
 	case !open:
 		if n.gap != "" {
 			c.undecide(LinearizableReads, n.gap)
 		}
 	case e.Kind == ReadIndex:
 		r.confirmed = mark{e.Index, n.at(e)}
-		n.reads[e.ID] = r
+		rounds[e.ID] = r
 		if !c.options.OneClock {
 			return
 		}
@@ -82,7 +91,7 @@ func (c *Checker) read(n *node, e *Event) {
 				n.name, e.Index)
 		}
 	default:
-		delete(n.reads, e.ID)
+		delete(rounds, e.ID)
 		c.checks[LinearizableReads]++
 		if r.confirmed.source.kind == Other {
 			c.violated(LinearizableReads, []Event{*e}, "%s served a read that was not confirmed.", n.name)

@@ -116,7 +116,9 @@ func recordCrashes(
 		}
 		cancel()
 	}
-	record(histories.LogRead, "")
+	if crashes < maxCrashesPerNode { // Further crashes have no time, so they are not excused by whichever fault follows.
+		record(histories.LogRead, "")
+	}
 }
 
 // logSizes records how a log has grown. It dates the lines of a log that grows faster than it is read, which would

@@ -86,3 +86,24 @@ func TestACrashIsRecordedWithTheTimesBetweenWhichItWasLogged(t *testing.T) {
 		}
 	})
 }
+
+func TestCrashesBeyondTheLimitGetNoTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "history.jsonl")
+		recorder, err := histories.Create(path, histories.Header{Run: "x"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		recorder.Begin()
+		recordCrashes(t.Context(), recorder, "n1", func(_ context.Context, from int64) (agent.LinesReply, error) {
+			return agent.LinesReply{Lines: []string{"panic: again"}, Next: from + 1}, nil
+		})
+		if err := recorder.Close(); err != nil {
+			t.Fatal(err)
+		}
+		history, err := histories.ReadFile(path)
+		if err != nil || len(history.Events) != maxCrashesPerNode {
+			t.Fatalf("want %d crashes and no end of the reading: %v", maxCrashesPerNode, err)
+		}
+	})
+}

@@ -52,7 +52,7 @@ func outputOf(e *histories.Event) []string {
 	if e.Exit != nil {
 		return e.Exit.Tail
 	}
-	return []string{e.Error[max(0, strings.Index(e.Error, "panic: ")):]}
+	return strings.Split(e.Error[max(0, strings.Index(e.Error, "panic: ")):], "\n")
 }
 
 // ExitExcuser implements [Run.ExcuseForExit]. Package excuses sets it, because that package imports this one, and a

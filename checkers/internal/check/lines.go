@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 )
 
 // Damage describes a file of a run that is no longer what the run recorded.
@@ -53,19 +53,14 @@ func EachWholeLine(r *Run, ctx context.Context, path string, do func(number int,
 	return err
 }
 
-// EachLine calls do with the lines of a log, from 1, and truncates long ones.
+// EachLine calls do with the lines of a log, from 1. It truncates only a line that is larger than any log of a run.
 func EachLine(ctx context.Context, path string, do func(number int, text string)) error {
-	return EachLineUpTo(ctx, path, crashes.MaxLineBytes, do)
-}
-
-// EachLineUpTo is like [EachLine], and truncates the lines after a given number of bytes.
-func EachLineUpTo(ctx context.Context, path string, maxBytes int, do func(number int, text string)) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = file.Close() }() // The file is only read.
-	lines := bufio.NewReaderSize(file, crashes.MaxLineBytes)
+	lines := bufio.NewReader(file)
 	var whole []byte
 	for number := 1; ; number++ {
 		line, cut, err := lines.ReadLine()
@@ -75,7 +70,7 @@ func EachLineUpTo(ctx context.Context, path string, maxBytes int, do func(number
 		whole = append(whole[:0], line...)
 		for cut && err == nil {
 			line, cut, err = lines.ReadLine()
-			whole = append(whole, line[:min(len(line), max(0, maxBytes-len(whole)))]...)
+			whole = append(whole, line[:min(len(line), max(0, logfile.MaxSize-len(whole)))]...)
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // Assertions checks the assertions that a system reports with an SDK of Antithesis. An assertion of the types Always,
@@ -42,7 +43,8 @@ type Assertion struct {
 	Failures []AssertionFailure
 }
 
-// AssertionFailure is the first violation of an assertion on a node.
+// AssertionFailure is the first violation of an assertion on a node. If that reports an error which a fault may
+// excuse, the first violation without such an error is another one.
 type AssertionFailure struct {
 	Node string
 	// Details is JSON, or empty.
@@ -53,7 +55,7 @@ const (
 	// maxAssertionLine is the number of bytes above which a line is not read.
 	maxAssertionLine = 16 << 20
 	maxAssertionRows = 100
-	// maxAssertionDetails is the number of bytes that are kept of the details.
+	// maxAssertionDetails is the number of bytes that are kept of details without an error.
 	maxAssertionDetails = 1000
 )
 
@@ -107,7 +109,7 @@ func assertionFindings(run *check.Run, violated []*Assertion) (findings []check.
 			}
 			if errorDetail.MatchString(failure.Details) {
 				f.Class = check.ClassCrash
-				f.Stop = &check.Stop{Output: []string{a.Message + " " + failure.Details}, Untimed: true}
+				f.Stop = &check.Stop{Output: a.outputOf(failure.Details), Untimed: true}
 			}
 			findings = append(findings, f)
 		}
@@ -296,15 +298,24 @@ func (e *evaluation) addTo(found map[assertionKey]*Assertion, node string) {
 		found[key] = a
 	}
 	a.Reached = a.Reached || e.reaches()
-	earlier := len(a.Failures)
-	hasFailedOnNode := earlier > 0 && a.Failures[earlier-1].Node == node
-	if !e.violates() || hasFailedOnNode {
+	if !e.violates() {
 		return
 	}
-	if earlier == 0 {
+	if len(a.Failures) == 0 {
 		a.Place = e.place() // Several places may have the same message, and this is the one that failed.
+	} else if last := a.Failures[len(a.Failures)-1]; last.Node == node {
+		if !a.reportsInjectedError(last.Details) || a.reportsInjectedError(e.details()) {
+			return
+		}
 	}
 	a.Failures = append(a.Failures, AssertionFailure{Node: node, Details: e.details()})
+}
+
+// outputOf returns the text by which the table of excuses judges a violation that reports an error.
+func (a *Assertion) outputOf(details string) []string { return []string{a.Message + " " + details} }
+
+func (a *Assertion) reportsInjectedError(details string) bool {
+	return errorDetail.MatchString(details) && crashes.Read(a.outputOf(details), "").Is(crashes.InjectedError)
 }
 
 func (e *evaluation) place() string {
@@ -319,7 +330,8 @@ func (e *evaluation) details() string {
 	if text == "null" || text == "{}" {
 		return ""
 	}
-	if len(text) > maxAssertionDetails {
+	isShortened := len(text) > maxAssertionDetails && !errorDetail.MatchString(text) // An error is judged as a whole.
+	if isShortened {
 		text = strings.ToValidUTF8(text[:maxAssertionDetails], "") + "…"
 	}
 	return text

@@ -46,15 +46,14 @@ func (l *Logs) Check(ctx context.Context, run *check.Run) check.Result {
 		return check.Skipped(check.NeedLogs, "no node's log was kept", e)
 	}
 	found := &logFindings{x: excuses.New(run), evidence: e, listed: make(map[int]int)}
-	var unreadable []string
 	for _, node := range e.Nodes {
 		if err := l.read(ctx, found, node); err != nil {
-			unreadable = append(unreadable, fmt.Sprintf("the log of %s could not be read: %v", node, err))
+			found.gaps = append(found.gaps, fmt.Sprintf("the log of %s could not be read: %v", node, err))
 		}
 	}
 	result := found.result()
-	if result.Verdict == check.Valid && len(unreadable) > 0 {
-		result.Verdict, result.Summary = check.Unknown, strings.Join(unreadable, "; ")
+	if result.Verdict == check.Valid && len(found.gaps) > 0 {
+		result.Verdict, result.Summary = check.Unknown, strings.Join(slices.Compact(found.gaps), "; ")
 	}
 	return result
 }
@@ -74,8 +73,12 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 			found.add(logged.finding(last))
 		}
 	}
-	err := check.EachLineUpTo(ctx, run.Logs[node], logfile.MaxSize, func(number int, text string) {
+	err := check.EachLine(ctx, run.Logs[node], func(number int, text string) {
 		found.evidence.Lines++
+		if text == logfile.MatchesCut {
+			found.gaps = append(found.gaps, "the log of "+node+" lacks lines that may show a violation, because there were "+
+				"too many; let the node log less")
+		}
 		plain := crashes.Plain(text)
 		report := crashes.Match(plain)
 		kind := l.wrong(text, report)
@@ -177,6 +180,8 @@ type logFindings struct {
 	findings []check.Finding
 	// listed counts the listed findings by their severity.
 	listed map[int]int
+	// gaps describes the parts of logs that are missing.
+	gaps []string
 }
 
 // add lists or counts a line. Each severity has a limit of its own, so that excused lines cannot hide a violation.
@@ -203,6 +208,9 @@ func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
 
 func (l *logFindings) result() check.Result {
 	e := l.evidence
+	for i := range l.findings { // An entry of known may still excuse all listed lines, but not the others.
+		l.findings[i].MayHideOthers = e.More > 0
+	}
 	result := l.x.Decide(check.Result{Evidence: e}, l.findings)
 	for _, f := range l.findings {
 		line := f.Line

@@ -24,15 +24,18 @@ const (
 	contextSize = 24 << 20 // a larger log gets no lines around a match, and only short tails
 	longTail    = 1 << 20
 	shortTail   = 8 << 10
-	maxLine     = 4 << 10 // the checkers read no more of a line either
-	bytesBefore = 1 << 10 // a match
-	linesAfter  = 100     // a match: enough for the stack of a panic
+	maxLine     = 256 << 10 // a rule may match the rest of a longer line, so cutting that sets [Cut.Matches]
+	bytesBefore = 1 << 10   // a match
+	linesAfter  = 100       // a match: enough for the stack of a panic
 
 	// Each rule has its own budget in each run of the program, so that a flood of lines that match one rule does not
 	// displace the lines of another. Beyond its budget a rule keeps one line in each period, so that triggers still fire.
 	ruleBudget = 1 << 20
 	rulePeriod = 100 * time.Millisecond
 )
+
+// MatchesCut is a line of a log whose [Cut] has Matches.
+const MatchesCut = "[capsize cut lines here that a checker or a trigger may look for]"
 
 // Cut describes what a log lacks.
 type Cut struct {
@@ -59,6 +62,8 @@ type Writer struct {
 	following int    // lines that are still written after a match
 	matched   *rule  // of that match
 	cut       Cut
+
+	hasMarkedMatches bool // the log has the line [MatchesCut]
 }
 
 type rule struct {
@@ -124,6 +129,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 		room := min(len(text), maxLine-len(w.line))
 		w.line = append(w.line, text[:room]...)
 		w.gap += int64(len(text) - room)
+		w.cut.Matches = w.cut.Matches || room < len(text)
 		if complete {
 			w.endLine()
 		}
@@ -192,6 +198,10 @@ func (w *Writer) flush(size int) int {
 	}
 	if w.gap > 0 {
 		text = fmt.Appendf(text, "[capsize cut %d bytes here, because this log is longer than %d MiB]\n", w.gap, HeadSize>>20)
+	}
+	if w.cut.Matches && !w.hasMarkedMatches {
+		text = append(text, MatchesCut+"\n"...)
+		w.hasMarkedMatches = true
 	}
 	text = append(text, w.tail...)
 	w.write(text)

@@ -80,14 +80,14 @@ func TestALongLogKeepsItsHeadItsTailAndTheSelectedLines(t *testing.T) {
 func TestAFloodOfSelectedLinesDoesNotDisplaceThoseOfAnotherRule(t *testing.T) {
 	flood := strings.Repeat("panic: "+strings.Repeat("again ", 100)+"\n", 8000)
 	log, cut := run(t, HeadSize, flood+"leader of term 9\n"+flood)
-	if !strings.Contains(log, "\nleader of term 9\n") || !cut.Matches || len(log) > 3<<20 {
+	if !strings.Contains(log, "\nleader of term 9\n") || !cut.Matches || !strings.Contains(log, "\n"+MatchesCut+"\n") || len(log) > 3<<20 {
 		t.Errorf("%d bytes, %+v", len(log), cut)
 	}
 }
 
 func TestAFullLogStillGetsTheLastLinesBeforeAnExit(t *testing.T) {
 	log, _ := run(t, MaxSize, filler(1<<20)+strings.Repeat("z", 5<<20)+"\nfatal: boom")
-	if !strings.HasSuffix(log, "\nfatal: boom\n") || len(log) > shortTail+100 {
+	if !strings.HasSuffix(log, "\nfatal: boom\n") || len(log) > shortTail+200 {
 		t.Errorf("%d bytes, which end with %q", len(log), log[max(0, len(log)-30):])
 	}
 }
@@ -101,4 +101,14 @@ func FuzzSelectedLinesAreKept(f *testing.F) {
 			t.Errorf("the log lacks %q", line)
 		}
 	})
+}
+
+func TestALongLineIsKeptIfItsEndMatchesAndMarkedIfItIsCut(t *testing.T) {
+	for size, isCut := range map[int]bool{maxLine / 2: false, 2 * maxLine: true} {
+		line := "panic: " + strings.Repeat("x", size) + " the reason\n"
+		log, _ := run(t, HeadSize, filler(1000)+line+filler(3<<20))
+		if strings.Contains(log, line) == isCut || strings.Contains(log, MatchesCut) != isCut {
+			t.Errorf("a line of %d bytes: want cut and marked to be %t", size, isCut)
+		}
+	}
 }

@@ -116,7 +116,7 @@ func Match(line string) Report {
 	return ""
 }
 
-// MaxLineBytes is how much of a line of a log is read.
+// MaxLineBytes is how much of a line of a log is quoted, and how much of it [EndsProcess] reads.
 const MaxLineBytes = 4 << 10
 
 // EndsProcess reports whether a line is one with which a process crashes, such as the first line of a panic.

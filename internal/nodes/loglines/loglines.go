@@ -41,8 +41,12 @@ func ParseGeneration(line string) (generation uint64, ok bool) {
 	return generation, err == nil
 }
 
-// maxLine is the length from which a line may have been cut, so that a value at its end may be incomplete.
-const maxLine = 4000
+// A line with one of these lengths may have been cut, so that a value at its end may be incomplete. An agent divides the
+// lines from maxLine on when it follows a log, and earlier releases have cut the lines of a large log at releasedMaxLine.
+const (
+	maxLine         = 64_000
+	releasedMaxLine = 4096
+)
 
 // Record holds the values that an expression has captured in a line.
 type Record struct {
@@ -89,7 +93,7 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 		case from == to || name == "":
 			// An empty group is skipped, because another alternative of the pattern may have a group with the same
 			// name.
-		case to == len(line) && len(line) >= maxLine:
+		case to == len(line) && (len(line) >= maxLine || len(line) == releasedMaxLine):
 			return r, false
 		case name == number:
 			digits = strings.TrimSpace(line[from:to])

@@ -22,6 +22,7 @@ func TestRolesAreReadAsSystemsSpellThem(t *testing.T) {
 		"term 4: leader":                             {Record{"", 4, "leader"}, true, true},
 		"term 4: preleader":                          {Record{"", 4, "preleader"}, false, true},
 		"won term 7 " + strings.Repeat("x", maxLine): {Record{"", 7, ""}, true, true},
+		strings.Repeat("x", 9000) + "won term 7":     {Record{"", 7, ""}, true, true},
 		strings.Repeat("x", maxLine) + "won term 1":  {},
 		"n1 won term 1" + Restart:                    {},
 		"won term 99999999999999999999":              {},

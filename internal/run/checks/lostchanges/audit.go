@@ -133,9 +133,11 @@ func (a *audit) readBack(ctx context.Context) {
 		readers = []string{a.client.server}
 	}
 	end := a.Clock.Now() + a.RecoveryLimit
+	isSample := false
 	for i, r := range a.worthReading() {
 		s := a.Registers.of(r.Number)
 		if a.Clock.Now() > end && !s.isMissedAtEnd() || ctx.Err() != nil {
+			isSample = true
 			continue
 		}
 		sight, err := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, r.Number)
@@ -148,6 +150,10 @@ func (a *audit) readBack(ctx context.Context) {
 		default:
 			a.addShown(r)
 		}
+	}
+	if isSample {
+		a.record(pairs.Caveat, "only some values of the change %s were read back within --recovery-limit, so the loss of "+
+			"another would not be noticed", a.pair.Change.Name)
 	}
 	slices.SortFunc(a.missing, func(x, y *loss) int { return cmp.Compare(y.Began(), x.Began()) })
 	a.hasOldest = len(a.missing) > 0 && lists.All(a.pair.oldest, func(n pairs.Number) bool {
