@@ -176,7 +176,9 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		return err
 	}
 	r.DescribeSystem(system.Can, len(system.Groups.Names))
-	facts := &rundir.Program{Limits: slices.Concat(built.Limits, system.Limits), LostChecks: built.LostChecks}
+	facts := &rundir.Program{
+		Limits: slices.Concat(built.Limits, system.Limits), LostChecks: built.LostChecks, Unobserved: built.Unobserved,
+	}
 	r.Update(func(f *Facts) {
 		f.Virtual = true
 		f.Release = cmp.Or(f.Release, built.Release, p.SystemVersion)

@@ -120,8 +120,13 @@ func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) 
 	for _, warning := range warnings {
 		t.line("  %s  %s", t.paint(yellow, "warning"), safeLine(warning, concernLength))
 	}
-	for _, caveat := range oneOfEachForm(e.Caveats) {
-		t.item("note", safeLine(caveat, concernLength))
+	caveats, caveatLength := oneOfEachForm(e.Caveats), concernLength
+	if len(e.LostChecks) > 0 {
+		// The reason for each lost hook stands at the end of its note, and the user needs it to repair the source.
+		caveats, caveatLength = e.Caveats, maxLossLength
+	}
+	for _, caveat := range caveats {
+		t.item("note", safeLine(caveat, caveatLength))
 	}
 	t.item("page", e.Page())
 	return t.String()

@@ -7,6 +7,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
+// maxLossLength limits a note that says why a hook is lost, which may quote a compiler and list all invariants.
+const maxLossLength = 2000
+
 // describeLostChecks returns the line that names the checks without hooks, or "" if there are none. The notes of the
 // search have the reasons.
 func (e *Exploration) describeLostChecks() string {

@@ -1,10 +1,24 @@
 package reports
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
 )
+
+func TestTheScreenOfASearchHasTheWholeReasonForEachLostHook(t *testing.T) {
+	e := &Exploration{Verdict: "valid", LostChecks: []string{"first", "second"}}
+	for i := range 20 {
+		e.Caveats = append(e.Caveats, fmt.Sprintf("%sthe field number%d is missing", strings.Repeat("a long note, ", 20), i))
+	}
+	screen := e.screen(false)
+	for _, caveat := range e.Caveats {
+		if !strings.Contains(screen, caveat) {
+			t.Fatalf("the screen lacks %q:\n%s", caveat, screen)
+		}
+	}
+}
 
 func TestLostChecksStandBesideTheVerdictOfASearch(t *testing.T) {
 	for _, lost := range [][]string{nil, {"snapshots", "membership"}} {

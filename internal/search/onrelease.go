@@ -78,13 +78,17 @@ func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string
 // lost. If the release shows that it is this bug, it becomes a known finding. If the release shows neither that nor
 // the opposite, the search is at best unknown. In both cases the search goes on, so that it can still find a new bug.
 func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome) {
-	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil || len(o.UnrecognizedEntries()) == 0 {
+	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil || len(o.SuspectedEntries()) == 0 {
 		return
 	}
 	// The verdict depends on the answer, so real processes may use all of the time for a failure that looks new.
 	answer, err := r.findOrigin(ctx, o, releaseTimeout)
 	if err == nil && answer.isViolation() {
 		o.Origin = answer.String()
+		return
+	}
+	if (err != nil || !answer.isOpenBug()) && o.HasTwoLeaders() {
+		// This violation is too grave to remain a note, whichever bug has caused it.
 		return
 	}
 	o.Ignored = true
@@ -239,7 +243,7 @@ func (o *origin) runOnRelease(
 	if first.FailsLike(failed.Judgement) {
 		return first, true, nil
 	}
-	unrecognized := failed.UnrecognizedEntries()
+	unrecognized := failed.SuspectedEntries()
 	met := slices.IndexFunc(unrecognized, first.HasMet)
 	if met < 0 {
 		return first, false, nil

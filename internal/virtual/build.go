@@ -27,6 +27,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
 	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
+	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -289,6 +290,7 @@ func (p *Program) use(entry *buildcache.Entry) error {
 		p.Limits = append(p.Limits, loss.Note)
 		p.LostChecks = append(p.LostChecks, loss.Check)
 	}
+	p.Unobserved = libraries.Unobserved(p.LostChecks)
 	return nil
 }
 

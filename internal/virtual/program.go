@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
@@ -21,6 +22,8 @@ type Program struct {
 	Limits []string
 	// LostChecks names the checks whose hooks do not fit the libraries of the program.
 	LostChecks []string
+	// Unobserved has the invariants that cannot be judged without those hooks.
+	Unobserved []invariants.Invariant
 	// Release names the library that the program tests, with its version. It is empty if there is none.
 	Release string
 

@@ -30,6 +30,7 @@ type Leaders struct {
 	// NotReported is true if the system does not report leaders with their terms.
 	NotReported bool
 	// IgnoreTraces is true if the traces are those of a library, whose terms need not be the ones that the system reports.
+	// They are then read only if no other source has a leader.
 	IgnoreTraces bool
 }
 
@@ -42,15 +43,17 @@ func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
 	c := claims{byTerm: make(map[slot]map[string]check.Leadership)}
 	evidence := &check.LeadersEvidence{}
 	var problems []string
-	for _, node := range slices.Sorted(maps.Keys(run.Traces)) {
-		if l.IgnoreTraces {
-			break
+	readTraces := func() {
+		for _, node := range slices.Sorted(maps.Keys(run.Traces)) {
+			if err := c.readTrace(ctx, run, node); err != nil {
+				problems = append(problems, err.Error())
+				continue
+			}
+			evidence.Sources = append(evidence.Sources, "trace of "+node)
 		}
-		if err := c.readTrace(ctx, run, node); err != nil {
-			problems = append(problems, err.Error())
-			continue
-		}
-		evidence.Sources = append(evidence.Sources, "trace of "+node)
+	}
+	if !l.IgnoreTraces {
+		readTraces()
 	}
 	answered, loose := c.readStatus(run.History)
 	if answered {
@@ -64,6 +67,9 @@ func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
 			}
 			evidence.Sources = append(evidence.Sources, "log of "+node)
 		}
+	}
+	if l.IgnoreTraces && len(c.byTerm) == 0 {
+		readTraces()
 	}
 	allowed := judging.AllowedValues(run, l.Groups)
 	c.judge(evidence, allowed)
@@ -80,8 +86,7 @@ func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
 	case len(evidence.Sources) == 0:
 		result.Verdict, result.Summary = check.Unknown, "no trace and no status: nothing to check"
 	case len(evidence.Terms) == 0:
-		result.Verdict, result.Summary = check.Unknown, fmt.Sprintf("no leader in %s: nothing to check",
-			strings.Join(evidence.Sources, ", "))
+		return l.withoutLeaders(run, evidence)
 	default:
 		perGroup := ""
 		if result.Verdict = check.Valid; allowed("") > 1 {
@@ -91,6 +96,30 @@ func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
 			strings.Join(evidence.Sources, ", "))
 	}
 	return result
+}
+
+// withoutLeaders returns the result for a run in which no source has a leader with its term. If the statuses have shown
+// a leader, a pattern for the logs is merely out of date, and the run is judged like that of a system without one.
+func (l *Leaders) withoutLeaders(run *check.Run, evidence *check.LeadersEvidence) check.Result {
+	summary := fmt.Sprintf("no leader in %s: nothing to check", strings.Join(evidence.Sources, ", "))
+	pattern := cmp.Or(l.LogLine, l.RoleLine)
+	if pattern == nil {
+		return check.Result{Verdict: check.Unknown, Summary: summary, Evidence: evidence}
+	}
+	unmatched := fmt.Sprintf("no line of the logs shows a leader by the pattern `%s`", pattern)
+	if slices.ContainsFunc(run.History, showsLeader) {
+		return check.Skipped(check.NeedLeaders, unmatched+", and the statuses do not prove a leader's term", evidence)
+	}
+	return check.Result{Verdict: check.Unknown, Summary: summary + "; " + unmatched, Evidence: evidence}
+}
+
+// showsLeader reports whether an event is a status in which a node leads a Raft group.
+func showsLeader(e histories.Event) bool {
+	if e.Process != histories.Observer || e.Status == nil || !e.Status.Up {
+		return false
+	}
+	leads := func(s histories.GroupStatus) bool { return s.Role == "leader" }
+	return e.Status.Role == "leader" || slices.ContainsFunc(e.Status.EachGroup(), leads)
 }
 
 // claims holds, by generation, Raft group and term, the first claim of each node.

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/checktest"
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/google/go-cmp/cmp"
 )
@@ -190,18 +192,35 @@ func TestASystemThatTellsOfNoLeadersIsNotChecked(t *testing.T) {
 	logs.Logs = map[string]string{"n1": log}
 	both := status(true)
 	both.Logs = map[string]string{"n1": log, "n2": log}
+	reworded := regexp.MustCompile(`won the election: term=(\d+)`)
+	onlyLogs := &check.Run{Nodes: logs.Nodes, Logs: logs.Logs}
+	hooked := func(secondTerm int) *check.Run {
+		run := &check.Run{Nodes: logs.Nodes, Logs: logs.Logs, Traces: make(map[string]string)}
+		for node, term := range map[string]int{"n1": 2, "n2": secondTerm} {
+			run.Traces[node] = filepath.Join(t.TempDir(), "trace.jsonl")
+			event, _ := json.Marshal(invariants.Event{Kind: invariants.Leader, Node: node, Term: uint64(term)})
+			if err := os.WriteFile(run.Traces[node], append(event, '\n'), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return run
+	}
 	for name, c := range map[string]struct {
 		checker *Leaders
 		run     *check.Run
 		verdict check.Verdict
 		says    string
 	}{
-		"two leaders":         {&Leaders{}, status(false), check.Invalid, "term 2 had 2 leaders"},
-		"role and term apart": {&Leaders{}, status(true), check.Valid, "not checked"},
-		"nothing to tell":     {&Leaders{NotReported: true}, &check.Run{}, check.Valid, "not checked"},
-		"nothing was told":    {&Leaders{}, &check.Run{}, check.Unknown, "nothing to check"},
-		"by a log":            {&Leaders{LogLine: line}, logs, check.Valid, "(log of n1)"},
-		"by two logs":         {&Leaders{LogLine: line}, both, check.Invalid, "n2/db.log:2"},
+		"a reworded line beside statuses": {&Leaders{LogLine: reworded}, logs, check.Valid, "won the election"},
+		"a reworded line alone":           {&Leaders{LogLine: reworded}, onlyLogs, check.Unknown, "won the election"},
+		"a reworded line beside hooks":    {&Leaders{LogLine: reworded, IgnoreTraces: true}, hooked(3), check.Valid, "2 terms"},
+		"two leaders by hooks":            {&Leaders{LogLine: reworded, IgnoreTraces: true}, hooked(2), check.Invalid, "term 2 had 2"},
+		"two leaders":                     {&Leaders{}, status(false), check.Invalid, "term 2 had 2 leaders"},
+		"role and term apart":             {&Leaders{}, status(true), check.Valid, "not checked"},
+		"nothing to tell":                 {&Leaders{NotReported: true}, &check.Run{}, check.Valid, "not checked"},
+		"nothing was told":                {&Leaders{}, &check.Run{}, check.Unknown, "nothing to check"},
+		"by a log":                        {&Leaders{LogLine: line}, logs, check.Valid, "(log of n1)"},
+		"by two logs":                     {&Leaders{LogLine: line}, both, check.Invalid, "n2/db.log:2"},
 	} {
 		if r := c.checker.Check(context.Background(), c.run); r.Verdict != c.verdict || !strings.Contains(r.Summary, c.says) {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)

@@ -205,6 +205,35 @@ func TestHooksFollowARefactoring(t *testing.T) {
 	}
 }
 
+func TestHooksFollowAFieldIntoASubStruct(t *testing.T) {
+	const fields, literal = "	last    int\n	entries []entry\n}", "&server{entries: []entry{{0, 1}}}"
+	for name, c := range map[string]struct{ fields, selector string }{
+		"a named struct":       {"last int; disk store }; type store struct{ entries []entry }", "disk.entries"},
+		"a pointer":            {"last int; disk *store }; type store struct{ entries []entry }", "disk.entries"},
+		"a struct of no name":  {"last int; disk struct{ size int; entries []entry } }", "disk.entries"},
+		"a new name too":       {"last int; disk store }; type store struct{ spare, log []entry }", "disk.log"},
+		"an embedded struct":   {"last int; store }; type store struct{ log []entry }", "log"},
+		"a struct in a struct": {"last int; a outer }; type outer struct{ b store }; type store struct{ entries []entry }", "a.b.entries"},
+		// Either of these could have the entries, so the hook must not guess.
+		"two structs of one type": {"last int; disk, cache store }; type store struct{ entries []entry }", "disk.entries"},
+	} {
+		inPlace := Hook{Check: "in place", Note: "%v", Edits: []Edit{Before("a.go", "s.entries[:from]", "println(len(s.entries))")}}
+		changed := changedBy(fields, c.fields, literal, "&server{}", "s.entries", "s."+c.selector)
+		patched, lost := hook(t, changed, cuts, sets, inPlace)
+		if strings.Contains(c.fields, "cache") {
+			if !slices.Contains(lost, "sets") {
+				t.Errorf("%s: only %q are lost", name, lost)
+			}
+			continue
+		}
+		isFollowed := strings.Contains(patched["capsize.test.go"], "s."+c.selector+"[0]") &&
+			strings.Contains(patched["a.go"], "println(len(s."+c.selector+"))")
+		if len(lost) > 0 || !isFollowed {
+			t.Errorf("%s: %q are lost in:\n%s\n%s", name, lost, patched["a.go"], patched["capsize.test.go"])
+		}
+	}
+}
+
 func TestAHookWithoutAClearPlaceIsLostAlone(t *testing.T) {
 	const reset = "func (s *server) reset"
 	for name, changes := range map[string][]string{

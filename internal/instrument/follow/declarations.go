@@ -14,7 +14,7 @@ type declaration struct {
 	object types.Object
 	// node is the function, the specification or the field.
 	node ast.Node
-	// owner is the type of a field or a method.
+	// owner is the type of a field or a method. If that type has no name, it is the field that has the type.
 	owner types.Object
 	// users has an element for each mention of the declaration.
 	users []*declaration
@@ -35,7 +35,23 @@ func (p *Package) addDeclarations(file *ast.File) {
 			p.declarations = append(p.declarations, p.byObject[object])
 		}
 	}
-	var owner types.Object
+	var addFields func(node ast.Node, owner types.Object)
+	addFields = func(node ast.Node, owner types.Object) {
+		ast.Inspect(node, func(n ast.Node) bool {
+			field, isField := n.(*ast.Field)
+			if !isField {
+				return true
+			}
+			for _, name := range field.Names {
+				add(name, field, owner)
+			}
+			// A struct without a name belongs to the field that has it as its type.
+			if inner, isStruct := field.Type.(*ast.StructType); isStruct && len(field.Names) > 0 {
+				addFields(inner, p.info.Defs[field.Names[0]])
+			}
+			return false
+		})
+	}
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
@@ -48,11 +64,7 @@ func (p *Package) addDeclarations(file *ast.File) {
 			return false
 		case *ast.TypeSpec:
 			add(n.Name, n, nil)
-			owner = p.info.Defs[n.Name]
-		case *ast.Field:
-			for _, name := range n.Names {
-				add(name, n, owner)
-			}
+			addFields(n, p.info.Defs[n.Name])
 			return false
 		}
 		return true
@@ -93,7 +105,8 @@ func (p *Package) mentionedIn(node ast.Node) (mentioned []*declaration) {
 // pairDeclarations works in rounds, because each pair makes the declarations that mention it more alike.
 func (c *Comparison) pairDeclarations() {
 	for hasPaired := true; hasPaired; {
-		hasPaired = c.pairByName() || c.pairByLikeness(false) || c.pairByLikeness(true)
+		hasPaired = c.pairByName() || c.pairMovedFields(true) || c.pairByLikeness(false) ||
+			c.pairByLikeness(true) || c.pairMovedFields(false)
 	}
 }
 
@@ -138,7 +151,7 @@ type profile struct {
 
 func (c *Comparison) profilesOf(p *Package) (profiles []profile) {
 	for _, d := range c.unpaired(p) {
-		next := profile{declaration: d, owner: c.wordOf(p, d.owner), users: make(bag)}
+		next := profile{declaration: d, owner: c.wordOf(p, d.owner), users: c.usersOf(d)}
 		content := c.wordsOf(p, d.node, true)
 		helpers := content
 		if f := d.function(); f != nil {
@@ -153,12 +166,18 @@ func (c *Comparison) profilesOf(p *Package) (profiles []profile) {
 		}
 		next.content = bagOf(content)
 		next.withHelpers = bagOf(helpers)
-		for _, user := range d.users {
-			next.users[c.wordOf(p, user.object)]++
-		}
 		profiles = append(profiles, next)
 	}
 	return profiles
+}
+
+// usersOf counts how often each other declaration mentions one.
+func (c *Comparison) usersOf(d *declaration) bag {
+	users := make(bag)
+	for _, user := range d.users {
+		users[c.wordOf(d.in, user.object)]++
+	}
+	return users
 }
 
 // isHelper reports whether a declaration is a function that the other package lacks.

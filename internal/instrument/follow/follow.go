@@ -104,7 +104,9 @@ type Comparison struct {
 	counterparts map[*declaration]*declaration
 	// releaseNames has the former names of the renamed declarations, by their new ones.
 	releaseNames map[string]string
-	alignments   []*alignment
+	// holders has the fields through which the changed package reaches each field that has moved into a sub-struct.
+	holders    map[*declaration][]types.Object
+	alignments []*alignment
 }
 
 // Compare pairs the declarations and the statements of two packages.
@@ -112,6 +114,7 @@ func Compare(release, changed *Package) *Comparison {
 	c := &Comparison{
 		release: release, changed: changed,
 		counterparts: make(map[*declaration]*declaration), releaseNames: make(map[string]string),
+		holders: make(map[*declaration][]types.Object),
 	}
 	c.pairDeclarations()
 	for _, d := range release.declarations {
@@ -124,12 +127,18 @@ func Compare(release, changed *Package) *Comparison {
 	return c
 }
 
-// changedName returns the name that an object of the release has in the changed package.
+// changedName returns the name that an object of the release has in the changed package. For a field that has moved
+// into a sub-struct, that is a chain of selectors.
 func (c *Comparison) changedName(object types.Object) string {
-	if other := c.counterparts[c.release.byObject[object]]; other != nil {
-		return other.object.Name()
+	other := c.counterparts[c.release.byObject[object]]
+	if other == nil {
+		return object.Name()
 	}
-	return object.Name()
+	var chain string
+	for _, holder := range c.holders[other] {
+		chain += holder.Name() + "."
+	}
+	return chain + other.object.Name()
 }
 
 // TranslateFile returns the text of a file that was added to the release, with the names of the changed package.

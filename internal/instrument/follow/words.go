@@ -67,6 +67,13 @@ func (c *Comparison) nameWord(p *Package, id *ast.Ident) string {
 func (c *Comparison) wordsOf(p *Package, node ast.Node, isDeep bool) (words []string) {
 	ast.Inspect(node, func(n ast.Node) bool {
 		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			// A field that has moved into a sub-struct keeps the words that it had without one.
+			if outer := c.outsideOfHolders(p, n); outer != nil {
+				words = append(words, c.wordsOf(p, outer, isDeep)...)
+				words = append(words, c.nameWord(p, n.Sel))
+				return false
+			}
 		case *ast.Ident:
 			words = append(words, c.nameWord(p, n))
 		case *ast.BasicLit:

@@ -43,7 +43,41 @@ type Package struct {
 // cause holds the edits that insert the check for one bug.
 type cause struct {
 	name  string
+	harm  Harm
 	edits []edit.Edit
+}
+
+// Harm is a set of the kinds of violation that a bug can cause.
+type Harm uint8
+
+// These are the kinds of violation.
+const (
+	// Outage is anything that does not happen in time.
+	Outage Harm = 1 << iota
+	// Crash is an exit or a panic of a node.
+	Crash
+	// WrongAnswer is an anomaly between the operations of clients.
+	WrongAnswer
+	// WrongState is a wrong log, snapshot, configuration or state of a node.
+	WrongState
+	// WrongElection is a lost or second vote, a falling term, or a leader that is not the one elected for its term.
+	WrongElection
+
+	// damage is what a bug can cause that loses or replaces entries, but that leaves terms and votes alone.
+	damage   = Outage | Crash | WrongAnswer | WrongState
+	anything = damage | WrongElection
+)
+
+// HarmOf returns what the bug with a cause can do if its hook does not stop it.
+func HarmOf(name string) (harm Harm) {
+	for _, p := range Packages() {
+		for _, c := range p.causes {
+			if c.name == name {
+				harm |= c.harm
+			}
+		}
+	}
+	return harm
 }
 
 // Packages returns all packages for which hooks exist.

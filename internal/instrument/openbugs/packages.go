@@ -15,76 +15,76 @@ var hashicorp = Package{
 	versions: regexp.MustCompile(`^v1\.([4-9]|\d\d)\.`),
 	shared:   []edit.Edit{edit.Field("api.go", "Raft", "capsizeBugs capsizeBugs")},
 	causes: []cause{
-		{"hashicorp-raft-612", []edit.Edit{
+		{"hashicorp-raft-612", Outage, []edit.Edit{
 			edit.Field("net_transport.go", "netPipeline", "capsizeQueue capsizeQueue"),
 			edit.Before("net_transport.go", "n.inprogressCh <- future", "n.capsizeQueues()"),
 			edit.Before("replication.go", "ready.Response()", "capsizeDecodes(p, ready)").In("pipelineDecode"),
 		}},
-		{"hashicorp-raft-695", []edit.Edit{
+		{"hashicorp-raft-695", anything, []edit.Edit{
 			edit.Before("raft.go", "r.setCurrentTerm(", "r.capsizeStepsDown(a)").In("appendEntries"),
 			edit.Before("raft.go", "r.setState(Leader)", "r.capsizeWins(vote.Term)").In("runCandidate"),
 			edit.Before("raft.go", "r.leaderState.replState[server.ID] = s", "r.capsizeLeadsIn(s.currentTerm)"),
 			edit.After("raft.go", "term := r.getCurrentTerm()", "r.capsizeLeadsIn(term)").In("dispatchLogs"),
 		}},
-		{"hashicorp-raft-696", []edit.Edit{
+		{"hashicorp-raft-696", Outage, []edit.Edit{
 			edit.Before("raft.go", "r.leadershipTransfer(", "r.capsizeBeginsTransfer()"),
 			edit.AtEntry("raft.go", "leadershipTransfer", "r.capsizeEndsTransfer()").Deferred(),
 			edit.Before("raft.go", "r.getLeadershipTransferInProgress()", "r.capsizeMayRefuseForTransfer()").In("leaderLoop"),
 		}},
-		{"hashicorp-raft-697", []edit.Edit{beforeInstalling("r.capsizeKeepsConflict(req)")}},
-		{"hashicorp-raft-205", []edit.Edit{
+		{"hashicorp-raft-697", damage, []edit.Edit{beforeInstalling("r.capsizeKeepsConflict(req)")}},
+		{"hashicorp-raft-205", Outage, []edit.Edit{
 			edit.Before("raft.go", "resp.NoRetryBackoff = true", "r.capsizeRejectsPrevious(a)").In("appendEntries"),
 		}},
-		{"hashicorp-raft-replaced-entries", []edit.Edit{
+		{"hashicorp-raft-replaced-entries", damage, []edit.Edit{
 			edit.Before("replication.go", "return nil", "r.capsizeSends(req.Entries)").In("setNewLogs"),
 		}},
-		{"hashicorp-raft-late-request", []edit.Edit{
+		{"hashicorp-raft-late-request", damage, []edit.Edit{
 			inAppendEntries("r.logs.DeleteRange(", "r.capsizeTruncates(entry.Index, entry.Term, storeEntry.Term)"),
 			inAppendEntries("r.logs.StoreLogs(", "r.capsizeExtends("+edit.Argument+")"),
 		}},
-		{"hashicorp-raft-late-snapshot", []edit.Edit{
+		{"hashicorp-raft-late-snapshot", damage, []edit.Edit{
 			beforeInstalling("r.capsizeGoesBack(req)"),
 			edit.Before("snapshot.go", "r.setLastSnapshot(", "r.capsizeCompletes(snapReq.index)").In("takeSnapshot"),
 			edit.Before("raft.go", "r.persistVote(", "r.capsizeSupports(req.LastLogIndex, req.LastLogTerm)").
 				In("requestVote", "electSelf"),
 			edit.AtEntry("raft.go", "runLeader", "r.capsizeSupports(r.getLastEntry())"),
 		}},
-		{"hashicorp-raft-unfinished-snapshot", []edit.Edit{
+		{"hashicorp-raft-unfinished-snapshot", Outage, []edit.Edit{
 			edit.AtEntry("raft.go", "installSnapshot", "rpc.Reader = &capsizeStream{r, rpc.Reader, req.Size}"),
 		}},
-		{"hashicorp-raft-term", []edit.Edit{
+		{"hashicorp-raft-term", anything, []edit.Edit{
 			beforeSettingTerm("r.getCurrentTerm()", "appendEntries", "requestVote", "installSnapshot"),
 			beforeSettingTerm("r.getCurrentTerm() + 1", "runCandidate", "electSelf"),
 			edit.AtEntry("raft.go", "setCurrentTerm", "r.capsizeBugs.storingTerm.CompareAndSwap(t, 0)").Deferred(),
 			edit.Before("raft.go", "r.raftState.setCurrentTerm(", "r.capsizeHasStoredTerm(capsizeBefore, t)").
 				Using("capsizeBefore := r.getCurrentTerm()"),
 		}},
-		{"hashicorp-raft-pre-vote", []edit.Edit{
+		{"hashicorp-raft-pre-vote", Outage, []edit.Edit{
 			edit.AtEntry("raft.go", "appendEntries", "r.capsizeHearsLeader(a.Term, capsizeWillStay)").
 				Using("capsizeWillStay := r.capsizeStays()").Deferred(),
 			edit.AtEntry("raft.go", "installSnapshot", "r.capsizeHearsLeader(req.Term, true)").Deferred(),
 			edit.AtEntry("raft.go", "setState", "r.capsizeBugs.keepsLeader.Store(false)"),
 			atVoteRequest("r.capsizeRefusesForLeader()"),
 		}},
-		{"hashicorp-raft-new-voter", []edit.Edit{
+		{"hashicorp-raft-new-voter", Outage, []edit.Edit{
 			atVoteRequest("r.capsizeRefusesNewVoter(req.ID, req.LastLogIndex, req.LastLogTerm)"),
 		}},
-		{"hashicorp-raft-uncommitted-removal", []edit.Edit{
+		{"hashicorp-raft-uncommitted-removal", Outage, []edit.Edit{
 			atVoteRequest("r.capsizeRefusesAfterRemoval(req.LastLogIndex, req.LastLogTerm)"),
 		}},
-		{"hashicorp-raft-old-address", []edit.Edit{
+		{"hashicorp-raft-old-address", anything, []edit.Edit{
 			edit.Before("raft.go", "respCh <- resp", "r.capsizeCounts(peer, resp.ID, resp.Granted)").In("electSelf"),
 			edit.Before("replication.go", "s.setLastContact()", "r.capsizeCounts(peer, resp.ID, r.capsizeReplicates(s))").
 				In("replicateTo", "heartbeat", "pipelineDecode"),
 		}},
-		{"hashicorp-raft-unstored-members", []edit.Edit{
+		{"hashicorp-raft-unstored-members", damage, []edit.Edit{
 			edit.Before("raft.go", "r.setLatestConfiguration(", "r.capsizeChanges(future)").In("appendConfigurationEntry"),
 		}},
-		{"hashicorp-raft-unsynced-repair", []edit.Edit{
+		{"hashicorp-raft-unsynced-repair", damage, []edit.Edit{
 			inAppendEntries(`r.logger.Error("failed to append to logs"`, "r.capsizeFailsToAppend(newEntries[0])"),
 			inAppendEntries("entry.Term != storeEntry.Term", "r.capsizeCompares(entry.Index, entry.Term, storeEntry.Term)"),
 		}},
-		{"hashicorp-raft-verify-leader", slices.Concat(
+		{"hashicorp-raft-verify-leader", WrongAnswer, slices.Concat(
 			[]edit.Edit{
 				edit.Field("replication.go", "followerReplication", "capsizeAnswers capsizeAnswers"),
 				edit.Field("future.go", "verifyFuture", "capsizeBegan capsizeTime"),
@@ -131,15 +131,15 @@ var etcdRaft = Package{
 	Module: "go.etcd.io/raft/v3", source: "etcdraft.go",
 	shared: []edit.Edit{edit.Field("raft.go", "raft", "capsizeBugs capsizeBugs")},
 	causes: []cause{
-		{"etcd-raft-105", []edit.Edit{
+		{"etcd-raft-105", WrongAnswer, []edit.Edit{
 			edit.After("rawnode.go", "newRaft(config)", "r.capsizeLoads(config)"),
 			edit.Before("raft.go", "r.responseToReadIndexReq(m, r.raftLog.committed)", "r.capsizeAnswersRead()"),
 		}},
-		{"etcd-raft-unstored-term", []edit.Edit{
+		{"etcd-raft-unstored-term", anything, []edit.Edit{
 			edit.After("rawnode.go", "newRaft(config)", "r.capsizeBugs.isAsync = config.AsyncStorageWrites"),
 			edit.Before("raft.go", "r.becomeLeader()", "r.capsizeWinsElection()"),
 		}},
-		{"etcd-raft-new-voter", []edit.Edit{
+		{"etcd-raft-new-voter", Outage, []edit.Edit{
 			edit.Before("raft.go", `r.logger.Infof("%x [term: %d] ignored a %s message with lower term`, "r.capsizeIgnores(m)"),
 		}},
 	},
@@ -150,7 +150,7 @@ func etcdLog(module, dir string) Package {
 	return Package{
 		Module: module, Dir: dir, source: "etcdlog.go",
 		shared: []edit.Edit{edit.Field("wal.go", "WAL", "capsizeBug capsizeEntries")},
-		causes: []cause{{"etcd-22442", []edit.Edit{
+		causes: []cause{{"etcd-22442", damage, []edit.Edit{
 			edit.After("wal.go", "w.enti = ", "w.capsizeBug.hasRead(w.enti, len(ents))").In("ReadAll"),
 			edit.Before("wal.go", "w.metadata = metadata", "w.capsizeBug.returns()").In("ReadAll"),
 		}}},
@@ -159,7 +159,7 @@ func etcdLog(module, dir string) Package {
 
 var dragonboat = Package{
 	Module: "github.com/lni/dragonboat/v4", Dir: "internal/raft", source: "dragonboat.go",
-	causes: []cause{{"dragonboat-snapshot-ahead", []edit.Edit{
+	causes: []cause{{"dragonboat-snapshot-ahead", Crash | Outage, []edit.Edit{
 		edit.AtEntry("raft.go", "loadState", "r.capsizeLoads(st.Commit)"),
 	}}},
 }
@@ -168,7 +168,7 @@ var dragonboat = Package{
 var breaker = Package{
 	Module: "github.com/lni/goutils", Dir: "netutil/rubyist/circuitbreaker", source: "breaker.go",
 	shared: []edit.Edit{edit.Field("circuitbreaker.go", "Breaker", "capsizeBug capsizeCause")},
-	causes: []cause{{"dragonboat-breaker", []edit.Edit{
+	causes: []cause{{"dragonboat-breaker", Outage, []edit.Edit{
 		edit.After("circuitbreaker.go", "since := cb.Clock.Now().Sub(time.Unix(0, last))", "cb.capsizeWaits(since)"),
 	}}},
 }
@@ -178,10 +178,10 @@ var bbolt = Package{
 	Module: "go.etcd.io/bbolt", source: "bbolt.go",
 	shared: []edit.Edit{edit.Field("db.go", "DB", "capsizeBug capsizeMeta")},
 	causes: []cause{
-		{"bbolt-unsynced-meta", []edit.Edit{
+		{"bbolt-unsynced-meta", anything, []edit.Edit{
 			edit.Around("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta").In("writeMeta"),
 			edit.Around("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages").In("write"),
 		}},
-		{"bbolt-567", []edit.Edit{edit.Before("db.go", "db.file.Stat()", "db.capsizeOpens()").In("Open")}},
+		{"bbolt-567", Crash | Outage, []edit.Edit{edit.Before("db.go", "db.file.Stat()", "db.capsizeOpens()").In("Open")}},
 	},
 }

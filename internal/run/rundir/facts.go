@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/aside"
@@ -93,6 +94,8 @@ type Program struct {
 	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated or observed
 	// LostChecks names the checks whose hooks do not fit the libraries of the program.
 	LostChecks []string `json:"lostChecks,omitempty"`
+	// Unobserved has the invariants that cannot be judged without those hooks.
+	Unobserved []invariants.Invariant `json:"unobserved,omitempty"`
 	// Observed: the nodes wrote no traces themselves, but hooks in their Raft library did.
 	Observed bool `json:"observed,omitempty"`
 	// HasMachines: the Raft library has hooks that can compare the state machines.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -55,16 +56,16 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 			all = append(all, more...)
 		}
 	}
-	observed := facts.Program != nil && facts.Program.Observed
+	program := cmp.Or(facts.Program, new(rundir.Program))
 	add(true, &checkers.Leaders{
 		LogLine: o.LeaderLine, RoleLine: o.RoleLine, Groups: facts.Groups, NotReported: facts.LeaderUnreported,
-		IgnoreTraces: observed && !facts.LeaderUnreported,
+		IgnoreTraces: program.Observed && !facts.LeaderUnreported,
 	})
 	add(o.VoteLine != nil, &checkers.Votes{Line: o.VoteLine, AfterSync: facts.VoteLineAfterSync, Groups: facts.Groups})
 	add(o.ApplyLine != nil, &checkers.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
 	add(true,
 		&checkers.Invariants{
-			AppliedTerms: o.AppliedTerms, Observed: observed,
+			AppliedTerms: o.AppliedTerms, Observed: program.Observed, Unobserved: program.Unobserved,
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
 			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),

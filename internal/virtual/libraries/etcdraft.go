@@ -18,18 +18,35 @@ var (
 
 var etcdRaftHooks = []edit.Hook{
 	coreHook(etcdRaft,
-		edit.Field("raft.go", "raft", "capsize *capsizeMember; capsizeCandidate capsizePosition"),
-		edit.After("rawnode.go", "newRaft(config)", "r.capsizeStarted(config.Storage)"),
+		edit.Field("raft.go", "raft", memberFields),
+		edit.After("rawnode.go", "newRaft(config)", "r.capsizeStarted()"),
 		edit.Before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
 		edit.Before("raft.go", "traceBecomeLeader(", "r.capsizeElected()"),
-		edit.Before("raft.go", "traceCommit(", "r.capsizeCommitted(capsizeBefore)").
-			Using("capsizeBefore := r.raftLog.committed").In("maybeCommit").Deferred(),
+	),
+	votes.hook(etcdRaft,
+		edit.Field("raft.go", "raft", "capsizeCandidate capsizeEnd"),
+		edit.After("rawnode.go", "newRaft(config)", "r.capsizeFindsVote()"),
+		edit.Before("raft.go", "traceSendMessage(", "r.capsizeQueuesVote("+edit.Argument+")"),
+		edit.Before("raft.go", "traceReceiveMessage(", "r.capsizeReceivesVote("+edit.Argument+")"),
+	),
+	logs.hook(etcdRaft,
+		edit.After("rawnode.go", "newRaft(config)", "r.capsizeFindsLog(config.Storage)"),
 		edit.Before("raft.go", "traceConfChangeEvent(", "r.capsizeSwitches(cfg)"),
 		edit.Before("raft.go", "r.raftLog.restore(", "r.capsizeRestores(s)"),
 		edit.Before("raft.go", "r.raftLog.restore(", "r.capsizeHasRestored(s)").In("restore").Deferred(),
 		edit.Before("raft.go", "traceReplicate(", "r.capsizeAppended("+edit.Argument+")"),
-		edit.Before("raft.go", "traceSendMessage(", "r.capsizeQueued("+edit.Argument+")"),
-		edit.Before("raft.go", "traceReceiveMessage(", "r.capsizeReceived("+edit.Argument+")"),
+		edit.Before("raft.go", "traceSendMessage(", "r.capsizeQueuesAcknowledgement("+edit.Argument+")"),
+		edit.Before("raft.go", "traceReceiveMessage(", "r.capsizeReceivesAcknowledgement("+edit.Argument+")"),
+	),
+	commits.hook(etcdRaft,
+		edit.Before("raft.go", "traceCommit(", "r.capsizeCommitted(capsizeBefore)").
+			Using("capsizeBefore := r.raftLog.committed").In("maybeCommit").Deferred(),
+	),
+	// This call is deferred later than the one for the commit, so it runs before it.
+	extraHook(etcdRaft, invariants.ReplicationView, "capsizeLoseMatches",
+		edit.Before("raft.go", "traceCommit(", "r.capsizeMatched()").In("maybeCommit").Deferred(),
+	),
+	extraHook(etcdRaft, invariants.StateMachine, "capsizeLoseApplied",
 		edit.Before("rawnode.go", "traceReady(", "rn.raft.capsizeApplied(rd)"),
 	),
 	extraHook(etcdRaft, invariants.Membership, "capsizeLoseCampaigns",
@@ -56,10 +73,13 @@ import (
 )
 
 type (
-	capsizeMember   = observed.Member
-	capsizePosition = observed.Position
+	capsizeMember = observed.Member
+	capsizeState  = observed.State
+	capsizeEnd    = observed.Position
 )
 
+func capsizeLoseApplied()   { observed.Lose(observed.Applied) }
+func capsizeLoseMatches()   { observed.Lose(observed.Matched) }
 func capsizeLoseCampaigns() { observed.Lose(observed.Campaigns) }
 func capsizeLoseAll()       { observed.LoseAll() }
 
@@ -88,16 +108,35 @@ func capsizeConfOfState(s *pb.ConfState) *observed.Conf {
 	return &observed.Conf{Voters: s.GetVoters(), Outgoing: s.GetVotersOutgoing(), Learners: s.GetLearners()}
 }
 
-func (r *raft) capsizeStarted(storage Storage) {
-	r.capsize = observed.Start(observed.State{
-		ID: r.id, Term: r.Term, VoteTerm: r.Term, Vote: r.Vote,
-		Last: r.capsizeLast(), LastApplied: r.raftLog.applied,
-	})
-	if r.capsize == nil {
-		return
+func (r *raft) capsizeFindsVote() {
+	r.capsizeFound.VoteTerm = r.Term
+	r.capsizeFound.Vote = r.Vote
+}
+
+// capsizeFindsLog lets the first description of the log have the configuration in the storage too.
+func (r *raft) capsizeFindsLog(storage Storage) {
+	r.capsizeFound.Last = r.capsizeLast()
+	r.capsizeFound.LastApplied = r.raftLog.applied
+	isStarting := true
+	r.capsizeDescribeLog = func() capsizeEnd {
+		if !isStarting {
+			r.capsize.Uses(capsizeConf(r.trk.Config), nil)
+			return r.capsizeLast()
+		}
+		isStarting = false
+		if _, stored, err := storage.InitialState(); err == nil {
+			r.capsize.Uses(capsizeConf(r.trk.Config), capsizeConfOfState(stored))
+		}
+		return r.capsizeFound.Last
 	}
-	if _, stored, err := storage.InitialState(); err == nil {
-		r.capsize.Uses(capsizeConf(r.trk.Config), capsizeConfOfState(stored))
+}
+
+func (r *raft) capsizeStarted() {
+	r.capsizeFound.ID = r.id
+	r.capsizeFound.Term = r.Term
+	r.capsize = observed.Start(r.capsizeFound)
+	if r.capsize != nil && r.capsizeDescribeLog != nil {
+		r.capsizeDescribeLog()
 	}
 }
 
@@ -114,10 +153,14 @@ func (r *raft) capsizeCampaigns(t CampaignType) {
 }
 
 func (r *raft) capsizeElected() {
-	if r.capsize != nil {
-		r.capsize.Uses(capsizeConf(r.trk.Config), nil)
-		r.capsize.Elected(r.Term, r.capsizeLast())
+	if r.capsize == nil {
+		return
 	}
+	var last capsizeEnd
+	if r.capsizeDescribeLog != nil {
+		last = r.capsizeDescribeLog()
+	}
+	r.capsize.Elected(r.Term, last)
 }
 
 func (r *raft) capsizeSwitches(to tracker.Config) {
@@ -139,14 +182,17 @@ func (r *raft) capsizeHasRestored(s *pb.Snapshot) {
 	}
 }
 
-func (r *raft) capsizeCommitted(before uint64) {
+func (r *raft) capsizeMatched() {
 	if r.capsize == nil || r.state != StateLeader {
 		return
 	}
 	for id, p := range r.trk.Progress {
 		r.capsize.Leadership().Matched(id, p.Match, p.Next)
 	}
-	if r.raftLog.committed > before {
+}
+
+func (r *raft) capsizeCommitted(before uint64) {
+	if r.capsize != nil && r.state == StateLeader && r.raftLog.committed > before {
 		r.capsize.Committed(r.raftLog.committed)
 	}
 }
@@ -166,27 +212,38 @@ func (r *raft) capsizeAppended(entries ...*pb.Entry) {
 	}
 }
 
-func (r *raft) capsizeQueued(m *pb.Message) {
-	switch {
-	case r.capsize == nil || m.GetReject():
-	case m.GetType() == pb.MsgVoteResp:
+func (r *raft) capsizeQueuesVote(m *pb.Message) {
+	if r.capsize != nil && m.GetType() == pb.MsgVoteResp && !m.GetReject() {
 		r.capsize.Voted(m.GetTerm(), m.GetTo(), m.GetTo(), r.capsizeCandidate, false)
-	case m.GetType() == pb.MsgAppResp && m.GetIndex() > 0:
-		term, err := r.raftLog.term(m.GetIndex())
-		if err == nil {
-			r.capsize.Acknowledged(m.GetTerm(), m.GetTo(), observed.Position{Index: m.GetIndex(), Term: term}, false)
-		}
 	}
 }
 
-func (r *raft) capsizeReceived(m *pb.Message) {
+func (r *raft) capsizeReceivesVote(m *pb.Message) {
 	switch {
 	case r.capsize == nil || m.GetReject():
 	case m.GetType() == pb.MsgVote:
 		r.capsizeCandidate = observed.Position{Index: m.GetIndex(), Term: m.GetLogTerm()}
 	case m.GetType() == pb.MsgVoteResp:
 		r.capsize.Received(m.GetFrom(), m.GetTerm(), 0)
-	case m.GetType() == pb.MsgAppResp && m.GetIndex() > 0:
+	}
+}
+
+func capsizeIsAcknowledgement(m *pb.Message) bool {
+	return m.GetType() == pb.MsgAppResp && m.GetIndex() > 0 && !m.GetReject()
+}
+
+func (r *raft) capsizeQueuesAcknowledgement(m *pb.Message) {
+	if r.capsize == nil || !capsizeIsAcknowledgement(m) {
+		return
+	}
+	term, err := r.raftLog.term(m.GetIndex())
+	if err == nil {
+		r.capsize.Acknowledged(m.GetTerm(), m.GetTo(), observed.Position{Index: m.GetIndex(), Term: term}, false)
+	}
+}
+
+func (r *raft) capsizeReceivesAcknowledgement(m *pb.Message) {
+	if r.capsize != nil && capsizeIsAcknowledgement(m) {
 		r.capsize.Received(m.GetFrom(), m.GetTerm(), m.GetIndex())
 	}
 }

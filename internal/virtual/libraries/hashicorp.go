@@ -12,21 +12,32 @@ const hashicorpRaft = "github.com/hashicorp/raft"
 // The requests of hashicorp/raft have the ID of their sender since v1.4.
 var hashicorp = library{hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashicorpSource, []edit.Hook{
 	coreHook(hashicorpRaft,
-		edit.Field("api.go", "Raft", "capsize *capsizeMember; capsizeServers []Server; capsizeTerm uint64"),
+		edit.Field("api.go", "Raft", memberFields),
 		// Tools make a Raft that never runs.
 		edit.AtEntry("raft.go", "run", "r.capsizeStarted()"),
 		edit.AtEntry("raft.go", "run", "r.capsize.Stopped()").Deferred(),
-		edit.Before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)").In("electSelf"),
 		// A heartbeat can raise the current term at any time, so the term of the election is that of the last vote.
 		edit.Before("raft.go", "r.setState(Leader)", "r.capsizeElected(vote.Term)"),
+	),
+	votes.hook(hashicorpRaft,
+		edit.AtEntry("raft.go", "run", "r.capsizeFindsVote()"),
+		edit.Before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)").In("electSelf"),
+		edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeAnswersCandidate(rpc.Command, resp, rpcErr)").
+			In("requestVote"),
+	),
+	logs.hook(hashicorpRaft,
+		edit.Field("api.go", "Raft", "capsizeServers []Server; capsizeTerm uint64"),
+		edit.AtEntry("raft.go", "run", "r.capsizeFindsLog()"),
 		edit.Before("raft.go", "r.logs.StoreLogs(", "r.capsizeAppended("+edit.Argument+")").In("dispatchLogs"),
 		edit.Before("raft.go", "r.leaderState.commitment.match(", "r.capsizeStored("+edit.Argument+")").In("dispatchLogs"),
-		edit.Before("raft.go", "r.setCommitIndex(", "r.capsizeCommitted("+edit.Argument+")").In("leaderLoop"),
 		edit.Before("raft.go", "r.logs.DeleteRange(", "r.capsizeAdopts(entry.Index, entry.Term)").In("appendEntries"),
 		edit.Before("raft.go", "r.snapshots.Create(", "r.capsizeAdopts(req.LastLogIndex, req.LastLogTerm)").
 			In("installSnapshot"),
-		edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeResponds(rpc.Command, resp, rpcErr)").
-			In("appendEntries", "requestVote", "installSnapshot"),
+		edit.Before("raft.go", "rpc.Respond(resp, rpcErr)", "r.capsizeAnswersLeader(rpc.Command, resp, rpcErr)").
+			In("appendEntries", "installSnapshot"),
+	),
+	commits.hook(hashicorpRaft,
+		edit.Before("raft.go", "r.setCommitIndex(", "r.capsizeCommitted("+edit.Argument+")").In("leaderLoop"),
 	),
 	extraHook(hashicorpRaft, invariants.StateMachine, "capsizeLoseApplied",
 		edit.AtEntry("raft.go", "prepareLog", "r.capsizeApplied(l)"),
@@ -60,6 +71,8 @@ import "github.com/capsize-raft/capsize/internal/virtual/observed"
 
 type (
 	capsizeMember     = observed.Member
+	capsizeState      = observed.State
+	capsizeEnd        = observed.Position
 	capsizeLeadership = observed.Leadership
 )
 
@@ -75,21 +88,35 @@ func capsizeLoseAll()       { observed.LoseAll() }
 
 func capsizePosition(index, term uint64) observed.Position { return observed.Position{Index: index, Term: term} }
 
-func (r *Raft) capsizeStarted() {
+func (r *Raft) capsizeFindsVote() {
 	voteTerm, termErr := r.stable.GetUint64([]byte("LastVoteTerm"))
 	vote, voteErr := r.stable.Get([]byte("LastVoteCand"))
 	for _, err := range []error{termErr, voteErr} {
 		if err != nil && err.Error() != "not found" {
 			observed.Unreadable()
-			return
 		}
 	}
-	r.capsize = observed.Start(observed.State{
-		ID: observed.Digest([]byte(r.localID)), Term: r.getCurrentTerm(), VoteTerm: voteTerm, Vote: observed.Digest(vote),
-		Last: capsizePosition(r.getLastEntry()), Snapshot: capsizePosition(r.getLastSnapshot()),
-		LastApplied: r.getLastApplied(),
-	})
-	r.capsizeUses()
+	r.capsizeFound.VoteTerm = voteTerm
+	r.capsizeFound.Vote = observed.Digest(vote)
+}
+
+func (r *Raft) capsizeFindsLog() {
+	r.capsizeFound.Last = capsizePosition(r.getLastEntry())
+	r.capsizeFound.Snapshot = capsizePosition(r.getLastSnapshot())
+	r.capsizeFound.LastApplied = r.getLastApplied()
+	r.capsizeDescribeLog = func() capsizeEnd {
+		r.capsizeUses()
+		return capsizePosition(r.getLastEntry())
+	}
+}
+
+func (r *Raft) capsizeStarted() {
+	r.capsizeFound.ID = observed.Digest([]byte(r.localID))
+	r.capsizeFound.Term = r.getCurrentTerm()
+	r.capsize = observed.Start(r.capsizeFound)
+	if r.capsizeDescribeLog != nil {
+		r.capsizeDescribeLog()
+	}
 }
 
 func capsizeConf(c Configuration) *observed.Conf {
@@ -145,10 +172,14 @@ func (r *Raft) capsizeVoted(req *RequestVoteRequest) {
 }
 
 func (r *Raft) capsizeElected(term uint64) {
-	if r.capsize != nil {
-		r.capsizeUses()
-		r.capsize.Elected(term, capsizePosition(r.getLastEntry()))
+	if r.capsize == nil {
+		return
 	}
+	var last capsizeEnd
+	if r.capsizeDescribeLog != nil {
+		last = r.capsizeDescribeLog()
+	}
+	r.capsize.Elected(term, last)
 }
 
 func (r *Raft) capsizeAppended(logs []*Log) {
@@ -221,15 +252,17 @@ func (r *Raft) capsizeAdopts(index, term uint64) {
 	}
 }
 
-func (r *Raft) capsizeResponds(request, response interface{}, err error) {
+func (r *Raft) capsizeAnswersCandidate(request, response interface{}, err error) {
+	if err == nil && response.(*RequestVoteResponse).Granted {
+		r.capsizeVoted(request.(*RequestVoteRequest))
+	}
+}
+
+func (r *Raft) capsizeAnswersLeader(request, response interface{}, err error) {
 	if r.capsize == nil || err != nil {
 		return
 	}
 	switch req := request.(type) {
-	case *RequestVoteRequest:
-		if response.(*RequestVoteResponse).Granted {
-			r.capsizeVoted(req)
-		}
 	case *AppendEntriesRequest:
 		last := capsizePosition(req.PrevLogEntry, req.PrevLogTerm)
 		if n := len(req.Entries); n > 0 {

@@ -30,7 +30,13 @@ type library struct {
 // allInvariants is the check of a library's core hook.
 const allInvariants = "Raft's invariants"
 
-// coreHook returns the hook from which the logs of the members are reconstructed. Every invariant needs all its edits.
+// memberFields are the fields that the core hook adds to a member. At its start, the later hooks run first. They put
+// what they find into capsizeFound, and the hook of the logs sets capsizeDescribeLog, which records the configuration
+// and returns the end of the log.
+const memberFields = "capsize *capsizeMember; capsizeFound capsizeState; capsizeDescribeLog func() capsizeEnd"
+
+// coreHook returns the hook that reports the starts of the members and their elections. Every other record belongs to
+// such a member, so this hook has as few edits as possible.
 func coreHook(library string, edits ...edit.Edit) edit.Hook {
 	lost := slices.DeleteFunc(invariants.All(), func(i invariants.Invariant) bool {
 		return i == invariants.TermMonotone || slices.Contains(invariants.Unobservable(), i) // statuses show the terms
@@ -40,10 +46,55 @@ func coreHook(library string, edits ...edit.Edit) edit.Hook {
 	return edit.Hook{Check: allInvariants, Note: note, Edits: edits, OnPanic: "capsizeLoseAll"}
 }
 
+// A subject is a part of Raft that one hook reports, and that several invariants need.
+type subject struct {
+	name string
+	// needs is the check of the hook without which the records of this one cannot be read.
+	needs string
+	// serves has the invariants that cannot be judged without the records. Some of them would seem to be violated, as an
+	// election does whose votes are missing.
+	serves []invariants.Invariant
+}
+
+// Durability concerns both votes and logs, so it is still judged for one of them if the hook of the other is lost.
+var (
+	votes = subject{"votes", allInvariants, []invariants.Invariant{
+		invariants.OneVote, invariants.VoteQuorum, invariants.UpToDateVotes,
+	}}
+	logs = subject{"logs", allInvariants, []invariants.Invariant{
+		invariants.VoteQuorum, invariants.UpToDateVotes, invariants.LogMatching, invariants.LeaderAppendOnly,
+		invariants.CommitSafety, invariants.CommitRule, invariants.LeaderCompleteness, invariants.StateMachine,
+		invariants.Snapshots, invariants.Membership, invariants.ReplicationView,
+	}}
+	commits = subject{"commits", logs.check(), []invariants.Invariant{
+		invariants.CommitRule, invariants.LeaderCompleteness, invariants.Snapshots, invariants.Membership,
+	}}
+)
+
+func (s subject) check() string { return "the invariants of " + s.name }
+
+// hook returns the hook for the subject. A panic in it ends the whole recording, because the verdict cannot leave out
+// an invariant for only a part of a test.
+func (s subject) hook(library string, edits ...edit.Edit) edit.Hook {
+	note := "The " + s.name + " are not observed in " + library + ", because %v. So these checks are lost: " +
+		lists.And(lists.Map(s.serves, checkOf))
+	return edit.Hook{Check: s.check(), Note: note, Edits: edits, Needs: []string{s.needs}, OnPanic: "capsizeLoseAll"}
+}
+
+// Unobserved returns the invariants that must not be judged in a program which was built without some checks.
+func Unobserved(lostChecks []string) (lost []invariants.Invariant) {
+	for _, s := range []subject{votes, logs, commits} {
+		if slices.Contains(lostChecks, s.check()) {
+			lost = lists.Union(lost, s.serves)
+		}
+	}
+	return lost
+}
+
 // extraHook returns a hook that only one invariant needs. onPanic must discard the records that the hook makes.
 func extraHook(library string, serves invariants.Invariant, onPanic string, edits ...edit.Edit) edit.Hook {
 	note := "The check of " + checkOf(serves) + " is lost in " + library + ", at least in part, because %v"
-	return edit.Hook{Check: checkOf(serves), Note: note, Edits: edits, Needs: []string{allInvariants}, OnPanic: onPanic}
+	return edit.Hook{Check: checkOf(serves), Note: note, Edits: edits, Needs: []string{logs.check()}, OnPanic: onPanic}
 }
 
 // needing returns a hook that also needs the extra hook of another invariant.
