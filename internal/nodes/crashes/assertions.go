@@ -45,6 +45,8 @@ var (
 	ofResourceCall = lazy.Compile(`^` + resourceCall + arguments + succeeded + endOfCondition)
 	// ofResult matches a condition such as err == nil, which does not say which call has failed.
 	ofResult = lazy.Compile(`^(?:n|r[cv]?|ret|res|result|err|error|errno|s|st|status|fd)` + succeeded + endOfCondition)
+	// ofStream matches a condition such as out.good(), which does not say whether the stream is a file.
+	ofStream = lazy.Compile(`^` + receiver + `(good|fail|bad|is_open)\(\)` + endOfCondition)
 	// ofFailure matches a message that begins with the failure, such as "cannot write the log" or "sync /data/wal: EIO".
 	ofFailure = lazy.Compile(`(?i)^(?:the )?(?:[\w.]+\.)?(?:(?:` + failedOperation + `(?: \S+){0,4}|` + operationFailed +
 		`|` + shortWrite + `|` + storageError + `)\s*(?:$|[:,.('"])|` + storageVerb + `(?: \S+)?: [\w /-]+$)`)
@@ -119,7 +121,7 @@ func (o output) readAssertion(statement string) Cause {
 	case isOfResource:
 		return Cause{OtherCrash, !o.isNearError()}
 	}
-	mayBeOfStorage := isOfResult && storageAndFailure.MatchString(o.message) ||
+	mayBeOfStorage := isOnly(ofStream) || isOfResult && storageAndFailure.MatchString(o.message) ||
 		reportsStorage(statement) && !claimsWrongState(statement)
 	return Cause{FailedAssertion, !namesError && !mayBeOfStorage && !o.namesError() && !o.isNearError()}
 }

@@ -3,8 +3,6 @@ package crashes
 import (
 	"slices"
 	"strings"
-
-	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // This file decides which part of a long output counts. The reason of a stop is usually among the last reports, and a
@@ -111,7 +109,7 @@ func (t transcript) read(signal string) (Cause, output) {
 	if t.isIncomplete && cause.Kind != ProgramError {
 		cause.IsCertain = false
 	}
-	hasNoReason := cause.Kind == NoMessage || cause.Kind == OtherError
+	hasNoReason := cause.Kind == NoMessage || cause.Kind == OtherError || cause == Cause{OtherCrash, false}
 	if !hasNoReason && !cause.isDeliberate() {
 		return cause, last
 	}
@@ -139,8 +137,4 @@ func (t transcript) read(signal string) (Cause, output) {
 		return Cause{Stall, false}, last
 	}
 	return Cause{OtherError, false}, last
-}
-
-func textOf(messages []message) string {
-	return lists.Join(messages, "\n", func(m message) string { return m.text })
 }

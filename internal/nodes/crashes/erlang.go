@@ -12,12 +12,14 @@ import (
 
 var (
 	// erlangReport matches the first line of a report, in the formats of the default handler and of a logger.
-	erlangReport = lazy.Compile(`^=\w+ REPORT====|\*\* (Generic server|State machine|gen_event handler) |\bcrasher:`)
+	erlangReport = lazy.Compile(`^=\w+ REPORT====|\*\* (Generic server|State machine|gen_event handler) |\bcrasher:` +
+		`|^Error in process |(Generic server|State machine) \S+ terminating\. |\bSupervisor: .*\. Context: `)
 	// erlangReason matches the words before the reason.
 	erlangReason = lazy.Compile(`\*\* Reason for termination ==?|\bexception (error|exit|throw): |with exit value:` +
-		`|^\s+reason: `)
+		`|^\s+reason: |\. Reason: |, (error|exit|throw): `)
 	// erlangStack matches the beginning of a stack, or of the arguments of a call that no clause has matched.
-	erlangStack = lazy.Compile(`,\s*\[\{[\w.']+,\s*[^,{]+,\s*(\d+|\[)|\bin (function|call from) |, ancestors: |\bmatching +[\w.']+:`)
+	erlangStack = lazy.Compile(`,\s*\[\{[\w.']+,\s*[^,{]+,\s*(\d+|\[)|\bin (function|call from) ` +
+		`|, ancestors: |\. (Last message|Last event|State|Stack|Offender): |\bmatching +[\w.']+:`)
 	// erlangConsequence matches the reasons of processes that end because another one has.
 	erlangConsequence = lazy.Compile(`^[\s*{,]*(noproc|shutdown|killed|normal|nodedown|reached_max_restart_intensity)\b` +
 		`|\{error, ?closed\}`)
@@ -29,22 +31,24 @@ var (
 
 // readErlang reads a line of a report, and reports whether the line is one.
 func (p *parser) readErlang(line string) bool {
-	mayBegin := line[0] == '=' || strings.Contains(line, "** ") || strings.Contains(line, "crasher:")
+	mayBegin := line[0] == '=' || containsAny(line, "** ", "crasher:", " terminating. ", "Supervisor: ", "Error in process")
 	begins := mayBegin && erlangReport.MatchString(line)
 	if !begins && !p.inErlangReport {
 		return false
 	}
 	if begins && !isIndented(line) {
 		p.add("", heading)
-		p.joinsNext = line[0] == '='
 	}
-	if reason := erlangReason.FindStringIndex(line); reason != nil {
-		p.readErlangReason(line[reason[1]:])
-		p.inErlangReport = true
+	reason := erlangReason.FindStringIndex(line)
+	switch {
+	case strings.HasPrefix(line, "=ERROR REPORT"): // The program's own errors have this heading too.
+		p.inErlangReport = false
+		p.joinsNext = true
 		return true
+	case reason != nil:
+		p.readErlangReason(line[reason[1]:])
 	}
-	p.inErlangReport = begins || isIndented(line) || strings.HasPrefix(line, "** ")
-	p.joinsNext = p.joinsNext && line[0] == '=' || p.joinsNext && !p.inErlangReport
+	p.inErlangReport = begins || reason != nil || isIndented(line) || strings.HasPrefix(line, "** ")
 	return p.inErlangReport
 }
 
@@ -73,6 +77,7 @@ func (p *parser) readErlangReason(text string) {
 	m.isUncaught = true
 	m.mayBeOfError = strings.Contains(reason, "function") && faultspec.NamesInjectedError(text)
 	p.at = end - 1
+	p.hasStack = true
 }
 
 // withoutErlangStack removes the stack from the line with which Erlang reports a failed boot.

@@ -77,7 +77,7 @@ func (t transcript) linesToKeep() (kept []int) {
 	if reason >= 0 {
 		keep(recent[reason].at, recent[reason].at+reasonLines)
 	}
-	if reason < 0 && !slices.ContainsFunc(recent, isTroubling) || reason >= 0 && followsPanic.MatchString(textOf(recent)) {
+	if newOutput(recent).read("").Kind == NoMessage {
 		groups = append(groups, t.earlierError())
 		keep(t.cutAt, t.cutAt+1)
 	}

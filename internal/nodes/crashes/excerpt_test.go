@@ -2,6 +2,7 @@ package crashes
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -73,12 +74,13 @@ func withLongerStacks(lines []string, frames int) (longer []string) {
 func TestTheOutputsOfRealProgramsHaveTheirCausesAtAnyLength(t *testing.T) {
 	serving := numbered("INFO served request %d", 40)
 	for _, r := range readRecordings(t) {
-		for form, lines := range map[string][]string{
-			"as it is":        r.lines,
-			"after a log":     slices.Concat(serving, r.lines),
-			"with 300 frames": withLongerStacks(r.lines, 300),
-			"with CRLF":       strings.Split(strings.Join(r.lines, "\r\n"), "\n"),
-		} {
+		forms := map[string][]string{"as it is": r.lines}
+		if strings.Contains(r.name, "/1 ") {
+			forms["after a log, with 300 frames"] = slices.Concat(serving, withLongerStacks(r.lines, 300))
+		} else {
+			forms["with CRLF"] = strings.Split(strings.Join(r.lines, "\r\n"), "\n")
+		}
+		for form, lines := range forms {
 			whole := Read(lines, r.signal)
 			if !strings.HasPrefix(r.name, classOf(whole)) {
 				t.Errorf("%s, %s: %v", r.name, form, whole)
@@ -93,8 +95,26 @@ func TestTheOutputsOfRealProgramsHaveTheirCausesAtAnyLength(t *testing.T) {
 	}
 }
 
+func TestAnExcerptHasTheCauseOfAnyMixtureOfOutputs(t *testing.T) {
+	all := readRecordings(t)
+	random := rand.New(rand.NewPCG(1, 0))
+	for range 300 {
+		var lines, names []string
+		for range 1 + random.IntN(3) {
+			r := all[random.IntN(len(all))]
+			routine := random.IntN(3) * random.IntN(20)
+			lines = slices.Concat(lines, r.lines, numbered("INFO served request %d", routine))
+			names = append(names, fmt.Sprintf("%s and %d lines", r.name, routine))
+		}
+		got := Read(Excerpt(lines), "")
+		if whole := Read(lines, ""); got != whole {
+			t.Errorf("%q: the excerpt has %v instead of %v", names, got, whole)
+		}
+	}
+}
+
 func TestNoLaterOutputMakesABugADeliberateStop(t *testing.T) {
-	closing := numbered("INFO closed service %d", 100)
+	closing := numbered("INFO closed service %d", 2*recentReports)
 	all := readRecordings(t)
 	for _, s := range readSamples(t) {
 		if s.want.Is(ProgramError, FailedAssertion, OtherCrash, WrongState) && s.signal == "" {

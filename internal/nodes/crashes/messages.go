@@ -37,7 +37,7 @@ var (
 	storageFailure = lazy.Compile(`(?i)` + storagePhrase)
 	// storageAndFailure matches a message that merely has both kinds of words, and may be about anything.
 	storageAndFailure = lazy.Compile(`(?i)\b` + failureWord + `\b.*\b` + storageWord + `\b|\b` + storageWord + `\b.*\b` +
-		failureWord + `\b|\b(to|cannot|not) (open|read|create|store)\b`)
+		failureWord + `\b|\b(to|cannot|not) (open|read|create|store)\b|\bappend(ing)? (has )?failed`)
 	busError = lazy.Compile(`SIGBUS|\bBus error\b`)
 )
 

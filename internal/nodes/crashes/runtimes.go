@@ -77,7 +77,7 @@ var patterns = []Pattern{
 	{"Java", UncaughtException, []string{"Exception in thread"}, lazy.Compile(`^Exception in thread "main" `)},
 
 	{"Go", Panic, []string{"panic: "}, lazy.Compile(`^panic: `)},
-	{"Rust", Panic, []string{"panicked"}, lazy.Compile(`^thread '[^']*'( \(\d+\))? panicked at `)},
+	{"Rust", Panic, []string{"panicked"}, lazy.Compile(`^(thread '[^']*'( \(\d+\))? )?panicked at `)},
 	{"Zig", Panic, []string{" panic: "}, lazy.Compile(`^thread \d+ panic: `)},
 	{"zap and logrus", Panic, []string{"panic"}, lazy.Compile(`"level":"d?panic"|\slevel=panic msg=`)},
 
@@ -151,7 +151,7 @@ var (
 	programError    = lazy.Compile(goProgramError + `|` + cProgramError + `|` + javaProgramError + `|` + pythonProgramError +
 		`|` + rustProgramError + `|` + erlangProgramError)
 	// followsPanic matches how a thread of Rust learns that another one has panicked, which is judged by its own line.
-	followsPanic = lazy.Compile(`\b(Poison|Send|Recv|Join)Error\b|\bAny \{ \.\. \}`)
+	followsPanic = lazy.Compile(`\b(Poison|Send|Recv|Join)Error\b|\bAny \{ \.\. \}|panic in a destructor during cleanup`)
 	// ofGoRuntime matches the crashes whose words are those of Go's runtime, and not of the program.
 	ofGoRuntime = lazy.Compile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
 		`|^fatal error: `)

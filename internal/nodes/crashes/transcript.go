@@ -57,7 +57,7 @@ type transcript struct {
 
 const (
 	indentedFrame = `^\s+(at |\d+: |@ |/|File "|\.\.\. |[~^]+$|\S+:\d+( \+0x\w+.*)?$)`
-	numberedFrame = `^\s*(#\d|\d+# )|^#\s*$`
+	numberedFrame = `^\s+#\d|^#\d+ +0x|^\s*\d+# |^#\s*$`
 	// unindentedFrame matches the frames of Go and glibc, and what Go and Rust print around their frames.
 	unindentedFrame = `^(goroutine \d|[Ss]tack backtrace|note: |created by )|^\S+\(.*\)( ?\[0x\w+\])?$`
 )
@@ -65,8 +65,8 @@ const (
 var (
 	// stackLine matches a line of a stack trace. The names in it are no message.
 	stackLine = lazy.Compile(indentedFrame + `|` + numberedFrame + `|` + unindentedFrame)
-	// aborted matches what a shell says of a program that has called abort.
-	aborted = lazy.Compile(`^Aborted\b|: line \d+: +\d+ Aborted\b`)
+	// aborted matches what a shell or Python says of a program that has called abort.
+	aborted = lazy.Compile(`^(Fatal Python error: )?Aborted\b|: line \d+: +\d+ Aborted\b`)
 	// assertMacro matches an assertion that looks like the call of a function in a stack trace of Go.
 	assertMacro = lazy.Compile(`^(?i:assert)\w*\(`)
 	// groupMargin matches what Python prints to the left of the exceptions in a group.
@@ -138,7 +138,7 @@ func parse(lines []string) transcript {
 		}
 		p.joinsNext = false
 	}
-	p.markHarmless()
+	markHarmless(p.messages)
 	return p.transcript
 }
 
@@ -210,9 +210,9 @@ func (p *parser) readPython(line string) bool {
 		if p.source == "" {
 			p.source = strings.TrimSpace(line)
 		}
-	case pythonException.MatchString(line):
+	case pythonException.MatchString(line) && (isThrown(line) || strings.HasSuffix(p.last().text, tracebackHeading)):
 		p.endTraceback(line)
-	default: // Another thread has printed a line, or the traceback has no exception.
+	default: // Another thread has printed a line, or the stack is not that of an exception.
 		p.inTraceback = false
 		return false
 	}
@@ -266,7 +266,8 @@ func (p *parser) readMessage(line string) {
 		p.add(trimmed, handled)
 	case strings.HasPrefix(line, causePrefix):
 		p.add(line, causing)
-	case last.role == crash && isHeading(last.text): // Rust prints the message of a panic on the next line.
+	case (last.role == crash || last.role == thrown) && isHeading(last.text) && !p.hasStack:
+		// The message continues on the next line, as it always does in Rust.
 		p.add(line, detail)
 	case Match(line) != "":
 		m := p.add(withoutErlangStack(line), crash)
@@ -302,27 +303,4 @@ func (p *parser) last() *message {
 		return &message{role: heading}
 	}
 	return &p.messages[len(p.messages)-1]
-}
-
-// markHarmless marks the exceptions and the panics of threads that have lost a connection, if the program went on after
-// them. Servers print these all the time.
-func (p *parser) markHarmless() {
-	final := p.report
-	if strings.HasPrefix(p.last().text, "Node.js v") || p.last().text == "}" {
-		return
-	}
-	for i := range p.messages {
-		m := &p.messages[i]
-		isOfThread := m.role == crash && strings.HasPrefix(m.text, "thread '") && !strings.HasPrefix(m.text, "thread 'main'")
-		if m.report == final || m.role != thrown && !isOfThread {
-			continue
-		}
-		text := m.text
-		if isOfThread {
-			text = p.messages[i+1].text
-		}
-		if disconnected.MatchString(text) && !programError.MatchString(text) && !assertionWord.MatchString(text) {
-			m.role = harmless
-		}
-	}
 }

@@ -36,6 +36,16 @@ public class Node {
         try { below(depth, step); } catch (Exception e) { LOG.log(Level.SEVERE, message, e); }
     }
 
+    static class Halt extends RuntimeException {
+        Halt(String message) { super(message); }
+    }
+
+    static void connect() throws IOException { throw new java.net.ConnectException("Connection refused"); }
+
+    static void warned(Step step) {
+        try { below(depth, step); } catch (Exception e) { LOG.log(Level.WARNING, "the request has failed", e); }
+    }
+
     static void inJSON(String message, Step step) {
         try { below(depth, step); } catch (Exception e) {
             var stack = new StringWriter();
@@ -87,6 +97,33 @@ public class Node {
         case "stop-json" -> inJSON("the node stops", () -> wrapped(1, Node::write));
         case "stop-then-shutdown" -> { logged("the node stops", Node::write); shutDown(); }
         case "stop-silent" -> shutDown();
+        case "stop-printed" -> { try { write(); } catch (IOException e) { e.printStackTrace(); } }
+        case "stop-only-message" -> { try { write(); } catch (IOException e) { System.err.println(e.getMessage()); } }
+        case "stop-after-peers" -> { warned(Node::connect); warned(Node::connect); logged("giving up", Node::write); }
+        case "stop-silent-after-peers" -> { warned(Node::connect); System.err.println("stopping"); }
+        case "stop-after-bad-request" -> { warned(() -> Long.parseLong("x")); logged("giving up", Node::write); }
+        case "stop-interrupts-workers" -> {
+            logged("giving up", Node::write);
+            logged("the timer has ended", () -> { Thread.currentThread().interrupt(); Thread.sleep(1); });
+        }
+        case "stop-rejects-tasks" -> {
+            logged("giving up", Node::write);
+            var pool = Executors.newSingleThreadExecutor();
+            pool.shutdown();
+            inWorker(() -> pool.submit(() -> {}));
+        }
+        case "stop-own-class" -> inWorker(() -> { try { write(); } catch (IOException e) { throw new Halt("log:\n" + e); } });
+        case "stop-future" -> below(depth, () -> Executors.newSingleThreadExecutor(task -> {
+            var thread = new Thread(task);
+            thread.setDaemon(true);
+            return thread;
+        }).submit(() -> { write(); return 0; }).get());
+        case "bug-only-exception" -> { try { apply(); } catch (RuntimeException e) { System.err.println(e); } }
+        case "bug-own-class" -> inWorker(() -> { throw new Halt("this node has\nvoted again"); });
+        case "bug-empty-optional" -> inWorker(() -> Optional.empty().get());
+        case "bug-before-peers" -> { inWorker(Node::apply); warned(Node::connect); }
+        case "bug-after-logged-error" -> { warned(Node::write); inWorker(Node::apply); }
+        case "unclear-before-closing-error" -> { logged("cannot apply", Node::apply); logged("cannot close", Node::write); }
         default -> throw new IllegalArgumentException(arguments[0]);
         }
         System.exit(1);

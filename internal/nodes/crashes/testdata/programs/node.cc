@@ -9,6 +9,7 @@
 #include <iostream>
 #include <map>
 #include <optional>
+#include <thread>
 #include <unistd.h>
 #include <vector>
 
@@ -52,6 +53,13 @@ void stop() {
   if (way == "stop-filesystem") std::filesystem::resize_file("/dev/full", 1);
   if (way == "stop-assert") assert(fsync(fd) == 0);
   if (way == "stop-perror" && write(fd, "e", 1) < 0) { perror("write"); abort(); }
+  if (way == "bug-thread") std::thread([&] { log.at(commit); }).join();
+  if (way == "bug-thrown-text") throw "this node has voted again";
+  if (way == "bug-division") std::cout << commit / (log.size() - 3);
+  if (way == "bug-double-free") { delete log.data(); log.clear(); log.shrink_to_fit(); }
+  if (way == "unclear-joinable-thread") { std::thread timer(pause); if (write(fd, "e", 1) < 0) perror("log"); }
+  if (way == "unclear-own-exception" && write(fd, "e", 1) < 0) throw std::runtime_error("append failed");
+  if (way == "unclear-bad-stream") { std::ofstream out("/dev/full"); out << 1 << std::flush; assert(out.good()); }
   if (way == "stop-silent") abort();
 }
 

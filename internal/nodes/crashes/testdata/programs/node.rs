@@ -9,6 +9,19 @@ struct Storage { source: io::Error, entries: Vec<usize> }
 
 fn write() -> io::Result<()> { fs::write("/dev/full", "entry") }
 
+struct Flushed;
+
+impl Drop for Flushed {
+    fn drop(&mut self) { write().unwrap() }
+}
+
+fn abort_at_panic() {
+    std::panic::set_hook(Box::new(|info| {
+        eprintln!("{info}\n{}", std::backtrace::Backtrace::capture());
+        std::process::abort()
+    }));
+}
+
 fn overflow(n: u64) -> u64 { if n == u64::MAX { 0 } else { overflow(n + 1) + 1 } }
 
 fn stop(way: &str, depth: usize) -> Result<(), Box<dyn Error>> {
@@ -35,6 +48,23 @@ fn stop(way: &str, depth: usize) -> Result<(), Box<dyn Error>> {
         "stop-poisons" => {
             let _ = thread::spawn(|| { let _log = LOG.lock(); write().unwrap() }).join();
             drop(LOG.lock().unwrap());
+        }
+        "bug-borrow" => { let cell = std::cell::RefCell::new(0); let _first = cell.borrow(); *cell.borrow_mut() = 1; }
+        "bug-unreachable" => unreachable!(),
+        "bug-hook" => { abort_at_panic(); println!("{}", entries[depth]) }
+        "bug-joined" => thread::spawn(move || drop(entries[depth])).join().unwrap(),
+        "stop-hook" => { abort_at_panic(); write().unwrap() }
+        "stop-joined" => thread::spawn(|| write().unwrap()).join().unwrap(),
+        "stop-joined-with-words" => thread::spawn(|| write().unwrap()).join().expect("the writer has died"),
+        "stop-closed-channel" => {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            let _ = thread::spawn(move || sender.send(write().unwrap())).join();
+            receiver.recv().unwrap()
+        }
+        "stop-in-destructor" => { let _log = Flushed; write().unwrap() }
+        "stop-after-connection" => {
+            let _ = thread::spawn(|| Err::<(), _>(io::Error::from(io::ErrorKind::BrokenPipe)).unwrap()).join();
+            write()?
         }
         _ => unimplemented!(),
     }
