@@ -38,7 +38,7 @@ func (d Dying) handle(a *agent, _ uint64) (DyingReply, error) {
 	return DyingReply{crashes.GoCrashStart(lines) >= 0 || crashes.DumpStart(lines) >= 0}, err
 }
 
-// tail returns the lines of a log that show why its process has ended. That process has begun to log at the offset from.
+// tail returns the lines of a log that show why its process has ended. Its output begins at the offset from.
 func tail(path string, from int64) []string {
 	data, err := files.Tail(path, from, crashes.MaxOutputBytes)
 	if err != nil {

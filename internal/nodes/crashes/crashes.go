@@ -127,7 +127,9 @@ func (o output) read(signal string) Cause {
 	// A process gets SIGBUS if a mapped file cannot be read or written.
 	hasBusError := signal == "SIGBUS" || slices.ContainsFunc(o.lines, busError.MatchString)
 	namesError := o.isCrash && faultspec.NamesInjectedError(o.message)
-	isProgramError := func(text string) bool { return programError.MatchString(text) && !faultspec.NamesInjectedError(text) }
+	isProgramError := func(text string) bool {
+		return programError.MatchString(text) && !faultspec.NamesInjectedError(text)
+	}
 	switch {
 	case hasBusError:
 	case programError.MatchString(signal) && !namesError:

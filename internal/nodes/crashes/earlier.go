@@ -19,8 +19,8 @@ func (t transcript) recent() []message {
 	}
 	first := t.messages[len(t.messages)-1].report - recentReports + 1
 	goCrash := GoCrashStart(t.lines)
-	start := slices.IndexFunc(t.messages, func(m message) bool { return m.report >= first || goCrash >= 0 && m.at >= goCrash })
-	return t.messages[start:]
+	isRecent := func(m message) bool { return m.report >= first || goCrash >= 0 && m.at >= goCrash }
+	return t.messages[slices.IndexFunc(t.messages, isRecent):]
 }
 
 // reportOf returns the report of the message at an index.
@@ -89,8 +89,8 @@ func (t transcript) earlierError() []message {
 
 func mayBeReason(line string) bool {
 	// The words are a quick test, because a log may have tens of thousands of lines.
-	hasWords := containsAny(strings.ToLower(line), "err", "fatal", "fail", "panic", "abort", "cannot", "could not", "unable",
-		"exception", "corrupt", "out of", "stall", "watchdog")
+	hasWords := containsAny(strings.ToLower(line), "err", "fatal", "fail", "panic", "abort", "cannot", "could not",
+		"unable", "exception", "corrupt", "out of", "stall", "watchdog")
 	return hasWords && !containsAny(line, "connection refused", "connection reset") &&
 		!disconnected.MatchString(line) && (IsError(line) || isStallReport(line))
 }

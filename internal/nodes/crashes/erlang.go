@@ -31,7 +31,8 @@ var (
 
 // readErlang reads a line of a report, and reports whether the line is one.
 func (p *parser) readErlang(line string) bool {
-	mayBegin := line[0] == '=' || containsAny(line, "** ", "crasher:", " terminating. ", "Supervisor: ", "Error in process")
+	mayBegin := line[0] == '=' ||
+		containsAny(line, "** ", "crasher:", " terminating. ", "Supervisor: ", "Error in process")
 	begins := mayBegin && erlangReport.MatchString(line)
 	if !begins && !p.inErlangReport {
 		return false

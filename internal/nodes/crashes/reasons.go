@@ -94,7 +94,8 @@ func isTroubling(m message) bool { return m.role != heading && m.role != harmles
 
 // isInHarmlessReport reports whether the message at an index is a further line of a harmless exception.
 func isInHarmlessReport(messages []message, at int) bool {
-	return slices.ContainsFunc(messages, func(m message) bool { return m.role == harmless && m.report == messages[at].report })
+	report := messages[at].report
+	return slices.ContainsFunc(messages, func(m message) bool { return m.role == harmless && m.report == report })
 }
 
 func lastIndex[T any](lines []T, matches func(T) bool) int {

@@ -41,8 +41,9 @@ func ParseGeneration(line string) (generation uint64, ok bool) {
 	return generation, err == nil
 }
 
-// A line with one of these lengths may have been cut, so that a value at its end may be incomplete. An agent divides the
-// lines from maxLine on when it follows a log, and earlier releases have cut the lines of a large log at releasedMaxLine.
+// A line with one of these lengths may have been cut, so that a value at its end may be incomplete. An agent divides
+// the lines from maxLine on when it follows a log, and earlier releases have cut those of a large log at
+// releasedMaxLine.
 const (
 	maxLine         = 64_000
 	releasedMaxLine = 4096

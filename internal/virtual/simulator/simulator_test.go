@@ -163,7 +163,8 @@ func TestATraceIsSavedIfTheNodeHasWrittenOne(t *testing.T) {
 }
 
 func TestAnExitInTheHistoryHasNoAddresses(t *testing.T) {
-	n := &node{tail: []string{"opened {Logger: 0x328ec42fef68, Flags: 0x8000}"}}
+	n := new(node)
+	n.tail.Add("opened {Logger: 0x328ec42fef68, Flags: 0x8000}")
 	const want = "opened {Logger: 0x…, Flags: 0x8000}"
 	if exit, _ := n.exit(1); len(exit.Tail) != 1 || exit.Tail[0] != want {
 		t.Errorf("%q, want %q", exit.Tail, want)

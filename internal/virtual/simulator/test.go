@@ -270,7 +270,9 @@ func (t *test) Launch(_ context.Context, node string) error {
 
 // LastLines implements [launch.Launcher].
 func (t *test) LastLines(_ context.Context, node string) ([]string, error) {
-	return t.hosts.nodes[node].lastLines(), nil
+	const maxLines = 200
+	lines := t.hosts.nodes[node].lastLines()
+	return lines[max(0, len(lines)-maxLines):], nil
 }
 
 // exited handles a process that has ended by itself. If it has tried something that cannot be simulated, that may be
