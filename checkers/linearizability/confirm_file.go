@@ -107,6 +107,7 @@ func (s scope) loadPart(ctx context.Context, path string, keys []*fileKey) ([]*f
 	}
 	err := scan(ctx, path, func(_ *histories.Scanner, e *histories.Event) {
 		if k := part[e.Key]; k != nil && e.Process >= 0 {
+			e.Refused = e.Refused && !Register.ignoresRefusal(e.F)
 			k.keep(e, s.keyOperations)
 		}
 	})

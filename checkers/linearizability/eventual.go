@@ -41,7 +41,9 @@ func (c *Checker) eventual(operations []histories.Operation, end ending) standin
 		if !promised && len(s.core) > 1 { // an element did not come out, but it still may
 			s.outcome = search.Unknown
 		}
-		return s
+		if s.outcome != search.Linearizable {
+			return s
+		}
 	}
 	last, late := lastReads(operations, end)
 	s := standingOf(irregular(c.Object, operations, func(read int) bool { return late[read] }))

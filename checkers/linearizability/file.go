@@ -208,6 +208,7 @@ func (c *Checker) gather(ctx context.Context, path string) ([]*fileKey, error) {
 		case e.Type == histories.Invoke:
 			g.begin(e)
 		default:
+			e.Refused = e.Refused && !c.Object.ignoresRefusal(e.F)
 			g.end(e)
 		}
 	})

@@ -219,6 +219,7 @@ func (c *Checker) byKey(operations []histories.Operation) []*key {
 			byName[op.Key] = k
 			keys = append(keys, k)
 		}
+		op.Refused = op.Refused && !c.Object.ignoresRefusal(op.F)
 		k.add(op)
 	}
 	if c.Model.Partition != nil {

@@ -59,12 +59,16 @@ func (l *Live) Event(e *histories.Event) *checkers.Alarm {
 	if e.Process < 0 || l.alarm != nil || !l.checker.judges(e.Key) {
 		return l.alarm
 	}
+	if e.Refused && l.checker.Object.ignoresRefusal(e.F) {
+		e = new(*e)
+		e.Refused = false
+	}
 	var op *liveOperation
 	if e.Type == histories.Invoke {
 		k := l.key(e.Key)
 		k.open++
 		op = l.processes.begin(e.Process, k)
-		op.floor, op.stale, op.changes = k.revision, e.Stale, e.F != "read" && !e.Value.IsNil()
+		op.floor, op.stale, op.changes = k.revision, e.Stale, makesRevision(e.F, e.Value)
 	} else if op = l.processes.find(e.Process); op == nil {
 		return nil
 	}

@@ -26,3 +26,7 @@ const (
 	// Text: "write" and "append" take a text, which may repeat; "read" returns the text, or nothing if it is empty.
 	Text Object = "text"
 )
+
+// ignoresRefusal reports whether an operation has no condition that could be false. An adapter may still report it as
+// refused, which then only says that it had no effect.
+func (o Object) ignoresRefusal(f string) bool { return o != Any && o != Mutex && f != "cas" }

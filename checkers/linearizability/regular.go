@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // demand selects the reads that must show all completed changes, by their position. Every read must return only what
@@ -17,7 +18,7 @@ type demand func(read int) bool
 func allReads(int) bool { return true }
 
 // irregular returns operations that contradict a model below linearizability, and why; nothing if none do. Regular
-// demands all reads, and eventual only the last ones.
+// demands all reads, and eventual only the last ones. The dequeues of a queue are left to [irregularQueue].
 //
 // A regular object is what Lamport calls a regular register, with several writers: a read returns what the changes made
 // that completed before it, with or without each concurrent one. Its reads may disagree with each other.
@@ -32,13 +33,13 @@ func irregular(
 	case Counter:
 		return irregularCounter(operations, demanded)
 	case Queue:
-		return irregularQueue(operations, false)
+		return irregularQueueRead(operations, demanded)
 	}
 	return nil, ""
 }
 
 // irregularRegister looks for a read of a value that was not written yet, or of one that had been replaced by a write
-// that began after it and ended before the read.
+// that began after it and ended before the read. A stale read and a refused swap may find any value that was written.
 func irregularRegister(operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
 	writers := make(map[int64][]int)
 	var ended []int // writes, in order of completion
@@ -55,9 +56,10 @@ func irregularRegister(operations []histories.Operation, demanded demand) (core 
 	next, newest := 0, -1
 	for i := range operations {
 		read := &operations[i]
-		if read.F != "read" || read.Type != histories.OK || read.Stale {
+		if !observes(*read) {
 			continue
 		}
+		mustBeCurrent := demanded(i) && !read.Stale && !read.Refused
 		for ; next < len(ended) && operations[ended[next]].Returned < read.Invoked; next++ {
 			if newest < 0 || operations[ended[next]].Invoked > operations[newest].Invoked {
 				newest = ended[next]
@@ -66,7 +68,8 @@ func irregularRegister(operations []histories.Operation, demanded demand) (core 
 		mayBeSeen := func(w int) bool {
 			return operations[w].Invoked < read.Returned && end(operations[w]) > operations[newest].Invoked
 		}
-		if newest >= 0 && read.Output.IsNil() && demanded(i) && !slices.ContainsFunc(writers[registers.Nothing], mayBeSeen) {
+		if mustBeCurrent && newest >= 0 && read.Output.IsNil() &&
+			!slices.ContainsFunc(writers[registers.Nothing], mayBeSeen) {
 			return []histories.Operation{operations[newest], *read}, fmt.Sprintf("%s, although %s had completed before",
 				clause(*read), describe(operations[newest]))
 		}
@@ -86,7 +89,7 @@ func irregularRegister(operations []histories.Operation, demanded demand) (core 
 		switch {
 		case begun < 0:
 			return []histories.Operation{*read}, fmt.Sprintf("%s, which no operation had written", clause(*read))
-		case !current && demanded(i):
+		case !current && mustBeCurrent:
 			return []histories.Operation{operations[begun], operations[newest], *read},
 				fmt.Sprintf("%s, although %s had replaced it before", clause(*read), describe(operations[newest]))
 		}
@@ -147,10 +150,17 @@ func irregularSet(operations []histories.Operation, demanded demand) (core []his
 	return nil, ""
 }
 
-// irregularCounter looks for a read beyond the bounds that the additions leave: each one counts if it had completed
+// bounds are the least and the greatest sum that some additions allow.
+type bounds struct{ lowest, highest int64 }
+
+// with returns the bounds after an addition, which they have allowed for since it began, is known to have taken effect.
+func (b bounds) with(delta int64) bounds {
+	return bounds{b.lowest + max(0, delta), b.highest + min(0, delta)}
+}
+
+// irregularCounter looks for a sum beyond the bounds that the additions leave: each one counts if it had completed
 // before the read, and may count if it had begun.
 func irregularCounter(operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
-	type bounds struct{ lowest, highest int64 }
 	type boundary struct{ event, operation int }
 	var boundaries []boundary
 	for i := range operations {
@@ -162,28 +172,24 @@ func irregularCounter(operations []histories.Operation, demanded demand) (core [
 		}
 	}
 	slices.SortFunc(boundaries, func(a, b boundary) int { return cmp.Compare(a.event, b.event) })
-	before := make(map[int]bounds) // of open reads: what completed changes make of both bounds
+	before := make(map[int]bounds) // of open operations: what completed changes make of both bounds
 	var begun, ended bounds
 	for _, b := range boundaries {
 		op := &operations[b.operation]
 		delta, _ := op.Input.Int()
-		switch begins := b.event == op.Invoked; {
-		case op.F != "read" && begins:
+		if b.event == op.Invoked {
 			begun = bounds{begun.lowest + min(0, delta), begun.highest + max(0, delta)}
-		case op.F != "read":
-			ended = bounds{ended.lowest + max(0, delta), ended.highest + min(0, delta)}
-		case begins:
-			before[b.operation] = ended
-		default:
-			lowest, highest := before[b.operation].lowest+begun.lowest, before[b.operation].highest+begun.highest
-			delete(before, b.operation)
-			sum, is := op.Output.Int()
-			if (is || op.Output.IsNil()) && (sum < lowest || sum > highest) && demanded(b.operation) {
-				return []histories.Operation{
-						*op,
-					}, fmt.Sprintf("%s is beyond the bounds: what had completed and what had begun leave %d to %d",
-						describe(*op), lowest, highest)
-			}
+			before[b.operation] = ended.with(delta) // an add-and-get sees its own addition
+			continue
+		}
+		lowest, highest := before[b.operation].lowest+begun.lowest, before[b.operation].highest+begun.highest
+		delete(before, b.operation)
+		ended = ended.with(delta)
+		sum, is := op.Output.Int()
+		returnsSum := op.F == "read" && (is || op.Output.IsNil()) || op.F == "add-and-get" && is
+		if returnsSum && (sum < lowest || sum > highest) && demanded(b.operation) {
+			return []histories.Operation{*op}, fmt.Sprintf(
+				"%s is beyond the bounds: what had completed and what had begun leave %d to %d", describe(*op), lowest, highest)
 		}
 	}
 	return nil, ""
@@ -208,6 +214,9 @@ func irregularQueue(operations []histories.Operation, eventual bool) (core []his
 	}
 	for i := range operations {
 		op := &operations[i]
+		if eventual && op.F == "read" && op.Type == histories.OK {
+			empty = -1 // that was not the end, and the elements may have appeared since
+		}
 		if op.F != "dequeue" || op.Type != histories.OK {
 			continue
 		}
@@ -242,6 +251,64 @@ func irregularQueue(operations []histories.Operation, eventual bool) (core []his
 			return []histories.Operation{*op, operations[empty]},
 				fmt.Sprintf("%s was acknowledged, and the element never came out, although %s found the queue empty",
 					describe(*op), describe(operations[empty]))
+		}
+	}
+	return nil, ""
+}
+
+// irregularQueueRead looks for a read with an element that was not enqueued, or without more acknowledged elements than
+// the dequeues can have removed.
+func irregularQueueRead(operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
+	enqueued := make(map[int64]int) // element to the invocation of its first enqueue
+	dequeued := make(map[int64]int) // likewise of its first dequeue
+	var unknown []int               // the invocations of the indeterminate dequeues
+	for i := range slices.Backward(operations) {
+		op := &operations[i]
+		if element, is := op.Input.Int(); is && op.F == "enqueue" && op.Type != histories.Fail {
+			enqueued[element] = op.Invoked
+		}
+		if element, is := op.Output.Int(); is && op.F == "dequeue" && op.Type == histories.OK {
+			dequeued[element] = op.Invoked
+		}
+		if op.F == "dequeue" && op.Type == histories.Info {
+			unknown = append(unknown, op.Invoked)
+		}
+	}
+	slices.Reverse(unknown)
+	isBefore := func(invocations map[int64]int, element int64, event int) bool {
+		invoked, ever := invocations[element]
+		return ever && invoked < event
+	}
+	var waiting []*histories.Operation // the acknowledged enqueues whose elements may still be there
+	for i := range operations {
+		op := &operations[i]
+		if op.F == "enqueue" && op.Type == histories.OK {
+			waiting = append(waiting, op)
+		}
+		elements, is := op.Output.Elements()
+		if op.F != "read" || op.Type != histories.OK || !is {
+			continue
+		}
+		if at := slices.IndexFunc(elements, func(e int64) bool { return !isBefore(enqueued, e, op.Returned) }); at >= 0 {
+			return []histories.Operation{*op}, fmt.Sprintf("%s contains %s, which no operation had enqueued",
+				describe(*op), histories.Int(elements[at]))
+		}
+		if !demanded(i) {
+			continue
+		}
+		waiting = slices.DeleteFunc(waiting, func(enqueue *histories.Operation) bool {
+			element, _ := enqueue.Input.Int()
+			return isBefore(dequeued, element, op.Invoked)
+		})
+		present := lists.Set(elements)
+		missing := lists.Filter(waiting, func(enqueue *histories.Operation) bool {
+			element, _ := enqueue.Input.Int()
+			return enqueue.Returned < op.Invoked && !present[element] && !isBefore(dequeued, element, op.Returned)
+		})
+		if removable, _ := slices.BinarySearch(unknown, op.Returned); len(missing) > removable {
+			return []histories.Operation{*missing[removable], *op}, fmt.Sprintf(
+				"%s was acknowledged, and the element never came out, but %s does not contain it",
+				describe(*missing[removable]), describe(*op))
 		}
 	}
 	return nil, ""

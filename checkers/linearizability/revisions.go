@@ -20,7 +20,7 @@ import (
 func conflictingRevisions(operations []histories.Operation) []int {
 	var ended []int
 	for i := range operations {
-		if op := &operations[i]; op.Revision > 0 && op.Type != histories.Info {
+		if op := &operations[i]; op.Revision > 0 && op.Type != histories.Info && inOrder(*op) {
 			ended = append(ended, i)
 		}
 	}
@@ -56,9 +56,15 @@ func impossibleRevision(op *histories.Operation, before int64) bool {
 	return op.Revision < before
 }
 
-// changes reports whether a successful operation made a revision of its own. A release may repeat the fencing token.
+// changes reports whether an operation succeeded and made a revision of its own.
 func changes(op *histories.Operation) bool {
-	return op.Type == histories.OK && op.F != "read" && op.F != "release" && !op.Input.IsNil()
+	return op.Type == histories.OK && makesRevision(op.F, op.Input)
+}
+
+// makesRevision reports whether a request is a change with a revision of its own. A range is a read although it has an
+// argument, and a release may repeat the fencing token.
+func makesRevision(f string, argument histories.Value) bool {
+	return f == "delete" || !argument.IsNil() && f != "read" && f != "range" && f != "release"
 }
 
 // revisionText explains how two operations contradict each other.
@@ -79,8 +85,10 @@ func revisionModel() porcupine.Model {
 		Step: func(state, input, _ any) (bool, any) {
 			op := input.(histories.Operation)
 			switch at := state.(int64); {
-			case op.Revision == 0 || op.Stale || op.Type == histories.Info:
+			case op.Revision == 0 || op.Type == histories.Info:
 				return true, at
+			case op.Stale: // It may be behind, but what it has seen is committed.
+				return true, max(at, op.Revision)
 			case changes(&op):
 				return op.Revision > at, op.Revision
 			default:

@@ -80,6 +80,10 @@ func (c *Checker) judgeWeaker(
 				return c.sequential(b, oneKey, k)
 			case model == consistency.Eventual:
 				return c.eventual(k.operations, end)
+			case c.Object == Queue:
+				if s := standingOf(irregularQueue(k.operations, false)); s.outcome == search.Illegal {
+					return s
+				}
 			}
 			return standingOf(irregular(c.Object, k.operations, allReads))
 		})

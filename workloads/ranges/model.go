@@ -32,6 +32,8 @@ func step(state string, op histories.Operation) (bool, string) {
 	two, pair := op.Input.Ints()
 	pair = pair && len(two) == 2
 	switch {
+	case op.Refused: // No operation has a condition, so this only says that it had no effect.
+		return true, state
 	case op.F == Put && pair:
 		return true, put(state, two[0], two[1])
 	case op.F == Delete && single:
