@@ -3,7 +3,10 @@ package operations
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
@@ -18,8 +21,8 @@ func (*Revisions) Name() string { return "revisions" }
 
 const revisionPairs = "answers with a revision"
 
-// Check reads the values and revisions in the answers to operations named read, write and cas. Without revisions the
-// result is skipped.
+// Check reads the values and revisions in the answers to operations named read, write, cas and delete. Without
+// revisions the result is skipped.
 func (*Revisions) Check(_ context.Context, run *check.Run) check.Result {
 	result, _ := judgeRevisions(run, ofRun(run)) // A history in memory cannot fail to be read.
 	return result
@@ -38,6 +41,17 @@ type statement struct {
 	// revision is 0 if the answer has no revision.
 	revision int64
 	value    int64
+}
+
+// deleted is the value of a register after a delete.
+const deleted = math.MinInt64
+
+// valueText words the value of a statement.
+func (s statement) valueText() string {
+	if s.value == deleted {
+		return "no value"
+	}
+	return fmt.Sprint("the value ", s.value)
 }
 
 // clash is a conflict between two statements.
@@ -123,8 +137,8 @@ func (c *clash) explain(found *check.Findings, first, other histories.Operation)
 		key = "key " + other.Key
 	}
 	if c.kind == oneRevision {
-		found.Add(c.kind, core, "%s: revision %[3]d has the value %[2]d in one answer and %[4]d in another", key,
-			c.first.value, c.first.revision, c.other.value)
+		found.Add(c.kind, core, "%s: revision %d has %s in one answer and %s in another", key,
+			c.first.revision, c.first.valueText(), strings.TrimPrefix(c.other.valueText(), "the value "))
 	} else {
 		found.Add(c.kind, core, "%s: %d was written once, but has revision %d in one answer and %d in another", key,
 			c.first.value, c.first.revision, c.other.revision)
@@ -194,8 +208,10 @@ func writes(op *histories.Operation) (int64, bool) {
 // holds returns the value of the register after an operation, by its answer.
 func holds(op *histories.Operation) (int64, bool) {
 	switch {
-	case op.Type == histories.OK && op.F == "read", op.Refused:
+	case op.Type == histories.OK && op.F == "read", op.Refused && op.F == "cas":
 		return op.Output.Int()
+	case op.Type == histories.OK && op.F == "delete":
+		return deleted, true
 	case op.Type == histories.OK:
 		return writes(op)
 	}

@@ -9,12 +9,21 @@ import (
 )
 
 // source calls each with all operations of a history, in order for each process. It can be called repeatedly. The
-// operation is only valid during the call.
+// operation is only valid during the call, and its Attempts leave out the requests that certainly had no effect.
 type source func(each func(op *histories.Operation)) error
 
 // ofRun reads the history of a run, and never fails.
 func ofRun(run *check.Run) source {
 	operations := histories.Operations(run.History)
+	declined := make(map[int]int) // The key is the index of the completion.
+	for i := range run.History {
+		if e := &run.History[i]; e.Earlier != nil {
+			declined[e.Index] = declinedAttempts(e)
+		}
+	}
+	for i := range operations {
+		operations[i].Attempts -= declined[operations[i].Returned]
+	}
 	return func(each func(op *histories.Operation)) error {
 		for i := range operations {
 			each(&operations[i])
@@ -43,6 +52,7 @@ func OfFile(ctx context.Context, path string) source {
 			invoke := pairing.Add(e)
 			if invoke != nil {
 				op = histories.OperationOf(*invoke, *e)
+				op.Attempts -= declinedAttempts(e)
 				each(&op)
 			}
 		}
@@ -51,4 +61,14 @@ func OfFile(ctx context.Context, path string) source {
 		}
 		return file.Err()
 	}
+}
+
+// declinedAttempts counts the requests of a completed operation that were not sent, or did not reach the leader.
+func declinedAttempts(e *histories.Event) (n int) {
+	for _, attempt := range e.EarlierAttempts() {
+		if attempt.Kind == histories.AttemptNotLeader || attempt.Kind == histories.AttemptNotSent {
+			n++
+		}
+	}
+	return min(n, e.Attempts)
 }

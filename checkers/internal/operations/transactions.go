@@ -93,7 +93,13 @@ func (t *Transactions) judge(
 	if err != nil {
 		return check.Result{}, err
 	}
-	return t.result(run, operations, read.hasRead, checked), nil
+	result := t.result(run, operations, read.hasRead, checked)
+	// The reader of another tool's history has its own check of this, which knows more forms of answers.
+	if result.Verdict == check.Valid && read.mismatch != "" && len(run.Nodes) > 0 {
+		result.Verdict = check.Unknown
+		result.Summary = read.mismatch
+	}
+	return result, nil
 }
 
 // transactionHistory is what a history has of transactions.
@@ -104,6 +110,8 @@ type transactionHistory struct {
 	hasRead bool
 	// invalid describes the first invalid transaction. It is empty if there is none.
 	invalid string
+	// mismatch describes a transaction whose answer has other steps than its request. It is empty if there is none.
+	mismatch string
 }
 
 // transactionsOf reads the transactions of a history. It calls mayContinue regularly, and ignores the remaining
@@ -124,6 +132,10 @@ func transactionsOf(history source, mayContinue func() bool) (*transactionHistor
 		if err != nil && op.Invoked < first {
 			first = op.Invoked
 			read.invalid = fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
+		}
+		if read.mismatch == "" && op.Type == histories.OK && !repeatsSteps(op) {
+			read.mismatch = fmt.Sprintf("the answer to a transaction has other steps than its request, so it is unknown what "+
+				"the system did: process %d%s sent %.200s and got %.200s", op.Process, check.On(*op), op.Input, op.Output)
 		}
 		read.txns.Add(txn)
 		read.hasRead = read.hasRead || hasRead(txn)
@@ -270,6 +282,15 @@ func orderOf(a transactions.Anomaly) []check.Precedence {
 		})
 	}
 	return order
+}
+
+// repeatsSteps reports whether the answer to a transaction differs from its request only in the results of the reads.
+func repeatsSteps(op *histories.Operation) bool {
+	asked, _ := op.Input.Micros()
+	done, _ := op.Output.Micros()
+	return slices.EqualFunc(asked, done, func(a, b histories.Micro) bool {
+		return a.F == b.F && a.Key == b.Key && (a.F == "r" || a.Value.Equal(b.Value))
+	})
 }
 
 // hasRead reports whether a transaction has the result of a read.
