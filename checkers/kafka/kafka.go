@@ -15,8 +15,8 @@
 // that only the messages within one operation must be in order. If that happened during the operation, its output has
 // ["rebalance",key,null], or ["rebalance","",null] if it may have happened to any key.
 //
-// The violations are those of the Jepsen checker. Gaps between the offsets of sends
-// are allowed, since other clients write, too.
+// The violations are those of the Jepsen checker, and a poll that names an offset must also begin there. Gaps between
+// the offsets of sends are allowed, since other clients write, too.
 package kafka
 
 import (

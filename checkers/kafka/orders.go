@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -84,6 +85,9 @@ func (c *check) checkPolls(cl *client, op *histories.Operation) {
 			before, follows = cl.polled[e.key]
 			follows = follows && continues(op, e.key, before.offset+1)
 		}
+		if from, isGiven := startOf(op, e.key); isGiven && !follows && e.hasOffset {
+			c.checkStart(position{e, op}, from)
+		}
 		mayHaveMoved := rebalanced[e.key] || rebalanced[""] && cl.subscribed
 		if follows && !mayHaveMoved {
 			c.compare(Poll, before, position{e, op})
@@ -97,13 +101,43 @@ func (c *check) checkPolls(cl *client, op *histories.Operation) {
 
 // continues reports whether a poll begins where the last one of its process ended.
 func continues(op *histories.Operation, key string, next int64) bool {
+	if from, isGiven := startOf(op, key); isGiven {
+		return from == next
+	}
+	return !op.Final // such a poll begins at the beginning
+}
+
+// startOf returns the offset from which an operation has asked for the messages of a key, if it names one.
+func startOf(op *histories.Operation, key string) (from int64, isGiven bool) {
 	asked, _ := op.Input.Micros()
 	for _, m := range asked {
 		if from, ok := m.Value.Int(); ok && m.F == Poll && m.Key == key {
-			return from == next
+			return from, true
 		}
 	}
-	return !op.Final // such a poll begins at the beginning
+	return 0, false
+}
+
+// checkStart compares the first message of a poll with the offset that it has asked for. The poll may begin later only
+// if the log may have dropped the messages in between, which it may do once some client has polled them.
+func (c *check) checkStart(first position, from int64) {
+	key, l := first.key, c.logs[first.key]
+	core := []histories.Operation{only(*first.op, key, first.message)}
+	if first.offset < from {
+		c.found.Add("nonmonotonic poll", core, "process %d polled %s from offset %d, but got the offset %d",
+			first.op.Process, key, from, first.offset)
+		return
+	}
+	begin, _ := slices.BinarySearch(l.offsets, from)
+	end, _ := slices.BinarySearch(l.offsets, first.offset)
+	for _, offset := range l.offsets[begin:end] {
+		// A message that is never polled is reported as lost.
+		if poll := l.polls[l.at[offset][0]].earliest; poll != nil && poll.Invoked > first.op.Returned {
+			c.found.Add("skipped messages", core, "process %d polled %s from offset %d, and got offset %d but not offset %d",
+				first.op.Process, key, from, first.offset, offset)
+			return
+		}
+	}
 }
 
 // compare checks the order of two messages that a process polled or sent one after the other.

@@ -208,7 +208,9 @@ func (p presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	var reads []histories.Operation
 	for _, op := range histories.Operations(run.History) {
 		if element, ok := op.Input.Int(); ok && op.F == Add {
-			adds[element] = op
+			if first, again := adds[element]; !again || first.Type == histories.Fail {
+				adds[element] = op
+			}
 		}
 		if op.F == Read && op.Type == histories.OK {
 			reads = append(reads, op)
@@ -242,7 +244,7 @@ func (p presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			case present[element]:
 				found.Count("elements in the last reads", 1)
 			case by.F == Add:
-				found.Add("lost element", []histories.Operation{add, read},
+				found.Add("lost element", []histories.Operation{by, read},
 					"%s acknowledged %d, but the last read%s does not return it", checkers.NodeOf(by), element, checkers.On(read))
 			default:
 				found.Add("lost element", []histories.Operation{add, by, read},
@@ -255,7 +257,7 @@ func (p presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return found.Result()
 }
 
-// findUnexpected adds a violation for each read with an element that no operation has tried to add. The
+// findUnexpected adds a violation for each read with an element that no operation can have added by then. The
 // history of a run lacks the additions of the probes, but their elements are above those of the workload.
 func (p presence) findUnexpected(
 	found *checkers.Findings, adds map[int64]histories.Operation, reads []histories.Operation,
@@ -263,11 +265,18 @@ func (p presence) findUnexpected(
 	for _, read := range reads {
 		elements, _ := read.Output.Elements()
 		for _, element := range elements {
-			if _, added := adds[element]; !added && (p.allAdditions || element <= maxElements) {
-				found.Add("unexpected element", []histories.Operation{read}, "a read%s returned %d, which was never added",
-					checkers.On(read), element)
-				break
+			core, why := []histories.Operation{read}, "which was never added"
+			switch add, isAdded := adds[element]; {
+			case !isAdded && (p.allAdditions || element <= maxElements):
+			case isAdded && add.Type == histories.Fail:
+				core, why = []histories.Operation{add, read}, "whose addition definitely failed"
+			case isAdded && add.Invoked > read.Returned:
+				core, why = []histories.Operation{read, add}, "before its addition began"
+			default:
+				continue
 			}
+			found.Add("unexpected element", core, "a read%s returned %d, %s", checkers.On(read), element, why)
+			break
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (totals) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 			adds, sum = append(adds, op), sum+delta
 		case op.F == Add && isAdd && op.Type == histories.Info:
 			unknown = append(unknown, delta)
-		case op.F == Read && op.Final && isRead:
+		case op.F == Read && op.Final && op.Type == histories.OK && (isRead || op.Output.IsNil()): // nothing counts as 0
 			if before := last[copyOf(op)]; before == nil || before.total != total {
 				last[copyOf(op)] = &final{total: total, since: op.Return}
 			}

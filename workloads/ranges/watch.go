@@ -3,6 +3,7 @@ package ranges
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/checks/watches"
 )
 
-// watchChecker checks the results of watches as package watches describes, and that no watch of a healthy cluster stays
-// behind an acknowledged write.
+// watchChecker checks the results of watches as package watches describes, that no watch of a healthy cluster stays
+// behind an acknowledged write, and that reads return only what was written.
 type watchChecker struct {
 	within time.Duration // see [WatchOptions]
 }
@@ -42,11 +43,43 @@ func (c *watchChecker) Check(_ context.Context, run *checkers.Run) checkers.Resu
 	for _, log := range order {
 		log.Check()
 	}
+	checkReads(found, operations)
 	result := found.Result()
 	if result.Verdict == checkers.Invalid {
 		return result
 	}
 	return followProgress(run).judge(found, c.within)
+}
+
+// checkReads reports each read with a value that no client can have put into that item by then.
+func checkReads(found *checkers.Findings, operations []histories.Operation) {
+	type write struct {
+		space, item string
+		value       int64
+	}
+	invoked := make(map[write]int) // the first invocation
+	for i := range slices.Backward(operations) {
+		op := &operations[i]
+		if two, _ := op.Input.Ints(); op.F == Put && len(two) == 2 && op.Type != histories.Fail {
+			invoked[write{op.Key, strconv.FormatInt(two[0], 10), two[1]}] = op.Invoked
+		}
+	}
+	for i := range operations {
+		op := &operations[i]
+		if op.F != Range || op.Type != histories.OK {
+			continue
+		}
+		items, _ := op.Output.Micros()
+		for _, item := range items {
+			value, _ := item.Value.Int()
+			if at, isPut := invoked[write{op.Key, item.Key, value}]; !isPut || at > op.Returned {
+				found.Add("unwritten value", []histories.Operation{*op},
+					"a read%s returned %s for item %s of %s, which no client had put there", checkers.On(*op), item.Value,
+					item.Key, op.Key)
+				break
+			}
+		}
+	}
 }
 
 // isItem reports whether the key of a change is within its space. Clients return any other key as they have got it.

@@ -13,7 +13,8 @@ import (
 
 // Checker checks the tokens of each lock.
 type Checker struct {
-	// Optional lets a grant have no token.
+	// Optional lets a grant have no token. It also lets a process get its token again after a release, because the lock
+	// of another tool's history may be reentrant.
 	Optional bool
 	// MayShareOwner reports whether two grants to different processes may be to one owner. Nil: they are not.
 	MayShareOwner func(a, b *histories.Operation) bool
@@ -31,8 +32,12 @@ func (c *Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	highest := make(map[string]histories.Operation)          // by lock: the completed grant with the greatest token
 	floor := make(map[int]histories.Operation)               // by process: highest at the start of its request
 	tokens := make(map[string]map[int64]histories.Operation) // by lock
+	released := make(map[holding]int)                        // the completion of the last release
 	for i := range run.History {
 		e := &run.History[i]
+		if e.F == "release" && e.Type == histories.OK {
+			released[holding{e.Key, e.Process}] = e.Index
+		}
 		if e.F != "acquire" && e.F != "steal" || e.Process < 0 {
 			continue
 		}
@@ -54,7 +59,7 @@ func (c *Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		if e.F == "steal" {
 			found.Count("stolen", 1)
 		}
-		c.checkGrant(found, op, floor[e.Process], tokens[e.Key])
+		c.checkGrant(found, op, floor[e.Process], tokens[e.Key], released[holding{e.Key, e.Process}])
 		if tokens[e.Key] == nil {
 			tokens[e.Key] = make(map[int64]histories.Operation)
 		}
@@ -66,9 +71,16 @@ func (c *Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return found.Result()
 }
 
+// holding is a lock with a process that may hold it.
+type holding struct {
+	lock    string
+	process int
+}
+
 // checkGrant compares a grant with the highest one before its request, and with all earlier ones by their tokens.
+// released is the event at which its process last released the lock.
 func (c *Checker) checkGrant(
-	found *checkers.Findings, op, before histories.Operation, earlier map[int64]histories.Operation,
+	found *checkers.Findings, op, before histories.Operation, earlier map[int64]histories.Operation, released int,
 ) {
 	lock := cmp.Or(op.Key, "the lock")
 	same, given := earlier[op.Revision]
@@ -79,6 +91,9 @@ func (c *Checker) checkGrant(
 	case given && same.Process != op.Process && (c.MayShareOwner == nil || !c.MayShareOwner(&same, &op)):
 		found.Add("duplicate token", []histories.Operation{same, op},
 			"token %d of %s was assigned to process %d and to process %d", op.Revision, lock, same.Process, op.Process)
+	case given && !c.Optional && same.Process == op.Process && (released > same.Returned || !same.Input.Equal(op.Input)):
+		found.Add("duplicate token", []histories.Operation{same, op},
+			"token %d of %s was assigned to process %d for two separate holds", op.Revision, lock, op.Process)
 	case op.Revision < before.Revision:
 		found.Add("token went back", []histories.Operation{before, op},
 			"process %d acquired token %d of %s, and a later request of process %d returned the older token %d: the store "+
