@@ -1,9 +1,12 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 func TestAReadWithoutItsValueIsAMistakeOfTheProgram(t *testing.T) {
@@ -26,6 +29,22 @@ func TestAReadWithoutItsValueIsAMistakeOfTheProgram(t *testing.T) {
 		}
 		if err := client.omitted.mistake(); strings.Contains(fmt.Sprint(err), `"value"`) != c.isMistake {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestNullIsNoResultOfAnOperationThatAlwaysHasOne(t *testing.T) {
+	for r, isUnreadable := range map[[2]string]bool{
+		{"echo", "echo"}: true, {"counter", "add-and-get"}: true, {"unique-ids", "generate"}: true,
+		{"counter", "read"}: false, {"queue", "dequeue"}: false,
+	} {
+		client := &programClient{omitted: new(omissions)}
+		for value, want := range map[string]bool{"null": isUnreadable, "1": false} {
+			line := fmt.Appendf(nil, `{"id":1,"type":"ok","value":%s}`, value)
+			_, err := client.read(request{ID: 1, Workload: r[0], F: r[1]}, line)
+			if errors.As(err, new(answers.Unreadable)) != want {
+				t.Errorf("%s returns %s: %v", r[1], value, err)
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/mistakes"
 )
@@ -107,7 +108,23 @@ func (c *client) PerformByName(
 	} else if n, ok := value.Int(); ok {
 		o.Value = n
 	}
-	return c.perform(ctx, r, o)
+	reply, err := c.perform(ctx, r, o)
+	if err != nil {
+		return reply, err
+	}
+	return reply, missingResult(workload, f, reply.Value)
+}
+
+// needsResult has, by workload, the operation for which nothing is no possible result.
+var needsResult = map[string]string{"counter": "add-and-get", "unique-ids": "generate", "echo": "echo"}
+
+// missingResult returns an error if a successful operation that always has a result has returned nothing. A history
+// would show its argument instead, so an echo or a sum could pass for the right one.
+func missingResult(workload, f string, result histories.Value) error {
+	if !result.IsNil() || needsResult[workload] != f {
+		return nil
+	}
+	return answers.Unreadable{Err: fmt.Errorf("%s has succeeded without a value, but it must return a number", f)}
 }
 
 // transaction is the value of a transaction in a template. It prints as in a history.

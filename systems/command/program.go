@@ -307,7 +307,7 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	switch said := (answers.Error{Text: a.Error}); a.Type {
 	case meansOK:
 		c.omitted.note(r, a, line)
-		return histories.Reply{Value: value, Revision: a.Revision}, nil
+		return histories.Reply{Value: value, Revision: a.Revision}, missingResult(r.Workload, r.F, value)
 	case meansFail:
 		return histories.Reply{}, histories.Definite(said)
 	case meansRefused:
