@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/judging"
@@ -43,9 +44,37 @@ type Invariants struct {
 // Name is "raft-invariants".
 func (*Invariants) Name() string { return check.InvariantsName }
 
-// Check reads the traces. Invariants that depend on the missing part of an incomplete trace are undecided. For a system
-// without traces it checks the terms of the nodes' status, and the summary names the unchecked invariants.
+// Check reads the traces. Invariants that depend on the missing part of an incomplete trace are undecided. Without
+// complete traces it checks the terms of the nodes' status, and the summary names the unchecked invariants.
 func (c *Invariants) Check(ctx context.Context, run *check.Run) check.Result {
+	result := c.checkWithQuorums(ctx, run)
+	if result.Verdict == check.Invalid || c.Evidence != nil || len(run.Traces) == 0 {
+		return result
+	}
+	byStatus := c.checkStatuses(run)
+	if byStatus.Verdict == check.Invalid && !c.refutes(ctx, run, result, byStatus) {
+		return byStatus
+	}
+	return result
+}
+
+// refutes reports whether the traces show that no term has decreased where the statuses say so. That needs complete
+// traces, which go on until the time of those statuses. The traces from the hooks of a library can always end early.
+func (c *Invariants) refutes(ctx context.Context, run *check.Run, byTraces, byStatus check.Result) bool {
+	traced := check.Find[*check.InvariantsEvidence](byTraces)
+	if c.Observed || byTraces.Verdict != check.Valid || traced.Report.Checks[invariants.TermMonotone] == 0 {
+		return false
+	}
+	ends := checkTraces(ctx, run, false, nil).ends
+	isAfterTrace := func(v invariants.Violation) bool {
+		end, isKnown := ends[v.Node]
+		return isKnown && time.Unix(0, end.last).Before(run.Started.Add(v.At-termStored))
+	}
+	return !slices.ContainsFunc(check.Find[*check.InvariantsEvidence](byStatus).Report.Violations, isAfterTrace)
+}
+
+// checkWithQuorums leaves out the invariants that do not apply to the quorums of the system.
+func (c *Invariants) checkWithQuorums(ctx context.Context, run *check.Run) check.Result {
 	result := c.check(ctx, run)
 	evidence := check.Find[*check.InvariantsEvidence](result)
 	if !run.Traits.FlexibleQuorums || evidence == nil || len(run.Traces) == 0 {

@@ -8,8 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 )
 
-// checkObserved checks the traces of [Invariants].Observed. They can end early, so the terms of the statuses are
-// checked too.
+// checkObserved checks the traces of [Invariants].Observed.
 func (c *Invariants) checkObserved(ctx context.Context, run *check.Run) check.Result {
 	pass := checkTraces(ctx, run, false, nil)
 	evidence := pass.evidence
@@ -21,12 +20,5 @@ func (c *Invariants) checkObserved(ctx context.Context, run *check.Run) check.Re
 	slices.Sort(unobservable)
 	evidence.Unsupported = unobservable
 	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(unobservable, i) })
-	result := judgeInvariants(evidence, ctx)
-	if result.Verdict == check.Invalid {
-		return result
-	}
-	if byStatus := c.checkStatuses(run); byStatus.Verdict == check.Invalid {
-		return byStatus
-	}
-	return result
+	return judgeInvariants(evidence, ctx)
 }
