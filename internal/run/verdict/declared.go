@@ -110,15 +110,23 @@ func (n *usage) doubtOfTrace() string {
 }
 
 func (n *usage) doubtOfSwaps() string {
-	switch {
-	case n.refusedInVain > 0:
-		return fmt.Sprintf("no compare-and-swap succeeded, and %d were refused although they found the expected value: "+
-			"does `cas` send .Expected as the system wants it?", n.refusedInVain)
-	case n.refused == 0 && min(n.swaps, n.writes) >= minSample && n.swaps >= n.writes/2:
+	if n.refused == 0 && min(n.swaps, n.writes) >= minSample && n.swaps >= n.writes/2 {
 		return fmt.Sprintf("none of %d compare-and-swaps succeeded or was refused, while %d writes succeeded: correct "+
 			"the request or the rules of `cas`", n.swaps, n.writes)
 	}
 	return ""
+}
+
+// adviceOnRefusals says how a system file can cause refusals that name the expected value, which are a violation.
+func (t *trial) adviceOnRefusals() []string {
+	if !t.options.HasSystemFile || t.usage.refusedInVain == 0 {
+		return nil
+	}
+	advice := "if the server reads the value of a refusal only after its comparison, do not report that value"
+	if t.usage.swapped == 0 {
+		advice = "none succeeded, so check that `cas` sends .Expected as the system wants it"
+	}
+	return []string{"compare-and-swaps were refused although they found the expected value; " + advice}
 }
 
 // noteStarvedSwaps says so if no compare-and-swap was tested. A search repeats that only if no fault explains it.

@@ -27,10 +27,6 @@ func TestADeclaredCheckMustGetItsInput(t *testing.T) {
 		"others are faster": {
 			Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Fail, Refused: true, Value: histories.Int(9)}, "",
 		},
-		"swaps never match": {
-			Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Fail, Refused: true, Value: histories.Int(1)},
-			".Expected",
-		},
 	} {
 		var events []histories.Event
 		for process := range 30 {
@@ -59,6 +55,24 @@ func TestTheErrorsOfAnOutageRaiseNoDoubtAboutSwaps(t *testing.T) {
 		operations = append(operations, slices.Repeat([]histories.Operation{rejected}, minSample)...)
 		if got := doubtIn(Declared{Swaps: true}.judge(usageOf(operations), false)); (got != "") != isDoubted {
 			t.Errorf("after a write that is %s: %q", lastWrite, got)
+		}
+	}
+}
+
+func TestARefusalWithTheExpectedValueGetsAdviceOnTheSystemFile(t *testing.T) {
+	swap := func(outcome histories.Type, found int64) histories.Operation {
+		return histories.Operation{
+			F: "cas", Type: outcome, Refused: outcome == histories.Fail, Input: histories.Ints(1, 2), Output: histories.Int(found),
+		}
+	}
+	for want, operations := range map[string][]histories.Operation{
+		"":                          {swap(histories.Fail, 9)},
+		".Expected":                 {swap(histories.Fail, 1)},
+		"only after its comparison": {swap(histories.Fail, 1), swap(histories.OK, 0)},
+	} {
+		tried := &trial{options: Options{HasSystemFile: true}, usage: usageOf(operations)}
+		if got := strings.Join(tried.adviceOnRefusals(), ""); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -91,7 +91,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	}
 	familiar.describe(j)
 	j.Warnings = warningsOf(j, timed, ruleOf(run))
-	j.Advice = unmatched(run, o)
+	j.Advice = append(unmatched(run, o), tried.adviceOnRefusals()...)
 	j.Notes = append(j.Notes, j.Advice...)
 	if o.HasSystemFile {
 		j.Hint = hintFor(j, timed, o, listed)
