@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -19,9 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/search/repeat"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -62,19 +61,25 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "This runs %s in %s, and expects the bugs to be absent.\n",
 		reports.Plural(len(tests), "saved test"), flags.corpus)
+	suite := repeat.Suite{Corpus: flags.corpus, Runs: flags.explore.Plan.Runs, Repeat: flags.repeat, Out: textOutput(cmd)}
+	suite.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
+		return runInChild(cmd, plan, flags.verbose, command...)
+	}
+	if cmd.Flags().Changed("explore") {
+		suite.Explore = &flags.explore.Budget
+	}
 	results := regressResults{Expects: "absent"}
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "\nTEST\tRESULT\tREASON")
 	*status = harness.StatusValid
-	deadline := time.Now().Add(savedTestsTime)
-	for i, test := range tests {
-		// Equal shares would cut off the variants of a long test, although most tests need little of theirs.
-		share := time.Until(deadline) - time.Duration(len(tests)-i-1)*minVariantsTime
-		verdict, result := judgeSavedTest(cmd, test, flags, share)
-		*status = status.Worse(verdict)
-		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, result.Result, result.Reason)
-		results.Tests = append(results.Tests, result)
+	for i, r := range suite.Run(cmd.Context(), tests) {
+		*status = status.Worse(r.Status)
+		fmt.Fprintf(table, "%s\t%s\t%s\n", tests[i].Name, r.Status, r.Reason)
+		results.Tests = append(results.Tests, regressResult{
+			Name: tests[i].Name, Result: r.Status.String(), Passed: r.Status == harness.StatusValid, Reason: r.Reason,
+			Took: r.Took, Runs: r.Runs, Variants: r.Variants,
+		})
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -84,64 +89,6 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	}
 	results.Status = *status
 	return results.printIfWanted(cmd)
-}
-
-// judgeSavedTest runs a test, and then its variants for a share of the time, unless it has failed.
-func judgeSavedTest(
-	cmd *cobra.Command, test regress.Saved, flags regressFlags, share time.Duration,
-) (harness.Status, regressResult) {
-	began := time.Now()
-	test.Plan.Runs = flags.explore.Plan.Runs
-	result := regressResult{Name: test.Name}
-	var counted tally.Tally
-	var remark string
-	err := repeatSavedTest(cmd, test, flags, &counted)
-	result.Runs = counted.Tests()
-	if err == nil && counted.Count(tally.Violation)+counted.Count(tally.Failed) == 0 && cmd.Context().Err() == nil {
-		remark, err = searchVariants(cmd, test, flags, share, &counted)
-	}
-	if cmd.Context().Err() != nil {
-		counted.Interrupt()
-	}
-	verdict := counted.Verdict()
-	verdict.Reason += remark
-	if err != nil {
-		verdict = tally.Verdict{Status: harness.StatusFailed, Reason: err.Error()}
-	}
-	result.Variants = counted.Tests() - result.Runs
-	result.Result = verdict.Status.String()
-	result.Passed = verdict.Status == harness.StatusValid
-	result.Reason = verdict.Reason
-	result.Took = time.Since(began)
-	return verdict.Status, result
-}
-
-// repeatSavedTest runs a test until it finds a violation, at most as often as the flags say.
-func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags, counted *tally.Tally) error {
-	plan := test.Plan
-	command := "run"
-	if plan.Cluster == virtual.Cluster {
-		command = "simulate"
-	}
-	for run := 1; run <= flags.repeat && counted.Count(tally.Violation) == 0; run++ {
-		if cmd.Context().Err() != nil {
-			break
-		}
-		fmt.Fprintf(textOutput(cmd), "\n%s, run %d of %d:\n", test.Name, run, flags.repeat)
-		status, err := runInChild(cmd, plan, flags.verbose, command)
-		if err != nil {
-			return err
-		}
-		counted.Add(tally.OutcomeOf(status), 1)
-		judgement, err := rundir.LoadJudgement(rundir.Directory(filepath.Join(plan.Runs, "latest")))
-		if err == nil && judgement.Status == status { // without symbolic links only the status is known
-			counted.Heed(tally.Classify(judgement))
-		}
-		if plan.Cluster == virtual.Cluster { // the same seed would give the same run
-			plan.Seed++
-		}
-	}
-	return nil
 }
 
 // childGrace is how long an interrupted run may take to heal its faults and remove its cluster.
@@ -173,7 +120,7 @@ func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool, command ...
 	}
 	_, err = child.Run(cmd.Context(), child.Command{
 		Path: program, Args: args, Env: slices.DeleteFunc(os.Environ(), changesPlan), Stop: os.Interrupt, Grace: childGrace,
-		Stdout: out, Stderr: out,
+		Stdout: out, Stderr: out, IsLeashed: true,
 	}, 0)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return harness.Status(exit.ExitCode()), nil

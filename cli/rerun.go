@@ -12,9 +12,12 @@ import (
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/repeat"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -85,11 +88,11 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 			"run does not show that the bug is gone\n", key)
 		return judgement, report, nil
 	}
-	wanted := variantsOf(&r.plan, maxVariantsTime)
+	wanted := repeat.VariantsOf(&r.plan, repeat.MaxTime)
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. The bug may still be there, so up to %d variants with other seeds and times "+
-		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.count, r.plan.Seed)
+		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.Count, r.plan.Seed)
 	options := hunt.Exploration{
-		Plan: r.plan, IsSet: func(string) bool { return true }, Near: true, Tests: wanted.count, Budget: wanted.budget,
+		Plan: r.plan, IsSet: func(string) bool { return true }, Near: true, Tests: wanted.Count, Budget: wanted.Budget,
 	}
 	setProgress(r.cmd, &options)
 	search, err := hunt.Explore(ctx, options)
@@ -102,9 +105,13 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 		return judgement, report, err
 	}
 	rundir.LinkLatest(r.plan.Runs, report.Dir)
-	counted := tallyOfVariants(search)
+	var failure recurrence.Failure
+	if failed, err := trial.LoadOutcome(r.failed); err == nil { // the files of a report have no verdict
+		failure = failed.Failure()
+	}
+	counted := repeat.TallyOf(search, failure)
 	verdict := counted.Verdict()
-	fmt.Fprintf(r.cmd.ErrOrStderr(), "variants: %s%s\n", verdict.Reason, wanted.shortfall(search))
+	fmt.Fprintf(r.cmd.ErrOrStderr(), "variants: %s%s\n", verdict.Reason, wanted.Shortfall(search))
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "help: if you have not fixed the bug, see %s\n", reports.Troubleshooting)
 	if judgement.Status.Worse(verdict.Status) != judgement.Status {
 		overrule(judgement, report, verdict)

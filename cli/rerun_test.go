@@ -5,11 +5,9 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestOnlyTheUnchangedTestOfAFailureGetsVariants(t *testing.T) {
@@ -34,29 +32,6 @@ func TestOnlyTheUnchangedTestOfAFailureGetsVariants(t *testing.T) {
 		again := newRerun(cmd, harness.Plan{})
 		if got := again.failed != "" && again.changedKey() == ""; err != nil || got != c.want {
 			t.Errorf("%+v: %t, %v", c, got, err)
-		}
-	}
-}
-
-func TestVariantsPassOnlyIfSomeWereDecidedAndNoneWasLost(t *testing.T) {
-	for want, search := range map[harness.Status]*reports.Exploration{
-		harness.StatusValid:   {Tests: 100, Decided: 30},
-		harness.StatusUnknown: {Tests: 100},
-		harness.StatusFailed:  {Tests: 100, Decided: 99, Failed: 1},
-		harness.StatusInvalid: {Tests: 100, Decided: 1, Failures: []reports.Failure{{Tests: 1}}},
-	} {
-		counted := tallyOfVariants(search)
-		if got := counted.Verdict(); got.Status != want {
-			t.Errorf("%+v, want %s", got, want)
-		}
-	}
-}
-
-func TestAResultSaysIfTheTimeWasTooShortForItsVariants(t *testing.T) {
-	wanted := variantsOf(&harness.Plan{Cluster: "virtual"}, -time.Minute) // earlier tests have used all the time
-	for tests, want := range map[int]string{virtualVariants: "", 40: "; 15s were too short for all 300"} {
-		if got := wanted.shortfall(&reports.Exploration{Tests: tests, Spent: 16 * time.Second}); got != want {
-			t.Errorf("%d variants: %q, want %q", tests, got, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/child"
 )
 
 // contextOf returns the context in which a command runs, which decides what Ctrl-C does.
@@ -47,13 +48,25 @@ func interruptible() (context.Context, func()) {
 			fmt.Fprint(os.Stderr, text)
 		}
 	}
-	go handleSignals(signals, stop, say, func() { os.Exit(int(harness.StatusFailed)) })
+	exit := func() { os.Exit(int(harness.StatusFailed)) }
+	go handleSignals(signals, stop, say, exit)
+	if gone := child.ParentGone(); gone != nil {
+		go func() {
+			<-gone
+			stop()
+			time.AfterFunc(orphanGrace, exit)
+		}()
+	}
 	return ctx, func() {
 		signal.Stop(signals)
 		close(signals)
 		cancel()
 	}
 }
+
+// orphanGrace is how long a command may go on after the night or the regression test that has started it was killed.
+// That usually suffices to remove its cluster, and otherwise leaves the agents half of their 20 s to stop the nodes.
+const orphanGrace = 10 * time.Second
 
 // endedBySignals returns a context for a command that the first Ctrl-C or SIGTERM ends at once.
 func endedBySignals() (context.Context, func()) {

@@ -3,8 +3,6 @@ package harness
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"io"
 	"path/filepath"
@@ -226,7 +224,7 @@ func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
 		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
 		limits:   plan.startRecord().Limits(),
 	}
-	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, newID(now), now, plan.nodeNames()), r.progress.Say)
+	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, rundir.TakeID(now), now, plan.nodeNames()), r.progress.Say)
 	r.release, err = rundir.Lock(dir)
 	if err != nil {
 		r.Note("checker clean would take this run for a dead one and remove its nodes: %v", err)
@@ -348,10 +346,3 @@ func (r *run) phasesPlan() probe.Plan {
 
 // minFinalTimeout keeps a short --op-timeout from making a slow node look like one that does not recover.
 const minFinalTimeout = time.Second
-
-// newID returns a short identifier for containers and networks: the time and three random bytes.
-func newID(now time.Time) string {
-	var b [3]byte
-	_, _ = rand.Read(b[:])
-	return now.UTC().Format("0102-150405-") + hex.EncodeToString(b[:])
-}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 )
 
 // NightFailure is a bug that a test of a nightly run has found, in this night or in an earlier one. Each night passes
@@ -71,19 +72,16 @@ type Symptom struct {
 // Symptom returns the way in which the failure of a search has shown.
 func (f Failure) Symptom() Symptom {
 	symptom := Symptom{Kind: f.Kind, Mechanism: f.Mechanism}
-	// A test with a wrong answer can also have the crash of another bug, which says nothing about that answer.
+	// The searches of earlier releases have saved an exit with every kind of failure.
 	if known.IsCrash(f.Kind) {
 		symptom.Exit = f.Cause
 	}
 	return symptom
 }
 
-// resembles reports whether two symptoms may be of one bug. The mechanism decides if both have one.
+// resembles reports whether two symptoms may be of one bug.
 func (s Symptom) resembles(other Symptom) bool {
-	if s.Mechanism != "" && other.Mechanism != "" {
-		return s.Mechanism == other.Mechanism
-	}
-	return s.Kind == other.Kind && s.Exit == other.Exit
+	return recurrence.Identity(s).MayShareBug(recurrence.Identity(other))
 }
 
 // SavedTest is the test of a failure, without what belongs to the machine or the checkout of its night.
@@ -94,6 +92,8 @@ type SavedTest struct {
 	HasFaults bool `json:"hasFaults,omitempty"`
 	// Known has the entries of the known findings that did not accept the failure.
 	Known []string `json:"known,omitempty"`
+	// LostChecks names the checks whose hooks were already lost in the failed run.
+	LostChecks []string `json:"lostChecks,omitempty"`
 	// Findings has the violations of the failed run, so that a later night can tell whether a new entry accepts them.
 	Findings []SavedFinding `json:"findings,omitempty"`
 	// Series counts the series of variants that have run, because each has seeds of its own.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -59,7 +60,7 @@ func checkLimits(dir rundir.Directory) checkers.Limits {
 type decision struct {
 	Verdict      checkers.Verdict // empty: the simulation cannot run
 	Checker, Why string
-	Kind         string // of the failure, such as "stale-read"
+	Identity     recurrence.Identity // of the failure
 	Failed       bool
 	Unchecked    string            // names the checkers that had no input
 	Test         *tally.Test       // nil if the simulation cannot run
@@ -75,7 +76,8 @@ func decisionOf(j *rundir.Judgement) decision {
 	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
 	first := j.Results[slices.IndexFunc(j.Results, decides)]
 	return decision{
-		Verdict: overall, Checker: first.Checker, Why: first.Summary, Kind: j.Kind, Failed: overall == checkers.Invalid,
+		Verdict: overall, Checker: first.Checker, Why: first.Summary, Failed: overall == checkers.Invalid,
+		Identity:  recurrence.IdentityOf(j.Kind, j.Results),
 		Unchecked: verdict.UncheckedNote(j.Results), Test: &test, judgement: j,
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
@@ -152,7 +151,7 @@ func (s *searching) failRule(failure message) {
 	list := s.plan.checklist
 	rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
 	result := checklist.Violated
-	if failure.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Kind}) {
+	if failure.Identity.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Identity.Kind}) {
 		result = checklist.NotReached
 		s.t.Log("the script of this rule was running, but the failure need not contradict the rule")
 	}
@@ -164,10 +163,10 @@ func (s *searching) failRule(failure message) {
 	s.t.Fatal(s.explain(failure))
 }
 
-// signature is the same for the failures that one bug probably causes. Crashes and hangs differ by their first words.
+// signature is the same for the same failures. Those without a verdict, such as hangs, differ by their first words.
 func (m message) signature() string {
-	if m.Kind != "" && !known.IsCrash(m.Kind) {
-		return m.Kind
+	if m.Identity.Kind != "" {
+		return fmt.Sprint(m.Identity)
 	}
 	lines := strings.SplitN(m.Failure, "\n", 3)
 	return fmt.Sprint(loglines.Words(m.Why), lists.Map(lines[:min(len(lines), 2)], loglines.Words))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 )
@@ -147,8 +148,8 @@ func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
 	if err != nil {
 		return false, nil // such as a fault on a node that is gone
 	}
-	runs := minimize.Repetitions(k.smallest.Runs, confidence)
-	want := wanted{Checker: k.first.Checker, Kind: k.first.Kind}
+	runs := recurrence.Repetitions(k.smallest.Runs, confidence)
+	want := wanted{Checker: k.first.Checker, Identity: k.first.Identity}
 	var each int
 	switch {
 	case k.first.again.Exact:
@@ -173,7 +174,7 @@ func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
 // reportSmallest returns the smallest test that fails again, with its report. If the runs of a seed differ, a test can
 // have failed by a rare chance, and the one before it is of more use.
 func (k *shrinking) reportSmallest(ctx context.Context) (failed, error) {
-	want := wanted{Checker: k.first.Checker, Kind: k.first.Kind, Report: true}
+	want := wanted{Checker: k.first.Checker, Identity: k.first.Identity, Report: true}
 	for _, test := range slices.Backward(k.smaller) {
 		test.message = k.attempt(ctx, test.plan, test.Seed, tries, tries, want)
 		if test.Failure != "" && test.Checker == k.first.Checker {

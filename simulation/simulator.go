@@ -12,8 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -35,11 +35,11 @@ type share struct {
 
 // wanted is the failure that a person or a search wants of a seed.
 type wanted struct {
-	Checker string // that must find the violation; empty: any
-	Kind    string // of the failure; empty: any
-	Twice   bool   // the seed must fail again: a failure that does not come back with its seed is of no use
-	Report  bool   // the failure has a report
-	History bool   // the result has the history, even without a failure
+	Checker  string              // that must find the violation; empty: any
+	Identity recurrence.Identity // of the failure, if there is a checker
+	Twice    bool                // the seed must fail again: a failure that does not come back with its seed is of no use
+	Report   bool                // the failure has a report
+	History  bool                // the result has the history, even without a failure
 }
 
 // message is what a simulator reports of a seed: that it begins, then the faults, then the result.
@@ -141,7 +141,7 @@ func (s share) try(
 		}
 		try := func() message { return s.message(t, plan, play(t, plan, seed, start)) }
 		m := try()
-		if s.Twice && !s.Alone && m.Failure != "" && !failsWithin(minimize.Repetitions(run, confidence), try) {
+		if s.Twice && !s.Alone && m.Failure != "" && !failsWithin(recurrence.Repetitions(run, confidence), try) {
 			m.Failure = ""
 		}
 		if t.Failed() { // by a data race, or by a node that has the test
@@ -174,7 +174,7 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	if one.Swapless && m.Test != nil && !plan.Rules {
 		m.Test.Caveats = append(m.Test.Caveats, "the server has no method CompareAndSwap, so clients only read and write")
 	}
-	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) && (w.Kind == "" || w.Kind == m.Kind) {
+	if m.Failed && (w.Checker == "" || w.Checker == m.Checker && w.Identity.Matches(m.Identity)) {
 		m.Failure = m.String() + one.stacks(m.decision)
 		if w.Report && m.judgement != nil {
 			m.Failure = one.report(t, plan, m.judgement)

@@ -46,11 +46,12 @@ var mayImport = map[string][]string{
 	"simulation/reference":     {"simulation/faults", "internal/run", "internal/script", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/search/.":        {"harness", "internal/search", "internal/deploy", "internal/virtual", "internal/publish", "internal/run", "internal/script", "mistakes", "reports", "checkers", "nemesis", "systems", "histories"},
 	"internal/search/trial":    {"harness", "internal/search/tally", "internal/publish", "internal/run", "reports", "checkers", "nemesis/schedule", "histories"},
+	"internal/search/repeat":   {"harness", "internal/search/tally", "internal/virtual", "internal/publish", "internal/run", "reports"},
 	"internal/search/subject":  {"harness", "internal/search/coverage", "internal/search/explore", "internal/search/trial", "internal/virtual", "internal/run", "internal/script", "reports", "checkers", "nemesis", "histories"},
 	"internal/search/sources":  {"harness", "internal/search/explore", "internal/search/nearby", "internal/search/subject", "internal/search/trial", "internal/run", "internal/script", "reports", "nemesis/schedule", "histories"},
-	"internal/search":          {"internal/run/aside", "internal/run/evidence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
+	"internal/search":          {"internal/run/aside", "internal/run/evidence", "internal/run/recurrence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"reports":                  {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
+	"reports":                  {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/recurrence", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
 	"internal/run":             {"internal/script", "internal/checks", "internal/adapters/listed", "workloads", "checkers", "nemesis/builtin", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/script":          {"internal/run/clientloop", "internal/run/clock", "internal/run/evidence", "internal/run/follow", "internal/run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"systems":                  {"internal/adapters", "raftnode/kv", "clusters", "mistakes", "histories"},
@@ -136,7 +137,7 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 
 // folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
 func folderOf(dir string) string {
-	aboveHarness := []string{"internal/bisect", "internal/search/.", "internal/search/trial", "internal/search/subject", "internal/search/sources"}
+	aboveHarness := []string{"internal/bisect", "internal/search/.", "internal/search/trial", "internal/search/repeat", "internal/search/subject", "internal/search/sources"}
 	if slices.Contains(aboveHarness, dir) { // These lie between harness.Run and the public names in harness/hunt.
 		return "harness"
 	}

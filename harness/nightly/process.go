@@ -1,18 +1,23 @@
 package nightly
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -28,53 +33,98 @@ const (
 // limit for checkers, and a crash affects no other run.
 func Process(checker string) Runner {
 	return func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
-		work, err := scratch.New(os.TempDir(), "capsize-nightly-")
-		if err != nil {
-			return reports.NightRun{}, fmt.Errorf("write the plan of %s: %w", plan.Name, err)
-		}
-		defer func() { _ = work.Remove() }()
-		file := filepath.Join(work.Path, "plan.yaml")
-		if err := savePlan(file, plan); err != nil {
-			return reports.NightRun{}, fmt.Errorf("write the plan of %s: %w", plan.Name, err)
-		}
+		id, _ := ctx.Value(runIDKey{}).(string) // it is empty outside of a night
+		own := reports.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: time.Now()}
+		c := call{checker: checker, plan: plan, runID: id}
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
-		limited, cancel := context.WithTimeout(ctx, plan.ReadyLimit+plan.TimeLimit+plan.Overtime+plan.Hold+endLimit(plan))
-		defer cancel()
-		started := time.Now()
-		output, err := child.Run(limited, command(plan, checker, "run", "--config", file), maxTail)
-		result, found := find(plan.Runs, plan.Name, plan.Seed, started)
-		if !found || result.Verdict == "" {
-			return result, noVerdict(limited, "run", err, output)
+		c.limit = plan.ReadyLimit + plan.TimeLimit + plan.Overtime + plan.Hold + endLimit(plan)
+		_, err := ask[struct{}](ctx, c, nil, "run")
+		result, _ := find(plan.Runs, own)
+		if result.Verdict == "" {
+			return result, cmp.Or(err, errors.New("checker run has left no verdict"))
 		}
 		return result, nil
 	}
 }
 
-// command returns a command of the checker for a plan. The end of its context interrupts it, as Ctrl-C does.
-func command(plan harness.Plan, checker string, args ...string) child.Command {
-	return child.Command{Path: checker, Args: args, Env: environment(), Stop: os.Interrupt, Grace: endLimit(plan)}
+// runIDKey is the key under which a context has the ID that the night has chosen for a run.
+type runIDKey struct{}
+
+// A call is a command of the checker in a process of its own, which ends with the night.
+type call struct {
+	checker string
+	// A run gets the whole plan as its configuration, and a search some of its keys.
+	plan harness.Plan
+	keys []string
+	// after is the rotation of a search, and runID the ID of a run. Other commands have neither.
+	after *reports.Rotation
+	runID string
+	// limit is the time after which the command is interrupted, as by Ctrl-C.
+	limit time.Duration
+	// say gets its lines of progress. It may be nil.
+	say func(line string)
 }
 
-// noVerdict returns the error about a command of the checker that has ended without a verdict.
-func noVerdict(ctx context.Context, name string, exit error, output string) error {
-	why := errors.Join(exit, ctx.Err())
-	if why == nil {
-		why = errors.New("exit status 0")
+// ask runs a command, and returns the last JSON value that it prints. each gets every value at once, unless it is nil.
+func ask[T any](ctx context.Context, c call, each func(*T), args ...string) (last *T, err error) {
+	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
+	if err != nil {
+		return nil, err
 	}
-	return fmt.Errorf("checker %s returned no verdict (%w): %s", name, why, strings.TrimSpace(output))
+	defer func() { _ = work.Remove() }()
+	flags, err := c.writeFiles(args[0], work.Path)
+	if err != nil {
+		return nil, fmt.Errorf("write the plan of %s: %w", c.plan.Name, err)
+	}
+	printed, stdout := io.Pipe()
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		values := json.NewDecoder(printed)
+		for value := new(T); values.Decode(value) == nil; value = new(T) {
+			last = value
+			if each != nil {
+				each(value)
+			}
+		}
+		_, _ = io.Copy(io.Discard, printed) // so that the command is never blocked
+	})
+	ctx, cancel := context.WithTimeout(ctx, c.limit)
+	defer cancel()
+	output, exit := child.Run(ctx, child.Command{
+		Path: c.checker, Args: slices.Concat(args, flags), Env: append(environment(), rundir.IDVariable+"="+c.runID),
+		Stop: os.Interrupt, Grace: endLimit(c.plan), IsLeashed: true, Stdout: stdout, EachLine: c.say,
+	}, maxTail)
+	_ = stdout.Close() // it returns nil
+	reading.Wait()
+	if last == nil {
+		why := cmp.Or(errors.Join(exit, ctx.Err()), errors.New("exit status 0"))
+		return nil, fmt.Errorf("checker %s returned no verdict (%w): %s", args[0], why, strings.TrimSpace(output))
+	}
+	return last, nil
+}
+
+// writeFiles writes the files of a command to dir, and returns its flags.
+func (c call) writeFiles(command, dir string) (flags []string, err error) {
+	if err := makeAbsolute(&c.plan); err != nil {
+		return nil, err
+	}
+	config := harness.Directory(dir).Plan()
+	switch command {
+	case "run":
+		return []string{"--config", config, "--json"}, c.plan.Save(config)
+	case "explore":
+		rotation := filepath.Join(dir, "rotation.json")
+		keys, err := encodeKeys(c.plan, c.keys)
+		err = errors.Join(err, harness.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
+		return []string{"--config", config, "--after", rotation, "--json"}, err
+	}
+	return []string{"--json"}, nil
 }
 
 // endLimit is how long a run may take after its clients have ended: to heal all faults, with the ready limit for each
 // restart of a stalled system, to read everything, and to judge.
 func endLimit(plan harness.Plan) time.Duration {
 	return time.Duration(2*plan.Nodes+10)*plan.ReadyLimit + 2*plan.RecoveryLimit + plan.CheckTimeout + slack
-}
-
-func savePlan(file string, plan harness.Plan) error {
-	if err := makeAbsolute(&plan); err != nil {
-		return err
-	}
-	return plan.Save(file)
 }
 
 // makeAbsolute is for the files of a plan that is saved elsewhere.
@@ -106,16 +156,15 @@ func environment() []string {
 	return kept
 }
 
-// find returns the first run with the name and the seed since a time. Later ones are those of a resumed nightly run.
-func find(runs, name string, seed uint64, since time.Time) (reports.NightRun, bool) {
-	dirs, err := os.ReadDir(filepath.Join(runs, name)) // not Glob: the path of the store may have special characters
-	if err != nil {
-		return reports.NightRun{}, false
-	}
+// find returns a run that a night has begun. The record of an earlier release has no ID before the run has ended, so
+// its run is the first with the name and the seed since the start.
+func find(runs string, made reports.Made) (reports.NightRun, bool) {
+	dirs, _ := os.ReadDir(filepath.Join(runs, made.Name)) // not Glob: the path of the store may have special characters
 	for _, dir := range dirs {
-		digest, err := harness.LoadDigest(harness.Directory(filepath.Join(runs, name, dir.Name())))
-		if err == nil && digest.Seed == seed && !digest.Started.Before(since) {
-			return reports.NightRun{Path: name + "/" + dir.Name(), Digest: digest}, true
+		digest, err := harness.LoadDigest(harness.Directory(filepath.Join(runs, made.Name, dir.Name())))
+		isAlike := made.ID == "" && digest.Seed == made.Seed && !digest.Started.Before(made.Started)
+		if err == nil && (isAlike || made.ID != "" && digest.ID == made.ID) {
+			return reports.NightRun{Path: made.Name + "/" + dir.Name(), Digest: digest}, true
 		}
 	}
 	return reports.NightRun{}, false

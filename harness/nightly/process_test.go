@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // program writes a shell script in the place of the checker.
@@ -70,5 +71,20 @@ func TestARunMayTakeAsLongAsItsNodesToRestart(t *testing.T) {
 	plan.ReadyLimit += time.Hour
 	if more := endLimit(plan) - before; more < time.Duration(2*plan.Nodes)*time.Hour {
 		t.Errorf("%s more for an hour more per start", more)
+	}
+}
+
+func TestANightTakesOnlyTheRunWithItsOwnID(t *testing.T) {
+	runs := t.TempDir()
+	checker := program(t, `
+for run in "1 other invalid" "2 $_CAPSIZE_RUN_ID valid"; do
+	set -- $run
+	dir='`+runs+`/some-test/'$1
+	mkdir -p "$dir"
+	printf '{"id": "%s", "seed": 7, "started": "2999-01-01T00:00:00Z", "verdict": "%s"}' $2 $3 >"$dir/digest.json"
+done`)
+	j := &job{Options: Options{Run: Process(checker), Runs: runs}, dir: t.TempDir(), record: new(reports.Night)}
+	if run := j.runPlan(t.Context(), planIn(runs)); run.Path != "some-test/2" || run.Verdict != "valid" {
+		t.Errorf("the night has taken %+v", run)
 	}
 }

@@ -116,20 +116,20 @@ func write(dir string, r *reports.Night) error {
 	return nil
 }
 
-// addRun records a run before it starts, so that later nightly runs know it even if the checker is killed.
-func (j *job) addRun(plan *harness.Plan, at time.Time) {
+// addRun records a run, so that later nightly runs know it even if the checker is killed.
+func (j *job) addRun(made reports.Made) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.record.Made = append(j.record.Made, reports.Made{Name: plan.Name, Seed: plan.Seed, Started: at})
+	j.record.Made = append(j.record.Made, made)
 	_ = j.saveRecord() // saved again after the test, which reports an error
 }
 
-// completeRun records the directory and the verdict of a run.
-func (j *job) completeRun(run reports.NightRun) {
+// completeRun records the directory and the verdict of the run that was added with an ID.
+func (j *job) completeRun(id string, run reports.NightRun) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for i := range j.record.Made {
-		if m := &j.record.Made[i]; m.Path == "" && m.Name == run.Name && m.Seed == run.Seed {
+		if m := &j.record.Made[i]; m.ID == id {
 			m.Path, m.ID, m.Verdict = run.Path, run.ID, run.Verdict
 		}
 	}
@@ -143,7 +143,7 @@ func findRuns(root string, night *reports.Night) {
 		if m.Verdict != "" {
 			continue
 		}
-		if run, found := find(root, m.Name, m.Seed, m.Started); found {
+		if run, found := find(root, *m); found {
 			m.Path, m.ID, m.Verdict = run.Path, run.ID, run.Verdict
 		}
 	}

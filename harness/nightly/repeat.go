@@ -3,7 +3,6 @@ package nightly
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -16,25 +15,18 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/search/repeat"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file repeats the test of a failure with its variants, and decides whether the failure is gone.
 
 const (
-	// falseGoneChance is the most probability that enough tests pass in a row although the bug is still there.
-	falseGoneChance = 0.001
-	// A failure is gone after at least minPasses and at most maxPasses tests. The rarest bugs of ci/compat fail about
-	// one variant in eighty, which maxPasses finds 39 times in 40.
-	minPasses = 12
-	maxPasses = 300
 	// sampleVariants is the number of variants that measure how often a failure occurs. Each night that sees the failure
 	// adds as many, until there are maxSample.
 	sampleVariants = 12
 	maxSample      = 48
-	// minVariantsTime is the least budget of a series of variants, because an interrupted variant has no result.
-	minVariantsTime = 15 * time.Second
 	// maxIdleNights is the number of nights after which a failure whose test cannot run is dropped. It would otherwise
 	// fail all later nights.
 	maxIdleNights = 7
@@ -42,49 +34,36 @@ const (
 	variantSeries = 100
 )
 
-// passesNeeded returns how many tests must pass in a row to show that a failure is gone, if it has failed some of the
-// tried variants. By Laplace's rule of succession, the next test of a bug that is still there passes with the
-// probability (passed+1)/(tried+2).
-func passesNeeded(failed, tried int) int {
-	chance := 1.0
-	for passes := range maxPasses {
-		if passes >= minPasses && chance <= falseGoneChance {
-			return passes
-		}
-		chance *= float64(tried-failed+passes+1) / float64(tried+passes+2)
+// passesNeeded returns how many tests must pass in a row to show that a failure is gone.
+func passesNeeded(f *reports.NightFailure) int {
+	return recurrence.Counts{Failed: f.Failed, Passed: f.Tried - f.Failed}.PassesNeeded()
+}
+
+// wanted returns a failure as its repetitions look for it.
+func wanted(f *reports.NightFailure) recurrence.Failure {
+	return recurrence.Failure{
+		Symptoms:  lists.Map(f.Symptoms, func(s reports.Symptom) recurrence.Identity { return recurrence.Identity(s) }),
+		HadFaults: f.Test.HasFaults, LostChecks: f.Test.LostChecks, Known: f.Test.Known,
 	}
-	return maxPasses
 }
 
 // A repetition is what some tests of a failure have shown.
 type repetition struct {
-	passed int
-	// failed counts the tests that have shown the failure, and shownBy is one of them.
-	failed  int
+	recurrence.Counts
+	// shownBy is one of the tests that have shown the failure, or nil.
 	shownBy *reports.NightFailure
 	// others has the failures with other symptoms.
 	others []otherFailure
 	// accepted is an entry of the known findings that accepts the failure, and that its run did not have.
 	accepted string
-	// doubt says why the tests that have passed show nothing. It is nil if they do.
-	doubt error
+	// doubt says why the tests that have passed show nothing. It is empty if they do.
+	doubt string
 }
 
 // otherFailure is a failure in the tests of another one, with the number of those tests.
 type otherFailure struct {
 	*reports.NightFailure
 	tests int
-}
-
-// addFailure counts tests with a violation. It ignores the mechanism, because the kind suffices in the failure's own
-// test.
-func (r *repetition) addFailure(of, found *reports.NightFailure, tests int) {
-	if !of.Resembles(found) && !sharesKind(of, found) {
-		r.others = append(r.others, otherFailure{found, tests})
-		return
-	}
-	r.failed += tests
-	r.shownBy = found
 }
 
 func (r *repetition) addKnown(of *reports.NightFailure, counts []known.Count) {
@@ -109,131 +88,84 @@ func accepts(met known.Count, f *reports.NightFailure) bool {
 	})
 }
 
-// withTest calls use with the plan of a failure's test. It returns why there is no such plan, or else what use returns.
-func (k *tracker) withTest(f *reports.NightFailure, use func(harness.Plan) error) error {
+// searchTest runs a search of the variants of a failure's test.
+func (k *tracker) searchTest(ctx context.Context, test reports.SavedTest, o searchOrder) (*reports.Exploration, error) {
 	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { _ = work.Remove() }()
-	plan, err := restoreTest(f.Test, k.test.Plan, harness.Directory(work.Path))
+	o.fixed = plankey.Names(plankey.All...)
+	o.plan, err = restoreTest(test, k.test.Plan, harness.Directory(work.Path))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return use(plan)
+	return k.job.search(ctx, o)
 }
 
-// runOnce runs the unchanged test of a failure.
-func (k *tracker) runOnce(ctx context.Context, f *reports.NightFailure) (r repetition) {
-	r.doubt = k.withTest(f, func(plan harness.Plan) error {
-		run := k.job.runPlan(ctx, plan)
-		if run.Path == "" || run.Verdict == harness.StatusFailed.String() {
-			return errors.New(run.Finding())
-		}
-		f.Run = &run
-		dir := k.job.directoryOf(&run)
-		if run.Verdict == string(reports.Invalid) {
-			found, err := failureOfRun(dir)
-			if err == nil {
-				r.addFailure(f, found, 1)
-			}
-			return err
-		}
-		judgement, err := rundir.LoadJudgement(dir)
-		if err != nil {
-			return err
-		}
-		r.addKnown(f, judgement.Known)
-		hadFaults := len(run.Faults) > 0 || !f.Test.HasFaults
-		if run.Verdict == string(reports.Valid) && hadFaults && !run.HasKnown && ctx.Err() == nil {
-			r.passed = 1
-		}
-		return nil
-	})
-	return r
-}
-
-// runVariants runs up to count variants of a failure's test, with seeds that no earlier night has used for it.
-func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, count int, end time.Time) (r repetition) {
-	r.doubt = k.withTest(f, func(plan harness.Plan) error {
-		series := Shard{f.Test.Series%variantSeries + 1, variantSeries}
+// runVariants runs up to count variants of a failure's test, with seeds that no earlier night has used for it. A count
+// of 0 runs the unchanged test instead. What they show is added to r.
+func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, count int, end time.Time, r *repetition) {
+	order := searchOrder{budget: max(time.Until(end), repeat.MinTime), variants: max(count, 1)}
+	if count > 0 {
+		order.shard = Shard{f.Test.Series%variantSeries + 1, variantSeries}
 		f.Test.Series++
-		found, err := k.job.search(ctx, searchOrder{
-			plan: plan, fixed: plankey.Names(plankey.All...), budget: max(time.Until(end), minVariantsTime),
-			variants: count, shard: series,
-		})
-		if err != nil {
-			return err
+	}
+	found, err := k.searchTest(ctx, f.Test, order)
+	if err != nil {
+		r.doubt = err.Error()
+		return
+	}
+	r.addKnown(f, found.Known)
+	for _, failure := range found.Failures {
+		if shown := failureOfSearch(failure); f.Resembles(shown) || sharesKind(f, shown) {
+			r.Failed += failure.Tests
+			r.shownBy = cmp.Or(r.shownBy, shown)
+		} else {
+			r.others = append(r.others, otherFailure{shown, failure.Tests})
 		}
-		_ = os.RemoveAll(found.Dir) // the night reports the result, and a page would pass for that of a search
-		r.addKnown(f, found.Known)
-		r.passed = found.Decided - found.KnownTests
-		if f.Test.HasFaults {
-			r.passed -= found.Calm
-		}
-		for _, failure := range found.Failures {
-			r.addFailure(f, failureOfSearch(failure), failure.Tests)
-			r.passed -= failure.Tests
-		}
-		r.passed = max(r.passed, 0)
-		switch {
-		case found.Failed > 0:
-			return fmt.Errorf("the harness failed in %s", reports.Plural(found.Failed, "variant"))
-		case found.Obstacle.Reason != "":
-			return errors.New(found.Obstacle.Reason)
-		}
-		return nil
-	})
-	return r
+	}
+	passes, doubt := repeat.Passes(found, wanted(f))
+	r.Passed += passes
+	r.doubt = cmp.Or(r.doubt, doubt)
 }
 
 // repeat runs the test of an earlier failure and then its variants, until end. It returns the other failures that
-// these have shown.
+// these have shown, and does not declare the failure gone, because the night may still find it.
 func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.Time) []*reports.NightFailure {
 	k.say("repeating an earlier failure: %s", f.Title)
-	once := k.runOnce(ctx, f)
-	var variants repetition
+	var r repetition
+	k.runVariants(ctx, f, 0, end, &r)
+	r.Failed = 0 // Only new seeds count towards the rate.
 	switch {
-	case ctx.Err() != nil || once.doubt != nil:
-	case once.failed == 0:
-		missing := passesNeeded(f.Failed, f.Tried) - f.Passed
-		// Twice as many may begin, because some variants decide nothing, or meet another bug.
-		variants = k.runVariants(ctx, f, min(2*max(missing, minPasses), maxPasses), end)
+	case ctx.Err() != nil || r.shownBy == nil && r.doubt != "":
+	case r.shownBy == nil:
+		// Twice as many as are missing may begin, because some variants decide nothing, or meet another bug.
+		k.runVariants(ctx, f, min(2*max(passesNeeded(f)-f.Passed, recurrence.MinPasses), recurrence.MaxPasses), end, &r)
 	case f.Tried < maxSample:
-		variants = k.runVariants(ctx, f, sampleVariants, end)
+		k.runVariants(ctx, f, sampleVariants, end, &r)
 	}
-	k.judge(f, once, variants)
-	others := slices.Concat(once.others, variants.others)
-	return lists.Map(others, func(other otherFailure) *reports.NightFailure { return other.NightFailure })
-}
-
-// judge updates a failure after its repetition. It does not declare it gone, because the night may still find it.
-func (k *tracker) judge(f *reports.NightFailure, once, variants repetition) {
-	passed := once.passed + variants.passed
-	doubt := errors.Join(once.doubt, variants.doubt)
 	switch {
-	case once.failed+variants.failed > 0:
-		confirm(f, cmp.Or(once.shownBy, variants.shownBy))
-		f.Failed += variants.failed
-		f.Tried += variants.failed + variants.passed
-	case once.accepted != "" || variants.accepted != "":
+	case r.shownBy != nil:
+		confirm(f, r.shownBy)
+		f.Failed += r.Failed
+		f.Tried += r.Decided()
+	case r.accepted != "":
 		f.State = reports.FailureDropped
-		f.Why = "a new entry of the known findings accepts it: " + cmp.Or(once.accepted, variants.accepted)
-	case doubt == nil && passed > 0:
+		f.Why = "a new entry of the known findings accepts it: " + r.accepted
+	case r.doubt == "" && r.Passed > 0:
 		f.IdleNights = 0
-		f.Passed += passed
+		f.Passed += r.Passed
 		f.PassedNights++
-		f.Why = fmt.Sprintf("%d must pass", passesNeeded(f.Failed, f.Tried))
+		f.Why = fmt.Sprintf("%d must pass", passesNeeded(f))
 		k.hasPassed[f] = true
-	case len(once.others)+len(variants.others) > 0:
+	case len(r.others) > 0:
 		f.Why = "its tests have failed in other ways"
 	default:
-		f.Why = "no repetition of its test was decided"
-		if doubt != nil {
-			f.Why = "its test could not be repeated: " + text.Short(reports.Lines(doubt.Error()), maxReason)
-		}
+		f.Why = "its repetitions show nothing: " + text.Short(reports.Lines(cmp.Or(r.doubt, "none was decided")), maxReason)
 		k.isIdle[f] = true
 	}
+	return lists.Map(r.others, func(other otherFailure) *reports.NightFailure { return other.NightFailure })
 }
 
 // maxReason bounds the characters of an error in the record of a failure.

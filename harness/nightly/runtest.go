@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -167,7 +168,7 @@ func (j *job) foundViolation(plan *harness.Plan) *reports.NightRun {
 			made.Verdict != string(checkers.Invalid) {
 			continue
 		}
-		if run, found := find(j.Runs, made.Name, made.Seed, made.Started); found {
+		if run, found := find(j.Runs, made); found {
 			run.Under = nil
 			return &run
 		}
@@ -178,15 +179,16 @@ func (j *job) foundViolation(plan *harness.Plan) *reports.NightRun {
 // runPlan performs a run. An error is a failure of the harness.
 func (j *job) runPlan(ctx context.Context, plan harness.Plan) reports.NightRun {
 	started := time.Now()
-	j.addRun(&plan, started)
-	run, err := j.Run(ctx, plan)
+	id := rundir.NewID(started)
+	j.addRun(reports.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: started})
+	run, err := j.Run(context.WithValue(ctx, runIDKey{}, id), plan)
 	if err != nil {
 		run.Digest = reports.Digest{
 			ID: run.ID, Name: plan.Name, Started: started, Ended: time.Now(), Seed: plan.Seed,
 			Verdict: harness.StatusFailed.String(), Headline: err.Error(),
 		}
 	}
-	j.completeRun(run)
+	j.completeRun(id, run)
 	j.addAssertions(ctx, &run)
 	run.Under = nil // large, and not shown
 	return run

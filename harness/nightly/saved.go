@@ -17,8 +17,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -87,9 +87,8 @@ func loadRun(dir harness.Directory) *reports.NightRun {
 // saveTest returns the test of a run.
 func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	plan, planErr := harness.LoadPlan(dir.Plan())
-	digest, digestErr := harness.LoadDigest(dir)
-	judgement, judgementErr := rundir.LoadJudgement(dir)
-	if err := errors.Join(planErr, digestErr, judgementErr); err != nil {
+	outcome, outcomeErr := trial.LoadOutcome(dir)
+	if err := errors.Join(planErr, outcomeErr); err != nil {
 		return reports.SavedTest{}, err
 	}
 	plan.Settings = mask.Words(plan.Settings)
@@ -97,9 +96,10 @@ func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	if err != nil {
 		return reports.SavedTest{}, err
 	}
+	failure := outcome.Failure()
 	test := reports.SavedTest{
-		Plan: string(text), HasFaults: len(digest.Faults) > 0, Known: lists.Map(judgement.Known, entryOf),
-		Findings: saveFindings(judgement.Results),
+		Plan: string(text), HasFaults: failure.HadFaults, Known: failure.Known, LostChecks: failure.LostChecks,
+		Findings: saveFindings(outcome.Judgement.Results),
 	}
 	if plan.Faultless() {
 		return test, nil

@@ -1,9 +1,8 @@
 package nightly
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -13,11 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -27,11 +23,14 @@ type searchOrder struct {
 	fixed          []string // the keys of the plan that it does not vary
 	budget, shrink time.Duration
 	parallel       int // 0: as many tests as the machine allows
-	// after is what earlier searches have tried. It is nil for variants.
+	// after is what earlier searches have tried. It is empty for variants.
 	after *reports.Rotation
 	// variants is the number of variants of the plan that replace all other tests, and shard selects their seeds.
+	// Without a shard, the first one is the unchanged test.
 	variants int
 	shard    Shard
+	// say gets its lines of progress. It may be nil.
+	say func(line string)
 }
 
 // search runs a search, and records the runs that it has kept, so that the cleaner knows them.
@@ -39,9 +38,13 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 	if j.record.Parallel > 1 || j.Matrix.searched == nil {
 		order.parallel = processorsPerRun
 	}
+	order.after = cmp.Or(order.after, new(reports.Rotation))
 	found, err := j.runSearch(ctx, j.Checker, order)
 	if err != nil {
 		return nil, err
+	}
+	if order.variants > 0 {
+		_ = os.RemoveAll(found.Dir) // the night reports the result, and a page would pass for that of a search
 	}
 	kept := []string{harness.Directory(found.Latest).Report()}
 	for _, f := range found.Failures {
@@ -58,8 +61,9 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 	}
 	for _, report := range lists.Union(kept, nil) {
 		if run := loadRun(harness.Directory(filepath.Dir(report))); run != nil && filepath.IsAbs(report) {
-			j.addRun(&harness.Plan{Name: run.Name, Seed: run.Seed}, run.Started)
-			j.completeRun(*run)
+			j.addRun(reports.Made{
+				Path: run.Path, ID: run.ID, Name: run.Name, Seed: run.Seed, Started: run.Started, Verdict: run.Verdict,
+			})
 		}
 	}
 	return found, nil
@@ -67,56 +71,25 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 
 // searchInProcess runs a search in a process of its own.
 func searchInProcess(ctx context.Context, checker string, order searchOrder) (*reports.Exploration, error) {
-	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
-	if err != nil {
-		return nil, fmt.Errorf("write the plan of %s: %w", order.plan.Name, err)
-	}
-	defer func() { _ = work.Remove() }()
-	args, err := order.arguments(work.Path)
-	if err != nil {
-		return nil, fmt.Errorf("write the plan of %s: %w", order.plan.Name, err)
-	}
-	found := new(reports.Exploration)
-	return found, askChecker(ctx, command(order.plan, checker, args...), order.budget, found)
+	c := call{checker: checker, plan: order.plan, keys: order.fixed, after: order.after, say: order.say}
+	c.limit = 2*order.budget + 2*endLimit(order.plan)
+	return ask[reports.Exploration](ctx, c, nil, order.arguments()...)
 }
 
-// askChecker runs a command of the checker that has a budget, and decodes the JSON that it prints.
-func askChecker(ctx context.Context, run child.Command, budget time.Duration, answer any) error {
-	limited, cancel := context.WithTimeout(ctx, 2*budget+2*run.Grace)
-	defer cancel()
-	run.Args = append(run.Args, "--json", "--quiet")
-	var printed bytes.Buffer // with --quiet it writes only at its end, so a closed pipe does not disturb it
-	run.Stdout = &printed
-	problems, exit := child.Run(limited, run, maxTail)
-	if err := json.Unmarshal(printed.Bytes(), answer); err != nil {
-		return noVerdict(limited, run.Args[0], exit, problems)
-	}
-	return nil
-}
-
-// arguments returns the command line of the search, and writes the files that it names to dir.
-func (o searchOrder) arguments(dir string) ([]string, error) {
-	if err := makeAbsolute(&o.plan); err != nil {
-		return nil, err
-	}
-	keys, err := encodeKeys(o.plan, o.fixed)
-	if err != nil {
-		return nil, err
-	}
-	config := harness.Directory(dir).Plan()
-	if err := harness.WriteFile(config, keys); err != nil {
-		return nil, err
-	}
+// arguments returns the command line of the search, without its files.
+func (o searchOrder) arguments() []string {
 	args := []string{
-		"explore", "--config", config, "--collect", "--budget", o.budget.String(),
-		"--shrink", o.shrink.String(), "--parallel", fmt.Sprint(o.parallel),
+		"explore", "--collect", "--budget", o.budget.String(), "--shrink", o.shrink.String(),
+		"--parallel", fmt.Sprint(o.parallel),
 	}
 	if o.variants > 0 {
-		// A seed that has failed fails again until any edit changes the order of events, so it would inflate the rate.
-		return append(args, "--variants", fmt.Sprint(o.variants), "--new-seeds", "--shard", o.shard.String()), nil
+		args = append(args, "--variants", fmt.Sprint(o.variants))
 	}
-	rotation := filepath.Join(dir, "rotation.json")
-	return append(args, "--after", rotation), rundir.WriteJSON(rotation, o.after)
+	if o.shard != (Shard{}) {
+		// A seed that has failed fails again until any edit changes the order of events, so it would inflate the rate.
+		args = append(args, "--new-seeds", "--shard", o.shard.String())
+	}
+	return args
 }
 
 // encodeKeys returns some keys of a plan as a configuration file.

@@ -110,6 +110,6 @@ func (k *tracker) markOlder(f *reports.NightFailure, why string) {
 // bisectInProcess runs a bisection in a process of its own.
 func bisectInProcess(ctx context.Context, checker string, plan harness.Plan, o bisect.Options) (*bisect.Result, error) {
 	args := []string{"bisect", string(o.Run), "--good", o.Good, "--bad", o.Bad, "--budget", o.Budget.String()}
-	result := new(bisect.Result)
-	return result, askChecker(ctx, command(plan, checker, args...), o.Budget, result)
+	c := call{checker: checker, plan: plan, limit: 2*o.Budget + 2*endLimit(plan)}
+	return ask[bisect.Result](ctx, c, nil, args...)
 }

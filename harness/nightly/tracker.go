@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -109,7 +110,7 @@ func (k *tracker) add(ctx context.Context, found []*reports.NightFailure, end ti
 	for i, f := range found {
 		added := k.match(f)
 		k.save()
-		// Without a sample, a symptom of an old bug passes for a new one, and is gone only after maxPasses tests.
+		// Without a sample, a symptom of an old bug passes for a new one, and is gone only after very many tests.
 		hasTime := k.test.fillsNight || time.Now().Before(end)
 		// Only later nights use the sample of a single run, and on a worker it would delay the result.
 		isUseful := k.test.fixed != nil || !k.job.IsWorker
@@ -166,10 +167,7 @@ func (k *tracker) match(found *reports.NightFailure) *reports.NightFailure {
 
 // sharesKind reports whether a failure has had the kind of one that was just found, whatever their mechanisms are.
 func sharesKind(f, found *reports.NightFailure) bool {
-	symptom := found.Symptoms[0]
-	return slices.ContainsFunc(f.Symptoms, func(s reports.Symptom) bool {
-		return s.Kind == symptom.Kind && s.Exit == symptom.Exit
-	})
+	return slices.ContainsFunc(wanted(f).Symptoms, recurrence.Identity(found.Symptoms[0]).Matches)
 }
 
 // missesWrite reports whether a failure has shown as an answer without an acknowledged write. Whether that is a lost
@@ -192,8 +190,9 @@ func (k *tracker) joinRelatives() {
 // sample runs variants of a failure that this night has found. Whatever they show belongs to the same bug, unless an
 // earlier night has found it too.
 func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.Time) {
-	r := k.runVariants(ctx, f, sampleVariants, end)
-	f.Failed = r.failed
+	var r repetition
+	k.runVariants(ctx, f, sampleVariants, end, &r)
+	f.Failed = r.Failed
 	var sibling *reports.NightFailure
 	for _, other := range r.others {
 		i := slices.IndexFunc(k.record.Failures, func(listed *reports.NightFailure) bool {
@@ -210,7 +209,7 @@ func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.
 			k.match(other.NightFailure)
 		}
 	}
-	f.Tried = f.Failed + r.passed
+	f.Tried = f.Failed + r.Passed
 	if sibling != nil && f.IsFresh() {
 		k.merge(f, sibling)
 	}
@@ -226,7 +225,7 @@ func (k *tracker) merge(f, into *reports.NightFailure) {
 func (k *tracker) conclude() {
 	for _, f := range k.inState(reports.FailureUndecided) {
 		switch {
-		case k.hasPassed[f] && f.Passed >= passesNeeded(f.Failed, f.Tried):
+		case k.hasPassed[f] && f.Passed >= passesNeeded(f):
 			f.State = reports.FailureGone
 			f.Why = ""
 		case k.isIdle[f]:

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/bisect"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -81,9 +82,11 @@ func (b *buggy) writeRun(plan harness.Plan, verdict string) harness.Directory {
 	path, err := harness.NewTimeDirectory(plan.Runs, plan.Name, time.Now())
 	dir := harness.Directory(path)
 	digest := reports.Digest{Name: plan.Name, Seed: plan.Seed, Verdict: verdict, Faults: map[string]int{"kill": 1}}
+	faults := checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.FaultsEvidence{ByName: digest.Faults}}
 	plan.Nemesis = []string{"none"} // so that it needs no schedule
-	b.must(errors.Join(err, plan.Save(dir.Plan()), rundir.SaveDigest(dir, digest),
-		rundir.WriteJSON(dir.Verdict(), rundir.Judgement{Verdict: verdict})))
+	b.must(errors.Join(err, plan.Save(dir.Plan()), rundir.SaveDigest(dir, digest), rundir.WriteJSON(dir.Facts(), harness.Facts{}),
+		os.WriteFile(dir.History(), nil, 0o644),
+		rundir.WriteJSON(dir.Verdict(), rundir.Judgement{Verdict: verdict, Results: []checkers.Result{faults}})))
 	return dir
 }
 
@@ -118,6 +121,9 @@ func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*reports
 	}
 	e.Tests = order.variants
 	e.Decided = order.variants
+	if order.shard == (Shard{}) {
+		return e, nil // The unchanged test passes, as it does after most edits.
+	}
 	if kind := b.kindBySeed[order.plan.Seed]; b.bugs[kind] != "" {
 		fail(kind, order.plan.Seed, order.variants/2)
 	}
@@ -262,18 +268,10 @@ func TestThePassesOfSeveralNightsAddUpWithDifferentSeeds(t *testing.T) {
 		b.changeVariants = func(e *reports.Exploration) error { e.Decided = 9; return nil }
 		b.night("1 failure: 1 not shown to be gone.")
 		night, _ := b.night("No failure; 1 gone.")
-		if f := night.Tests[0].Failures[0]; f.Passed != 20 || b.orders[0].shard == b.orders[3].shard {
+		if f := night.Tests[0].Failures[0]; f.Passed != 20 || b.orders[1].shard == b.orders[5].shard {
 			t.Errorf("%d tests have passed, in the series %v and %v", f.Passed, b.orders[0].shard, b.orders[3].shard)
 		}
 	})
-}
-
-func TestARarerFailureNeedsMorePasses(t *testing.T) {
-	for _, c := range []struct{ failed, tried, want int }{{12, 12, 12}, {6, 12, 17}, {3, 12, 53}, {1, 12, 300}, {0, 0, 300}} {
-		if got := passesNeeded(c.failed, c.tried); got != c.want {
-			t.Errorf("after %d of %d: %d, want %d", c.failed, c.tried, got, c.want)
-		}
-	}
 }
 
 func TestAFailureThatCannotBeJudgedIsDroppedAndNotGone(t *testing.T) {
@@ -470,9 +468,9 @@ func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 				b.t.Error("a worker has run variants")
 			}
 		}
-		args, err := b.orders[len(b.orders)-1].arguments(b.t.TempDir())
-		if err != nil || found.Tried != sampleVariants || !slices.Contains(args, "--new-seeds") {
-			b.t.Errorf("%d of %d variants have failed, with %q and %v", found.Failed, found.Tried, args, err)
+		args := b.orders[len(b.orders)-1].arguments()
+		if found.Tried != sampleVariants || !slices.Contains(args, "--new-seeds") {
+			b.t.Errorf("%d of %d variants have failed, with %q", found.Failed, found.Tried, args)
 		}
 	})
 }

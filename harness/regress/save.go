@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -235,6 +236,12 @@ func write(dir, title string, plan harness.Plan, run harness.Directory) (err err
 			return err
 		}
 		plan.Schedule = filepath.Base(test.Schedule())
+	}
+	// A run whose history has been removed still gives a test.
+	if failed, err := trial.LoadOutcome(run); err == nil && failed.Failure().NeedsHooks() {
+		if err := rundir.WriteJSON(filepath.Join(dir, rundir.FailureFile), failed.Failure()); err != nil {
+			return err
+		}
 	}
 	text, err := yaml.Marshal(plan)
 	if err != nil {

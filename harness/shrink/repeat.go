@@ -14,9 +14,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
-	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -32,7 +32,7 @@ func Minimize(ctx context.Context, c Case, fails func(ctx context.Context, c Cas
 
 // Repetitions returns how often a case must pass before it counts as not failing, with the wanted confidence. runs is
 // how often the smallest case so far ran until it failed.
-func Repetitions(runs int, confidence float64) int { return minimize.Repetitions(runs, confidence) }
+func Repetitions(runs int, confidence float64) int { return recurrence.Repetitions(runs, confidence) }
 
 // earlyRepetitions is how often a test is repeated only up to the time of its violation.
 const earlyRepetitions = 8
@@ -115,7 +115,7 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 				s.noteOtherKind(judgement)
 			}
 			switch {
-			case failed == nil && runErr == nil && s.isSame(judgement) && s.hasSameCause(report):
+			case failed == nil && runErr == nil && s.isSame(judgement):
 				// The run counts even if the end of the budget cut it short.
 				failed = report
 				failed.Seed = t.plan.Seed // a run without reports lacks it
@@ -156,7 +156,8 @@ func (s *search) runOnce(ctx context.Context, t test) (*harness.Judgement, *repo
 // is another bug, or none at all.
 func (s *search) isSame(judgement *harness.Judgement) bool {
 	kind := kindOf(judgement, s.result.Checker)
-	isAccepted := kind == s.kind || slices.Contains(s.result.OtherKinds, kind)
+	isAccepted := recurrence.IdentityOf(kind, judgement.Results).Matches(s.wanted) ||
+		slices.Contains(s.result.OtherKinds, kind)
 	return kind != "" && isAccepted && (!s.decides || judgement.Kind == kind)
 }
 
@@ -167,22 +168,17 @@ const otherFailures = 3
 // may have another bug.
 func (s *search) noteOtherKind(judgement *harness.Judgement) {
 	hasFailedAgain := s.result.Runs > 0
-	if !s.options.AcceptOtherKinds || s.seeded || hasFailedAgain || known.IsCrash(s.kind) {
+	if !s.options.AcceptOtherKinds || s.seeded || hasFailedAgain || known.IsCrash(s.wanted.Kind) {
 		return
 	}
 	kind := kindOf(judgement, s.result.Checker)
-	if kind == "" || kind == s.kind || known.IsCrash(kind) || s.decides && judgement.Kind != kind {
+	if kind == "" || kind == s.wanted.Kind || known.IsCrash(kind) || s.decides && judgement.Kind != kind {
 		return
 	}
 	s.otherKinds = append(s.otherKinds, kind)
 	if len(s.otherKinds) == otherFailures {
 		s.result.OtherKinds = slices.Compact(slices.Sorted(slices.Values(s.otherKinds)))
 	}
-}
-
-// hasSameCause reports whether a node has crashed for the same reason as in the first run, if that is the finding.
-func (s *search) hasSameCause(report *reports.Run) bool {
-	return s.cause == "" || tally.ExitCause(report.Results) == s.cause
 }
 
 // kindOf returns the kind of the violation that a checker has found; "" if there is none.

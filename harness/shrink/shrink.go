@@ -16,10 +16,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
-	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -74,10 +73,9 @@ type search struct {
 	result   Result
 	run      func(context.Context, test) (*harness.Judgement, *reports.Run, error)
 
-	kind      string // of the violation that the checker of the result must find
-	cause     string // if that violation is a crash, the words of its reason
-	decides   bool   // that violation gives the run its title
-	otherwise string // the title of the last run in which the checker found another kind
+	wanted    recurrence.Identity // the violation that the checker of the result must find
+	decides   bool                // that violation gives the run its title
+	otherwise string              // the title of the last run in which the checker found another kind
 
 	otherKinds []string // of each repetition of the unchanged test that failed in another way
 
@@ -235,11 +233,8 @@ func (s *search) loadFailure(dir harness.Directory, steps []schedule.Step) error
 	if err != nil {
 		return err
 	}
-	s.kind = kindOf(judgement, s.result.Checker)
-	s.decides = s.kind == judgement.Kind
-	if known.IsCrash(s.kind) {
-		s.cause = tally.ExitCause(judgement.Results)
-	}
+	s.wanted = recurrence.IdentityOf(kindOf(judgement, s.result.Checker), judgement.Results)
+	s.decides = s.wanted.Kind == judgement.Kind
 	finding, found := firstFinding(judgement.Results, s.result.Checker)
 	if run, err := rundir.Load(dir); found && err == nil { // without the history, shrinking only takes longer
 		s.suspects = suspects(steps, run.History.Events, finding)

@@ -15,9 +15,9 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -222,19 +222,20 @@ func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
 }
 
 func TestAnotherCrashIsAnotherFailure(t *testing.T) {
-	crash := func(line string) *reports.Run {
-		run := new(reports.Run)
-		run.Results = []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{
+	crash := func(line string) *harness.Judgement {
+		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{
 			{Exit: &histories.Exit{Tail: []string{"the member was removed"}}, Excused: "a process may exit after step 1"},
 			{Exit: &histories.Exit{Tail: []string{line}}},
-		}}}}
-		return run
+		}}
+		results := []checkers.Result{{Checker: "exits", Verdict: checkers.Invalid, Evidence: exits}}
+		return &harness.Judgement{Verdict: "invalid", Kind: "crash", Results: results}
 	}
-	s := search{cause: tally.ExitCause(crash("panic: commit 7 is beyond the log").Results)}
-	if !s.hasSameCause(crash("panic: commit 12 is beyond the log")) {
+	s := search{wanted: recurrence.IdentityOf("crash", crash("panic: commit 7 is beyond the log").Results)}
+	s.result.Checker = "exits"
+	if !s.isSame(crash("panic: commit 12 is beyond the log")) {
 		t.Error("a crash that differs only in a number is another one")
 	}
-	if s.hasSameCause(crash("panic: the snapshot is missing")) {
+	if s.isSame(crash("panic: the snapshot is missing")) {
 		t.Error("a crash for another reason is the same one")
 	}
 }
@@ -254,7 +255,7 @@ func TestOtherKindsCountOnlyIfTheUnchangedRealTestHasNothingElse(t *testing.T) {
 		"without the option": {search{}, false},
 	} {
 		s := c.search
-		s.kind, s.decides, s.result.Checker = "stale-read", true, "linearizability"
+		s.wanted.Kind, s.decides, s.result.Checker = "stale-read", true, "linearizability"
 		s.run = func(context.Context, test) (*harness.Judgement, *reports.Run, error) {
 			return lost, new(reports.Run), nil
 		}

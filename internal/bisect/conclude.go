@@ -23,9 +23,9 @@ func (s *search) notReproduced(ctx context.Context) *Result {
 			whyEnded(ctx), short(s.history.bad))
 	}
 	result := &Result{Outcome: NotReproduced, Evidence: text}
-	if bad.inconclusive > 0 && bad.skipped == "" {
+	if bad.Inconclusive > 0 && bad.skipped == "" {
 		result.Notes = []string{fmt.Sprintf("%s ended in another way, such as: %s",
-			words.Plural(bad.inconclusive, "further variant"), bad.example)}
+			words.Plural(bad.Inconclusive, "further variant"), bad.example)}
 	}
 	return result
 }
@@ -34,9 +34,10 @@ func (s *search) notReproduced(ctx context.Context) *Result {
 func (s *search) conclude(ctx context.Context) *Result {
 	first := s.first()
 	parents := s.history.parents[first]
-	isCleared := func(commit string) bool { return s.clears(commit, s.tallies[first].failures()) }
+	isCleared := func(commit string) bool { return s.clears(commit, s.tallies[first].Failures()) }
 	// An innocent change of the timing can make a rare bug frequent, but it hardly makes every variant fail.
-	isConfirmed := lists.All(parents, s.isThorough) || s.tallies[first].failsNearlyAlways()
+	const nearlyAll = 0.9
+	isConfirmed := lists.All(parents, s.isThorough) || s.tallies[first].Failures().Fraction() >= nearlyAll
 	var result *Result
 	switch {
 	case !s.history.has(first):
@@ -76,7 +77,7 @@ func (s *search) notesOnSkipped() (notes []string) {
 // clears reports whether the tests of a commit show that it lacks a bug with the given failures.
 func (s *search) clears(commit string, failures evidence.Share) bool {
 	t := s.tallyOf(commit)
-	return t.isCleared(failures) && !t.mayHide(s.tallies[s.first()])
+	return t.isCleared(failures) && !t.MayHide(s.tallies[s.first()].Counts)
 }
 
 func (s *search) isThorough(commit string) bool { return s.tallyOf(commit).isThorough() }
@@ -86,7 +87,7 @@ func (s *search) isThorough(commit string) bool { return s.tallyOf(commit).isTho
 func (s *search) firstFrequent() string {
 	frequent := s.history.bad
 	for i, commit := range s.failing {
-		failsFarMore := func(later string) bool { return s.tallies[later].failsFarMoreThan(s.tallies[commit]) }
+		failsFarMore := func(later string) bool { return s.tallies[later].IsFarMoreThan(s.tallies[commit].Counts) }
 		if slices.ContainsFunc(s.failing[:i], failsFarMore) {
 			break
 		}
@@ -111,7 +112,7 @@ func (s *search) found() *Result {
 	if len(parents) > 1 {
 		whose = "its parents"
 	}
-	passes := lists.Map(parents, func(parent string) string { return fmt.Sprint("0 of ", s.tallies[parent].passed) })
+	passes := lists.Map(parents, func(parent string) string { return fmt.Sprint("0 of ", s.tallies[parent].Passed) })
 	result := &Result{
 		Outcome: Found, Commits: []Commit{s.history.commits[first]},
 		Evidence: fmt.Sprintf("commit %s %s, and %s %s", short(first), s.tallies[first], whose, lists.And(passes)),
@@ -127,7 +128,7 @@ func (s *search) rangeOfSuspects(ctx context.Context) *Result {
 	last := s.firstFrequent()
 	failures := s.allFailures()
 	if last != s.first() {
-		failures = s.tallies[s.first()].failures()
+		failures = s.tallies[s.first()].Failures()
 	}
 	isCleared := func(commit string) bool { return s.clears(commit, failures) }
 	suspects := s.history.suspects(last, isCleared)

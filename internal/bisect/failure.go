@@ -10,10 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -127,46 +124,4 @@ func (f *failure) findSource(run harness.Directory) (err error) {
 		return refuse("the run has tested %s, which is in no Git repository", directory)
 	}
 	return nil
-}
-
-// An answer is what one test says about the bug.
-type answer int
-
-const (
-	inconclusive answer = iota
-	passes
-	fails
-)
-
-// answerOf says whether a test has failed in the same way, has passed, or cannot tell.
-//
-// An edit can lose a hook, so that a check does not run. If that check recognizes a known bug, the bug looks like a
-// violation. If it is any other check, the failure may go unnoticed. Neither must look like the effect of a commit.
-func (f *failure) answerOf(o *trial.Outcome) answer {
-	lostBefore := f.LostChecks()
-	lost := lists.Filter(o.LostChecks(), func(check string) bool { return !slices.Contains(lostBefore, check) })
-	isOfKnownBug := func(check string) bool { return slices.Contains(openbugs.Causes(), check) }
-	if o.FailsLike(f.Judgement) && o.HasFailed() && !slices.ContainsFunc(lost, isOfKnownBug) {
-		return fails
-	}
-	if o.Decided() && lists.All(lost, isOfKnownBug) && !f.mayBeExcusedIn(o) && !f.missesFaults(o) {
-		return passes
-	}
-	return inconclusive
-}
-
-// missesFaults reports whether no fault took effect in a test, although one did in the failed run. That happens with a
-// commit whose nodes do not say who leads, for example, so its passes would accuse the commit that has mended this.
-func (f *failure) missesFaults(o *trial.Outcome) bool {
-	return len(f.EffectiveFaults()) > 0 && len(o.EffectiveFaults()) == 0
-}
-
-// mayBeExcusedIn reports whether a known finding has ended a test, or has excused something that would have been a
-// violation in the failed run.
-func (f *failure) mayBeExcusedIn(o *trial.Outcome) bool {
-	isNew := func(met known.Count) bool {
-		wasListed := slices.ContainsFunc(f.Judgement.Known, func(c known.Count) bool { return c.Entry == met.Entry })
-		return !wasListed || slices.Contains(f.UnrecognizedEntries(), met.Entry)
-	}
-	return known.IsCutOff(o.Judgement.Known) || slices.ContainsFunc(known.Occurred(o.Judgement.Known), isNew)
 }

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 )
 
 const (
@@ -20,10 +22,9 @@ const (
 	// confirmFailures is the number of failures with which the first failing commit is measured. With more or fewer of
 	// them, that commit and its parent together need more variants.
 	confirmFailures = 7
-	// A parent that is cleared continues until it has passed thoroughVariants, or has had thoroughTime. That reveals a
-	// bug which the child has only made much more frequent.
-	thoroughVariants = 300
-	thoroughTime     = time.Minute
+	// A parent that is cleared continues until it has passed [recurrence.MaxPasses] variants, or has had thoroughTime.
+	// That reveals a bug which the child has only made much more frequent.
+	thoroughTime = time.Minute
 )
 
 // limits keep one commit from using up the whole budget.
@@ -76,7 +77,7 @@ func newSearch(h *history, runner testFunc, l limits, out io.Writer) *search {
 func (s *search) run(ctx context.Context) *Result {
 	bad := s.tallyOf(s.history.bad)
 	s.test(ctx, s.history.bad, func() bool {
-		return bad.failed >= estimateFailures || bad.passed >= s.limits.unfailed || bad.spent >= s.limits.measure
+		return bad.Failed >= estimateFailures || bad.Passed >= s.limits.unfailed || bad.spent >= s.limits.measure
 	})
 	if !bad.hasBug() {
 		return s.notReproduced(ctx)
@@ -108,8 +109,8 @@ func (s *search) tallyOf(commit string) *tally {
 // allFailures returns the failures of all commits with the bug together.
 func (s *search) allFailures() (all evidence.Share) {
 	for _, commit := range s.failing {
-		all.With += s.tallies[commit].failed
-		all.Of += s.tallies[commit].decided()
+		all.With += s.tallies[commit].Failed
+		all.Of += s.tallies[commit].Decided()
 	}
 	return all
 }
@@ -120,7 +121,7 @@ func (s *search) test(ctx context.Context, commit string, isDone func() bool) {
 	if t.skipped != "" || isDone() || ctx.Err() != nil {
 		return
 	}
-	isFutile := func() bool { return t.inconclusive >= s.limits.inconclusive*(1+t.decided()) }
+	isFutile := func() bool { return t.Inconclusive >= s.limits.inconclusive*(1+t.Decided()) }
 	err := s.runner(ctx, commit, t, func() bool { return isDone() || isFutile() })
 	switch {
 	case t.hasBug():
@@ -135,8 +136,8 @@ func (s *search) test(ctx context.Context, commit string, isDone func() bool) {
 		t.skipped = "ends its tests in another way (" + t.example + ")"
 	}
 	others := ""
-	if t.inconclusive > 0 && t.skipped == "" {
-		others = fmt.Sprintf("; %d more ended in another way, such as: %s", t.inconclusive, t.example)
+	if t.Inconclusive > 0 && t.skipped == "" {
+		others = fmt.Sprintf("; %d more ended in another way, such as: %s", t.Inconclusive, t.example)
 	}
 	fmt.Fprintf(s.out, "%s: %s%s\n", s.history.commits[commit], t, others)
 }
@@ -147,7 +148,7 @@ func (s *search) screen(ctx context.Context, commit string) {
 	rate := s.allFailures()
 	s.test(ctx, commit, func() bool {
 		// If only repeated tests have failed, the rate is taken to be one in all the variants so far.
-		hasPassedEnough := t.passed*max(1, rate.With) >= screenFailures*max(1, rate.Of)
+		hasPassedEnough := t.Passed*max(1, rate.With) >= screenFailures*max(1, rate.Of)
 		return t.hasBug() || hasPassedEnough || t.spent >= s.limits.screen
 	})
 	s.screened[commit] = !t.hasBug() && t.skipped == ""
@@ -157,22 +158,22 @@ func (s *search) screen(ctx context.Context, commit string) {
 // false if one of them turns out to have the bug or to be of no use, so that the bisection must continue.
 func (s *search) confirm(ctx context.Context, suspects []string) (isFinal bool) {
 	first := s.tallyOf(s.first())
-	s.test(ctx, s.first(), func() bool { return first.failed >= confirmFailures || first.spent >= s.limits.measure })
-	if first.failed < estimateFailures {
+	s.test(ctx, s.first(), func() bool { return first.Failed >= confirmFailures || first.spent >= s.limits.measure })
+	if first.Failed < estimateFailures {
 		// No affordable number of passes could clear a commit.
 		return true
 	}
 	for _, commit := range s.history.parentsOf(suspects) {
 		t := s.tallyOf(commit)
 		s.test(ctx, commit, func() bool {
-			return t.hasBug() || t.isThorough() && t.isCleared(first.failures())
+			return t.hasBug() || t.isThorough() && t.isCleared(first.Failures())
 		})
 		if t.hasBug() {
 			// The bug is rarer than it seemed, so the other commits may have passed by chance too.
 			clear(s.screened)
 			return false
 		}
-		if t.skipped == "" && t.mayHide(first) {
+		if t.skipped == "" && t.MayHide(first.Counts) {
 			t.skipped = "often ends its tests in another way, which may hide the failure (" + t.example + ")"
 		}
 		if t.skipped != "" && s.screened[commit] {
@@ -181,4 +182,41 @@ func (s *search) confirm(ctx context.Context, suspects []string) (isFinal bool) 
 		}
 	}
 	return true
+}
+
+// A tally counts the tests of one commit.
+type tally struct {
+	recurrence.Counts
+	// example says how the last inconclusive variant has ended.
+	example string
+	// hasFailedRepetition is true if a test with the seed of an earlier failure has failed like the run.
+	hasFailedRepetition bool
+	// spent is the time for the tests, without the builds.
+	spent time.Duration
+	// skipped says why the commit cannot be tested, as in "does not build". It is empty if the commit can.
+	skipped string
+}
+
+// hasBug reports whether any test has failed like the run.
+func (t *tally) hasBug() bool { return t.Failed > 0 || t.hasFailedRepetition }
+
+// isCleared reports whether the commit has passed so many variants that it lacks a bug with the given failures.
+func (t *tally) isCleared(failures evidence.Share) bool {
+	return !t.hasBug() && t.skipped == "" && t.Lacks(failures)
+}
+
+// isThorough reports whether the commit has had enough variants to reveal a much rarer bug than that of its child.
+func (t *tally) isThorough() bool { return t.Passed >= recurrence.MaxPasses || t.spent >= thoroughTime }
+
+// String says what the commit has done, as in "fails 7 of 10 variants".
+func (t *tally) String() string {
+	switch {
+	case t.skipped != "":
+		return t.skipped
+	case t.Failed == 0 && t.hasFailedRepetition && t.Passed == 0:
+		return "fails a repeated test"
+	case t.Failed == 0 && t.hasFailedRepetition:
+		return "fails a repeated test, but none of " + words.Plural(t.Passed, "variant")
+	}
+	return fmt.Sprintf("fails %d of %s", t.Failed, words.Plural(t.Decided(), "variant"))
 }

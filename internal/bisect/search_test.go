@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 )
 
 // A behaviour is how the variants of a commit end.
@@ -56,11 +57,11 @@ func play(h *history, seed uint64, of func(n int) behaviour) *Result {
 		for !isDone() && ctx.Err() == nil {
 			switch drawn := random.Float64(); {
 			case drawn < b.other:
-				t.inconclusive++
+				t.Inconclusive++
 			case drawn < b.other+b.fails:
-				t.failed++
+				t.Failed++
 			default:
-				t.passed++
+				t.Passed++
 			}
 			t.spent += 100 * time.Millisecond
 			spent += 100 * time.Millisecond
@@ -242,11 +243,11 @@ func TestAShortBudgetNamesOnlyACommitThatNearlyAlwaysFails(t *testing.T) {
 		outcome       Outcome
 		says          string
 	}{
-		{tally{failed: 7, passed: 7}, tally{passed: 100}, Range, "0..1 (1 commit) or older"},
-		{tally{failed: 7, passed: 7}, tally{passed: thoroughVariants}, Found, "0 of 300"},
-		{tally{failed: 7, passed: 7}, tally{passed: 100, spent: thoroughTime}, Found, "0 of 100"},
-		{tally{failed: 7}, tally{passed: 14}, Found, "the time did not suffice"},
-		{tally{failed: 7}, tally{passed: 4}, Range, "the budget has ended"},
+		{tally{Counts: recurrence.Counts{Failed: 7, Passed: 7}}, tally{Counts: recurrence.Counts{Passed: 100}}, Range, "0..1 (1 commit) or older"},
+		{tally{Counts: recurrence.Counts{Failed: 7, Passed: 7}}, tally{Counts: recurrence.Counts{Passed: recurrence.MaxPasses}}, Found, "0 of 300"},
+		{tally{Counts: recurrence.Counts{Failed: 7, Passed: 7}}, tally{Counts: recurrence.Counts{Passed: 100}, spent: thoroughTime}, Found, "0 of 100"},
+		{tally{Counts: recurrence.Counts{Failed: 7}}, tally{Counts: recurrence.Counts{Passed: 14}}, Found, "the time did not suffice"},
+		{tally{Counts: recurrence.Counts{Failed: 7}}, tally{Counts: recurrence.Counts{Passed: 4}}, Range, "the budget has ended"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(errBudget)

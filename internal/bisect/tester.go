@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -151,7 +151,7 @@ type batch struct {
 // failures end sooner than passes, and would otherwise seem too frequent.
 func (t *tester) runVariants(ctx context.Context, counts *tally, isDone func() bool) error {
 	b := &batch{tester: t, counts: counts, isDone: isDone, counted: time.Now()}
-	if counts.decided() == 0 && !counts.hasBug() {
+	if counts.Decided() == 0 && !counts.hasBug() {
 		b.pending = slices.Clone(t.repeated)
 	}
 	b.lateness = &clock.StallMeter{Clock: clock.Goroutines{Origin: b.counted}}
@@ -169,7 +169,7 @@ func (t *tester) runVariants(ctx context.Context, counts *tally, isDone func() b
 }
 
 func (b *batch) doesNotStart() bool {
-	return b.failedStarts >= maxFailedStarts && b.counts.decided() == 0 && !b.counts.hasBug()
+	return b.failedStarts >= maxFailedStarts && b.counts.Decided() == 0 && !b.counts.hasBug()
 }
 
 // work runs one test after the other.
@@ -179,14 +179,18 @@ func (b *batch) work(ctx context.Context) {
 		if test == nil {
 			return
 		}
-		outcome, err := b.run(ctx, *test)
+		overloaded := b.lateness.Watch()
+		outcome, err := test.RunAndDiscard(ctx)
+		if err == nil {
+			outcome.WasOverloaded = b.subject.Timing.WallClock && overloaded()
+		}
 		if ctx.Err() == nil {
 			b.record(outcome, isCounted, err)
 		}
 	}
 }
 
-// next returns the next test, or nil if the batch is complete. Only a variant with new seeds is counted; see [tally].
+// next returns the next test, or nil if the batch is complete. Only a variant with new seeds is counted.
 func (b *batch) next() (test *trial.Test, isCounted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -206,21 +210,6 @@ func (b *batch) next() (test *trial.Test, isCounted bool) {
 	return new(variants.Of(b.subject, *b.inTree(original), keepsSeed)), !keepsSeed
 }
 
-// run runs a test, and removes its directory.
-func (b *batch) run(ctx context.Context, test trial.Test) (*trial.Outcome, error) {
-	overloaded := b.lateness.Watch()
-	result, err := test.Options().Run(ctx, test.Plan)
-	if err != nil {
-		return nil, err
-	}
-	// What cannot be removed now is removed with the work tree.
-	_ = os.RemoveAll(result.Report.Dir)
-	return &trial.Outcome{
-		Test: test, Judgement: result.Judgement, Run: result.Report, Facts: result.Facts,
-		WasOverloaded: b.subject.Timing.WallClock && overloaded(),
-	}, nil
-}
-
 // record adds the outcome of a test to the tally. If the test could not run, err says why.
 func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 	b.mu.Lock()
@@ -235,23 +224,17 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 		b.recordFailedStart(err)
 		return
 	}
-	answer := b.failure.answerOf(o)
-	switch {
-	case !isCounted:
-		b.counts.hasFailedRepetition = b.counts.hasFailedRepetition || answer == fails
-	case answer == fails:
-		b.counts.failed++
-		if len(b.repeated) < maxRepeated && !b.subject.Timing.WallClock {
-			b.repeated = append(b.repeated, o.Test)
-		}
-	case answer == passes:
-		b.counts.passed++
-	case o.Decided() && b.failure.missesFaults(o):
-		b.counts.inconclusive++
-		b.counts.example = "no fault took effect"
-	default:
-		b.counts.inconclusive++
-		b.counts.example = words.SafeLine(o.Title(), maxReason)
+	answer, reason := o.AnswerTo(b.failure.Failure())
+	if !isCounted {
+		b.counts.hasFailedRepetition = b.counts.hasFailedRepetition || answer == recurrence.Fails
+		return
+	}
+	b.counts.Add(answer)
+	if answer != recurrence.Fails && answer != recurrence.Passes {
+		b.counts.example = words.SafeLine(cmp.Or(reason, o.Title()), maxReason)
+	}
+	if answer == recurrence.Fails && len(b.repeated) < maxRepeated && !b.subject.Timing.WallClock {
+		b.repeated = append(b.repeated, o.Test)
 	}
 }
 
@@ -260,8 +243,8 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 func (b *batch) recordFailedStart(err error) {
 	b.failedStarts++
 	b.startErr = err
-	if b.counts.decided() > 0 || b.counts.hasBug() {
-		b.counts.inconclusive++
+	if b.counts.Decided() > 0 || b.counts.hasBug() {
+		b.counts.Inconclusive++
 		b.counts.example = words.SafeLine(err.Error(), maxReason)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/search/baseline"
 	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
@@ -122,7 +122,7 @@ func countAsKnown(o *trial.Outcome, entry known.Entry) {
 // An origin is the evidence on whether a failure of a working copy is new. A test counts as failed only if it fails
 // in the same way as the original one.
 type origin struct {
-	baseline.Evidence
+	recurrence.Comparison
 	release string
 	// same is the outcome of the failed test with the release.
 	same *trial.Outcome
@@ -135,7 +135,7 @@ type origin struct {
 func (o *origin) provesNew() bool { return o.IsNew() || o.IsOnlyInCopy() }
 
 // releaseFailures returns how often the release has failed, in the same test and in its variants.
-func (o *origin) releaseFailures() int { return o.Shared + o.InRelease }
+func (o *origin) releaseFailures() int { return o.Shared + o.Release.Failed }
 
 // isViolation reports whether the failure is new, or a bug of the release for which there is no entry.
 func (o *origin) isViolation() bool {
@@ -150,7 +150,7 @@ func (o *origin) isOpenBug() bool {
 	if o.excused != o.releaseFailures() {
 		return false
 	}
-	isAsFrequent := o.InRelease >= minSharedVariants && o.InCopy <= maxOpenBugRatio*o.InRelease
+	isAsFrequent := o.Release.Failed >= minSharedVariants && o.Copy.Failed <= maxOpenBugRatio*o.Release.Failed
 	return o.Shared > 0 || isAsFrequent
 }
 
@@ -164,7 +164,7 @@ func (o *origin) needsVariant(elapsed, suspiciousLimit time.Duration) bool {
 	if o.IsSuspicious() && elapsed < suspiciousLimit {
 		return true
 	}
-	return o.InRelease < minSharedVariants && o.Variants < maxReleaseVariants && elapsed < releaseVariantTime
+	return o.Release.Failed < minSharedVariants && o.Variants() < maxReleaseVariants && elapsed < releaseVariantTime
 }
 
 // findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs; see
@@ -185,12 +185,12 @@ func (r *releaseComparison) findOrigin(
 	}
 	began := time.Now()
 	o.Repeated = 1
-	same, failsAlike, err := o.runOnRelease(ctx, failed.Test, failed)
+	same, answer, err := o.runOnRelease(ctx, failed.Test, failed)
 	if err != nil {
 		return o, err
 	}
 	o.same = same
-	if failsAlike {
+	if answer == recurrence.Fails {
 		o.Shared++
 	}
 	for ctx.Err() == nil && o.needsVariant(time.Since(began), suspiciousLimit) {
@@ -210,75 +210,59 @@ func (r *releaseComparison) variantOf(t trial.Test) trial.Test {
 
 // addVariant runs a variant with the release and with the working copy, and counts which of them fail like failed.
 func (o *origin) addVariant(ctx context.Context, variant trial.Test, failed *trial.Outcome) error {
-	_, releaseFails, err := o.runOnRelease(ctx, variant, failed)
+	_, answer, err := o.runOnRelease(ctx, variant, failed)
 	if err != nil {
 		return err
 	}
-	if releaseFails {
-		o.InRelease++
-	}
-	own, err := runAndDiscard(ctx, variant)
+	o.Release.Add(answer)
+	own, err := variant.RunAndDiscard(ctx)
 	if err != nil {
 		return err
 	}
-	o.Variants++
-	if own.FailsLike(failed.Judgement) {
-		o.InCopy++
-	}
+	answer, _ = own.AnswerTo(failed.Failure())
+	o.Copy.Add(answer)
 	return nil
 }
 
-// runOnRelease runs t with the release, and reports whether it fails in the same way as failed, the outcome of the
+// runOnRelease runs t with the release, and returns what that shows about failed, the outcome of the
 // working copy. If an unrecognized entry excuses t, it runs again without the unrecognized entries, which shows what
 // their bugs do. A failure of that second run counts too, and is noted in o.excused and o.openBug. The outcome that is
 // returned is always that of the first run.
 func (o *origin) runOnRelease(
 	ctx context.Context, t trial.Test, failed *trial.Outcome,
-) (first *trial.Outcome, failsAlike bool, err error) {
+) (first *trial.Outcome, answer recurrence.Answer, err error) {
 	t.Plan.SystemVersion = o.release
-	first, err = runAndDiscard(ctx, t)
+	first, err = t.RunAndDiscard(ctx)
 	if err != nil {
-		return nil, false, err
+		return nil, answer, err
 	}
-	if first.FailsLike(failed.Judgement) {
-		return first, true, nil
-	}
+	answer, _ = first.AnswerTo(failed.Failure())
 	unrecognized := failed.SuspectedEntries()
 	met := slices.IndexFunc(unrecognized, first.HasMet)
-	if met < 0 {
-		return first, false, nil
+	if answer == recurrence.Fails || met < 0 {
+		return first, answer, nil
 	}
 	isRecognized := func(c known.Count) bool { return !slices.Contains(unrecognized, c.Entry) }
 	t.Plan.Known = lists.Map(lists.Filter(first.Judgement.Known, isRecognized), known.Count.JSON)
-	second, err := runAndDiscard(ctx, t)
+	second, err := t.RunAndDiscard(ctx)
 	if err != nil {
-		return nil, false, err
+		return nil, answer, err
 	}
 	if !second.FailsLike(failed.Judgement) {
-		return first, false, nil
+		// The open bug has done no such harm, so it is no explanation of the failure.
+		return first, recurrence.Passes, nil
 	}
 	o.excused++
 	o.openBug = unrecognized[met]
-	return first, true, nil
-}
-
-// runAndDiscard runs a test that is not part of any result, and removes its directory.
-func runAndDiscard(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
-	t.Plan.Hold = 0
-	result, err := t.Options().Run(ctx, t.Plan)
-	if err != nil {
-		return nil, err
-	}
-	discard(result.Report.Dir)
-	return &trial.Outcome{Judgement: result.Judgement, Run: result.Report, Interrupted: ctx.Err() != nil}, nil
+	return first, recurrence.Fails, nil
 }
 
 // String says what the release has done, and whether the bug is new, not new or undecided.
 func (o *origin) String() string {
 	text := "the release " + o.release + " " + o.describeSameTest()
-	if o.Variants > 0 {
+	if o.Variants() > 0 {
 		text += fmt.Sprintf("; of %s, the working copy fails %d in this way and the release %d",
-			reports.Plural(o.Variants, "variant"), o.InCopy, o.InRelease)
+			reports.Plural(o.Variants(), "variant"), o.Copy.Failed, o.Release.Failed)
 	}
 	switch {
 	case o.provesNew():
@@ -287,11 +271,11 @@ func (o *origin) String() string {
 		return fmt.Sprintf("%s, so this bug is not new: it is %q, whose hook is lost", text, o.openBug.Title())
 	case o.Shared > 0:
 		return text + ", so this bug is not new"
-	case o.InRelease > 0 && o.excused > 0:
+	case o.Release.Failed > 0 && o.excused > 0:
 		return text + ", so it is undecided whether this bug is new, or an open bug whose hook is lost"
-	case o.InRelease > 0:
+	case o.Release.Failed > 0:
 		return text + ", so this bug is probably not new"
-	case o.Variants == 0:
+	case o.Variants() == 0:
 		return text + ", and there was no time for variants, so it is undecided whether this bug is new"
 	}
 	return text + ", which are too few failures, so it is undecided whether this bug is new"

@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/search/baseline"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -23,63 +23,67 @@ func TestAFailureIsNewOrAnOpenBugOnlyIfTheReleaseShowsIt(t *testing.T) {
 	}
 	passed := judged(checkers.Valid)
 	metKnownFinding := judged(checkers.Valid, known.Count{Count: 1})
-	variants := func(all, inCopy, inRelease int) baseline.Evidence {
-		return baseline.Evidence{Repeated: 1, Variants: all, InCopy: inCopy, InRelease: inRelease}
+	variants := func(all, inCopy, inRelease int) recurrence.Comparison {
+		return recurrence.Comparison{
+			Repeated: 1,
+			Copy:     recurrence.Counts{Failed: inCopy, Passed: all - inCopy},
+			Release:  recurrence.Counts{Failed: inRelease, Passed: all - inRelease},
+		}
 	}
-	shared := baseline.Evidence{Repeated: 1, Shared: 1}
+	shared := recurrence.Comparison{Repeated: 1, Shared: 1}
 	for name, c := range map[string]struct {
 		origin                     origin
 		wantText                   string
 		wantViolation, wantOpenBug bool
 	}{
 		"the release fails the same test": {
-			origin:        origin{Evidence: shared},
+			origin:        origin{Comparison: shared},
 			wantText:      "fails the same test in the same way, so this bug is not new",
 			wantViolation: true,
 		},
 		"an entry excuses the release in the same test": {
-			origin:      origin{Evidence: shared, excused: 1},
+			origin:      origin{Comparison: shared, excused: 1},
 			wantText:    "whose hook is lost",
 			wantOpenBug: true,
 		},
 		"only the working copy fails variants": {
-			origin:        origin{Evidence: variants(7, 7, 0), same: passed},
+			origin:        origin{Comparison: variants(7, 7, 0), same: passed},
 			wantText:      "so this bug is new",
 			wantViolation: true,
 		},
 		"only the working copy fails variants, after a known finding": {
-			origin:        origin{Evidence: variants(7, 7, 0), same: metKnownFinding},
+			origin:        origin{Comparison: variants(7, 7, 0), same: metKnownFinding},
 			wantText:      "so this bug is new",
 			wantViolation: true,
 		},
 		"the release fails a variant without an excuse": {
-			origin:        origin{Evidence: variants(20, 2, 1), same: passed},
+			origin:        origin{Comparison: variants(20, 2, 1), same: passed},
 			wantText:      "probably not new",
 			wantViolation: true,
 		},
 		"the release is excused about as often as the working copy fails": {
-			origin:      origin{Evidence: variants(9, 4, 3), same: passed, excused: 3},
+			origin:      origin{Comparison: variants(9, 4, 3), same: passed, excused: 3},
 			wantText:    "is not new: it is",
 			wantOpenBug: true,
 		},
 		"the working copy fails more often than maxOpenBugRatio allows": {
-			origin:   origin{Evidence: variants(20, 9, 3), same: passed, excused: 3},
+			origin:   origin{Comparison: variants(20, 9, 3), same: passed, excused: 3},
 			wantText: "undecided",
 		},
 		"the release is excused in fewer than minSharedVariants": {
-			origin:   origin{Evidence: variants(20, 1, 1), same: passed, excused: 1},
+			origin:   origin{Comparison: variants(20, 1, 1), same: passed, excused: 1},
 			wantText: "undecided",
 		},
 		"the working copy fails a single variant": {
-			origin:   origin{Evidence: variants(20, 1, 0), same: metKnownFinding},
+			origin:   origin{Comparison: variants(20, 1, 0), same: metKnownFinding},
 			wantText: "too few failures, so it is undecided",
 		},
 		"no variant has run": {
-			origin:   origin{Evidence: variants(0, 0, 0), same: judged(checkers.Unknown)},
+			origin:   origin{Comparison: variants(0, 0, 0), same: judged(checkers.Unknown)},
 			wantText: "no time for variants",
 		},
 		"the release has another violation": {
-			origin:   origin{Evidence: variants(20, 0, 0), same: judged(checkers.Invalid)},
+			origin:   origin{Comparison: variants(20, 0, 0), same: judged(checkers.Invalid)},
 			wantText: "in another way",
 		},
 	} {

@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/search/baseline"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
@@ -54,7 +54,7 @@ const (
 
 // An entryComparison collects the evidence on whether the findings of one shipped entry are new.
 type entryComparison struct {
-	baseline.Evidence
+	recurrence.Comparison
 	entry known.Entry
 	// listed has all known entries of the first excused test.
 	listed known.List
@@ -194,7 +194,7 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 	if len(c.untried) > 0 {
 		next := c.untried[0]
 		c.untried = c.untried[1:]
-		failed, err := r.failsWith(ctx, next, c.entry, release)
+		answers, err := r.failsWith(ctx, next, c.entry, release)
 		if err != nil {
 			return err
 		}
@@ -203,7 +203,7 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 			return nil
 		}
 		c.Repeated++
-		if failed[0] {
+		if answers[0] == recurrence.Fails {
 			c.Shared++
 			return nil
 		}
@@ -211,8 +211,8 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 	}
 	// The tests that the release has passed are varied in turn. There is at least one: either it was just added, or
 	// none was left to repeat, in which case [entryComparison.needsMore] allows a step only if there is one.
-	variant := r.variantOf(c.passedByRelease[c.Variants%len(c.passedByRelease)])
-	failed, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
+	variant := r.variantOf(c.passedByRelease[c.Variants()%len(c.passedByRelease)])
+	answers, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
 	if err != nil {
 		return err
 	}
@@ -220,13 +220,9 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 		// A variant that was interrupted would wrongly count as passed.
 		return nil
 	}
-	releaseFailed, copyFailed := failed[0], failed[1]
-	c.Variants++
-	if releaseFailed {
-		c.InRelease++
-	}
-	if copyFailed {
-		c.InCopy++
+	c.Release.Add(answers[0])
+	c.Copy.Add(answers[1])
+	if answers[1] == recurrence.Fails {
 		c.failedVariants = append(c.failedVariants, variant)
 	}
 	if !c.IsNew() {
@@ -235,12 +231,13 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 	return r.showNewFinding(ctx, c)
 }
 
-// failsWith runs a test with each of the versions of the system. It reports, in the same order, whether the run has met
-// the entry or a violation. A violation of the working copy is recorded as a failure of the search.
+// failsWith runs a test with each of the versions of the system. It returns their answers in the same order. A run
+// fails if it meets the entry or a violation. A violation of the working copy is recorded as a failure of the
+// search.
 func (r *releaseComparison) failsWith(
 	ctx context.Context, t trial.Test, entry known.Entry, versions ...string,
-) ([]bool, error) {
-	failed := make([]bool, len(versions))
+) ([]recurrence.Answer, error) {
+	answers := make([]recurrence.Answer, len(versions))
 	var group errgroup.Group
 	group.SetLimit(r.parallel)
 	for i, version := range versions {
@@ -251,13 +248,17 @@ func (r *releaseComparison) failsWith(
 			if err != nil {
 				return err
 			}
-			failed[i] = o.HasMet(entry) || o.Violation(nil) != nil
+			if o.HasMet(entry) || o.Violation(nil) != nil {
+				answers[i] = recurrence.Fails
+			} else if o.Decided() {
+				answers[i] = recurrence.Passes
+			}
 			r.recordIfViolated(o)
 			return nil
 		})
 	}
 	err := group.Wait()
-	return failed, err
+	return answers, err
 }
 
 // recordIfViolated records a test of the working copy with a violation, and discards any other. It reports
@@ -295,20 +296,20 @@ func (r *releaseComparison) showNewFinding(ctx context.Context, c *entryComparis
 // describeComparisons says what the comparisons have shown. A difference keeps the search from being valid even if no
 // test has shown its harm.
 func (r *releaseComparison) describeComparisons(release string, took time.Duration) {
-	var all baseline.Evidence
+	var repeated, shared, variants int
 	for _, c := range r.ledger.comparisons {
-		all.Repeated += c.Repeated
-		all.Shared += c.Shared
-		all.Variants += c.Variants
+		repeated += c.Repeated
+		shared += c.Shared
+		variants += c.Variants()
 		if !c.IsNew() && !c.IsOnlyInCopy() {
 			continue
 		}
 		difference := fmt.Sprintf("%q occurs in %d of %s with the working copy, but in %d with the release %s",
-			c.entry.Title(), c.InCopy, reports.Plural(c.Variants, "variant"), c.InRelease, release)
+			c.entry.Title(), c.Copy.Failed, reports.Plural(c.Variants(), "variant"), c.Release.Failed, release)
 		r.ledger.note("a finding does not count as known: %s", difference)
 		r.ledger.tally.Obstruct(harness.StatusUnknown, "A known finding may be new: "+difference)
 	}
 	r.ledger.note("the release %s failed %d of %s with known findings too; the comparison took %s, with %s of the others",
-		release, all.Shared, reports.Plural(all.Repeated, "repeated test"), reports.Duration(took),
-		reports.Plural(all.Variants, "variant"))
+		release, shared, reports.Plural(repeated, "repeated test"), reports.Duration(took),
+		reports.Plural(variants, "variant"))
 }

@@ -55,8 +55,7 @@ func (s *shrinker) replayFailure(ctx context.Context, f *reports.Failure) (repla
 			discard(second.Run.Dir)
 		}
 	}()
-	failsAlike := second.Judgement.Status == harness.StatusInvalid && second.Judgement.Kind == first.Judgement.Kind
-	if comparison.Exact || !failsAlike {
+	if comparison.Exact || !second.FailsLike(first.Judgement) {
 		return comparison, nil
 	}
 	third, amongNew, err := s.repeatInNewProcess(ctx, second, f.Checker)

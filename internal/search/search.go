@@ -192,6 +192,7 @@ func (s *search) runTests(ctx context.Context) error {
 			return err
 		}
 		source.NewSeedsOnly = s.options.NewSeedsOnly
+		source.BeginsUnchanged = s.options.After != nil && !s.options.NewSeedsOnly
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
 		only := phase{continues: s.driver.isWanted, main: []turn{{source: source, isDue: always}}}
 		return s.driver.run(searching, budget, only)
@@ -238,6 +239,10 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 		return nil, err
 	}
 	shrinking := s.shrinker()
+	if s.options.After != nil && s.options.Shrink == 0 {
+		// A night first looks for the commit of a failure, and explains it in a later search.
+		return &s.ledger.result, nil
+	}
 	shrinking.shrinkAll(ctx)
 	shrinking.replayAll(ctx) // It can replace the run that is explained.
 	shrinking.explainAll()

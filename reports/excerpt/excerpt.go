@@ -252,7 +252,7 @@ type span struct {
 
 func newSpan(at, end int64, text []byte) span {
 	if bytes.IndexByte(text, '\x1b') >= 0 { // a colour code can precede the timestamp
-		text = escapes.ReplaceAll(text, nil)
+		text = []byte(Plain(string(text)))
 	}
 	return span{at, end, text}
 }

@@ -7,20 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
-// escapes matches the sequences by which programs colour their output on a terminal, or erase its lines.
-var escapes = lazy.Compile(`\x1b(\[[0-9;:?]*[A-Za-z]|\(B)`)
-
 // Plain removes the colour codes from text of a system.
-func Plain(text string) string {
-	if !strings.Contains(text, "\x1b") {
-		return text
-	}
-	return escapes.ReplaceAllString(text, "")
-}
+func Plain(text string) string { return words.Uncoloured(text) }
 
 // Untimed returns a line of a log without its timestamp. For a line of JSON it returns the level, the message, and the
 // other fields.

@@ -7,15 +7,19 @@
 package child
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // Command describes a child process.
@@ -33,6 +37,10 @@ type Command struct {
 	Stdout, Stderr io.Writer
 	// Interactive gives the process this one's input and process group, so that a person can talk to it.
 	Interactive bool
+	// IsLeashed lets a process that [Run] starts learn from [ParentGone] that this one has ended, even by SIGKILL.
+	IsLeashed bool
+	// EachLine, if set, gets the lines of the output while [Run] waits, one after the other.
+	EachLine func(line string)
 }
 
 // Process is a child that was started. Its owner must call Wait and then Close.
@@ -52,6 +60,16 @@ func Run(ctx context.Context, c Command, maxBytes int64) (output string, err err
 		return "", err
 	}
 	defer p.Close()
+	if c.IsLeashed {
+		release, err := leash(p.command)
+		if err != nil {
+			return "", err
+		}
+		defer release()
+	}
+	if c.EachLine != nil {
+		defer p.follow(c.EachLine)()
+	}
 	err = p.command.Run()
 	return p.Output(maxBytes), err
 }
@@ -104,6 +122,34 @@ func prepare(ctx context.Context, c Command) (*Process, error) {
 		command.WaitDelay = c.Grace
 	}
 	return &Process{command: command, output: output}, nil
+}
+
+// follow passes each line of the output to a function. stop returns after the last one.
+func (p *Process) follow(each func(line string)) (stop func()) {
+	// A longer line is passed in pieces.
+	const interval, maxLine = 250 * time.Millisecond, 64 << 10
+	ctx, cancel := context.WithCancel(context.Background())
+	var following sync.WaitGroup
+	following.Go(func() {
+		buffer := make([]byte, maxLine)
+		var offset int64
+		for isRunning, length := true, 0; isRunning || length > 0; offset += int64(length) {
+			if length == 0 {
+				isRunning = wait.Sleep(ctx, interval)
+			}
+			length, _ = p.output.ReadAt(buffer, offset) // the end of the file is expected
+			if end := bytes.LastIndexByte(buffer[:length], '\n') + 1; end > 0 || length < maxLine {
+				length = end
+			}
+			for line := range strings.Lines(string(buffer[:length])) {
+				each(strings.TrimSuffix(line, "\n"))
+			}
+		}
+	})
+	return func() {
+		cancel()
+		following.Wait()
+	}
 }
 
 // Kill ends the process at once, unless it has ended.

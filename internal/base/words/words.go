@@ -54,6 +54,17 @@ func ShortAtWord(s string, most int) string {
 	return short
 }
 
+// escapes matches the sequences by which programs colour their output on a terminal, or erase its lines.
+var escapes = lazy.Compile(`\x1b(\[[0-9;:?]*[A-Za-z]|\(B)`)
+
+// Uncoloured removes the colour codes from the output of a program.
+func Uncoloured(text string) string {
+	if !strings.Contains(text, "\x1b") {
+		return text
+	}
+	return escapes.ReplaceAllString(text, "")
+}
+
 // OneLine joins the lines of a text.
 func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 

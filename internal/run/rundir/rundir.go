@@ -58,6 +58,9 @@ func (d Directory) Lock() (release func()) {
 	return release
 }
 
+// FailureFile describes the failure of a saved regression test. Only a test whose failure needs hooks has it.
+const FailureFile = "failure.json"
+
 // Files in the directory of a node. On its host they are beside the log of the process.
 const (
 	AssertionsFile = "assertions.jsonl" // written by an SDK of Antithesis

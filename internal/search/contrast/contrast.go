@@ -176,7 +176,7 @@ func (c candidate) score() float64 {
 }
 
 // pValue returns the probability that the event is so much more frequent in the failed tests by accident.
-func (c candidate) pValue() float64 { return Fisher(c.failed, c.passed) }
+func (c candidate) pValue() float64 { return evidence.Fisher(c.failed, c.passed) }
 
 // isSameAs reports whether two candidates tell of the same thing, as the lines of one procedure do.
 func (c candidate) isSameAs(other candidate, failed, passed *Tests) bool {

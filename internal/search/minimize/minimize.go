@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -120,19 +121,5 @@ func applyPass(ctx context.Context, c Case, fails func(context.Context, Case) (b
 	return c, nil
 }
 
-// maxRepetitions bounds how often one case is repeated, however rarely the test fails.
-const maxRepetitions = 20
-
-// Repetitions returns how often a candidate must pass before it counts as one that does not fail. runs is the number of
-// runs that the smallest case so far needed to fail, or 0 if it has not run. confidence is the probability with which
-// the repetitions should catch a candidate that fails as often as that case. The result is at most maxRepetitions.
-func Repetitions(runs int, confidence float64) int {
-	if runs == 0 {
-		return maxRepetitions
-	}
-	// This is Laplace's estimate (failures+1)/(runs+2) for one failure. Unlike 1/runs, it does not assume that a case
-	// which has failed at once always fails.
-	rate := 2 / float64(runs+2)
-	// The result is the smallest n for which (1-rate)^n, the probability of n passes, is at most 1-confidence.
-	return min(maxRepetitions, int(math.Ceil(math.Log(1-confidence)/math.Log(1-rate))))
-}
+// Repetitions is [recurrence.Repetitions].
+func Repetitions(runs int, confidence float64) int { return recurrence.Repetitions(runs, confidence) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -31,12 +32,8 @@ func ViolationOf(j *rundir.Judgement, names []string) (found *checkers.Result) {
 
 // FailureOf returns the failure of one test in which a checker has found a violation. The caller adds its run.
 func FailureOf(j *rundir.Judgement, violation *checkers.Result) reports.Failure {
-	return reports.Failure{
-		Kind:    cmp.Or(j.Kind, violation.Checker),
-		Cause:   ExitCause(j.Results),
-		Checker: violation.Checker,
-		Tests:   1,
-	}
+	identity := recurrence.IdentityOf(cmp.Or(j.Kind, violation.Checker), j.Results)
+	return reports.Failure{Kind: identity.Kind, Cause: identity.Exit, Checker: violation.Checker, Tests: 1}
 }
 
 // UndecidedOf returns the group of one test without a result. waived is as for [Classify].
@@ -68,7 +65,7 @@ func CollectFailure(e *reports.Exploration, f reports.Failure) *reports.Failure 
 	i := slices.IndexFunc(e.Failures, func(other reports.Failure) bool {
 		// In a search of rules each rule needs a report of its own, so only the failures of one rule are merged.
 		mayMerge := !e.OnlyRules || other.Rule == f.Rule
-		return mayMerge && other.Kind == f.Kind && other.Cause == f.Cause
+		return mayMerge && recurrence.Identity(other.Symptom()).Matches(recurrence.Identity(f.Symptom()))
 	})
 	if i >= 0 {
 		e.Failures[i].Tests += f.Tests

@@ -1,8 +1,10 @@
 // Package trial has the two values that the parts of a search exchange: a [Test] that is to run, and the [Outcome] of
-// one that has run. It runs nothing itself.
+// one that has run. It chooses nothing itself.
 package trial
 
 import (
+	"context"
+	"os"
 	"slices"
 	"strings"
 
@@ -72,6 +74,20 @@ func (t *Test) Options() harness.RunOptions {
 		options.Faults = &t.Faults
 	}
 	return options
+}
+
+// RunAndDiscard runs a test that is not part of any result, and removes its directory as far as it can.
+func (t *Test) RunAndDiscard(ctx context.Context) (*Outcome, error) {
+	plan := t.Plan
+	plan.Hold = 0
+	result, err := t.Options().Run(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+	_ = os.RemoveAll(result.Report.Dir)
+	return &Outcome{
+		Test: *t, Judgement: result.Judgement, Run: result.Report, Facts: result.Facts, Interrupted: ctx.Err() != nil,
+	}, nil
 }
 
 // SnapshotSetting matches the names of the settings that decide how often a system takes snapshots.

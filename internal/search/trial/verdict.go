@@ -8,7 +8,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
@@ -73,13 +75,36 @@ func (o *Outcome) IsSuspect(violation *checkers.Result) bool {
 	return violation != nil && violation.Timed && o.WasOverloaded
 }
 
-// FailsLike reports whether a test has a violation of the same kind as another one. A crash must also have the same
-// reason. For other kinds an exit does not matter, because it may be due to another bug.
+// FailsLike reports whether a test has the same violation as another one.
 func (o *Outcome) FailsLike(other *harness.Judgement) bool {
-	if o.Violation(nil) == nil || o.Judgement.Kind != other.Kind {
-		return false
+	return o.Violation(nil) != nil && identityOf(o.Judgement).Matches(identityOf(other))
+}
+
+func identityOf(j *harness.Judgement) recurrence.Identity {
+	return recurrence.IdentityOf(j.Kind, j.Results)
+}
+
+// Failure returns the failure of the test, so that other tests can look for it.
+func (o *Outcome) Failure() recurrence.Failure {
+	lost := o.LostChecks()
+	inForce := lists.Filter(o.Judgement.Known, func(c known.Count) bool { return !slices.Contains(lost, c.Cause) })
+	return recurrence.Failure{
+		Symptoms: []recurrence.Identity{identityOf(o.Judgement)}, HadFaults: len(o.EffectiveFaults()) > 0,
+		LostChecks: lost, Known: lists.Map(inForce, func(c known.Count) string { return c.Entry.String() }),
 	}
-	return !known.IsCrash(other.Kind) || tally.ExitCause(o.Judgement.Results) == tally.ExitCause(other.Results)
+}
+
+// AnswerTo says what the test shows about a failure. See [recurrence.Failure.Classify].
+func (o *Outcome) AnswerTo(f recurrence.Failure) (answer recurrence.Answer, reason string) {
+	test := recurrence.Test{
+		IsDecided: o.Decided() && !o.Interrupted, HadFaults: len(o.EffectiveFaults()) > 0, Known: o.Judgement.Known,
+		LostChecks: o.LostChecks(),
+		Doubts:     lists.Map(o.SuspectedEntries(), func(e known.Entry) string { return e.Cause }),
+	}
+	if o.HasFailed() {
+		test.Violation = new(identityOf(o.Judgement))
+	}
+	return f.Classify(test)
 }
 
 // ViolationTime returns the time of the first violation of a test, or the latest possible one if that is unknown.

@@ -19,6 +19,8 @@ const SimilarOneIn = 3
 type Source struct {
 	// NewSeedsOnly leaves out the variants that keep the seed of the plan.
 	NewSeedsOnly bool
+	// BeginsUnchanged makes the test of the plan itself the first variant.
+	BeginsUnchanged bool
 
 	subject  *subject.Subject
 	original trial.Test
@@ -42,6 +44,9 @@ func New(s *subject.Subject) (*Source, error) {
 // Next returns the next variant.
 func (s *Source) Next() (*trial.Test, error) {
 	s.begun++
+	if s.BeginsUnchanged && s.begun == 1 {
+		return &trial.Test{Plan: s.original.Plan, Faults: s.original.Faults, OutlastsBudget: true}, nil
+	}
 	keepsSeed := !s.NewSeedsOnly && s.begun%SimilarOneIn == 0
 	next := Of(s.subject, s.original, keepsSeed)
 	// The first simulation may finish after the budget, because an interrupted one has no result and a search needs one.

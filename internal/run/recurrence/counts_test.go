@@ -1,4 +1,4 @@
-package baseline
+package recurrence
 
 import (
 	"fmt"
@@ -18,17 +18,18 @@ func shareOfNew(inCopy, inRelease float64) float64 {
 		repeatedTests = 8
 	)
 	random := rand.New(rand.NewPCG(1, 0))
+	answer := func(failureRate float64) Answer {
+		if random.Float64() < failureRate {
+			return Fails
+		}
+		return Passes
+	}
 	found := 0
 	for range comparisons {
-		e := Evidence{Repeated: repeatedTests}
-		for e.IsSuspicious() && !e.IsNew() && e.Variants < maxVariants {
-			e.Variants++
-			if random.Float64() < inCopy {
-				e.InCopy++
-			}
-			if random.Float64() < inRelease {
-				e.InRelease++
-			}
+		e := Comparison{Repeated: repeatedTests}
+		for e.IsSuspicious() && !e.IsNew() && e.Variants() < maxVariants {
+			e.Copy.Add(answer(inCopy))
+			e.Release.Add(answer(inRelease))
 		}
 		if e.IsNew() {
 			found++
@@ -66,11 +67,13 @@ func TestAWorkingCopyThatFailsFarMoreOftenGivesANewFinding(t *testing.T) {
 }
 
 func TestAFewFailuresSufficeAtTheEndOnlyIfTheReleaseNeverFailed(t *testing.T) {
-	for e, want := range map[Evidence]bool{
-		{Repeated: 1, Variants: 5, InCopy: 5}:               true,
-		{Repeated: 1, Variants: 5, InCopy: 1}:               false,
-		{Repeated: 1, Variants: 5, InCopy: 5, InRelease: 1}: false,
-		{Repeated: 1, Shared: 1, Variants: 5, InCopy: 5}:    false,
+	five := func(failed int) Counts { return Counts{Failed: failed, Passed: 5 - failed} }
+	for e, want := range map[Comparison]bool{
+		{Repeated: 1, Copy: five(5), Release: five(0)}:                 true,
+		{Repeated: 1, Copy: five(1), Release: five(0)}:                 false,
+		{Repeated: 1, Copy: five(5), Release: five(1)}:                 false,
+		{Repeated: 1, Shared: 1, Copy: five(5), Release: five(0)}:      false,
+		{Repeated: 1, Copy: five(5), Release: Counts{Inconclusive: 5}}: false,
 	} {
 		t.Run(fmt.Sprintf("%+v", e), func(t *testing.T) {
 			if got := e.IsOnlyInCopy(); got != want {

@@ -1,14 +1,10 @@
-package contrast
+package evidence
 
-import (
-	"math"
-
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-)
+import "math"
 
 // Fisher returns the one-sided p-value of Fisher's exact test. That is the probability that the first group of tests
 // would have at least its share by accident, if the groups did not differ.
-func Fisher(first, second evidence.Share) (p float64) {
+func Fisher(first, second Share) (p float64) {
 	all, with := first.Of+second.Of, first.With+second.With
 	// Each term is the probability that exactly k of the tests with the event fall into the first group.
 	for k := first.With; k <= min(with, first.Of); k++ {

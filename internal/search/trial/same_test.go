@@ -1,0 +1,42 @@
+package trial
+
+import (
+	"testing"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
+	failed := func(kind, lastLine string) (*Outcome, reports.Failure) {
+		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{lastLine}}}}}
+		j := &harness.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
+		return &Outcome{Judgement: j, Run: new(reports.Run)}, tally.FailureOf(j, &j.Results[0])
+	}
+	for kind, want := range map[string]bool{"lost-write": true, "crash": false} {
+		first, a := failed(kind, "panic: the log has a gap")
+		second, b := failed(kind, "panic: the snapshot is missing")
+		var search reports.Exploration
+		tally.CollectFailure(&search, a)
+		inSearch := tally.CollectFailure(&search, b) == nil
+		answer, _ := second.AnswerTo(first.Failure())
+		if inNight := a.Symptom() == b.Symptom(); inSearch != want || inNight != want || (answer == recurrence.Fails) != want {
+			t.Errorf("%s: in a search %t, in a night %t, and the answer %d; want %t", kind, inSearch, inNight, answer, want)
+		}
+	}
+}
+
+func TestATimeoutOnABusyMachineDoesNotRepeatAFailure(t *testing.T) {
+	results := []checkers.Result{{Checker: "service", Verdict: checkers.Invalid, Timed: true}}
+	o := &Outcome{Judgement: &harness.Judgement{Kind: "no-service", Results: results}, Run: new(reports.Run)}
+	for overloaded, want := range map[bool]recurrence.Answer{false: recurrence.Fails, true: recurrence.Inconclusive} {
+		o.WasOverloaded = overloaded
+		if got, _ := o.AnswerTo(o.Failure()); got != want {
+			t.Errorf("overloaded is %t: got the answer %d, want %d", overloaded, got, want)
+		}
+	}
+}
