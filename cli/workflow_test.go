@@ -1,9 +1,22 @@
 package cli
 
 import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"os/exec"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func TestOnlyTheJobsOfAGoProgramSearchItsChangesInVirtualTime(t *testing.T) {
@@ -31,5 +44,70 @@ func TestOnlyTheJobsOfAGoProgramSearchItsChangesInVirtualTime(t *testing.T) {
 				t.Errorf("the jobs are wrong for a program that can be simulated (%v):\n%s", simulates, jobs)
 			}
 		}
+	}
+}
+
+func TestOnGitLabTheRecordReachesAnotherRunnerAndAMergeRequest(t *testing.T) {
+	testenv.Slow(t)
+	if _, err := exec.LookPath("curl"); err != nil || runtime.GOOS != "linux" {
+		t.Skip("not applicable: the job needs curl and the tar of Linux")
+	}
+	if err := initIn(t, map[string]string{"store/s.yaml": "name: mine"}, "init", "--ci=gitlab", capsizeAddress); err != nil {
+		t.Fatal(err)
+	}
+	var jobs map[string]struct {
+		Before []string `yaml:"before_script"`
+		After  []string `yaml:"after_script"`
+	}
+	text, err := os.ReadFile("../.gitlab-ci.yml")
+	if err := errors.Join(err, yaml.Unmarshal(text, &jobs)); err != nil {
+		t.Fatal(err)
+	}
+	var stored sync.Map
+	var refusesReads atomic.Bool
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		file, isPackage := strings.CutPrefix(r.URL.Path, "/projects/7/packages/generic/capsize-nights/1.0.0/")
+		content, exists := stored.Load(file)
+		switch {
+		case r.Header.Get("Job-Token") != "token" || !isPackage || strings.Contains(file, "/"):
+			w.WriteHeader(http.StatusBadRequest)
+		case r.Method == http.MethodPut:
+			body, _ := io.ReadAll(r.Body)
+			stored.Store(file, body)
+		case refusesReads.Load():
+			w.WriteHeader(http.StatusForbidden)
+		case exists:
+			_, _ = w.Write(content.([]byte))
+		default:
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	defer registry.Close()
+	// job runs on a new runner, and returns the nights that it has after it has added its own.
+	job := func(night string, variables ...string) string {
+		steps := jobs[".capsize"]
+		write := "mkdir -p capsize-runs/nightly/$0; echo {} > capsize-runs/nightly/$0/nightly.json; ls -m capsize-runs/nightly >&2"
+		shell := exec.Command("sh", "-ec", strings.Join(append([]string{steps.Before[len(steps.Before)-1], write}, steps.After...), "\n"), night)
+		shell.Dir = t.TempDir()
+		shell.Env = append(variables, "PATH="+os.Getenv("PATH"), "CI_API_V4_URL="+registry.URL, "CI_PROJECT_ID=7", "CI_JOB_TOKEN=token")
+		var nights strings.Builder
+		shell.Stderr = &nights
+		if err := shell.Run(); err != nil {
+			t.Fatalf("%v: %s", err, &nights)
+		}
+		return strings.TrimSpace(nights.String())
+	}
+	scheduled := []string{"CI_PIPELINE_SOURCE=schedule", "CI_COMMIT_REF_NAME=release/1"}
+	got := []string{
+		job("1", scheduled...), job("2", scheduled...),
+		job("3", "CI_COMMIT_REF_NAME=fix", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME=release/1"),
+		job("4", "CI_PIPELINE_SOURCE=schedule", "CI_COMMIT_REF_NAME=main"),
+	}
+	refusesReads.Store(true)
+	got = append(got, job("5", scheduled...))
+	refusesReads.Store(false)
+	got = append(got, job("6", scheduled...))
+	if want := []string{"1", "1, 2", "1, 2, 3", "4", "5", "1, 2, 6"}; !slices.Equal(got, want) {
+		t.Errorf("the jobs had the nights %q, want %q", got, want)
 	}
 }
