@@ -47,6 +47,29 @@ func Clean(ctx context.Context, options CleanOptions) ([]string, error) {
 	return removeLabelled(ctx, engine, labelOurs+"=true", options.selects)
 }
 
+// Remains returns the names of the containers that [Clean] would remove without Force, sorted.
+func Remains(ctx context.Context) (names []string, err error) {
+	engine, err := connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = engine.Close() }() // connections only
+	ctx, cancel := context.WithTimeout(ctx, engineLimit)
+	defer cancel()
+	ours := filters.NewArgs(filters.Arg("label", labelOurs+"=true"))
+	containers, err := engine.ContainerList(ctx, container.ListOptions{All: true, Filters: ours})
+	if err != nil {
+		return nil, fmt.Errorf("list containers: %w", err)
+	}
+	for _, c := range containers {
+		if (CleanOptions{}).selects(c.Labels) {
+			names = append(names, strings.TrimPrefix(strings.Join(c.Names, ","), "/"))
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
 // selects reports whether to remove what has these labels.
 func (o CleanOptions) selects(labels map[string]string) bool {
 	return o.Force || !owner.MayBeAlive(labels[labelChecker])

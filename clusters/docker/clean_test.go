@@ -27,6 +27,11 @@ func TestCleanRemovesADeadRunAndLeavesALiveOneAndForeignOnes(t *testing.T) {
 	create(elsewhere, labels(elsewhere, "elsewhere/1/1"))
 	create(lookalike, nil) // in name only
 
+	left, err := Remains(t.Context())
+	isOfOthers := func(name string) bool { return strings.Contains(name, live) || strings.Contains(name, elsewhere) }
+	if err != nil || !slices.Contains(left, "capsize-"+dead+"-n1") || slices.ContainsFunc(left, isOfOthers) {
+		t.Errorf("the remains are %v (%v)", left, err)
+	}
 	removed, err := Clean(t.Context(), CleanOptions{})
 	if err != nil {
 		t.Fatal(err)

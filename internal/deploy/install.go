@@ -57,6 +57,7 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 	}
 	d.Cluster = cluster
 	if containers, ok := cluster.(*docker.Cluster); ok {
+		AnnounceRemains(ctx)
 		engine := containers.Engine(ctx)
 		d.record.Update(func(f *rundir.Facts) { f.Environment.Engine = engine })
 	}

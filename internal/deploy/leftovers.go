@@ -1,13 +1,17 @@
 package deploy
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
+	"github.com/capsize-raft/capsize/clusters/docker"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -62,4 +66,25 @@ func (d *Deployment) describeLeftovers() string {
 		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", d.record.Dir.Cluster(),
 			reports.Program(), rundir.ShellPath(d.plan.Runs))
 	}
+}
+
+// hasAnnouncedRemains is set once this process has looked for the remains of others.
+var hasAnnouncedRemains atomic.Bool
+
+// AnnounceRemains names the containers that killed runs have left, because their nodes may still use the machine.
+func AnnounceRemains(ctx context.Context) {
+	if hasAnnouncedRemains.Swap(true) {
+		return
+	}
+	const maxNames = 10
+	names, _ := docker.Remains(ctx) // the run reports an engine that does not answer
+	if len(names) == 0 {
+		return
+	}
+	listed := strings.Join(names[:min(len(names), maxNames)], ", ")
+	if len(names) > maxNames {
+		listed += fmt.Sprintf(" and %d more", len(names)-maxNames)
+	}
+	announce.Note(ctx, fmt.Sprintf("killed runs have left the containers %s; to remove them: %s clean", listed,
+		reports.Program()))
 }

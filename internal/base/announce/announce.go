@@ -29,6 +29,9 @@ func Build(ctx context.Context, format string, args ...any) {
 	sayOnce(ctx, "building "+fmt.Sprintf(format, args...))
 }
 
+// Note is like [Build] for anything else that slows a command down.
+func Note(ctx context.Context, text string) { sayOnce(ctx, "note: "+text) }
+
 // Downloads returns a writer for the standard error of a go command. It passes everything on to stderr, and announces
 // the first download of a module.
 func Downloads(ctx context.Context, stderr io.Writer) io.Writer {
