@@ -17,6 +17,11 @@
 //
 // The seconds are then those of checker bisect. It fails if an answer is wrong. This mode also takes real.yaml, whose
 // bugs are mutants of the reference node, which a system file builds and runs as real processes.
+//
+// With -nights it plays ten nights of five minutes in virtual time, with 30 harmless commits and the four bugs that
+// -run selects, and prints when each bug was found, traced to its commit and called gone:
+//
+//	go run ./ci/bench/planted -nights [-bugs FILE,...] -run REGEXP [-out DIR] CHECKER
 package main
 
 import (
@@ -42,6 +47,7 @@ var (
 	seeds   = flag.Int("seeds", 3, "`number` of searches for each bug and checker")
 	renames = flag.Bool("rename", false, "also rename all local variables and unexported functions of the library")
 	bisects = flag.Bool("bisect", false, "hide each bug among harmless commits, and measure checker bisect")
+	nights  = flag.Bool("nights", false, "play ten nights with four bugs, and measure checker nightly")
 	outDir  = flag.String("out", "runs/planted", "`directory` that keeps the working copies, the output and the runs")
 )
 
@@ -74,6 +80,9 @@ func run(ctx context.Context) error {
 	})
 	if len(checkers) == 0 || len(bugs) == 0 || *seeds < 1 {
 		return errors.New("want at least one checker, one bug that matches -run, and one seed")
+	}
+	if *nights {
+		return playNights(ctx, bugs, checkers)
 	}
 	if *bisects {
 		return bisectAll(ctx, bugs, checkers)
